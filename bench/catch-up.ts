@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { toHex } from '../src/protocol/hex.ts'
-import { INTERVAL_MS, statement, testSigners } from '../test/helpers/statements.ts'
+import { INTERVAL_MS, statement, testSigners } from '../test/helpers/protocol/statements.ts'
 import { NodeProcess, type Version } from './node-process.ts'
 import type { Measurement } from './report.ts'
 import { insertSignedRows } from './signed-rows.ts'

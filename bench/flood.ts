@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { inputsOf } from '../fuzz/mutate.ts'
 import { priceMessage } from '../fuzz/price-message.ts'
-import { memoryInUse } from '../test/helpers/hostile-flood.ts'
+import { memoryInUse } from '../test/helpers/p2p/hostile-flood.ts'
 import type { Measurement } from './report.ts'
 
 /** By then, code is compiled, and caches have reached their limits. */

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { basename, join, resolve } from 'node:path'
 import process from 'node:process'
 import { promisify } from 'node:util'
-import { NODE_FLAGS } from '../src/cli/cluster/node-process.ts'
+import { NODE_FLAGS } from '../src/cluster/node-process.ts'
 
 /** Matches a warning or an error, in text and in JSON logs. */
 const WARNING_LINE = /^\S+ +(?:warn|error)\b|"level":"(?:warn|error)"/gim

@@ -1,7 +1,7 @@
 import os from 'node:os'
 import process from 'node:process'
 import { createColors } from 'picocolors'
-import { supportsColor } from '../src/cli/terminal.ts'
+import { supportsColor } from '../src/cli/output/terminal.ts'
 
 /** One line of the result. */
 export interface Measurement {

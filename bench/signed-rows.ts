@@ -2,7 +2,7 @@ import type { PriceRow } from '../src/core/consensus/price-rows.ts'
 import { PostgresPriceTable } from '../src/db/write/price-table.ts'
 import { loadSecp256k1 } from '../src/keys/native-secp256k1.ts'
 import { noopMetrics } from '../src/lib/measurements.ts'
-import { INTERVAL_MS, type TestSigner, attestBy, statement } from '../test/helpers/statements.ts'
+import { INTERVAL_MS, type TestSigner, attestBy, statement } from '../test/helpers/protocol/statements.ts'
 import { logger } from './workbench.ts'
 
 const ROUNDS_AT_ONCE = 500

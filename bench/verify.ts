@@ -1,4 +1,4 @@
-import { OBSERVED_AT, testSigners } from '../test/helpers/statements.ts'
+import { OBSERVED_AT, testSigners } from '../test/helpers/protocol/statements.ts'
 import { runCommand } from './node-process.ts'
 import type { Measurement } from './report.ts'
 import { insertSignedRows } from './signed-rows.ts'

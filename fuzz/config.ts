@@ -1,8 +1,8 @@
 import { formatProblem } from '../src/config/problem.ts'
-import { formatConfig } from '../src/cli/config.ts'
+import { formatConfig } from '../src/cli/commands/maintain/config.ts'
 import { type Environment, VARIABLE_NAMES } from '../src/config/variables.ts'
 import { REDACTED } from '../src/lib/secret-value.ts'
-import { filesOf, loadConfig } from '../test/helpers/config-files.ts'
+import { filesOf, loadConfig } from '../test/helpers/cli/config-files.ts'
 import { ADDRESS, PEER_ID } from './addresses.ts'
 import { type Target, bytesOf, rule, textOf } from './target.ts'
 

@@ -1,6 +1,6 @@
-import { parseExchangeResponse, findErrorMessage } from '../src/exchanges/exchange-answer.ts'
+import { parseExchangeResponse, findErrorMessage } from '../src/sources/exchange-response.ts'
 import { SourceError } from '../src/core/price-source.ts'
-import { EXCHANGES, type Exchange } from '../src/exchanges/exchanges.ts'
+import { EXCHANGES, type Exchange } from '../src/sources/exchanges.ts'
 import { formatPrice, parsePrice } from '../src/protocol/price.ts'
 import { type Target, bytesOf, rule, textOf } from './target.ts'
 

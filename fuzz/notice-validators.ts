@@ -1,8 +1,8 @@
 import { encodeRefusalMessage } from '../src/p2p/notices/refusal-message.ts'
 import { encodeStatusMessage } from '../src/p2p/notices/status-message.ts'
-import { UNLISTED_SIGNER } from '../test/helpers/test-inbox.ts'
-import { REFUSED, createTestNotices, signRefusal, signStatus } from '../test/helpers/test-notices.ts'
-import { OBSERVED_AT, alice, bob, carol, statement } from '../test/helpers/statements.ts'
+import { UNLISTED_SIGNER } from '../test/helpers/core/test-inbox.ts'
+import { REFUSED, createTestNotices, signRefusal, signStatus } from '../test/helpers/p2p/test-notices.ts'
+import { OBSERVED_AT, alice, bob, carol, statement } from '../test/helpers/protocol/statements.ts'
 import { withGroup } from './encodings.ts'
 import { type Target, rule } from './target.ts'
 

@@ -17,11 +17,18 @@ import {
 import { isErr } from '../src/lib/result.ts'
 import { createSignerSet } from '../src/protocol/signer-set.ts'
 import { type Attestation, getRoundAt } from '../src/protocol/statement.ts'
-import { RULES, engineRulesOf } from '../test/helpers/test-engine.ts'
-import { UNRECOVERABLE, createKeyedHashCurve } from '../test/helpers/keyed-hash-curve.ts'
+import { RULES, engineRulesOf } from '../test/helpers/core/test-engine.ts'
+import { UNRECOVERABLE, createKeyedHashCurve } from '../test/helpers/keys/keyed-hash-curve.ts'
 import { ManualClock } from '../test/helpers/manual-clock.ts'
-import { silentTopic } from '../test/helpers/silent-topic.ts'
-import { INTERVAL_MS, OBSERVED_AT, attestBy, price, statement, testSigners } from '../test/helpers/statements.ts'
+import { silentTopic } from '../test/helpers/core/silent-topic.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  attestBy,
+  price,
+  statement,
+  testSigners,
+} from '../test/helpers/protocol/statements.ts'
 import { decodeBothWays, withGroup, readOrRefuse } from './encodings.ts'
 import { type Target, rule } from './target.ts'
 

@@ -7,7 +7,7 @@ import {
   parseRefusal,
 } from '../src/p2p/notices/refusal-message.ts'
 import { REFUSAL_REASONS, type Refusal, type SignedRefusal } from '../src/protocol/refusal.ts'
-import { alice, attest, bob, price, statement } from '../test/helpers/statements.ts'
+import { alice, attest, bob, price, statement } from '../test/helpers/protocol/statements.ts'
 import { decodeBothWays } from './encodings.ts'
 import { type Target, rule } from './target.ts'
 

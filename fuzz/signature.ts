@@ -3,7 +3,7 @@ import { isErr } from '../src/lib/result.ts'
 import { fromHex, toHex } from '../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../src/protocol/noble-secp256k1.ts'
 import { SIGNATURE_BYTES, recoverSigner, validateSignatureFormat } from '../src/protocol/signature.ts'
-import { attest, statement, testSigners } from '../test/helpers/statements.ts'
+import { attest, statement, testSigners } from '../test/helpers/protocol/statements.ts'
 import { type Target, rule } from './target.ts'
 
 const DIGEST_BYTES = 32

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { parseSigners } from '../src/config/parse-keys.ts'
 import { formatSignerEntry, getMaxSignerCount, parseSignerEntry } from '../src/protocol/signer-set.ts'
-import { filesOf } from '../test/helpers/config-files.ts'
+import { filesOf } from '../test/helpers/cli/config-files.ts'
 import { type Target, bytesOf, rule, textOf } from './target.ts'
 
 const A = '0x1d443Bd1e3cd585b0908270c5e6397eE811Ef489'

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type RowColumns, type StoredRow, toRowParameters, parseStoredRow } from '../src/db/write/stored-row.ts'
-import { attest, statement, testSigners } from '../test/helpers/statements.ts'
+import { attest, statement, testSigners } from '../test/helpers/protocol/statements.ts'
 import { type Target, bytesOf, rule, textOf } from './target.ts'
 
 /** Rows of a database without constraints: only the types of the columns are correct. */

@@ -10,7 +10,7 @@ import {
 } from '../src/p2p/sync/sync-messages.ts'
 import type { UtcDay, HistoryRange } from '../src/protocol/history.ts'
 import type { StatementId } from '../src/protocol/statement.ts'
-import { attest, statement, testSigners } from '../test/helpers/statements.ts'
+import { attest, statement, testSigners } from '../test/helpers/protocol/statements.ts'
 import { type Target, rule } from './target.ts'
 
 const NETWORK = { network: statement().network }

@@ -1,5 +1,5 @@
 import { isInvalidData } from '../src/lib/errors.ts'
-import { verifyTimestampResponse } from '../src/protocol/stamps/time-stamp.ts'
+import { verifyTimestampResponse } from '../src/protocol/timestamps/timestamp.ts'
 import { type Target, bytesOf, rule } from './target.ts'
 
 const DATA = bytesOf('the record of a day')

@@ -2,8 +2,8 @@ import { writeFile } from 'node:fs/promises'
 import process from 'node:process'
 import type { Registry } from 'prom-client'
 import { createPushRegistry } from '../src/push/health-server.ts'
-import { METRICS } from '../src/monitoring/metric-table.ts'
-import { startMeasuredHost } from '../test/helpers/all-metrics.ts'
+import { METRICS } from '../src/monitoring/metric-definitions.ts'
+import { startMeasuredHost } from '../test/helpers/monitoring/all-metrics.ts'
 
 /** Renders docs/metrics.md from our own metric declarations and from the metrics that libp2p and Node.js register. */
 export async function renderMetricsPage(): Promise<string> {

@@ -1,8 +1,8 @@
-import { createRandomStreams } from './random-streams.ts'
+import { createRandomStreams } from './runtime/random-streams.ts'
 import type { ScenarioOptions } from './scenario.ts'
-import { MAX_DAY_SIGNERS, type DaySimulationResult, simulateDays } from './signed-days.ts'
+import { MAX_DAY_SIGNERS, type DaySimulationResult, simulateDays } from './days/day-simulation.ts'
 import { simulate, type SimulationOptions, type SimulationResult } from './simulation.ts'
-import { type Invariant, Violation } from './violation.ts'
+import { type Invariant, Violation } from './checks/violation.ts'
 
 /** The result of a run as plain data, which worker threads can send. */
 export interface RunSummary extends Omit<SimulationResult, 'scenario' | 'violation'> {

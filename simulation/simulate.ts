@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import process from 'node:process'
-import { createProgressBar } from '../src/cli/progress-bar.ts'
-import { supportsColor } from '../src/cli/terminal.ts'
-import { runCommand } from './command.ts'
-import { runMembersCommand } from './members-command.ts'
+import { createProgressBar } from '../src/cli/output/progress-bar.ts'
+import { supportsColor } from '../src/cli/output/terminal.ts'
+import { runCommand } from './cli/command.ts'
+import { runMembersCommand } from './cli/members-command.ts'
 import { WorkerPool } from './worker-pool.ts'
 
 const args = process.argv.slice(2)

@@ -1,15 +1,15 @@
 import { loadSecp256k1 } from '../src/keys/native-secp256k1.ts'
 import { type ConstantsByRound, createFixedConstants } from '../src/protocol/network.ts'
 import type { Secp256k1 } from '../src/protocol/signature.ts'
-import { createKeyedHashCurve } from '../test/helpers/keyed-hash-curve.ts'
-import { GossipNetwork } from './gossip-network.ts'
-import { MarketPrices } from './price-source.ts'
-import { type RandomStreams, createRandomStreams } from './random-streams.ts'
+import { createKeyedHashCurve } from '../test/helpers/keys/keyed-hash-curve.ts'
+import { GossipNetwork } from './network/gossip-network.ts'
+import { MarketPrices } from './machine/price-source.ts'
+import { type RandomStreams, createRandomStreams } from './runtime/random-streams.ts'
 import type { Scenario } from './scenario.ts'
-import { Scheduler } from './scheduler.ts'
-import { createMemoizedCurve } from './memoized-curve.ts'
-import { RequestRouter } from './request-streams.ts'
-import { type Trace, createTrace } from './trace.ts'
+import { Scheduler } from './runtime/scheduler.ts'
+import { createMemoizedCurve } from './runtime/memoized-curve.ts'
+import { RequestRouter } from './network/request-streams.ts'
+import { type Trace, createTrace } from './runtime/trace.ts'
 
 /** The environment that all nodes of a run share. */
 export interface World {

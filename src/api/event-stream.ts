@@ -3,7 +3,7 @@ import type { FastifyReply } from 'fastify'
 import type { Components } from '../lib/components.ts'
 import type { JsonObject } from '../lib/json.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
-import type { ApiLimits } from './access-control.ts'
+import type { ApiLimits } from './server/access-control.ts'
 import { HttpProblem } from './problem.ts'
 
 export interface StreamEvent {

@@ -1,11 +1,11 @@
 import { STATUS_CODES } from 'node:http'
 import { VERSION } from '../version.ts'
-import { type JsonSchema, ref, string } from './json-schema.ts'
+import { type JsonSchema, ref, string } from './schemas/json-schema.ts'
 import { PARAMETERS, type ParameterName, getPathParameters } from './parameters.ts'
 import { PROBLEM_TYPE } from './problem.ts'
 import { type ApiResponse, JSON_TYPE, type Route, type Routes, STREAM_PATH, XLSX_TYPE } from './route.ts'
-import { EVENT_SCHEMAS, SCHEMAS } from './schemas.ts'
-import { createStaticFile } from './static-files.ts'
+import { EVENT_SCHEMAS, SCHEMAS } from './schemas/api-schemas.ts'
+import { createStaticFile } from './server/static-files.ts'
 
 /** Error statuses of every route. */
 const COMMON_PROBLEMS = [400, 405, 408, 414, 421, 429, 431, 500] as const

@@ -5,11 +5,11 @@ import {
   isTimeZone,
   parseDailyHours,
   parseTime,
-} from '../lib/moment.ts'
+} from '../lib/time.ts'
 import { stripInvisible } from '../lib/text.ts'
 import { parseAddress } from '../protocol/address.ts'
-import type { JsonSchema } from './json-schema.ts'
-import { PAIR } from './price-schemas.ts'
+import type { JsonSchema } from './schemas/json-schema.ts'
+import { PAIR } from './schemas/price-schemas.ts'
 import { HttpProblem, createParameterProblem } from './problem.ts'
 
 /** How a parameter of requests is described and read. */

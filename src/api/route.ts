@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
 import type { FastifyReply } from 'fastify'
 import type { ParameterName, ParameterValues } from './parameters.ts'
-import type { SchemaName } from './schemas.ts'
+import type { SchemaName } from './schemas/api-schemas.ts'
 
 /** By path, with parameters in braces, as in the OpenAPI document. */
 export type Routes<Kind extends Endpoint = Route> = Readonly<Record<string, Kind>>

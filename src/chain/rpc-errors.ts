@@ -34,7 +34,7 @@ interface Rule {
 
 /**
  * The first rule that applies wins. Most servers use the code -32000 for everything, so their messages have to be matched.
- * Match whole phrases, because single words also occur in unrelated messages. test/unit/rpc-errors.test.ts has real examples.
+ * Match whole phrases, because single words also occur in unrelated messages. test/unit/chain/rpc-errors.test.ts has real examples.
  */
 const RULES: readonly Rule[] = [
   {

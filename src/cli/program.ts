@@ -2,11 +2,11 @@ import { join } from 'node:path'
 import { Command } from 'commander'
 import { expandHome } from '../config/home-path.ts'
 import { stripInvisible } from '../lib/text.ts'
-import { EXIT_CODES } from '../node/process.ts'
+import { EXIT_CODES } from '../node/stop-signals.ts'
 import { PACKAGE_DIRECTORY, VERSION } from '../version.ts'
-import { COMMAND_GROUPS } from './commands.ts'
-import { CommandError, formatError, getExitCode } from './failure.ts'
-import { createHelpFormatter } from './help.ts'
+import { COMMAND_GROUPS } from './command-groups.ts'
+import { CommandError, formatError, getExitCode } from './errors.ts'
+import { createHelpFormatter } from './output/help.ts'
 
 const HELP = `
 Run "gossip-price COMMAND --help" to see the options and examples of a command.

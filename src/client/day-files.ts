@@ -18,7 +18,7 @@ import {
 } from '../protocol/days/day-record.ts'
 import { type ListedDays, hasAllRoundsOfDay } from '../protocol/days/verify-day.ts'
 import { toHex } from '../protocol/hex.ts'
-import { findTimestamps, createFileTimestampSource } from '../protocol/stamps/day-stamps.ts'
+import { findTimestamps, createFileTimestampSource } from '../protocol/timestamps/day-timestamps.ts'
 import { NodeError, toNodeError } from './price-error.ts'
 import { requestFromAllNodes, isNotFound, requestBody, requestJson, getResourceUrl } from './request.ts'
 import type { Period, Settings } from './settings.ts'

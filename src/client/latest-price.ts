@@ -1,4 +1,4 @@
-import { queryNodes } from './ask-nodes.ts'
+import { queryNodes } from './query-nodes.ts'
 import type * as Api from './client.d.ts'
 import { PriceError, toPriceError } from './price-error.ts'
 import { computeRoundPrices } from './round-prices.ts'

@@ -1,12 +1,12 @@
 import { mapInParallel } from '../lib/async.ts'
-import { DAY_MS, HOUR_MS, formatLocalDay, getNextDay, getStartOfDay, getTimeOnDay } from '../lib/moment.ts'
+import { DAY_MS, HOUR_MS, formatLocalDay, getNextDay, getStartOfDay, getTimeOnDay } from '../lib/time.ts'
 import type { Range } from '../lib/ranges.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { formatPrice, computeMeanPrice } from '../protocol/price.ts'
 import { getCandidateRounds } from '../protocol/proofs/verify-moments.ts'
 import { getRoundAt } from '../protocol/statement.ts'
-import { queryNodes } from './ask-nodes.ts'
+import { queryNodes } from './query-nodes.ts'
 import type * as Api from './client.d.ts'
 import { queryTimestamps } from './day-files.ts'
 import { PriceError } from './price-error.ts'
@@ -19,7 +19,7 @@ import {
   readRounds,
   reportArchiveStart,
   requirePeriodEnd,
-} from './rounds.ts'
+} from './known-rounds.ts'
 import { isCalendarDay, parsePeriod, parseSettings, parseTimeArgument } from './settings.ts'
 
 /** In the message of an error: a table can have thousands. */

@@ -1,5 +1,5 @@
 import { raceSignal, withTimeout } from '../lib/async.ts'
-import { sleepUnlessAborted } from '../lib/back-off.ts'
+import { sleepUnlessAborted } from '../lib/backoff.ts'
 import { systemClock } from '../lib/clock.ts'
 import { tryParseJson } from '../lib/text.ts'
 import { NodeError, toNodeError } from './price-error.ts'

@@ -7,8 +7,8 @@ import {
   parseDailyHours,
   parseTime,
   getStartOfDay,
-} from '../lib/moment.ts'
-import { findClosestName } from '../lib/nearest.ts'
+} from '../lib/time.ts'
+import { findClosestName } from '../lib/closest-name.ts'
 import { escapeInvisibleInJson } from '../lib/text.ts'
 import type { ConstantsByRound, NetworkConstants } from '../protocol/network.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'

@@ -1,5 +1,5 @@
 import { computeFinalTimeMs } from '../protocol/finality.ts'
-import type { NodeResult } from './ask-nodes.ts'
+import type { NodeResult } from './query-nodes.ts'
 import type { NodeProblem, VerifiedPrice } from './client.d.ts'
 import { toPriceError } from './price-error.ts'
 import type { Settings } from './settings.ts'

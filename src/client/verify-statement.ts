@@ -10,7 +10,7 @@ import {
   inferIntervalSeconds,
 } from '../protocol/statement.ts'
 import { recoverAddress } from '../protocol/recover-address.ts'
-import { createCachingCurve } from '../protocol/remember-signers.ts'
+import { createCachingCurve } from '../protocol/caching-curve.ts'
 import { type PriceTypedData, computeStatementId, messageToStatementFields } from '../protocol/typed-data.ts'
 import { collectValidSignatures } from '../protocol/members/version-json.ts'
 import { NodeError, FUTURE_PRICE_MESSAGE } from './price-error.ts'

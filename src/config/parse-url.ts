@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { RpcUrlFromFile } from '../chain/rpc-url-file.ts'
 import { ConnectionStringError, parseConnectionString } from '../lib/connection-string.ts'
-import { findClosestName } from '../lib/nearest.ts'
+import { findClosestName } from '../lib/closest-name.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import { type Parser, rejectValue, allowFromFile, createIntegerParser, createListParser } from './parse.ts'
 

@@ -1,10 +1,10 @@
 import { getErrorCode } from '../lib/errors.ts'
 import { TextFileError } from '../lib/decode-text.ts'
 import { readTextFile } from '../lib/files.ts'
-import { findClosestName } from '../lib/nearest.ts'
+import { findClosestName } from '../lib/closest-name.ts'
 import { stripInvisible } from '../lib/text.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import { EXCHANGE_NAMES, isExchange, toSignedSource } from '../exchanges/exchanges.ts'
+import { EXCHANGE_NAMES, isExchange, toSignedSource } from '../sources/exchanges.ts'
 import { DEVIATION_SCALE, MAX_PAIRS } from '../protocol/network.ts'
 import { isValidName, isPair } from '../protocol/statement.ts'
 

@@ -1,4 +1,4 @@
-import { type BackoffOptions, computeRetryDelayMs } from '../lib/back-off.ts'
+import { type BackoffOptions, computeRetryDelayMs } from '../lib/backoff.ts'
 import type { Components } from '../lib/components.ts'
 import type { Observation } from '../protocol/price.ts'
 import type { Round } from '../protocol/statement.ts'

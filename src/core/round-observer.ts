@@ -1,10 +1,10 @@
 import { MAX_CO_SIGN_AHEAD_MS } from './consensus/timing.ts'
 import type { Components } from '../lib/components.ts'
-import { sleepUnlessAborted } from '../lib/back-off.ts'
+import { sleepUnlessAborted } from '../lib/backoff.ts'
 import { formatCount } from '../lib/text.ts'
 import type { Observation } from '../protocol/price.ts'
 import { type Round, getRoundAt } from '../protocol/statement.ts'
-import type { LocalPrices } from './own-prices.ts'
+import type { LocalPrices } from './local-prices.ts'
 import { type PairsByRound, getBaseCurrency } from './price-source.ts'
 
 const FIRST_RETRY_MS = 1_000

@@ -1,7 +1,7 @@
 import { getErrorMessage } from '../lib/errors.ts'
 import { FATAL_TABLE_ERROR_CODES, TableUnavailableError } from './consensus/price-rows.ts'
 import type { Components } from '../lib/components.ts'
-import { computeRetryDelayMs } from '../lib/back-off.ts'
+import { computeRetryDelayMs } from '../lib/backoff.ts'
 
 export interface TableOutageComponents extends Pick<Components, 'clock' | 'random' | 'counters' | 'logger'> {
   /** Called once when this node must not write to the table; the writer has stopped trying then. */

@@ -9,7 +9,7 @@ import {
   type WriteResult,
 } from './consensus/price-rows.ts'
 import { ROW_RETENTION_MS, MAX_LOST_ROWS_PER_QUERY, type PendingRows } from './consensus/pending-rows.ts'
-import { DAY_MS } from '../lib/moment.ts'
+import { DAY_MS } from '../lib/time.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import type { Hex } from '../protocol/hex.ts'
 import type { NetworkConstants } from '../protocol/network.ts'

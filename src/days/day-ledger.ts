@@ -23,7 +23,7 @@ import {
   getDaySigners,
 } from '../protocol/days/day-record.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
-import { createCachingCurve } from '../protocol/remember-signers.ts'
+import { createCachingCurve } from '../protocol/caching-curve.ts'
 import type { Curve, Secp256k1 } from '../protocol/signature.ts'
 import { getRoundAt } from '../protocol/statement.ts'
 import { DayAgreement, type DayAgreementOptions, MAX_LOST_DAYS } from './day-agreement.ts'

@@ -1,5 +1,5 @@
 import type { Components } from '../lib/components.ts'
-import { type BackoffOptions, computeRetryDelayMs, sleepUnlessAborted } from '../lib/back-off.ts'
+import { type BackoffOptions, computeRetryDelayMs, sleepUnlessAborted } from '../lib/backoff.ts'
 import { validateClientCertificate } from '../lib/client-certificate.ts'
 import { readTextFile } from '../lib/files.ts'
 import { followFile } from '../lib/follow-file.ts'

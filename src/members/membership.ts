@@ -15,7 +15,7 @@ import type { JoinRequest } from './join-requests.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
 import { isChainBlocked } from './next-version.ts'
 import type { SavedNetwork } from './saved-network.ts'
-import { getSignatureClaims } from './signed-changes.ts'
+import { getSignatureClaims } from './signature-claims.ts'
 
 /** The members of a network and what they decide on, as one node knows it. Names are text that others chose. */
 export interface Membership {

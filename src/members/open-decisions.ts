@@ -7,7 +7,7 @@ import { type SignedVersion, getElectors } from '../protocol/members/version-cha
 import type { JoinRequest } from './join-requests.ts'
 import { type PendingChange, getPendingChanges } from './membership.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
-import { describeChange, describeFaultTolerance, formatMember, getRecordSizeWarnings } from './network-text.ts'
+import { describeChange, describeFaultTolerance, formatMember, getRecordSizeWarnings } from './network-descriptions.ts'
 
 /** What the operator of a member has not decided yet. */
 export interface OpenDecisions {

@@ -1,8 +1,8 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
-import type { MetricsExporter } from '../api/node-routes.ts'
+import type { MetricsExporter } from '../api/routes/node-routes.ts'
 import type { Components } from '../lib/components.ts'
 import type { Labels, GaugeReading } from '../lib/measurements.ts'
-import { type DeclaredMetric, METRICS, validateMetricUse } from './metric-table.ts'
+import { type DeclaredMetric, METRICS, validateMetricUse } from './metric-definitions.ts'
 
 /** All that a node counts and measures, for Prometheus. */
 export interface Metrics extends MetricsExporter, Pick<Components, 'counters' | 'gauges' | 'histograms'> {

@@ -5,7 +5,7 @@ import type { Address } from '../protocol/address.ts'
 import { type ConstantsByRound, formatSignerLabel } from '../protocol/network.ts'
 import { formatPrice } from '../protocol/price.ts'
 import type { PriceStatement, StatementId } from '../protocol/statement.ts'
-import { REFUSAL_DESCRIPTIONS, formatAbsences, describeRefusal } from './refusal-text.ts'
+import { REFUSAL_DESCRIPTIONS, formatAbsences, describeRefusal } from './refusal-descriptions.ts'
 
 const GENERAL_ADVICE = 'check that enough nodes run and observe the same price'
 

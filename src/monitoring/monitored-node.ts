@@ -1,4 +1,4 @@
-import type { ClockMonitor } from '../core/consensus/clock-offset.ts'
+import type { ClockMonitor } from '../core/consensus/clock-monitor.ts'
 import type { Engine } from '../core/consensus/engine.ts'
 import type { Signer } from '../core/consensus/signer.ts'
 import type { TableWriter } from '../core/table-writer.ts'

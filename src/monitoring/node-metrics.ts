@@ -7,9 +7,9 @@ import { REFUSAL_REASONS } from '../protocol/refusal.ts'
 import { getRoundAt } from '../protocol/statement.ts'
 import { VERSION } from '../version.ts'
 import type { NodeView } from '../api/node-view.ts'
-import type { ApiJson } from '../api/schemas.ts'
+import type { ApiJson } from '../api/schemas/api-schemas.ts'
 import type { MonitoredNode } from './monitored-node.ts'
-import { isEdgeRefusal } from './refusal-text.ts'
+import { isEdgeRefusal } from './refusal-descriptions.ts'
 import { isReachableSigner } from './reachability.ts'
 
 type Source = ApiJson<'Network'>['sources'][number]

@@ -1,4 +1,4 @@
-import type { ApiJson } from '../api/schemas.ts'
+import type { ApiJson } from '../api/schemas/api-schemas.ts'
 import type { Clock } from '../lib/clock.ts'
 import { formatCount, formatList } from '../lib/text.ts'
 import type { KnownNode, NodeDirectory } from '../p2p/notices/node-directory.ts'

@@ -1,7 +1,7 @@
 import { getSourceDelayMs } from '../core/consensus/timing.ts'
 import type { Clock } from '../lib/clock.ts'
 import { formatCount, formatUtcTime } from '../lib/text.ts'
-import { formatSource } from '../exchanges/exchanges.ts'
+import { formatSource } from '../sources/exchanges.ts'
 import { type ConstantsByRound, type NetworkConstants, getConstantsAtTime } from '../protocol/network.ts'
 import type { MonitoredNode } from './monitored-node.ts'
 

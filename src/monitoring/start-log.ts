@@ -4,7 +4,7 @@ import type { Components } from '../lib/components.ts'
 import type { Logger } from '../lib/logger.ts'
 import { formatFaultTolerance, formatPlannedFaultTolerance, getMinSafeQuorum } from '../members/fault-tolerance.ts'
 import { formatCount, formatUtcTime } from '../lib/text.ts'
-import { formatSource } from '../exchanges/exchanges.ts'
+import { formatSource } from '../sources/exchanges.ts'
 import {
   type ConstantsByRound,
   getConstantsAtTime,

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import type { WaitingRoomComponents } from '../api/api-server.ts'
-import type { ListenAddress } from '../api/http-app.ts'
+import type { ListenAddress } from '../api/server/http-server.ts'
 import type { NodeView } from '../api/node-view.ts'
 import type { Config } from '../config/config.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'

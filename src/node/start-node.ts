@@ -9,7 +9,7 @@ import { type NodeComponents, type NodeContext, type RunningNode, loadCurve } fr
 import { lockNodeDirectory } from './data-directory.ts'
 import { serveNode } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
-import { enterNetwork } from './open-network.ts'
+import { enterNetwork } from './enter-network.ts'
 import { createBusyCheck } from './load-monitor.ts'
 import { joinPeers } from './peers.ts'
 import { Shutdown } from './shutdown.ts'
@@ -31,7 +31,7 @@ export async function startNode(
   try {
     // A configured address must be free, before anything is created on disk.
     if (config.httpAddress.kind === 'exact') {
-      const { assertAddressAvailable: requireAddress } = await import('../api/http-app.ts')
+      const { assertAddressAvailable: requireAddress } = await import('../api/server/http-server.ts')
       await requireAddress(config.httpAddress)
     }
   } catch (error) {

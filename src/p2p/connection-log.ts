@@ -1,4 +1,4 @@
-import type { RetrySchedule } from '../lib/back-off.ts'
+import type { RetrySchedule } from '../lib/backoff.ts'
 import type { Logger } from '../lib/logger.ts'
 
 /** Nodes that start together fail to reach each other at first: only what lasts longer is worth a warning. */

@@ -1,5 +1,5 @@
 import type { Components } from '../lib/components.ts'
-import { RetrySchedule, type BackoffOptions } from '../lib/back-off.ts'
+import { RetrySchedule, type BackoffOptions } from '../lib/backoff.ts'
 
 export const PEER_RETRY: BackoffOptions = { firstMs: 500, capMs: 60_000 }
 /** Known peers; anybody can invent more. */

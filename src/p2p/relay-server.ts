@@ -4,7 +4,7 @@ import { bytes, field, message, optional, repeated, uint32, uint64 } from '../li
 import { type BucketOptions, TokenBuckets } from '../lib/token-bucket.ts'
 import { equalBytes } from '../protocol/hex.ts'
 import type { HostComponents } from './host.ts'
-import { bridgeStreams } from './join-streams.ts'
+import { bridgeStreams } from './bridge-streams.ts'
 import { createMessageStream } from './message-stream.ts'
 
 /** Peers that speak one of these belong to a network of this software. */

@@ -1,14 +1,14 @@
-import { DAY_MS } from '../lib/moment.ts'
+import { DAY_MS } from '../lib/time.ts'
 import { formatCount, formatList } from '../lib/text.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import { findUnit } from './assets.ts'
-import { formatGrouped, sumDecimals } from './money.ts'
-import type { OtherRow, PaymentTable } from './payments.ts'
-import { quoteArgument } from './questions.ts'
+import { findUnit } from './cells/assets.ts'
+import { formatGrouped, sumDecimals } from './cells/money.ts'
+import type { OtherRow, PaymentTable } from './mapping/apply-mapping.ts'
+import { quoteArgument } from './mapping/questions.ts'
 import type { PaymentFile } from './read-files.ts'
-import { type AmountColumn, isMainAmount } from './read-rows.ts'
-import { formatRowNumbers, hasContent } from './table.ts'
-import type { UnvaluedRow, ValuedPayments } from './value-payments.ts'
+import { type AmountColumn, isMainAmount } from './mapping/read-rows.ts'
+import { formatRowNumbers, hasContent } from './files/table.ts'
+import type { UnvaluedRow, ValuedPayments } from './valuation/value-payments.ts'
 
 /** Longer lists are cut off. The valued table has every row's reason. */
 const MAX_LISTED = 8

@@ -1,13 +1,13 @@
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import type { PaymentPriceSource } from './day-prices.ts'
-import type { MappingFile } from './mapping-file.ts'
-import { USDC_CONVERSION_MESSAGE, readOfficialRates } from './official-rates.ts'
-import type { Answers } from './questions.ts'
+import type { PaymentPriceSource } from './valuation/day-prices.ts'
+import type { MappingFile } from './mapping/mapping-file.ts'
+import { USDC_CONVERSION_MESSAGE, readOfficialRates } from './valuation/official-rates.ts'
+import type { Answers } from './mapping/questions.ts'
 import { type PaymentFile, readPaymentFiles } from './read-files.ts'
 import { type PaymentSummary, describeFile, summarizePayments } from './summary.ts'
-import type { NamedBytes } from './table-file.ts'
-import { TableError } from './table.ts'
-import { type ValuedPayments, valuePayments } from './value-payments.ts'
+import type { NamedBytes } from './files/table-file.ts'
+import { TableError } from './files/table.ts'
+import { type ValuedPayments, valuePayments } from './valuation/value-payments.ts'
 
 /** What the command and the page know of the network, and what the user wants. */
 export interface ValueRequest extends Omit<PaymentPriceSource, 'pair'> {

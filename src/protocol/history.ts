@@ -1,5 +1,5 @@
 import { sha256 } from '@noble/hashes/sha2.js'
-import { DAY_MS } from '../lib/moment.ts'
+import { DAY_MS } from '../lib/time.ts'
 import { type Hex, fromHex, toHex } from './hex.ts'
 import type { Attestation, StatementId } from './statement.ts'
 

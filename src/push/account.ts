@@ -7,7 +7,7 @@ import type { SecretValue } from '../lib/secret-value.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
 import type { Block, Chain } from './chain.ts'
-import { SignedTransactions } from './signed-pushes.ts'
+import { SignedTransactions } from './signed-transactions.ts'
 
 /** After this time, a transaction that is in no block is replaced, milliseconds: two or three blocks of Ethereum. */
 const REPLACE_AFTER_MS = 30_000

@@ -1,6 +1,6 @@
 import { ChainError, isQuantity } from '../chain/chain-client.ts'
 import type { Clock } from '../lib/clock.ts'
-import { DAY_MS, HOUR_MS } from '../lib/moment.ts'
+import { DAY_MS, HOUR_MS } from '../lib/time.ts'
 import { type Block, type Chain, formatBlockTag } from './chain.ts'
 import type { FeedContract } from './feed-contract.ts'
 import type { FeedEvents } from './feed-events.ts'

@@ -1,7 +1,7 @@
 import { ChainError } from '../chain/chain-client.ts'
 import type { VerifiedPrice } from '../client/client.d.ts'
 import type { Instant } from '../lib/clock.ts'
-import { DAY_MS } from '../lib/moment.ts'
+import { DAY_MS } from '../lib/time.ts'
 import type { Address } from '../protocol/address.ts'
 import { type Hex, fromHex } from '../protocol/hex.ts'
 import { DEVIATION_SCALE } from '../protocol/network.ts'

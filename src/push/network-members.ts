@@ -8,7 +8,7 @@ import { type VersionChain, createRulesByRound } from '../protocol/members/versi
 import { parseAndVerifySignature } from '../protocol/members/version-json.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
 import { recoverAddress } from '../protocol/recover-address.ts'
-import { createCachingCurve } from '../protocol/remember-signers.ts'
+import { createCachingCurve } from '../protocol/caching-curve.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { FeedConstants, FeedSigners } from './feed-contract.ts'
 import type { FeedComponents } from './feed-state.ts'

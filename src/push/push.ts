@@ -1,6 +1,6 @@
 import { ChainClient, ChainError } from '../chain/chain-client.ts'
 import { latestPrice } from '../client/index.ts'
-import { sleepUnlessAborted } from '../lib/back-off.ts'
+import { sleepUnlessAborted } from '../lib/backoff.ts'
 import { systemClock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
 import { getOrInsert } from '../lib/memoize.ts'

@@ -1,4 +1,4 @@
-import { HOUR_MS } from '../lib/moment.ts'
+import { HOUR_MS } from '../lib/time.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
 
 // A feed accepts any signed price that is younger than its submission window, which the contract calls `maxAge`. Whoever

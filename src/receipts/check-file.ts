@@ -18,7 +18,7 @@ import {
   type DatedRecord,
   type TimestampVerifierOptions,
   verifyRecordTimestamps,
-} from '../protocol/stamps/verify-stamps.ts'
+} from '../protocol/timestamps/verify-timestamps.ts'
 import { describeDifference } from './describe-findings.ts'
 import type { FileInfo } from './file-data.ts'
 import { readJsonProof } from './json-proof.ts'

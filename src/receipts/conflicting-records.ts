@@ -1,4 +1,4 @@
-import type { DatedRecord } from '../protocol/stamps/verify-stamps.ts'
+import type { DatedRecord } from '../protocol/timestamps/verify-timestamps.ts'
 
 /** The record of a day, and the file or directory in which it was found. */
 export interface FoundRecord extends DatedRecord {

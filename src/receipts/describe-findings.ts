@@ -1,5 +1,5 @@
 /** The messages that `verify` and `/check` share. Each can follow a colon. No verdict depends on their wording. */
-import { formatLocalTime } from '../lib/moment.ts'
+import { formatLocalTime } from '../lib/time.ts'
 import { formatUtcTime } from '../lib/text.ts'
 import type { PageDifference } from '../protocol/proofs/file-prices.ts'
 import type { PriceList } from '../protocol/proofs/price-list.ts'

@@ -1,6 +1,6 @@
 /** Verifies the data blocks of a file that has a format number. Writers and the checker both use it. */
 import { InvalidDataError } from '../lib/errors.ts'
-import { isKnownTimeZone, parseTime } from '../lib/moment.ts'
+import { isKnownTimeZone, parseTime } from '../lib/time.ts'
 import { tryParseJson } from '../lib/text.ts'
 import type { PriceDayProof } from '../protocol/days/day-proof.ts'
 import { parsePrice } from '../protocol/price.ts'

@@ -1,5 +1,5 @@
 import { type FilePrices, type PageDifference, getNetwork } from '../protocol/proofs/file-prices.ts'
-import type { DatedRecord } from '../protocol/stamps/verify-stamps.ts'
+import type { DatedRecord } from '../protocol/timestamps/verify-timestamps.ts'
 import { comparePage } from './compare-page.ts'
 import { type DataBlocks, findBlocks } from './data-blocks.ts'
 import { type FileInfo, FILE_KINDS, readFileInfo, verifyFileData } from './file-data.ts'

@@ -4,7 +4,7 @@ import { isErr } from '../lib/result.ts'
 import { tryParseJson } from '../lib/text.ts'
 import { type VersionChain, validateChain, getElectors } from '../protocol/members/version-chain.ts'
 import { parseVersionChain, toSignedVersionJson } from '../protocol/members/version-json.ts'
-import type { TrustSettings } from './validation-data.ts'
+import type { TrustSettings } from './trust-settings.ts'
 
 export interface VerifiedVersions {
   /** Empty for a statically configured network. */

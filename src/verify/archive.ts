@@ -31,7 +31,7 @@ import {
 } from '../protocol/days/verify-day.ts'
 import { collectValidSignatures } from '../protocol/members/version-json.ts'
 import { listSignatures, inferIntervalSeconds } from '../protocol/statement.ts'
-import { type TrustSettings, createTrustedDayRules } from './validation-data.ts'
+import { type TrustSettings, createTrustedDayRules } from './trust-settings.ts'
 
 /**
  * Verifies signed days as files, wherever they come from. Each file is made again from what was verified, so that nothing in it

@@ -19,7 +19,7 @@ import {
   buildFindConflictsSql,
   buildFindRowsByIdSql,
   buildReadRowsSql,
-} from './rows.ts'
+} from './row-sql.ts'
 import type { InvalidRow } from './validate-row.ts'
 
 export type RowReader = ReturnType<typeof createRowReader>

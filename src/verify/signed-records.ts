@@ -17,9 +17,9 @@ import type { Hex } from '../protocol/hex.ts'
 import type { Curve } from '../protocol/signature.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { ListedRecord, RowReader } from './row-reader.ts'
-import type { RawRow } from './rows.ts'
+import type { RawRow } from './row-sql.ts'
 import type { InvalidRow, RowProblemCode } from './validate-row.ts'
-import { type TrustSettings, createTrustedDayRules } from './validation-data.ts'
+import { type TrustSettings, createTrustedDayRules } from './trust-settings.ts'
 
 /** What differs from the signed record of a day. */
 export interface DayProblem {

@@ -2,11 +2,11 @@ import { getErrorMessage } from '../lib/errors.ts'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import type { Components } from '../lib/components.ts'
 import { raceSignal } from '../lib/async.ts'
-import { computeRetryDelayMs } from '../lib/back-off.ts'
+import { computeRetryDelayMs } from '../lib/backoff.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
 import type { BlockRange, RowReader } from './row-reader.ts'
-import { ROW_TABLES, type RawRow, type RowTable } from './rows.ts'
+import { ROW_TABLES, type RawRow, type RowTable } from './row-sql.ts'
 import { type ExpectedRules, type InvalidRow, findInvalidRows } from './validate-row.ts'
 
 export interface TableAuditComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {

@@ -9,7 +9,7 @@ import { type PriceProblem, type PriceRules, findInvalidFields, findPriceProblem
 import { type Secp256k1, type SignatureFault, recoverSigner } from '../protocol/signature.ts'
 import { type Attestation, type PriceStatement, type StatementId, isStatementId } from '../protocol/statement.ts'
 import { computeStatementId } from '../protocol/typed-data.ts'
-import type { ROW_CONFLICTS, RawRow, RowLocation } from './rows.ts'
+import type { ROW_CONFLICTS, RawRow, RowLocation } from './row-sql.ts'
 
 /** Values that can be malformed. */
 type RowValue = 'id' | 'price' | 'proposer' | 'network' | 'pair' | 'round' | 'source' | 'time' | 'signer' | 'signature'

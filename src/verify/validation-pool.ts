@@ -2,9 +2,9 @@ import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { PACKAGE_DIRECTORY } from '../version.ts'
-import type { RawRow, RowTable } from './rows.ts'
+import type { RawRow, RowTable } from './row-sql.ts'
 import type { InvalidRow } from './validate-row.ts'
-import type { TrustSettings } from './validation-data.ts'
+import type { TrustSettings } from './trust-settings.ts'
 
 const WORKER = join(PACKAGE_DIRECTORY, 'dist/validation-worker.js')
 

@@ -6,10 +6,10 @@ import {
   getFirstRoundOfDay,
   getDayStartMs,
 } from '../protocol/days/day-record.ts'
-import type { UndatedRecord } from '../protocol/stamps/verify-stamps.ts'
+import type { UndatedRecord } from '../protocol/timestamps/verify-timestamps.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { DayRow, RowReader } from './row-reader.ts'
-import type { RowRange } from './rows.ts'
+import type { RowRange } from './row-sql.ts'
 import type { DayProblem, SignedRecords } from './signed-records.ts'
 
 /** The signed days of a network. */

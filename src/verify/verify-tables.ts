@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import type { RowReader } from './row-reader.ts'
-import { ROW_TABLES, type RawRow, type RowRange, type RowTable } from './rows.ts'
+import { ROW_TABLES, type RawRow, type RowRange, type RowTable } from './row-sql.ts'
 import type { InvalidRow } from './validate-row.ts'
 
 export interface VerifiedTables {

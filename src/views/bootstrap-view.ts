@@ -1,5 +1,5 @@
-import { roundOrNull } from '../api/price-json.ts'
-import type { ApiJson } from '../api/schemas.ts'
+import { roundOrNull } from '../api/formats/price-json.ts'
+import type { ApiJson } from '../api/schemas/api-schemas.ts'
 import type { NodeDirectory } from '../p2p/notices/node-directory.ts'
 import type { StatusReceiver } from '../p2p/notices/status-receiver.ts'
 import { type NetworkViewOptions, type RunningView, createNetworkView } from './network-view.ts'

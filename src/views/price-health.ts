@@ -1,4 +1,4 @@
-import type { ApiJson } from '../api/schemas.ts'
+import type { ApiJson } from '../api/schemas/api-schemas.ts'
 import { getPriceExpectedAtMs } from '../core/consensus/timing.ts'
 import type { NodeActivity } from '../core/events.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
@@ -19,8 +19,8 @@ import type { Address } from '../protocol/address.ts'
 import { type ConstantsByRound, getConstantsAtTime, formatSignerLabel } from '../protocol/network.ts'
 import { type Round, getRoundAt } from '../protocol/statement.ts'
 import { describeRoundFailure } from './explanation-text.ts'
-import type { RoundExplainer } from './round-explanation.ts'
-import type { StatementExplainer } from './statement-explanation.ts'
+import type { RoundExplainer } from './round-explainer.ts'
+import type { StatementExplainer } from './statement-explainer.ts'
 
 /** A health check waits this long for the database, which is well within the timeouts of monitors. */
 const CHECK_TIMEOUT_MS = 2_000

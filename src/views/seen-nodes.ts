@@ -1,5 +1,5 @@
-import { roundOrNull, formatApiTime } from '../api/price-json.ts'
-import type { ApiJson } from '../api/schemas.ts'
+import { roundOrNull, formatApiTime } from '../api/formats/price-json.ts'
+import type { ApiJson } from '../api/schemas/api-schemas.ts'
 import { MAX_CO_SIGN_AHEAD_MS } from '../core/consensus/timing.ts'
 import type { Clock } from '../lib/clock.ts'
 import { RecentMap } from '../lib/recent-map.ts'

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
 import { readFile, readdir } from 'node:fs/promises'
 import { extname, join } from 'node:path'
-import { BROWSER_PEER_HEADERS } from '../api/access-control.ts'
-import { GZIP_HEADERS, type StaticFile, createStaticFile } from '../api/static-files.ts'
+import { BROWSER_PEER_HEADERS } from '../api/server/access-control.ts'
+import { GZIP_HEADERS, type StaticFile, createStaticFile } from '../api/server/static-files.ts'
 import { PACKAGE_DIRECTORY } from '../version.ts'
 
 /** Made by scripts/build.ts from `page/`, `dashboard/` and `value/`. */

@@ -3,22 +3,32 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import type { Page } from 'playwright-core'
-import type { ApiJson } from '../../src/api/schemas.ts'
+import type { ApiJson } from '../../src/api/schemas/api-schemas.ts'
 import type { SignedVersion, VersionChain } from '../../src/protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { createClosesPage, createReceipt } from '../../src/receipts/write-file.ts'
-import { edit, readVector } from '../helpers/check-files.ts'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
-import { PHONE, accessibilityProblems, overflowOf, takeScreenshot } from '../helpers/dashboard-browser.ts'
+import { edit, readVector } from '../helpers/receipts/check-files.ts'
+import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { PHONE, accessibilityProblems, overflowOf, takeScreenshot } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
-import { VERSION, getSampleFile, proveCloses } from '../helpers/price-files.ts'
-import { runCli } from '../helpers/run-cli.ts'
-import { proveByDay } from '../helpers/signed-days.ts'
-import { INTERVAL_MS, alice, attest, bob, carol, dave, price, statement, testSigner } from '../helpers/statements.ts'
+import { VERSION, getSampleFile, proveCloses } from '../helpers/receipts/price-files.ts'
+import { runCli } from '../helpers/cli/run-cli.ts'
+import { proveByDay } from '../helpers/protocol/signed-days.ts'
+import {
+  INTERVAL_MS,
+  alice,
+  attest,
+  bob,
+  carol,
+  dave,
+  price,
+  statement,
+  testSigner,
+} from '../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
-import { FakeNode, startApi } from '../helpers/test-api.ts'
+import { FakeNode, startApi } from '../helpers/api/test-api.ts'
 import { TIMEOUT_MS } from '../helpers/until.ts'
-import { TEST_CHAIN, firstVersion, nextVersion } from '../helpers/version-chains.ts'
+import { TEST_CHAIN, firstVersion, nextVersion } from '../helpers/members/version-chains.ts'
 
 const SIGNERS = [alice, bob, carol].map(({ address }) => address)
 

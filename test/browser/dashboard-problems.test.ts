@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { Browser } from 'playwright-core'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
-import { PHONE, accessibilityProblems, openDashboard, overflowOf } from '../helpers/dashboard-browser.ts'
-import { SampleNetwork } from '../helpers/sample-network.ts'
+import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { PHONE, accessibilityProblems, openDashboard, overflowOf } from '../helpers/browser/dashboard-browser.ts'
+import { SampleNetwork } from '../helpers/browser/sample-network.ts'
 
 const LAPTOP = { width: 1_280, height: 800 }
 

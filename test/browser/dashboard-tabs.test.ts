@@ -1,9 +1,9 @@
 import { after, before, describe, it } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
-import { loadDashboard, serveDashboard, watchDashboard } from '../helpers/dashboard-browser.ts'
+import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { loadDashboard, serveDashboard, watchDashboard } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
-import { SampleNetwork } from '../helpers/sample-network.ts'
+import { SampleNetwork } from '../helpers/browser/sample-network.ts'
 import { TIMEOUT_MS } from '../helpers/until.ts'
 
 async function shows(page: Page, price: string): Promise<void> {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { Browser } from 'playwright-core'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
-import { accessibilityProblems, openDashboard } from '../helpers/dashboard-browser.ts'
-import { type Member, SampleNetwork } from '../helpers/sample-network.ts'
+import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { accessibilityProblems, openDashboard } from '../helpers/browser/dashboard-browser.ts'
+import { type Member, SampleNetwork } from '../helpers/browser/sample-network.ts'
 
 describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
   let browser: Browser

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
-import { PHONE, accessibilityProblems, overflowOf, openDashboard } from '../helpers/dashboard-browser.ts'
-import { SampleNetwork } from '../helpers/sample-network.ts'
-import { INTERVAL_MS } from '../helpers/statements.ts'
+import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { PHONE, accessibilityProblems, overflowOf, openDashboard } from '../helpers/browser/dashboard-browser.ts'
+import { SampleNetwork } from '../helpers/browser/sample-network.ts'
+import { INTERVAL_MS } from '../helpers/protocol/statements.ts'
 
 const ON_PHONE: BrowserContextOptions = { viewport: PHONE, hasTouch: true, timezoneId: 'Asia/Kolkata' }
 

@@ -1,5 +1,5 @@
 import process from 'node:process'
-import { SERVER_URL, startTestServer, type TestServer } from './postgres-server.ts'
+import { SERVER_URL, startTestServer, type TestServer } from './db/postgres-server.ts'
 
 let server: TestServer | undefined
 

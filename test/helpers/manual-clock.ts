@@ -1,4 +1,4 @@
-import { sleepOnClock } from '../../simulation/timer-sleep.ts'
+import { sleepOnClock } from '../../simulation/runtime/timer-sleep.ts'
 import type { Clock, Instant } from '../../src/lib/clock.ts'
 
 /**

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, after, before, describe, it } from 'node:test'
 import type { Browser } from 'playwright-core'
 import type { Address } from '../../src/protocol/address.ts'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/chromium.ts'
+import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
 import {
   DESKTOP,
   type OpenedDashboard,
@@ -14,9 +14,9 @@ import {
   openDashboard,
   overflowOf,
   takeScreenshot,
-} from '../helpers/dashboard-browser.ts'
+} from '../helpers/browser/dashboard-browser.ts'
 import { textOf } from '../helpers/documents.ts'
-import { type Member, SampleNetwork } from '../helpers/sample-network.ts'
+import { type Member, SampleNetwork } from '../helpers/browser/sample-network.ts'
 
 const HOSTILE = '<img src=x onerror="document.title=\'taken\'"><script>document.title="taken"</script>'
 

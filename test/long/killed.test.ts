@@ -1,8 +1,8 @@
 import { describe, it } from 'node:test'
-import { killAtRandom } from '../helpers/cluster-faults.ts'
-import { checkCluster } from '../helpers/cluster-checks.ts'
-import { createTestDatabase } from '../helpers/postgres.ts'
-import { createProcessCluster } from '../helpers/process-cluster.ts'
+import { killAtRandom } from '../helpers/cluster/cluster-faults.ts'
+import { checkCluster } from '../helpers/cluster/cluster-checks.ts'
+import { createTestDatabase } from '../helpers/db/postgres.ts'
+import { createProcessCluster } from '../helpers/cluster/process-cluster.ts'
 import { seededRandom } from '../helpers/seeded-random.ts'
 
 const NODES = 5

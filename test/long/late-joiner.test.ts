@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { addNode } from '../helpers/cluster-faults.ts'
-import { checkCluster } from '../helpers/cluster-checks.ts'
-import { createProcessCluster } from '../helpers/process-cluster.ts'
-import { createTestDatabase } from '../helpers/postgres.ts'
+import { addNode } from '../helpers/cluster/cluster-faults.ts'
+import { checkCluster } from '../helpers/cluster/cluster-checks.ts'
+import { createProcessCluster } from '../helpers/cluster/process-cluster.ts'
+import { createTestDatabase } from '../helpers/db/postgres.ts'
 
 const NODES = 5
 /** Many more than gossipsub keeps for retransmission. */

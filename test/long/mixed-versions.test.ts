@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
-import { startCoinbaseMock } from '../helpers/coinbase-mock.ts'
+import { startCoinbaseMock } from '../helpers/sources/coinbase-mock.ts'
 import { defer } from '../helpers/defer.ts'
-import { MemberMachine } from '../helpers/mixed-network.ts'
-import { createTestDatabase } from '../helpers/postgres.ts'
-import { type Program, THIS_VERSION, buildRelease } from '../helpers/release.ts'
+import { MemberMachine } from '../helpers/cluster/mixed-network.ts'
+import { createTestDatabase } from '../helpers/db/postgres.ts'
+import { type Program, THIS_VERSION, buildRelease } from '../helpers/cluster/release.ts'
 import { until } from '../helpers/until.ts'
 
 const INTERVAL_MS = 4_000

@@ -1,5 +1,5 @@
 import { describe, it } from 'node:test'
-import { reachQuorumBehindNat } from '../helpers/nat-quorum.ts'
+import { reachQuorumBehindNat } from '../helpers/cluster/nat-quorum.ts'
 
 describe('signers behind IPv6 routers with a public bootstrap node', { timeout: 300_000 }, () => {
   it('reach a quorum of all three in a private network', (t) =>

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { pauseNode } from '../helpers/cluster-faults.ts'
-import { checkCluster } from '../helpers/cluster-checks.ts'
-import { createTestDatabase } from '../helpers/postgres.ts'
-import { createProcessCluster } from '../helpers/process-cluster.ts'
+import { pauseNode } from '../helpers/cluster/cluster-faults.ts'
+import { checkCluster } from '../helpers/cluster/cluster-checks.ts'
+import { createTestDatabase } from '../helpers/db/postgres.ts'
+import { createProcessCluster } from '../helpers/cluster/process-cluster.ts'
 
 /** Longer than the co-sign window, the collect window, and all timeouts of libp2p and Postgres. */
 const ROUNDS = 25

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type CommandComponents, runCommand } from '../../simulation/command.ts'
-import { formatCommand, parseOptions, getScenarioOptions } from '../../simulation/options.ts'
-import { createProgressBar } from '../../src/cli/progress-bar.ts'
+import { type CommandComponents, runCommand } from '../../simulation/cli/command.ts'
+import { formatCommand, parseOptions, getScenarioOptions } from '../../simulation/cli/options.ts'
+import { createProgressBar } from '../../src/cli/output/progress-bar.ts'
 import type { RunSummary } from '../../simulation/run-summary.ts'
 import { runScenario } from '../../simulation/run-summary.ts'
-import { shrinkScenario } from '../../simulation/campaign.ts'
+import { shrinkScenario } from '../../simulation/cli/campaign.ts'
 import { ALL_FAULTS, FAULTS, type ScenarioOptions } from '../../simulation/scenario.ts'
-import { INVARIANTS } from '../../simulation/violation.ts'
+import { INVARIANTS } from '../../simulation/checks/violation.ts'
 
 function atWork(written: string[], errors: string[]): CommandComponents {
   return {

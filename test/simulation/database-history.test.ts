@@ -1,6 +1,6 @@
-import { SimulatedDatabase } from '../../simulation/database.ts'
+import { SimulatedDatabase } from '../../simulation/database/database.ts'
 import type { PriceRow, PriceTable } from '../../src/core/consensus/price-rows.ts'
-import { describePriceHistory } from '../helpers/price-history-contract.ts'
+import { describePriceHistory } from '../helpers/db/price-history-contract.ts'
 
 const WRITER = 0
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { runScenario } from '../../simulation/run-summary.ts'
 import type { Guard } from '../../simulation/simulation.ts'
-import type { Invariant } from '../../simulation/violation.ts'
+import type { Invariant } from '../../simulation/checks/violation.ts'
 
 const CASES: readonly { readonly guard: Guard; readonly what: string; readonly finds: Invariant }[] = [
   { guard: 'sync', what: 'does not wait for fsync', finds: 'signed-once' },

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { createRandomStreams } from '../../simulation/random-streams.ts'
+import { createRandomStreams } from '../../simulation/runtime/random-streams.ts'
 import { ALL_FAULTS } from '../../simulation/scenario.ts'
-import { type DaySimulationResult, simulateDays } from '../../simulation/signed-days.ts'
+import { type DaySimulationResult, simulateDays } from '../../simulation/days/day-simulation.ts'
 
 /** Four signers. `npm run simulate` runs many more seeds. */
 function run(seed: number, options: Partial<Parameters<typeof simulateDays>[1]>): Promise<DaySimulationResult> {

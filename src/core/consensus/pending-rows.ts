@@ -1,5 +1,5 @@
 import type { Components } from '../../lib/components.ts'
-import { DAY_MS } from '../../lib/moment.ts'
+import { DAY_MS } from '../../lib/time.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
 import { type StatementId, isQuorum, getRoundAt } from '../../protocol/statement.ts'

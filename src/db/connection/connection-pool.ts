@@ -3,7 +3,7 @@ import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import type { Components } from '../../lib/components.ts'
 import { getErrorCode } from '../../lib/errors.ts'
 import { closeClient, connectDatabase } from './connection.ts'
-import { toUnavailableError } from './database-fault.ts'
+import { toUnavailableError } from './database-errors.ts'
 import { describeDatabase } from './database-target.ts'
 import { findLockHolder } from './lock-holder.ts'
 

@@ -5,7 +5,7 @@ import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { type ConnectionSettings, ConnectionStringError } from '../../lib/connection-string.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { findPasswordInFile, createTlsOptions } from './credentials.ts'
-import { MissingPasswordError, TlsError, toUnavailableError, requiresTls } from './database-fault.ts'
+import { MissingPasswordError, TlsError, toUnavailableError, requiresTls } from './database-errors.ts'
 import { type DatabaseServer, type DatabaseTarget, resolveDatabaseTarget } from './database-target.ts'
 
 const CONNECT_TIMEOUT_MS = 10_000

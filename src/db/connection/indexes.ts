@@ -3,7 +3,7 @@ import type { Client } from 'pg'
 import { raceSignal } from '../../lib/async.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { connectDatabase } from './connection.ts'
-import { toUnavailableError } from './database-fault.ts'
+import { toUnavailableError } from './database-errors.ts'
 
 /**
  * Indexes that only make queries faster. A new database gets them with its tables. In a large one each takes minutes, so

@@ -6,7 +6,7 @@ import { resolve } from 'node:path'
 import process from 'node:process'
 import { text } from 'node:stream/consumers'
 import { poll } from '../../lib/async.ts'
-import { sleepUnlessAborted } from '../../lib/back-off.ts'
+import { sleepUnlessAborted } from '../../lib/backoff.ts'
 import type { Components } from '../../lib/components.ts'
 import { getErrorCode } from '../../lib/errors.ts'
 import { findFreePort } from '../../lib/free-port.ts'
@@ -24,7 +24,7 @@ import {
   requireDataOwnership,
   requirePermissionSupport,
 } from './data-directory.ts'
-import { exportRowsForUpgrade, importRowsAfterUpgrade } from './earlier-data.ts'
+import { exportRowsForUpgrade, importRowsAfterUpgrade } from './major-upgrade.ts'
 import { Lease, spawnServer } from './lease.ts'
 import { type Postmaster, findPostmaster, removeStalePidFile } from './postmaster.ts'
 

@@ -1,5 +1,5 @@
 import type { QueryResultRow } from 'pg'
-import { getCurrentTimeZoneName } from '../../lib/moment.ts'
+import { getCurrentTimeZoneName } from '../../lib/time.ts'
 import type { Address } from '../../protocol/address.ts'
 import { selectMedianStatement } from '../../protocol/median-statement.ts'
 import { isPriceParseError, parsePrice } from '../../protocol/price.ts'

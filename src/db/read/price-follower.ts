@@ -1,5 +1,5 @@
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { sleepUnlessAborted } from '../../lib/back-off.ts'
+import { sleepUnlessAborted } from '../../lib/backoff.ts'
 import type { Components } from '../../lib/components.ts'
 import { splitIntoChunks } from '../../lib/lists.ts'
 import { RecentMap } from '../../lib/recent-map.ts'

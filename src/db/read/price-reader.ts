@@ -1,4 +1,4 @@
-import type { DailyHours } from '../../lib/moment.ts'
+import type { DailyHours } from '../../lib/time.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { Round, StatementId } from '../../protocol/statement.ts'
 import type { StoredRow } from '../write/stored-row.ts'

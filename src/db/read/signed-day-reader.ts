@@ -23,7 +23,7 @@ import type { ListedDay } from '../../protocol/days/verify-day.ts'
 import { toHex } from '../../protocol/hex.ts'
 import { computeMerkleRoot } from '../../protocol/days/merkle-tree.ts'
 import { isPriceParseError, integerToPrice } from '../../protocol/price.ts'
-import { type TimestampSource, findTimestamps } from '../../protocol/stamps/day-stamps.ts'
+import { type TimestampSource, findTimestamps } from '../../protocol/timestamps/day-timestamps.ts'
 import type { Attestation, Round, StatementId } from '../../protocol/statement.ts'
 import { type PriceTypedData, computeStatementId } from '../../protocol/typed-data.ts'
 import {

@@ -8,7 +8,7 @@ import {
   type WriteResult,
 } from '../../core/consensus/price-rows.ts'
 import type { DayTable } from '../../days/day-ledger.ts'
-import type { VerifiedTimestamp, TimestampTable } from '../../days/day-stamper.ts'
+import type { VerifiedTimestamp, TimestampTable } from '../../days/day-timestamper.ts'
 import type { IncompleteRound, RoundsTable } from '../../days/incomplete-rounds.ts'
 import type { RoundStatements } from '../../days/open-days.ts'
 import { type StoredDay, toStoredDayJson } from '../../protocol/days/day-json.ts'

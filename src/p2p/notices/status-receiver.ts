@@ -1,4 +1,4 @@
-import { ClockMonitor } from '../../core/consensus/clock-offset.ts'
+import { ClockMonitor } from '../../core/consensus/clock-monitor.ts'
 import type { NodeActivity } from '../../core/events.ts'
 import type { Validator } from '../../core/gossip/inbox.ts'
 import type { Sender } from '../../core/gossip/peer-scores.ts'

@@ -1,5 +1,5 @@
 import { InvalidDataError } from '../../lib/errors.ts'
-import { DAY_MS } from '../../lib/moment.ts'
+import { DAY_MS } from '../../lib/time.ts'
 import { parseIsoTime, formatUtcTime } from '../../lib/text.ts'
 import { isHash } from '../hex.ts'
 import { isSimulatedNetwork } from '../network.ts'

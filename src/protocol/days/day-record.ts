@@ -1,6 +1,6 @@
 import { groupBy } from '../../lib/group-by.ts'
 import { memoize } from '../../lib/memoize.ts'
-import { DAY_MS } from '../../lib/moment.ts'
+import { DAY_MS } from '../../lib/time.ts'
 import { formatUtcTime } from '../../lib/text.ts'
 import type { Address } from '../address.ts'
 import { type DataToSign, Struct, hashString } from '../eip712.ts'

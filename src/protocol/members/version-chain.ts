@@ -1,4 +1,4 @@
-import { DAY_MS } from '../../lib/moment.ts'
+import { DAY_MS } from '../../lib/time.ts'
 import { type Err } from '../../lib/result.ts'
 import type { Address } from '../address.ts'
 import type { ConstantsByRound, NetworkConstants } from '../network.ts'

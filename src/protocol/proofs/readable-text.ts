@@ -1,4 +1,4 @@
-import { formatLocalTime, parseTime } from '../../lib/moment.ts'
+import { formatLocalTime, parseTime } from '../../lib/time.ts'
 import { formatCount, formatList } from '../../lib/text.ts'
 import type { Address } from '../address.ts'
 import type { Member } from '../members/network-version.ts'

@@ -8,7 +8,7 @@ import {
   formatLocalTime,
   getNextDay,
   getStartOfDay,
-} from '../../lib/moment.ts'
+} from '../../lib/time.ts'
 import type { Range } from '../../lib/ranges.ts'
 import { shortenId, formatUtcTime } from '../../lib/text.ts'
 import { type ListedDayProof, computeRootFromHexPath } from '../days/day-proof.ts'
@@ -50,7 +50,7 @@ export interface MomentsProof extends ListProof {
   readonly offsets?: readonly ZoneOffset[]
   readonly days: readonly ProvenRounds[]
   readonly moments: readonly MomentProof[]
-  /** The payments at these moments, encrypted: see `src/payments/bound-tables.ts`. */
+  /** The payments at these moments, encrypted: see `src/payments/proof/compare-tables.ts`. */
   readonly payments?: string
   /** The mappings and the rows without a value, encrypted like `payments`. Missing in files written before release 1.0. */
   readonly ledger?: string

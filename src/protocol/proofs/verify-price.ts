@@ -15,7 +15,7 @@ import {
 import { recoverAddress } from '../recover-address.ts'
 import { collectValidSignatures } from '../members/version-json.ts'
 import { createSignerSet } from '../signer-set.ts'
-import type { UndatedRecord } from '../stamps/verify-stamps.ts'
+import type { UndatedRecord } from '../timestamps/verify-timestamps.ts'
 import { type PriceStatement, type Round, inferIntervalSeconds } from '../statement.ts'
 import { computeStatementId } from '../typed-data.ts'
 

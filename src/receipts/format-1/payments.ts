@@ -1,5 +1,5 @@
 /** The proof of the prices at the times of some payments, in format 1. FROZEN: see `markup.ts`. */
-import type { ZoneOffset } from '../../lib/moment.ts'
+import type { ZoneOffset } from '../../lib/time.ts'
 import { type Price, formatPrice, computeMeanPrice } from '../../protocol/price.ts'
 import type { ListedPrice } from '../../protocol/proofs/price-list.ts'
 import type { MomentsProof } from '../../protocol/proofs/verify-moments.ts'

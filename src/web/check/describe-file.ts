@@ -1,5 +1,5 @@
 /** Turns the findings about a file into the single verdict that the check page displays for it. */
-import { splitSignedSource } from '../../exchanges/exchanges.ts'
+import { splitSignedSource } from '../../sources/exchanges.ts'
 import { toSentence, formatCount } from '../../lib/text.ts'
 import type { Address } from '../../protocol/address.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'
@@ -13,7 +13,7 @@ import {
   formatReadableSource,
   formatReadableTime,
 } from '../../protocol/proofs/readable-text.ts'
-import { describeTimestamps } from '../../protocol/stamps/verify-stamps.ts'
+import { describeTimestamps } from '../../protocol/timestamps/verify-timestamps.ts'
 import type { InvalidFile, SignedFile } from '../../receipts/check-file.ts'
 import { describeDifference, describeNames, describeUnsignedInputs } from '../../receipts/describe-findings.ts'
 import type { CheckedFile, CheckedProof } from './check-files.ts'

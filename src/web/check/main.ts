@@ -1,9 +1,9 @@
 /** The script of the page that checks proof files. */
 import '../page/early.js'
-import type { CheckPageNetwork } from '../../api/check-page.ts'
+import type { CheckPageNetwork } from '../../api/pages/check-page.ts'
 import { formatCount } from '../../lib/text.ts'
-import { getTimestampRoots } from '../../protocol/stamps/authorities.ts'
-import { getElement, setText, showText } from '../dashboard/dom.ts'
+import { getTimestampRoots } from '../../protocol/timestamps/authorities.ts'
+import { getElement, setText, showText } from '../dashboard/ui/dom.ts'
 import { initDropZone } from '../site/drop-zone.ts'
 import { initThemeButton } from '../site/header.ts'
 import { type CheckedFile, CheckSession, getPaymentsList } from './check-files.ts'

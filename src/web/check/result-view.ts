@@ -1,6 +1,6 @@
 import { formatList } from '../../lib/text.ts'
-import type { ComparedTables } from '../../payments/bound-tables.ts'
-import { type Content, el } from '../dashboard/dom.ts'
+import type { ComparedTables } from '../../payments/proof/compare-tables.ts'
+import { type Content, el } from '../dashboard/ui/dom.ts'
 import { type CheckedFile, getPaymentsList } from './check-files.ts'
 import type { FileDescription, Verdict } from './describe-file.ts'
 

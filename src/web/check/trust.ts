@@ -1,5 +1,5 @@
 /** Whose signatures the check page accepts: those of its own network, or those that the reader has pasted. Never a file's. */
-import type { CheckPageNetwork } from '../../api/check-page.ts'
+import type { CheckPageNetwork } from '../../api/pages/check-page.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isErr } from '../../lib/result.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'

@@ -1,4 +1,4 @@
-import { type StreamMessage, openEventStream, createStreamChannel } from './event-stream.ts'
+import { type StreamMessage, openEventStream, createStreamChannel } from './state/event-stream.ts'
 
 /** Holds the event stream for all tabs of a browser, for as long as one of them is open. */
 

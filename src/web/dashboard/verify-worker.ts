@@ -7,7 +7,7 @@ import {
   computePinnedRules,
   toReportedRules,
   verifyRow,
-} from './verify-row.ts'
+} from './verification/verify-row.ts'
 
 /**
  * What the page sends: versions to verify all further rows by, of which those that follow from the pinned one are sent back; or

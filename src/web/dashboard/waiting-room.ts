@@ -1,5 +1,5 @@
 import { initThemeButton } from '../site/header.ts'
-import { createCopyButton } from './dialog.ts'
+import { createCopyButton } from './ui/dialog.ts'
 
 /** The script of the page that a node shows until its network has members. */
 

@@ -1,7 +1,7 @@
-import type { ApiJson } from '../../api/schemas.ts'
+import type { ApiJson } from '../../api/schemas/api-schemas.ts'
 import { DAY_INDEX_PATH, formatDayName } from '../../protocol/days/day-files.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
-import { TIMESTAMP_LIST_PATH } from '../../protocol/stamps/day-stamps.ts'
+import { TIMESTAMP_LIST_PATH } from '../../protocol/timestamps/day-timestamps.ts'
 import type { ExampleValues } from './displayed-document.ts'
 
 /** The reference waits for the examples, so a slow database must not hold it up for long. */

@@ -1,5 +1,5 @@
 import { fromHex } from '../../protocol/hex.ts'
-import { getElement, setText } from '../dashboard/dom.ts'
+import { getElement, setText } from '../dashboard/ui/dom.ts'
 
 const STORAGE_KEY = 'gossip-price-network-key'
 

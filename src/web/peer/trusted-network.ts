@@ -13,8 +13,8 @@ import {
   selectPreferredChain,
 } from '../../protocol/members/version-chain.ts'
 import { type SignedVersionJson, toSignedVersionJson } from '../../protocol/members/version-json.ts'
-import type { Network } from '../dashboard/api-types.ts'
-import { shortenHex } from '../dashboard/format.ts'
+import type { Network } from '../dashboard/state/api-types.ts'
+import { shortenHex } from '../dashboard/ui/format.ts'
 
 /** The network that the user trusts, as it is stored in the browser. */
 export interface PinnedNetwork {

@@ -1,6 +1,6 @@
-import { SIMULATED_LABEL, type SitePage } from '../../api/site-header.ts'
+import { SIMULATED_LABEL, type SitePage } from '../../api/pages/site-header.ts'
 
-/** The behavior of the header that `src/api/site-header.ts` renders. */
+/** The behavior of the header that `src/api/pages/site-header.ts` renders. */
 
 const THEME_KEY = 'gossip-price-theme'
 

@@ -1,6 +1,6 @@
 import { toSentence } from '../../lib/text.ts'
-import type { Answers, Question } from '../../payments/questions.ts'
-import { getElement, el } from '../dashboard/dom.ts'
+import type { Answers, Question } from '../../payments/mapping/questions.ts'
+import { getElement, el } from '../dashboard/ui/dom.ts'
 
 /** Shows the open questions of a mapping as form fields, whose names are the options of the command. */
 

@@ -1,0 +1,68 @@
+import { DOCS_HEADERS } from '../server/access-control.ts'
+import { type Html, html } from './html.ts'
+import type { NodeView } from '../node-view.ts'
+import { type Endpoint, HTML_TYPE, type Routes } from '../route.ts'
+import { renderSiteHeader } from './site-header.ts'
+
+const SWAGGER_UI_SCRIPT = 'swagger-ui-bundle.js'
+
+/**
+ * Creates `/docs`: the site's header above Swagger UI, which `src/web/docs/main.ts` starts. All URLs are relative, because a
+ * reverse proxy may serve the node below a path.
+ *
+ * @param fileRoutes - the static files of this installation, which may not include Swagger UI
+ */
+export function createDocsEndpoint(view: NodeView, fileRoutes: Routes<Endpoint>): Endpoint {
+  const hasSwaggerUi = `/${SWAGGER_UI_SCRIPT}` in fileRoutes
+  return {
+    handle() {
+      const { simulated, role } = view.describe()
+      const header = renderSiteHeader({ page: 'api', isSimulated: simulated, isBootstrap: role === 'bootstrap' })
+      const body = renderPage(header, hasSwaggerUi).text
+      return { status: hasSwaggerUi ? 200 : 404, type: HTML_TYPE, body, headers: DOCS_HEADERS }
+    },
+  }
+}
+
+const SWAGGER_UI_FILES = html`<link rel="stylesheet" href="swagger-ui.css" />
+  <script defer src="${SWAGGER_UI_SCRIPT}"></script>`
+
+const SWAGGER_UI_CONTENT = html`<p>
+    Open a route and choose Execute to send a request to this node. For other tools, use the
+    <a href="openapi.json">OpenAPI document</a>.
+  </p>
+  <noscript><p class="problem">The interactive reference needs JavaScript.</p></noscript>
+  <div id="swagger-ui"></div>`
+
+const MISSING_CONTENT = html`<p class="problem">
+    This installation doesn't include Swagger UI, which is left out of gossip-price.tgz to keep the download small.
+  </p>
+  <p>
+    The API itself works, and the <a href="openapi.json">OpenAPI document</a> describes every route. To get the
+    interactive reference, install gossip-price from its git repository or run its Docker image.
+  </p>`
+
+function renderPage(header: Html, hasSwaggerUi: boolean): Html {
+  return html`<!doctype html>
+    <html lang="en">
+      <head>
+        <meta charset="utf-8" />
+        <meta name="viewport" content="width=device-width, initial-scale=1" />
+        <meta name="color-scheme" content="light dark" />
+        <title>API reference · gossip-price</title>
+        <link rel="icon" href="favicon.svg" type="image/svg+xml" />
+        <link rel="preload" href="inter-latin-wght-normal.woff2" as="font" type="font/woff2" crossorigin />
+        ${hasSwaggerUi && SWAGGER_UI_FILES}
+        <link rel="stylesheet" href="docs-style.css" />
+        <script src="early.js"></script>
+        <script type="module" src="docs.js"></script>
+      </head>
+      <body>
+        ${header}
+        <main>
+          <h1>API reference</h1>
+          ${hasSwaggerUi ? SWAGGER_UI_CONTENT : MISSING_CONTENT}
+        </main>
+      </body>
+    </html> `
+}

@@ -1,0 +1,114 @@
+import { statSync } from 'node:fs'
+import type { Command } from 'commander'
+import { ConfigError } from '../../../config/problem.ts'
+import { EXIT_CODES } from '../../../node/stop-signals.ts'
+import type { TrustSettings } from '../../../verify/trust-settings.ts'
+import { type RpcFlags, createRpcOption } from '../../connect/chain-prices.ts'
+import { CommandError, NotVerifiedError } from '../../errors.ts'
+import {
+  type DatabaseFlags,
+  type TimeRangeFlags,
+  parseNodeUrl,
+  assertValidRange,
+  collectValues,
+  addDatabaseFlags,
+  addTimeRangeFlags,
+} from '../../options/flags.ts'
+import { type TrustFlags, parseTrustFlags, addTrustFlags } from '../../options/trust-flags.ts'
+import { verifyArchive } from './verify-archive.ts'
+import { verifyDatabase } from './verify-database.ts'
+import { verifyFiles } from './verify-files.ts'
+import { DayRecordComparison, type TimestampFlags } from './verify-timestamps.ts'
+
+interface VerifyFlags extends DatabaseFlags, TimeRangeFlags, TrustFlags, TimestampFlags, RpcFlags {
+  readonly url?: string
+  readonly table?: readonly string[]
+}
+
+export interface VerifyContext extends VerifyFlags {
+  /** What the flags say, without the versions that follow from `--pin`. */
+  readonly trusted: TrustSettings
+  readonly recordComparison: DayRecordComparison
+}
+
+export const HELP = `
+Without arguments, verifies every row in the prices and equivocations tables. It recomputes each id and recovers each signature,
+and does not rely on the database's constraints or indexes. For signed days, it also reports rows that were removed, added or
+changed. Someone who can delete rows can delete the newest signed days too, so use --url to compare them with a node's.
+
+Valid signatures don't show that the right people signed. Say whom you trust, either with --signers and --threshold, or with --pin.
+With --pin, each price must match the network version of its round: signers, quorum, pairs, source and round length. The versions
+are read from the database, or from the node at --url. Without these options, a database is compared with the signers of the local
+node, if one is running; that result is printed, but doesn't affect the exit code.
+
+With files, verifies the prices in them: the output of prove or prices --json, a node's response with a proof, or an HTML file from
+prove, prices or value. Pass - to read standard input. For files, --threshold defaults to 3 if you pass --signers. A file is
+INVALID if it displays a price, time, source or signer that differs from the signed one. It is NOT PROVEN if the signatures hold,
+but its page has extra content, its format is newer than this program, or some of its days have no proof. The signed prices are
+then printed. Without --pin, the names of the signers in a file are unconfirmed.
+
+Once a price's day is signed, the current signers are enough to verify it. Until then, list former signers as ADDRESS@-LAST_ROUND
+and pass --interval, so that their keys are not accepted for newer prices.
+
+With a directory, verifies every file of an archive that publish has written. This requires --signers or --pin.
+
+A timestamp proves since when a price has existed, but a price is valid without one. If two different records of the same day turn
+up among the files or in --stamps, the command reports ANOTHER PAST.
+
+Examples:
+  gossip-price verify
+  gossip-price verify --signers @signers.txt --threshold 3
+  gossip-price verify receipt.html --pin "$FINGERPRINT"
+  gossip-price verify /var/www/prices --pin "$FINGERPRINT"
+
+Exit codes:
+  0   Everything is valid, and no signed row is missing.
+  1   Something is invalid or missing, or there is ANOTHER PAST.
+  2   The check could not be completed, or a file is NOT PROVEN.
+  78  --signers, --database or a GP_* variable is invalid.`
+
+/** `gossip-price verify`: verifies every row again. */
+export function register(command: Command): void {
+  command.argument('[file...]', 'proofs or receipts, or one archive directory (default: verify the database)')
+  addTimeRangeFlags(command).option('--network <name>', 'verify only the prices of this network')
+  addTrustFlags(command)
+    .option(
+      '--url <url>',
+      'a node to compare signed days with, and to read network versions from for --pin',
+      parseNodeUrl,
+    )
+    .option(
+      '--table <file>',
+      'compare a spreadsheet from "gossip-price value" with its proof (can be repeated)',
+      collectValues,
+    )
+    .option(
+      '--stamps <directory>',
+      'timestamps or an archive that you saved earlier; reports days whose record has changed since',
+    )
+    .option('--stamp-roots <file>', 'PEM certificates of timestamp authorities other than Sectigo and DigiCert')
+    .addOption(createRpcOption('recompute each uniswap-v3 price'))
+    .option('--json', 'print one JSON object per invalid row or day, and then a summary')
+  addDatabaseFlags(command)
+    // A mistyped option must not look like a false row.
+    .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT_CODES.notVerified))
+    .action((files: readonly string[], flags: VerifyFlags) =>
+      verify(files, flags).catch((error: unknown) => {
+        throw error instanceof ConfigError ? error : new NotVerifiedError(error)
+      }),
+    )
+}
+
+async function verify(files: readonly string[], flags: VerifyFlags): Promise<void> {
+  assertValidRange(flags)
+  if (flags.rpc !== undefined && files.length > 0) {
+    throw new CommandError('--rpc is for a database: compare the price in a file with prices --at TIME --rpc')
+  }
+  const verification = { ...flags, trusted: parseTrustFlags(flags), recordComparison: new DayRecordComparison(flags) }
+  if (files.length === 0) return verifyDatabase(verification)
+  const directory = files.find((file) => statSync(file, { throwIfNoEntry: false })?.isDirectory() === true)
+  if (directory === undefined) await verifyFiles(files, verification)
+  else if (files.length === 1) await verifyArchive(directory, verification)
+  else throw new CommandError(`${directory} is a directory: name no other files with it`)
+  verification.recordComparison.reportConflicts()
+}

@@ -1,0 +1,74 @@
+import type { Command } from 'commander'
+import { requireConfig } from '../../../config/config.ts'
+import { readEnvironment } from '../../../config/environment.ts'
+import { systemClock } from '../../../lib/clock.ts'
+import type { EntryOptions } from '../../../members/saved-network.ts'
+import { DEFAULT_TIMESTAMP_SERVER } from '../../../protocol/timestamps/authorities.ts'
+import { type DataDirFlags, addDataDirFlag } from '../../options/flags.ts'
+import { httpAddressFile } from '../../connect/local-nodes.ts'
+import { createProcessLogger, runUntilStopped } from '../../runtime.ts'
+
+export const HELP = `
+Runs until you stop it. If the data directory has joined or created a network, the node continues in that network. Otherwise it
+is configured by GP_* variables, from the environment or from a .env file. Run "gossip-price config table" to list them.
+
+With GP_BOOTSTRAP=true, this is a bootstrap node: it signs nothing, and helps the other nodes find each other. A signing node
+starts its own Postgres unless GP_DATABASEURL is set.
+
+Examples:
+  gossip-price node
+  gossip-price node --data-dir /var/lib/gossip-price
+  GP_BOOTSTRAP=true gossip-price node --data-dir bootstrap
+
+Exit codes:
+  0   The node was stopped with Ctrl-C or SIGTERM.
+  1   It failed, for example because a port is in use. A restart may help.
+  78  The configuration is invalid. Restarting won't help until you fix it.`
+
+/** `gossip-price node`: one node, bootstrap or gossip, until it is stopped. */
+export function register(command: Command): void {
+  addDataDirFlag(command).action((flags: DataDirFlags) => runNode(flags))
+}
+
+/**
+ * Runs a node until it is stopped.
+ *
+ * @param entry - how the node enters a network that it does not know yet
+ */
+export async function runNode({ dataDir }: DataDirFlags, entry?: EntryOptions): Promise<void> {
+  if (dataDir !== undefined) process.env['GP_DATADIR'] = dataDir
+  const warnings: string[] = []
+  const config = requireConfig(readEnvironment((warning) => warnings.push(warning)))
+  const logger = createProcessLogger({ level: config.logLevel, format: config.logFormat })
+  for (const warning of warnings) logger.warn(warning)
+  if (entry !== undefined && config.stampServers.length === 0) {
+    logger.info(
+      `to prove when each day was signed, accept the terms of Sectigo and set GP_TIMESTAMPURL=${DEFAULT_TIMESTAMP_SERVER}`,
+    )
+  }
+  // libp2p also makes errors for what is none, and their stacks, which only debug logs have, take longer than all else.
+  if (config.logLevel !== 'debug') Error.stackTraceLimit = 0
+  // A rejection that libp2p does not handle must not end the node.
+  process.removeAllListeners('unhandledRejection')
+  process.on('unhandledRejection', (error) => logger.error('unhandled rejection; please report this', { error }))
+  await runUntilStopped(logger, async ({ fail, signal }) => {
+    // Only now, since libp2p takes long to load, and mistakes in the configuration should show at once.
+    const { startNode } = await import('../../../node/start-node.ts')
+    const { createMetrics } = await import('../../../monitoring/metrics.ts')
+    const { measureProcess } = await import('../../../monitoring/process-metrics.ts')
+    const metrics = createMetrics({ logger: logger.child('metrics') })
+    measureProcess(metrics.registry)
+    const { counters, gauges, histograms } = metrics
+    const onFailure = (error: unknown): void => logger.warn('cannot write http.json in GP_DATADIR', { error })
+    const onHttp = (url: string): Promise<void> => httpAddressFile.write(config.dataDir, url).catch(onFailure)
+    const components = { clock: systemClock, random: Math.random, counters, gauges, histograms, metrics, logger }
+    const node = await startNode({ ...components, onFatal: fail, onHttp, stopping: signal }, config, entry)
+    process.send?.({ kind: 'ready', httpUrl: node.httpUrl })
+    return {
+      async stop() {
+        await node.stop()
+        await httpAddressFile.remove(config.dataDir).catch(onFailure)
+      },
+    }
+  })
+}

@@ -1,0 +1,141 @@
+import { type Cell, formatCell } from '../files/table.ts'
+
+/**
+ * The words from which a mapping is proposed for an unknown table. Known exports don't depend on them, so support a new program by
+ * adding its layout to `known-exports.ts`, not by adding words here.
+ */
+
+/** A list of terms to search for in normalized text. */
+export interface Terms {
+  test(text: string): boolean
+  /** Returns the first term in the text, as the text spells it. */
+  find(text: string): string | undefined
+}
+
+/**
+ * Compiles a comma-separated list. A term matches whole words, `*` stands for any letters, and a term that starts with `=` must be
+ * the entire text.
+ */
+export function compileTerms(list: string): Terms {
+  const patterns = list.split(',').map((entry) => {
+    const term = entry.trim()
+    const pattern = term.replace(/[.+?$()[\]]/g, '\\$&').replaceAll('*', '[a-z]*')
+    return term.startsWith('=') ? `^${pattern.slice(1)}$` : pattern
+  })
+  const expression = new RegExp(`(?<![a-z])(?:${patterns.join('|')})(?![a-z])`)
+  return { test: (text) => expression.test(text), find: (text) => expression.exec(text)?.[0] }
+}
+
+/** Column names, in English, German, French, Spanish, Italian and Japanese. */
+export const HEADERS = {
+  time: compileTerms(`*date*, *time*, *datum*, *zeit*, *tag, *valuta*, wertstellung, heure*, horodat*, jour*, fecha*, hora*, data,
+    created*, completed*, when, day, 日, 時`),
+  dueDate: compileTerms('due, *fallig*, expir*, valid*, deadline, birth*, echeance'),
+  zone: compileTerms('timezone, time zone, zeitzone, =zone, tz, *offset, fuseau'),
+  amount:
+    compileTerms(`*amount*, *quantit*, *qty*, *volume*, size, *menge*, *betrag*, *anzahl*, stuck*, montant*, nombre, cantidad*,
+    importe*, importo, 数量, 金額, 枚数`),
+  /** These columns may also be in another currency. */
+  value: compileTerms('*value*, *wert*, valeur*, received, sent, credit*, debit*, recu*, envoye*, valor*'),
+  asset:
+    compileTerms(`*asset*, *currenc*, cur, ccy, *coin*, *symbol*, *token*, *ticker*, unit, *einheit*, *wahrung*, *waehrung*,
+    devise*, *monnaie*, crypto*, krypto*, *moneda*, commodity, pair, pairs, market*, instrument*, 通貨, 銘柄, コイン`),
+  status: compileTerms('*status*, state, result, statut*, estado*, stato, situacao, 状態, 状态'),
+  notStatus: compileTerms('*fulfil*, *ship*, billing, address'),
+  type: compileTerms(`type, *typ, art, buchungsart, transaktionsart, kind, side, =operation, action, *categor*, *kategorie*, *soort,
+    direction, *richtung, *vorgang*, tipo*, rodzaj, 类型, 種別, 区分`),
+  notType: compileTerms('*asset*, *coin*, *token*, order type, account*, customer*, wallet*, *source*'),
+  account: compileTerms('*account*, *konto*, compte*, *wallet*, *network*, *chain*'),
+  sender: compileTerms('=from, =sender, =von, =absender, =from address, =sender address'),
+  recipient: compileTerms(
+    '=to, =recipient, =receiver, =an, =empfanger, =to address, =recipient address, =receiver address',
+  ),
+  address: compileTerms('=address, =wallet address, =to address, =adresse, destination*, recipient*, target, アドレス'),
+  withdrawal: compileTerms('withdraw*, auszahlung*, retrait*, retiro*, 出金'),
+  incoming:
+    compileTerms(`in, inamount, inflow*, receive, received, incoming, income, buy, bought, deposit*, to, destination, *eingang*,
+    *einnahme*, einzahlung*, zugang*, erhalten*, recu*, entree*, entrada*, entrat*, ingreso*, recette*, inkomst*, 入金`),
+  outgoing:
+    compileTerms(`out, outamount, outflow*, sent, spend*, spent, outgoing, expense*, sell, sold, withdraw*, from, origin,
+    *ausgang*, *ausgabe*, auszahlung*, abgang*, gesendet*, envoye*, sortie*, salida*, saida*, gasto*, egreso*, uscit*, depense*,
+    uitgave*, 出金`),
+  /** How someone paid, which need not be the currency of the total. */
+  method: compileTerms('paid, pay, payment*, method*, *zahl*'),
+  fee: compileTerms('*fee, *fees, fee*, *gebuhr*, frais, commission*, provision*, gas, 手数料'),
+  notFee: compileTerms('coffee*, no fee*, of fee*, with fee*, less fee*, after fee*, inc. fee*'),
+  price: compileTerms('*price*, *kurs*, *preis*, prix, rate, cours, per, je, 価格, 単価, レート'),
+  balance: compileTerms(
+    '*balance*, bal, *saldo*, solde, *stand, holding*, held, running, cumul*, kumul*, available, 残高',
+  ),
+  /** Other numbers that are never payments. */
+  otherNumber:
+    compileTerms(`*fiat*, net worth, countervalue, counter value, *cost*, *kosten*, tax*, *steuer*, nonce, block*, id, *hash*,
+    *status*, confirmations, *decimal*, no., =no, =no *, =* no, =* * no, nr, *number*, *nummer*, =#`),
+  transactionId: compileTerms('*hash*, =txid, =tx id, transaction id'),
+} as const
+
+/** Words in types, statuses and remarks. */
+export const WORDS = {
+  failed:
+    compileTerms(`=fail, =* fail, failed, failure, rejected, declined, denied, expired, canceled, cancelled, void, voided, reversed, reverted,
+    refunded, abandoned, unpaid, not paid, not received, unsuccessful, draft, invalid, dropped, timeout, time out, timed out, timed-out, =error,
+    =* error, error:, =fehler, fehlgeschlagen, abgelehnt, abgebrochen, abgelaufen, storniert, erstattet, entwurf, unbezahlt, nicht bezahlt,
+    echoue, annule, annulee, anulad*, annullat*, geannuleerd, anulowan*, estornad*, reembolsad*, rembourse, remboursee, fallid*,
+    fallit*, cancelad*, rechazad*, 取消, キャンセル, 失敗, 失败`),
+  /** Rows with such a status are often not payments, but that depends on the program. */
+  doubtfulStatus:
+    compileTerms(`pending, unconfirmed, processing, waiting, awaiting, on hold, on-hold, overdue, internal, reversal,
+    chargeback, charge back, error, ausstehend, en attente, pendiente, partial*, teilweise, not, nicht, =open, =offen, =new, =due, =self`),
+  doubtfulRemark:
+    compileTerms(`pending, unconfirmed, duplicate, storno, outstanding, expected, planned, forecast, testnet, sepolia,
+    holesky, hoodi, goerli, own wallet, own * wallet, my wallet, my * wallet, cold wallet, cold storage, internal transfer, own transfer,
+    umbuchung, eigene* wallet, =opening, =closing`),
+  outgoing:
+    compileTerms(`withdraw*, send, sends, sent, =out, transfer out, cash out, outgoing, outbound, sell, sells, spend, spent, refund,
+    refunds, payout, payouts, expense, expenses, fee, fees, auszahlung*, ausgang, ausgabe, ausgaben, ausgehend*, gesendet*,
+    erstattung*, ruckerstattung*, gebuhr, gebuhren, envoi, envois, envoye*, retrait*, retiro*, enviado*, verzonden`),
+  incoming:
+    compileTerms(`deposit*, receive, received, recv, =in, transfer in, cash in, incoming, inbound, buy, buys, income, reward, rewards,
+    interest, airdrop*, einzahlung*, eingang, einnahme*, eingehend*, empfangen*, erhalten*, recu, recus, depot*, recibido*, ontvangen`),
+  paid: compileTerms(`=complete, =completed, =confirmed, =success, =successful, =succeeded, =paid, =payment, =settled, =done, =ok,
+    =executed, =filled, =captured, =processed, =finished, =finalized, =approved, =abgeschlossen, =bezahlt, =zahlung, =gebucht,
+    =erfolgreich, =termine, =paye, =payee, =paiement, =completado, =completato, =pagado, =pago`),
+  /** Which of these is outgoing depends on whose books they are, and on what was sold. */
+  side: compileTerms(`=-, =+, =s, =h, =c, =d, =cr, =dr, =soll, =haben, =credit, =debit, =af, =bij, =bought, =sold, =sale, =purchase,
+    =kauf, =verkauf, =achat, =vente, =compra, =venta`),
+  total:
+    compileTerms(`total, totals, subtotal*, sub-total*, sum, sums, *summe, gesamt*, balance, *saldo, *vortrag, *bestand, stand,
+    kontostand, ubertrag, carried forward, carried over, brought forward, brought over, solde, somme, suma, soma, razem, totale,
+    totaal, 合計, 小計, 残高`),
+  yes: compileTerms('=1, =x, =y, =yes, =true, =ja, =wahr, =oui, =✓'),
+  no: compileTerms('=, =0, =n, =no, =false, =nein, =falsch, =non, =-'),
+} as const
+
+export function isFeeHeader(header: string): boolean {
+  return HEADERS.fee.test(header) && !HEADERS.notFee.test(header)
+}
+
+export function isStatusHeader(header: string): boolean {
+  return HEADERS.status.test(header) && !HEADERS.notStatus.test(header)
+}
+
+/** Returns the direction that a normalized type suggests, unless it has words for both directions or for neither. */
+export function findDirection(type: string): 'in' | 'out' | undefined {
+  const isOutgoing = WORDS.outgoing.test(type) || type.endsWith(' out')
+  const isIncoming = WORDS.incoming.test(type) || type.endsWith(' in')
+  if (isOutgoing === isIncoming) return undefined
+  return isOutgoing ? 'out' : 'in'
+}
+
+/** Prepares a cell for comparisons: lower case, no accents, and `createdAt` or `created_at` as two words. */
+export function normalizeText(cell: Cell | undefined): string {
+  const text = formatCell(cell)
+    .replace(/([a-z])([A-Z])/g, '$1 $2')
+    .replaceAll('_', ' ')
+    .toLowerCase()
+  if (/^[ -~]*$/.test(text)) return text
+  return text
+    .normalize('NFD')
+    .replace(/[\u{300}-\u{36f}]/gu, '')
+    .normalize('NFC')
+}

@@ -1,0 +1,96 @@
+import { gcm } from '@noble/ciphers/aes.js'
+import { base32nopad } from '@scure/base'
+import { codeUnitsToString, binaryStringToBytes } from '../files/encoding.ts'
+import type { Mapping } from '../mapping/mapping.ts'
+import { type Cell, formatCell } from '../files/table.ts'
+
+/**
+ * A proof is bound to its tables by two encrypted fields. Their key exists only in the tables: each valued row has a code that consists
+ * of the row's position in the proof and the key. Someone with both files can see what was changed, and someone with only the proof
+ * learns no amounts.
+ *
+ * The field names of the following types are part of the proof's format.
+ */
+
+/** One table in the field `payments`. */
+export interface BoundTable {
+  /** The columns that were read, starting with the time column. `place` is the column's index. */
+  readonly read: readonly { readonly name: string; readonly place: number }[]
+  /** The headers of the columns that were added after the code. */
+  readonly added: readonly string[]
+  readonly rows: readonly BoundPayment[]
+  /** Set since release 1.0, so that removing the field `ledger` doesn't go unnoticed. */
+  readonly hasLedger?: true
+}
+
+/**
+ * The index of the payment's price in the proof (-1 if it has none), its amount, the cells that were read, and the cells that were
+ * added. The added cells leave out what follows from the price.
+ */
+export type BoundPayment = readonly [price: number, amount: string, read: readonly string[], added: readonly string[]]
+
+/**
+ * One table in the field `ledger`, in the same order as in `payments`. These rows need a field of their own, because release 0.5
+ * reports every entry of `payments` that has no valued row as missing.
+ */
+export interface BoundLedger {
+  readonly mapping: Mapping
+  /** The positions of the amount columns in the table's `read`. */
+  readonly amountColumns: readonly number[]
+  /** Every row that has an amount but no value. */
+  readonly rows: readonly (readonly [read: readonly string[], reason: string])[]
+}
+
+export interface Binding {
+  readonly payments: readonly BoundTable[]
+  readonly ledger: readonly BoundLedger[]
+}
+
+export const CODE_HEADER = 'Proof code'
+/** Stands in for the id of a price that is a day's mean. */
+export const MEAN_PRICE_ID = 'mean of the day'
+/** The first four added columns (price, value, price time and price id) follow from the proven price. */
+export const PROVEN_COLUMN_COUNT = 4
+
+/** Each key encrypts each field once, so one fixed nonce per field is safe. */
+const NONCES = { payments: new Uint8Array(12), ledger: new Uint8Array(12).fill(1) } as const
+
+export interface Sealer {
+  /** Returns the code for the payment at an index, counted across all tables. */
+  createCode(index: number): string
+  /** Encrypts the fields for the proof. It must be called only once. */
+  seal(binding: Binding): Record<keyof Binding, string>
+}
+
+/** Creates a sealer with a new random key. */
+export function createSealer(): Sealer {
+  const key = crypto.getRandomValues(new Uint8Array(16))
+  const encodedKey = base32nopad.encode(key)
+  const encrypt = (binding: Binding, field: keyof Binding): string =>
+    btoa(codeUnitsToString(gcm(key, NONCES[field]).encrypt(new TextEncoder().encode(JSON.stringify(binding[field])))))
+  return {
+    createCode: (index) => `${index + 1}-${encodedKey}`,
+    seal: (binding) => ({ payments: encrypt(binding, 'payments'), ledger: encrypt(binding, 'ledger') }),
+  }
+}
+
+/** Returns undefined if the cell doesn't contain a code. */
+export function parseProofCode(cell: Cell | undefined): { readonly index: number; readonly key: string } | undefined {
+  const { number, key } = /^(?<number>\d+)-(?<key>[A-Z2-7]{26})$/.exec(formatCell(cell))?.groups ?? {}
+  return key === undefined ? undefined : { index: Number(number) - 1, key }
+}
+
+/** Decrypts a field. It returns undefined if the field is missing or was changed, or if the key belongs to another proof. */
+export function unseal<Field extends keyof Binding>(
+  field: Field,
+  sealed: string | undefined,
+  key: string,
+): Binding[Field] | undefined {
+  if (sealed === undefined) return undefined
+  try {
+    const bytes = gcm(base32nopad.decode(key), NONCES[field]).decrypt(binaryStringToBytes(atob(sealed)))
+    return JSON.parse(new TextDecoder().decode(bytes)) as Binding[Field]
+  } catch {
+    return undefined
+  }
+}

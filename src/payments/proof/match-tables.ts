@@ -1,0 +1,42 @@
+import type { PriceList } from '../../protocol/proofs/price-list.ts'
+import { type ComparedTables, compareTables } from './compare-tables.ts'
+import type { NamedBytes } from '../files/table-file.ts'
+import { TableError } from '../files/table.ts'
+
+export interface MatchedTables {
+  /** The comparison of each proof with all of its tables. Proofs without a table are left out. */
+  readonly comparisons: ReadonlyMap<PriceList, ComparedTables>
+  /** The tables that belong to none of the proofs. */
+  readonly unmatched: readonly NamedBytes[]
+}
+
+/** Finds the proofs of each table by the codes in its rows, whatever the files are called, and compares them. */
+export async function matchTables(tables: readonly NamedBytes[], proofs: readonly PriceList[]): Promise<MatchedTables> {
+  const comparisons = new Map<PriceList, ComparedTables>()
+  const unmatched = new Set(tables)
+  for (const proof of proofs) {
+    const matches = new Map<NamedBytes, ComparedTables>()
+    for (const table of tables) {
+      const comparison = await compareIfRelated(table, proof)
+      if (comparison === undefined) continue
+      matches.set(table, comparison)
+      unmatched.delete(table)
+    }
+    const [first] = matches.values()
+    if (first === undefined) continue
+    // A proof can cover several tables, and a row is only missing if none of them has it.
+    comparisons.set(proof, matches.size === 1 ? first : await compareTables([...matches.keys()], proof))
+  }
+  return { comparisons, unmatched: [...unmatched] }
+}
+
+async function compareIfRelated(table: NamedBytes, proof: PriceList): Promise<ComparedTables | undefined> {
+  try {
+    const comparison = await compareTables([table], proof)
+    return comparison.rows.length === 0 ? undefined : comparison
+  } catch (error) {
+    // The file is not a table, or the proof is too old to be bound to one. The caller reports the file as unmatched.
+    if (error instanceof TableError) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,91 @@
+import { escapeUnprintable } from '../../lib/text.ts'
+import { equalBytes } from '../hex.ts'
+import { verifySignature } from './algorithms.ts'
+import type { Certificate } from './certificate.ts'
+import { isSameName } from './names.ts'
+import { findPathProblem } from './path-validation.ts'
+import { InvalidChainError, UnknownAuthorityError, UnsupportedAlgorithmError } from './timestamp-error.ts'
+
+interface PathOptions {
+  readonly subtle: SubtleCrypto
+  /** The trusted certificates. An anchor can be a root, an intermediate CA or the signer's own certificate. */
+  readonly anchors: readonly Certificate[]
+  /** The untrusted certificates that came with the timestamp. */
+  readonly intermediates: readonly Certificate[]
+  readonly timeMs: number
+}
+
+interface CandidatePath {
+  /** From the topmost issuer found so far down to the signer's certificate. */
+  readonly certificates: readonly [Certificate, ...Certificate[]]
+  /** Set if one of the signatures in the path couldn't be checked. */
+  readonly unsupported?: UnsupportedAlgorithmError | undefined
+}
+
+/** A few certificates that all sign each other form millions of paths. Real timestamps need fewer than ten checks. */
+const MAX_SIGNATURE_CHECKS = 100
+
+/**
+ * Verifies that a valid certification path leads from a trust anchor to the signer of a timestamp. Cross-signed and renewed
+ * certificates can form several paths, and one valid path is enough.
+ *
+ * @throws {UnknownAuthorityError} if there is no path
+ * @throws {InvalidChainError | UnsupportedAlgorithmError} with the problem of the shortest path, if none is valid
+ */
+export async function verifyCertificatePath(signer: Certificate, options: PathOptions): Promise<void> {
+  let firstError: Error | undefined
+  for await (const { certificates, unsupported } of findPaths(signer, options)) {
+    const problem = findPathProblem(certificates, options.timeMs)
+    if (problem === undefined && unsupported === undefined) return
+    firstError ??= unsupported ?? new InvalidChainError(`its certificate chain is invalid: ${problem}`)
+  }
+  throw (
+    firstError ?? new UnknownAuthorityError(`${escapeUnprintable(getAuthorityName(signer))} is not a trusted authority`)
+  )
+}
+
+export function getAuthorityName({ subject }: Certificate): string {
+  return subject.organizationName ?? subject.commonName ?? 'an unnamed organization'
+}
+
+/** Yields the paths that start at a trust anchor, shortest first. */
+async function* findPaths(signer: Certificate, options: PathOptions): AsyncGenerator<CandidatePath> {
+  const { subtle, anchors, intermediates } = options
+  const isAnchor = ({ encoded }: Certificate): boolean => anchors.some((anchor) => equalBytes(anchor.encoded, encoded))
+  const possibleIssuers = [...anchors, ...intermediates.filter((certificate) => !isAnchor(certificate))]
+  let remainingChecks = MAX_SIGNATURE_CHECKS
+
+  // This is a breadth-first search: the loop also visits the paths that it appends to the queue.
+  const queue: CandidatePath[] = [{ certificates: [signer] }]
+  for (const path of queue) {
+    const [top] = path.certificates
+    if (isAnchor(top)) {
+      yield path
+      continue
+    }
+    for (const issuer of possibleIssuers) {
+      if (remainingChecks === 0) break
+      if (!isSameName(issuer.subject, top.issuer) || path.certificates.includes(issuer)) continue
+      remainingChecks--
+      const extended = await extendPath(subtle, path, issuer)
+      if (extended !== undefined) queue.push(extended)
+    }
+  }
+}
+
+/** Puts an issuer on top of a path. Returns undefined if it didn't sign the topmost certificate. */
+async function extendPath(
+  subtle: SubtleCrypto,
+  path: CandidatePath,
+  issuer: Certificate,
+): Promise<CandidatePath | undefined> {
+  const [top] = path.certificates
+  const extended: CandidatePath = { ...path, certificates: [issuer, ...path.certificates] }
+  try {
+    return (await verifySignature(subtle, issuer.subjectPublicKeyInfo, top.signed)) ? extended : undefined
+  } catch (error) {
+    // The algorithm matters only if this path reaches an anchor and there is no valid one.
+    if (error instanceof UnsupportedAlgorithmError) return { ...extended, unsupported: error }
+    throw error
+  }
+}

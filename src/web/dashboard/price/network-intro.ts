@@ -1,0 +1,53 @@
+import { isExchange, splitSignedSource } from '../../../sources/exchanges.ts'
+import { formatCount, formatList } from '../../../lib/text.ts'
+import { UNISWAP } from '../../../protocol/uniswap-v3.ts'
+import { formatInterval } from '../ui/format.ts'
+import type { PageState } from '../state/page-state.ts'
+import { getSignersAt } from '../signers/signer-status.ts'
+
+/** A piece of the introduction. The network's own values are emphasized. */
+export type IntroPart = string | { readonly emphasis: string }
+
+/** One sentence that tells a first-time visitor where the price comes from and who vouches for it. */
+export function describeNetwork(state: PageState): readonly IntroPart[] {
+  const { network, nowMs } = state
+  if (!network?.constants) return []
+  const { intervalMs, minimumSigners, source } = network.constants
+  const schedule = `Every ${formatInterval(intervalMs)}, `
+  const sourceNames = splitSignedSource(source)
+  const origin = [
+    sourceNames.length > 1 ? 'the median price from ' : 'this price from ',
+    { emphasis: formatSource(sourceNames, network.simulated) },
+  ]
+  const signerCount = getSignersAt(state, nowMs)?.length
+  if (signerCount === undefined) {
+    const quorum = { emphasis: formatCount(minimumSigners, 'signature') }
+    const rule = [' and publish it once it has ', quorum, ', which anyone can provide.']
+    return [schedule, 'the nodes of this ', { emphasis: 'open network' }, ' fetch ', ...origin, ...rule]
+  }
+  if (signerCount === 1) {
+    const rule = [' and signs it, and ', { emphasis: 'no other signature' }, ' is required.']
+    return [schedule, { emphasis: 'a single signer' }, ' fetches ', ...origin, ...rule]
+  }
+  const quorum = minimumSigners === signerCount ? `all ${signerCount}` : `at least ${minimumSigners}`
+  return [
+    schedule,
+    { emphasis: `${signerCount} signers` },
+    ' independently fetch ',
+    ...origin,
+    ', share it peer to peer, and publish it once ',
+    { emphasis: `${quorum} of them ${minimumSigners === 1 ? 'has' : 'have'} signed` },
+    '.',
+  ]
+}
+
+function formatSource(names: readonly string[], isSimulated: boolean): string {
+  if (!isSimulated) return formatList(names.map(formatSourceName))
+  return names.length === 1 ? 'a simulated exchange' : `${names.length} simulated exchanges`
+}
+
+/** The name of a custom source is shown as its operator wrote it. */
+function formatSourceName(name: string): string {
+  if (name === UNISWAP.source) return 'Uniswap v3'
+  return isExchange(name) ? name.charAt(0).toUpperCase() + name.slice(1) : name
+}

@@ -1,0 +1,235 @@
+import { getRoundAt } from '../../../protocol/statement.ts'
+import type { PendingStatement, RoundJson } from '../state/api-types.ts'
+import type { NodeCondition } from '../network/node-details.ts'
+import { type PageState, getConstants, getQuietLeftMs } from '../state/page-state.ts'
+import { getSignerAvailability, getPriceProblems, isNotSigning, isStarting } from '../signers/signer-status.ts'
+
+/**
+ * How far a round has come:
+ * - `waiting`: no proposal has arrived
+ * - `blocked`: too few signers are online for a quorum
+ * - `proposed`: there are proposals, but nobody has co-signed one yet
+ * - `signing`: signatures are arriving, and no proposal has a quorum yet
+ * - `quiet`: a proposal has a quorum, and its quiet period is running
+ * - `writing`: the quiet period is over, but the price is not in the database yet
+ * - `written`: the price is in the database
+ */
+export type RoundPhase = 'waiting' | 'blocked' | 'proposed' | 'signing' | 'quiet' | 'writing' | 'written'
+
+/** What became of a signer's proposal. `unsigned` is a failure, whereas `left-out` is normal in a fast market. */
+type ProposalStatus = 'proposed' | 'quorum' | 'written' | 'left-out' | 'unsigned' | 'disputed' | 'rejected'
+
+/** `co-signed` means that the signer has signed other proposals, but has not made one itself. */
+export type SignerStatus = ProposalStatus | 'waiting' | 'co-signed' | 'no-proposal' | 'not-signing' | 'offline'
+
+export interface SignerInRound {
+  readonly address: string
+  readonly status: SignerStatus
+  readonly condition: NodeCondition
+  /** The price that it proposed. */
+  readonly price: string | undefined
+  /** Its proposal. Undefined if it made none, or if the proposal was written before the page was opened. */
+  readonly statement: PendingStatement | undefined
+}
+
+/** The round that is being signed, or the latest one between two rounds. */
+export interface LiveRound {
+  readonly number: number
+  readonly phase: RoundPhase
+  readonly signers: readonly SignerInRound[]
+  readonly proposalCount: number
+  /** The number of signatures on the round's price, or until there is one, on the leading proposal. */
+  readonly signatureCount: number
+  /** The proposal that is closest to being written. */
+  readonly leading: PendingStatement | undefined
+  /** The round's price, once it has one. */
+  readonly result: RoundJson | undefined
+  /** The time until the quiet period ends. Zero outside the phase `quiet`. */
+  readonly quietLeftMs: number
+  /** The time until the signers fetch the price again. Zero or less while their proposals are awaited. */
+  readonly nextRoundInMs: number
+}
+
+/**
+ * How long a proposal or a signature may be missing before the page shows that as a problem. It allows for slow
+ * exchanges, and for a browser whose clock is a few seconds ahead.
+ */
+const GRACE_MS = 12_000
+
+const QUORUM_PHASES: ReadonlySet<string> = new Set(['quorum', 'closed', 'committed'])
+
+/** If a signer has made several proposals in one round, the first status in this list is shown. */
+const PROPOSAL_PRIORITY: readonly ProposalStatus[] = [
+  'disputed',
+  'rejected',
+  'quorum',
+  'proposed',
+  'unsigned',
+  'left-out',
+]
+
+/** Derives the live round of the selected pair from what the node has reported. Null on a bootstrap node. */
+export function getLiveRound(state: PageState): LiveRound | null {
+  const sourceDelayMs = getSourceDelayMs(state)
+  if (sourceDelayMs === undefined) return null
+  const { intervalMs, minimumSigners } = getConstants(state)
+  const attendance = getSignerAvailability(state)
+  const isBlocked = attendance.onlineCount < minimumSigners
+  const dueRound = getRoundAt(state.nowMs - sourceDelayMs - GRACE_MS, intervalMs)
+  const known = listKnownStatements(state)
+  const number = chooseRound(state, known, { dueRound, isBlocked })
+
+  const statements = known.filter(({ round }) => round === number)
+  const result = state.rounds[0]?.round === number ? state.rounds[0] : undefined
+  const leading = findLeadingStatement(state, statements)
+  const coSigners = new Set([...statements.flatMap(listSigners), ...(result?.signers ?? [])])
+  const proposers = new Set([...statements.map(({ proposer }) => proposer), ...(result?.proposers ?? [])])
+  // A signer that has gone offline after signing still counts towards the quorum.
+  const possibleSigners = attendance.signers.filter(
+    (address) => coSigners.has(address) || !attendance.offline.includes(address),
+  )
+  const phase = getPhase(state, { leading, result, canReachQuorum: possibleSigners.length >= minimumSigners })
+
+  const facts: RoundFacts = {
+    statements,
+    result,
+    coSigners,
+    nowMs: state.nowMs,
+    spareSigners: state.network?.signers === null ? Infinity : attendance.signers.length - minimumSigners,
+    areProposalsOverdue: result !== undefined || (number <= dueRound && expectsPrices(state)),
+  }
+  const lastStartedRound = phase === 'written' ? number : getRoundAt(state.nowMs - sourceDelayMs, intervalMs)
+  return {
+    number,
+    phase,
+    signers: Array.from(attendance.conditions, ([address, condition]) => getSigner(state, address, condition, facts)),
+    proposalCount: proposers.size,
+    signatureCount: result?.signers.length ?? leading?.signers.length ?? 0,
+    leading,
+    result,
+    quietLeftMs: phase === 'quiet' && leading !== undefined ? getQuietLeftMs(state, leading) : 0,
+    nextRoundInMs: (lastStartedRound + 1) * intervalMs + sourceDelayMs - state.nowMs,
+  }
+}
+
+/** How long after the start of a round the source has a price. Only an on-chain source has such a delay. */
+function getSourceDelayMs({ network }: PageState): number | undefined {
+  if (!network?.nextPrice || network.constants === null) return undefined
+  const { round, time } = network.nextPrice
+  const { intervalMs, quietPeriodMs } = network.constants
+  return Math.max(0, Date.parse(time) - quietPeriodMs - round * intervalMs)
+}
+
+function listKnownStatements({ statements, settledStatements, pair }: PageState): readonly PendingStatement[] {
+  const byId = new Map([...statements, ...settledStatements].map((statement) => [statement.id, statement]))
+  return [...byId.values()].filter((statement) => statement.pair === pair)
+}
+
+/** `dueRound` is the newest round whose proposals should have arrived by now. */
+function chooseRound(
+  state: PageState,
+  statements: readonly PendingStatement[],
+  { dueRound, isBlocked }: { readonly dueRound: number; readonly isBlocked: boolean },
+): number {
+  const lastPricedRound = state.rounds[0]?.round ?? -1
+  const unwritten = statements.filter(({ round }) => round > lastPricedRound)
+  // Rounds overlap if the quiet period is longer than a round. Follow the round that yields the next price.
+  const inQuietPeriod = unwritten.filter((statement) => hasQuorum(statement) && getWaitMs(state, statement) > 0)
+  if (inQuietPeriod.length > 0) return Math.min(...inQuietPeriod.map(({ round }) => round))
+  const oldestToShow = isBlocked ? lastPricedRound + 1 : lastPricedRound
+  return Math.max(dueRound, oldestToShow, ...unwritten.map(({ round }) => round))
+}
+
+function findLeadingStatement(state: PageState, statements: readonly PendingStatement[]): PendingStatement | undefined {
+  const [first] = statements.filter(hasQuorum).toSorted((a, b) => getWaitMs(state, a) - getWaitMs(state, b))
+  if (first !== undefined) return first
+  const candidates = statements.filter(({ leftOut, phase }) => leftOut === undefined && phase !== 'disputed')
+  return candidates.toSorted((a, b) => b.signers.length - a.signers.length)[0]
+}
+
+function getPhase(
+  state: PageState,
+  { leading, result, canReachQuorum }: Pick<LiveRound, 'leading' | 'result'> & { readonly canReachQuorum: boolean },
+): RoundPhase {
+  if (result !== undefined) return result.unstored === undefined ? 'written' : 'writing'
+  if (leading?.phase === 'parked') return 'writing'
+  if (leading !== undefined && hasQuorum(leading)) return getWaitMs(state, leading) > 0 ? 'quiet' : 'writing'
+  if (!canReachQuorum) return 'blocked'
+  if (leading === undefined) return 'waiting'
+  return leading.signers.length > 1 ? 'signing' : 'proposed'
+}
+
+/** A network that has just started has no proposals yet, and that is not a problem. */
+function expectsPrices(state: PageState): boolean {
+  return !isStarting(state) && (state.rounds.length > 0 || getPriceProblems(state).length > 0)
+}
+
+interface RoundFacts extends Pick<LiveRound, 'result'> {
+  readonly statements: readonly PendingStatement[]
+  /** Everyone who has signed a statement of the round. */
+  readonly coSigners: ReadonlySet<string>
+  /** How many signers can refuse a proposal before a quorum becomes impossible. */
+  readonly spareSigners: number
+  readonly areProposalsOverdue: boolean
+  readonly nowMs: number
+}
+
+function getSigner(state: PageState, address: string, condition: NodeCondition, facts: RoundFacts): SignerInRound {
+  const proposal = findProposal(address, facts)
+  const signer = { address, condition, price: proposal?.price, statement: proposal?.statement }
+  if (condition === 'unknown' && isStarting(state)) return { ...signer, status: proposal?.status ?? 'waiting' }
+  if (condition !== 'here' && condition !== 'behind') return { ...signer, status: 'offline' }
+  if (proposal !== undefined) return { ...signer, status: proposal.status }
+  if (isNotSigning(state, address)) return { ...signer, status: 'not-signing' }
+  if (facts.coSigners.has(address)) return { ...signer, status: 'co-signed' }
+  return { ...signer, status: facts.areProposalsOverdue ? 'no-proposal' : 'waiting' }
+}
+
+interface Proposal extends Pick<SignerInRound, 'price' | 'statement'> {
+  readonly status: ProposalStatus
+}
+
+function findProposal(address: string, facts: RoundFacts): Proposal | undefined {
+  const { result, statements } = facts
+  const [pending] = statements
+    .filter(({ proposer }) => proposer === address)
+    .map((statement) => ({ statement, price: statement.price, status: getProposalStatus(statement, facts) }))
+    .toSorted((a, b) => PROPOSAL_PRIORITY.indexOf(a.status) - PROPOSAL_PRIORITY.indexOf(b.status))
+  if (result === undefined || !result.proposers.includes(address)) return pending
+  const price = result.prices[result.proposers.indexOf(address)]
+  return { statement: pending?.statement, price, status: result.unstored === undefined ? 'written' : 'quorum' }
+}
+
+function getProposalStatus(statement: PendingStatement, facts: RoundFacts): ProposalStatus {
+  if (statement.phase === 'disputed') return 'disputed'
+  if (statement.phase === 'parked') return 'rejected'
+  if (hasQuorum(statement)) return 'quorum'
+  if (statement.leftOut !== undefined) return 'left-out'
+  if (statement.refusals.length > facts.spareSigners) return 'unsigned'
+  const hasAgreement = facts.result !== undefined || facts.statements.some(hasQuorum)
+  return isPassedOver(statement, hasAgreement, facts.nowMs) ? 'unsigned' : 'proposed'
+}
+
+/**
+ * Whether the signers have refused or ignored a proposal without a quorum, as opposed to still considering it.
+ *
+ * @param hasAgreement - whether another proposal of its round has a quorum
+ */
+export function isPassedOver(statement: PendingStatement, hasAgreement: boolean, nowMs: number): boolean {
+  const { phase, refusals, observedTime } = statement
+  if (phase === 'expired') return true
+  return hasAgreement && (refusals.length > 0 || nowMs - Date.parse(observedTime) > GRACE_MS)
+}
+
+export function hasQuorum({ phase }: PendingStatement): boolean {
+  return QUORUM_PHASES.has(phase)
+}
+
+/** The time until a statement with a quorum is due to be written. */
+function getWaitMs(state: PageState, statement: PendingStatement): number {
+  return statement.phase === 'committed' ? 0 : getQuietLeftMs(state, statement)
+}
+
+function listSigners({ signers }: PendingStatement): readonly string[] {
+  return signers.map(({ signer }) => signer)
+}

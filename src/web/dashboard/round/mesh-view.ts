@@ -1,0 +1,177 @@
+import { type Content, getElement, patchChildren, svg } from '../ui/dom.ts'
+import { shortenHex, formatSigner, truncateName } from '../ui/format.ts'
+import { formatProposedPrice, getStatusLabel, needsAttention, summarizeSigner } from './live-round-labels.ts'
+import type { LiveRound, SignerInRound, SignerStatus } from './live-round.ts'
+import { type MeshLayout, type MeshPoint, layOutMesh, listConnections } from './mesh-layout.ts'
+import { type Page, getConstants } from '../state/page-state.ts'
+import { openSignerDialog } from '../signers/signer-dialog.ts'
+
+const CHECK = 'M-4.2 0.3L-1.3 3.2L4.3-3'
+const CROSS = 'M-3.4-3.4L3.4 3.4M3.4-3.4L-3.4 3.4'
+const EXCLAMATION_MARK = 'M0-4.5V1M0 4.4v0.1'
+
+/** Statuses differ in shape as well as color. The paths fit a node with a radius of 10. */
+const SYMBOLS: Readonly<Record<SignerStatus, string>> = {
+  waiting: '',
+  proposed: '',
+  'co-signed': CHECK,
+  quorum: CHECK,
+  written: CHECK,
+  'left-out': 'M-4 0H4',
+  unsigned: EXCLAMATION_MARK,
+  disputed: EXCLAMATION_MARK,
+  rejected: EXCLAMATION_MARK,
+  'no-proposal': EXCLAMATION_MARK,
+  'not-signing': EXCLAMATION_MARK,
+  offline: CROSS,
+}
+
+/** The space between a node and its label, and how many characters of a name fit beside the mesh. */
+const LABEL_GAP = 9
+const NAME_LENGTHS = { detailed: 11, radial: 8, 'problems-only': 8 } as const
+
+/** Everything that is drawn for one signer. */
+interface MeshNode {
+  readonly address: string
+  readonly status: SignerStatus
+  /** The signatures on its proposal as a fraction of the quorum, from 0 to 1. */
+  readonly progress: number
+  readonly name: string | undefined
+  /** The second line of its label: the proposed price, or the problem. */
+  readonly detail: string
+  readonly description: string
+  readonly needsAttention: boolean
+}
+
+/** The data of the last drawing. The page renders every second, but the mesh changes only a few times per round. */
+let drawnKey = ''
+
+/** Lets the keyboard activate the signers, which are SVG elements and not native buttons. */
+export function initMesh(): void {
+  getElement('mesh').addEventListener('keydown', (event) => {
+    if (event.key !== 'Enter' && event.key !== ' ') return
+    event.preventDefault()
+    event.target?.dispatchEvent(new MouseEvent('click'))
+  })
+}
+
+/**
+ * Draws the signers, their connections, and the state of each signer's proposal. No event reports which path a message
+ * took, so nothing moves along the connections.
+ */
+export function renderMesh(page: Page, round: LiveRound): void {
+  const nodes = round.signers.map((signer) => toMeshNode(signer, page))
+  const online = nodes.map(({ address, status }) => (status === 'offline' ? undefined : address))
+  const connections = listConnections(page, online)
+  const key = JSON.stringify([round.number, nodes, connections])
+  if (key === drawnKey) return
+  drawnKey = key
+
+  const layout = layOutMesh(nodes.length)
+  const signers = layout.points.map((point, index) => {
+    const node = nodes[index]
+    return (
+      node && drawSigner(node, point, { layout, round: round.number, open: () => openSignerDialog(page, node.address) })
+    )
+  })
+  const attributes = { viewBox: layout.viewBox, role: 'group', 'aria-label': 'Signers', 'data-labels': layout.labels }
+  patchChildren(getElement('mesh'), svg('svg', attributes, drawConnections(connections, layout), signers))
+}
+
+function toMeshNode(signer: SignerInRound, page: Page): MeshNode {
+  const { address, status } = signer
+  const names = page.network?.names
+  const price = needsAttention(signer) ? undefined : formatProposedPrice(signer, page)
+  const self = address === page.network?.self ? ' (this node)' : ''
+  return {
+    address,
+    status,
+    progress: getProgress(signer, getConstants(page).minimumSigners),
+    name: names?.[address],
+    detail: price ?? getStatusLabel(signer),
+    description: `${formatSigner(address, names)}${self}: ${summarizeSigner(signer, page)}`,
+    needsAttention: needsAttention(signer),
+  }
+}
+
+function getProgress({ status, statement }: SignerInRound, minimumSigners: number): number {
+  if (status === 'quorum' || status === 'written') return 1
+  return status === 'proposed' ? Math.min(1, (statement?.signers.length ?? 0) / minimumSigners) : 0
+}
+
+/** One path for all connections, because 31 signers can have hundreds. */
+function drawConnections(connections: ReturnType<typeof listConnections>, { points, labels }: MeshLayout): SVGElement {
+  // In a large mesh, connections curve towards the center so that they don't run through neighboring nodes.
+  const bend = labels === 'detailed' ? 1 : 0.55
+  const segments = connections.map(([fromIndex, toIndex]) => {
+    const from = points[fromIndex]
+    const to = points[toIndex]
+    if (from === undefined || to === undefined) return ''
+    const controlX = (bend * (from.x + to.x)) / 2
+    const controlY = (bend * (from.y + to.y)) / 2
+    return `M${from.x} ${from.y}Q${controlX.toFixed(1)} ${controlY.toFixed(1)} ${to.x} ${to.y}`
+  })
+  // The more connections there are, the thinner they are.
+  const width = Math.max(0.25, Math.min(1.2, 4.5 / Math.sqrt(connections.length)))
+  return svg('path', { class: 'connections', d: segments.join(''), 'stroke-width': width.toFixed(2) })
+}
+
+interface SignerOptions {
+  readonly layout: MeshLayout
+  readonly round: number
+  readonly open: () => void
+}
+
+function drawSigner(node: MeshNode, point: MeshPoint, { layout, round, open }: SignerOptions): SVGElement {
+  const { labels, nodeRadius } = layout
+  const attributes = {
+    class: 'signer',
+    'data-key': node.address,
+    'data-status': node.status,
+    transform: `translate(${point.x} ${point.y})`,
+    role: 'button',
+    'aria-haspopup': 'dialog',
+    // Dozens of tab stops would be in the way. The dialog of the round lists all signers.
+    tabindex: labels === 'detailed' || node.needsAttention ? 0 : -1,
+    onclick: open,
+  }
+  // The key replaces the shapes in each round, so that the ring fills up again.
+  const shapes = svg('g', { 'data-key': round, transform: `scale(${(nodeRadius / 10).toFixed(2)})` }, [
+    svg('circle', { class: 'halo', r: 13.5 }),
+    svg('circle', { class: 'disc', r: 10 }),
+    svg('circle', { class: 'progress', r: 10, pathLength: 1, '--progress': node.progress.toFixed(2) }),
+    svg('path', { class: 'symbol', d: SYMBOLS[node.status] }),
+  ])
+  const label = labels === 'detailed' ? drawDetailedLabel(node, point, layout) : drawRadialLabel(node, point, layout)
+  return svg('g', attributes, svg('title', {}, node.description), shapes, label)
+}
+
+/** The name, and below it the proposed price or the problem. */
+function drawDetailedLabel(node: MeshNode, { x, angle }: MeshPoint, { nodeRadius }: MeshLayout): Content {
+  const distance = nodeRadius + LABEL_GAP
+  const name = node.name === undefined ? shortenHex(node.address) : truncateName(node.name, NAME_LENGTHS.detailed)
+  let position = { x: Math.sign(x) * distance, y: -3, 'text-anchor': x > 0 ? 'start' : 'end' }
+  if (x === 0) position = { x: 0, y: angle < 0 ? -distance - 17 : distance + 12, 'text-anchor': 'middle' }
+  // Long prices get a smaller font instead of being cut off.
+  const detailSize = Math.min(1, 13 / node.detail.length).toFixed(2)
+  return [
+    svg('text', { ...position, class: ['name', node.name === undefined && 'unnamed'] }, name),
+    svg('text', { ...position, y: position.y + 17, class: 'detail', '--size': detailSize }, node.detail),
+  ]
+}
+
+function drawRadialLabel(node: MeshNode, { x, angle }: MeshPoint, { nodeRadius, labels }: MeshLayout): Content {
+  if (labels === 'problems-only' && !node.needsAttention) return null
+  const name = node.name === undefined ? node.address.slice(0, 6) : truncateName(node.name, NAME_LENGTHS[labels])
+  // Labels on the left are flipped, so that none is upside down.
+  const isFlipped = x < 0
+  const distance = nodeRadius + LABEL_GAP / 2
+  const attributes = {
+    class: ['name', node.name === undefined && 'unnamed'],
+    transform: `rotate(${(isFlipped ? angle + 180 : angle).toFixed(1)})`,
+    x: isFlipped ? -distance : distance,
+    dy: '0.35em',
+    'text-anchor': isFlipped ? 'end' : 'start',
+  }
+  return svg('text', attributes, name)
+}

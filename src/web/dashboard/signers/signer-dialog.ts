@@ -1,0 +1,140 @@
+import { toSentence, formatCount } from '../../../lib/text.ts'
+import { fetchJson } from '../state/api-client.ts'
+import type { Explanation, PendingStatement } from '../state/api-types.ts'
+import { type DialogContent, createButton, createList, createParagraph } from '../ui/dialog.ts'
+import { type Content, el } from '../ui/dom.ts'
+import { formatTime, localizeMessage, formatSigner } from '../ui/format.ts'
+import { formatProposedPrice } from '../round/live-round-labels.ts'
+import { type SignerInRound, getLiveRound } from '../round/live-round.ts'
+import { getNodeDialog } from '../network/node-details.ts'
+import { type Page, type PageState, getConstants } from '../state/page-state.ts'
+import {
+  explainMissedRounds,
+  drawHistoryBar,
+  describeHistory,
+  listMissedRounds,
+  computeSignerHistory,
+} from './signer-history.ts'
+
+/** Opens the dialog that explains what a signer did in the live round, and why it missed earlier rounds. */
+export function openSignerDialog({ openDialog: open }: Page, address: string): void {
+  open((page) => getSignerDialog(page, address))
+}
+
+function getSignerDialog(page: Page, address: string): DialogContent | undefined {
+  const round = getLiveRound(page)
+  const signer = round?.signers.find((candidate) => candidate.address === address)
+  if (round === null || signer === undefined) return undefined
+  const [status = '', ...reasons] = explainStatus(signer, page)
+  const history = computeSignerHistory(page, address)
+  const missedRounds = listMissedRounds(history)
+  const detailsButton = createButton('Node details', () =>
+    page.openDialog((current) => getNodeDialog(current, address)),
+  )
+  detailsButton.id = 'node-details'
+  const hasRoundReasons = signer.status === 'unsigned' || signer.status === 'no-proposal'
+  const load = async (): Promise<Content> => [
+    hasRoundReasons &&
+      drawReasons('Missing signatures in this round', await loadMissingSignatures(signer, round.number)),
+    drawReasons('Missed rounds', await explainMissedRounds(missedRounds, address, page)),
+    page.nodes.has(address) && el('p', { class: 'actions' }, detailsButton),
+  ]
+  return {
+    title: `Signer ${formatSigner(address, page.network?.names)}${address === page.network?.self ? ' (this node)' : ''}`,
+    body: [
+      createParagraph(address, 'address'),
+      createParagraph(status, 'strong'),
+      createList(reasons),
+      el('h3', {}, 'Recent rounds'),
+      el('div', {}, drawHistoryBar(history)),
+      createParagraph(`It ${describeHistory(history)}.`),
+    ],
+    load,
+    version: JSON.stringify([hasRoundReasons && [round.number, signer.statement?.refusals.length], missedRounds]),
+  }
+}
+
+function drawReasons(title: string, reasons: readonly string[]): Content {
+  return reasons.length > 0 && [el('h3', {}, title), createList(reasons.map((reason) => localizeMessage(reason)))]
+}
+
+/** A sentence about the signer's status in the live round, followed by the reasons that the page already knows. */
+function explainStatus(signer: SignerInRound, state: PageState): readonly string[] {
+  const { address, statement } = signer
+  const proposed = `It proposed ${formatProposedPrice(signer, state)}`
+  const signatures = `${statement?.signers.length} of the ${getConstants(state).minimumSigners} required signatures`
+  const refusals = statement?.refusals.map(({ sentence }) => localizeMessage(sentence, state.nowMs)) ?? []
+  switch (signer.status) {
+    case 'offline':
+      return explainOffline(signer, state)
+    case 'waiting':
+      return ['It has not proposed a price in this round yet.']
+    case 'proposed':
+      return [`${proposed}, which has ${signatures}.`, ...refusals]
+    case 'quorum':
+      return [`${proposed}, which has a quorum and is waiting to be written.`, ...refusals]
+    case 'written':
+      return [`${proposed}, which reached a quorum and was written to the database.`]
+    case 'unsigned':
+      return [`${proposed}, which received only ${signatures}.`, ...refusals]
+    case 'left-out':
+      return [`${proposed}, which was left out of this round.`, explainLeftOut(statement), ...refusals]
+    case 'disputed':
+      return [`${proposed}, but it also signed a different price for this round, so neither counts.`]
+    case 'rejected':
+      return [`${proposed}, which has a quorum, but the database rejected the row.`, "This node's log has the reason."]
+    case 'co-signed':
+      return ['It co-signed other proposals in this round, but no proposal of its own has arrived.']
+    case 'no-proposal':
+      return ['No proposal from this signer has arrived in this round.', ...explainNoProposal(address, state)]
+    case 'not-signing':
+      return ['It is online, but has not signed for several rounds.', ...explainNotSigning(address, state)]
+  }
+}
+
+function explainOffline({ address, condition }: SignerInRound, { nodes, nowMs }: PageState): readonly string[] {
+  const held = nodes.get(address)
+  if (held === undefined) return ['This node has not heard from it.', 'It may be stopped, or unable to connect.']
+  const { heardAgoMs, lostTime } = held.node
+  const lastStatus = `Its last status message arrived at ${formatTime(held.receivedAtMs - heardAgoMs, nowMs)}.`
+  if (condition === 'unconnected') {
+    return ['It is running, but no connection carries prices between it and this node.', lastStatus]
+  }
+  if (lostTime === null) return ['It is offline.', lastStatus]
+  return ['It is offline.', `The connection to it was lost at ${formatTime(Date.parse(lostTime), nowMs)}.`, lastStatus]
+}
+
+function explainLeftOut(statement: PendingStatement | undefined): string {
+  if (statement?.leftOut === 'late') return 'It arrived after the other signers had agreed on a price.'
+  return 'It was the highest or lowest proposal, and too far from the others. This is normal in a fast market, and keeps any single signer from choosing the price.'
+}
+
+/** A node knows the state of its own sources only. */
+function explainNoProposal(address: string, { network, pair }: PageState): readonly string[] {
+  const problems = (network?.sources ?? []).flatMap((source) =>
+    source.pair === pair && source.problem !== null ? [source.problem] : [],
+  )
+  if (address === network?.self && problems.length > 0) return problems.map(toSentence)
+  const cause =
+    'A signer makes no proposal if it cannot fetch the price, or if it has just started or stopped. Its log has the reason.'
+  if (problems.length === 0) return [cause]
+  return [cause, `This node has problems with ${formatCount(problems.length, 'source')}: ${problems.join('; ')}.`]
+}
+
+function explainNotSigning(address: string, { network, nowMs }: PageState): readonly string[] {
+  const entries = network?.health.notSigning.filter(({ signer }) => signer === address) ?? []
+  return entries.map(({ sentence }) => localizeMessage(sentence, nowMs))
+}
+
+/** Loads the reasons that only the node knows: who ignored the signer's proposal, or why it ignored the others. */
+async function loadMissingSignatures({ address, statement }: SignerInRound, round: number): Promise<string[]> {
+  if (statement === undefined) {
+    const { statements = [] } = await fetchJson<Explanation>(`/v1/rounds/${round}/why`)
+    const absence = statements.flatMap(({ missing }) => missing).find(({ signer }) => signer === address)
+    return absence === undefined ? [] : [absence.sentence]
+  }
+  const { missing = [] } = await fetchJson<Explanation>(`/v1/statements/${encodeURIComponent(statement.id)}/why`)
+  // The dialog already lists the refusals.
+  const refusers = new Set(statement.refusals.map(({ signer }) => signer))
+  return missing.filter(({ signer }) => !refusers.has(signer)).map(({ sentence }) => sentence)
+}

@@ -1,0 +1,96 @@
+import type { CommittedRow, CommittedRound, PriceReader } from '../../../src/db/read/price-reader.ts'
+import { proveDay, provePrice, proveRounds, createProvingDay } from '../../../src/db/read/day-proofs.ts'
+import type { StoredDay } from '../../../src/protocol/days/day-json.ts'
+import type { PriceDayProof } from '../../../src/protocol/days/day-proof.ts'
+import { computePairRoots } from '../../../src/protocol/days/day-record.ts'
+import { selectMedianStatement } from '../../../src/protocol/median-statement.ts'
+import { formatPrice } from '../../../src/protocol/price.ts'
+import type { Attestation } from '../../../src/protocol/statement.ts'
+import { INTERVAL_MS } from '../protocol/statements.ts'
+import { FakeTable, committedRound } from './test-api.ts'
+
+/** A table in memory whose rounds and days follow from its rows. */
+export class SampleTable extends FakeTable {
+  /** Newest first. */
+  override rows: readonly CommittedRow[] = []
+  /** With all of their rounds, newest first. */
+  storedDays: readonly StoredDay[] = []
+
+  /** The rounds of a pair that have a price, newest first. */
+  roundsWith(pair = ''): readonly CommittedRound[] {
+    const rows = this.rows.filter(({ attestation }) => attestation.statement.pair === pair)
+    return [...Map.groupBy(rows, ({ attestation }) => attestation.statement.round).values()].map(medianRound)
+  }
+
+  /** What the record of its day says of a price. */
+  proofOf({ id, statement }: Attestation): PriceDayProof | undefined {
+    const day = this.storedDays.find(({ rounds }) => rounds.some(({ ids }) => ids.includes(id)))
+    if (day === undefined) return undefined
+    const rounds = day.rounds.filter(({ pair }) => pair === statement.pair)
+    const proof = proveDay(day.record, createProvingDay(day, []))
+    return provePrice({ id, statement }, proveRounds(rounds, computePairRoots(day.rounds), proof))
+  }
+
+  override async listRounds(query: Parameters<PriceReader['listRounds']>[0]): ReturnType<PriceReader['listRounds']> {
+    this.ask(query)
+    const { pair, after, limit } = query
+    const rounds = this.roundsWith(pair).filter(({ round }) => round < (after?.round ?? Infinity))
+    return { rounds: rounds.slice(0, limit), next: rounds.length > limit ? rounds[limit - 1] : undefined }
+  }
+
+  override async getRounds(rounds: Parameters<PriceReader['getRounds']>[0]): ReturnType<PriceReader['getRounds']> {
+    this.ask(rounds)
+    return rounds.flatMap(({ pair, round }) => this.roundsWith(pair).find((each) => each.round === round) ?? [])
+  }
+
+  override async getPriceAt(query: Parameters<PriceReader['getPriceAt']>[0]): ReturnType<PriceReader['getPriceAt']> {
+    const found = await super.getPriceAt(query)
+    return { ...found, price: found.price && (await this.getRounds([found.price]))[0] }
+  }
+
+  /** Those without any price are left out. */
+  override async listDailyPrices(
+    query: Parameters<PriceReader['listDailyPrices']>[0],
+  ): ReturnType<PriceReader['listDailyPrices']> {
+    this.ask(query)
+    const { pair = '', timezone: timeZone, from = '', to = '9999' } = query
+    const dayOf = ({ round }: CommittedRound): string =>
+      new Date(round * INTERVAL_MS).toLocaleDateString('sv', { timeZone })
+    const days = [...Map.groupBy(this.roundsWith(pair), dayOf)].map(([day, rounds], age) => {
+      const prices = rounds.map(({ median }) => median)
+      const ascending = prices.toSorted((a, b) => Number(a) - Number(b))
+      const low = ascending[0] ?? null
+      return {
+        pair,
+        day,
+        open: prices.at(-1) ?? null,
+        high: ascending.at(-1) ?? null,
+        low,
+        close: prices[0] ?? null,
+        mean: low,
+        rounds: rounds.length,
+        missing: 0,
+        final: age > 0,
+        closeId: rounds[0]?.price.attestation.id ?? null,
+        signed: age > 0 && this.storedDays.length > 0,
+      }
+    })
+    return days.filter(({ day }) => day >= from && day < to)
+  }
+
+  override async findDayProof(attestation: Attestation): ReturnType<PriceReader['findDayProof']> {
+    this.ask(attestation)
+    return this.proofOf(attestation)
+  }
+}
+
+/** @param rows - all of a round; none is disputed */
+function medianRound(rows: readonly CommittedRow[]): CommittedRound {
+  const id = selectMedianStatement(rows.map(({ attestation }) => attestation))?.id
+  const price = rows.find(({ attestation }) => attestation.id === id)
+  if (price === undefined) throw new Error('a round without rows')
+  const proposals = rows.map(({ attestation: { statement } }) => {
+    return { proposer: statement.proposer, price: formatPrice(statement.price) }
+  })
+  return { ...committedRound(price), isFinal: true, proposals }
+}

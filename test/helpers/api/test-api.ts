@@ -1,0 +1,526 @@
+import { type IncomingHttpHeaders, request } from 'node:http'
+import type { TestContext } from 'node:test'
+import { API_LIMITS, type ApiLimits } from '../../../src/api/server/access-control.ts'
+import { type ApiComponents, startApiServer } from '../../../src/api/api-server.ts'
+import type { ApiServer } from '../../../src/api/server/http-server.ts'
+import type { NodeEvent, NodeView, RowLookupResult } from '../../../src/api/node-view.ts'
+import { toProvisionalFields, toStatementFields, formatApiTime } from '../../../src/api/formats/price-json.ts'
+import type { ApiJson } from '../../../src/api/schemas/api-schemas.ts'
+import { TableUnavailableError } from '../../../src/core/consensus/price-rows.ts'
+import type {
+  CommittedRow,
+  CommittedRound,
+  PricePage,
+  PriceReader,
+  WrittenRow,
+} from '../../../src/db/read/price-reader.ts'
+import { systemClock } from '../../../src/lib/clock.ts'
+import { noopMetrics } from '../../../src/lib/measurements.ts'
+import type { MonitoredNode } from '../../../src/monitoring/monitored-node.ts'
+import { formatPrice } from '../../../src/protocol/price.ts'
+import type { DayTimestamp } from '../../../src/protocol/days/day-proof.ts'
+import type { DayNumber, SignedDay } from '../../../src/protocol/days/day-record.ts'
+import type { Attestation, Round, StatementId } from '../../../src/protocol/statement.ts'
+import { computeStatementId } from '../../../src/protocol/typed-data.ts'
+import type { VersionChain } from '../../../src/protocol/members/version-chain.ts'
+import { StatementExplainer } from '../../../src/views/statement-explainer.ts'
+import { defer } from '../defer.ts'
+import { priceRow } from '../db/price-rows.ts'
+import { RecordingCounters, RecordingLogger } from '../recorders.ts'
+import { proveByDay } from '../protocol/signed-days.ts'
+import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, price, round, statement } from '../protocol/statements.ts'
+import { OWN_CONSTANTS } from '../p2p/test-notices.ts'
+
+export const PEER = '12D3KooWPeer'
+export const SELF = '12D3KooWSelf'
+
+/** A committed price, `age` rounds old. */
+export function committed(age = 0, overrides: Partial<CommittedRow> = {}): CommittedRow {
+  const { attestation, lastSignedAtMs } = priceRow({ observedAt: OBSERVED_AT - age * INTERVAL_MS })
+  return { attestation, lastSignedAtMs, createdAtMs: lastSignedAtMs + 30_000, excluded: false, ...overrides }
+}
+
+const PENDING = statement({ price: price('2999.5') })
+
+export function pending(overrides: Partial<ApiJson<'Statement'>> = {}): ApiJson<'Statement'> {
+  return {
+    id: computeStatementId(PENDING),
+    ...toStatementFields(PENDING),
+    phase: 'collecting',
+    signers: [{ signer: alice.address, time: formatApiTime(OBSERVED_AT + 5) }, { signer: bob.address }],
+    missing: [carol.address, dave.address],
+    refusals: [{ signer: dave.address, reason: 'deviation', sentence: 'dave saw 3050, 1.7 % away' }],
+    minimum: 3,
+    maximum: 16,
+    quietEndsInMs: null,
+    closesInMs: null,
+    ...overrides,
+  }
+}
+
+/** A statement with a quorum whose row is not written yet. */
+export function provisionalStatement(quorum: Attestation): ApiJson<'Statement'> {
+  const waits = { phase: 'quorum', quietEndsInMs: 12_001, closesInMs: 60_000, refusals: [] } as const
+  return pending({ id: quorum.id, ...toStatementFields(quorum.statement), ...waits, ...toProvisionalFields(quorum) })
+}
+
+export function seenNode(overrides: Partial<ApiJson<'Node'>> = {}): ApiJson<'Node'> {
+  return {
+    signer: bob.address,
+    peerId: PEER,
+    agent: 'gossip-price/0.1.0',
+    listed: true,
+    connection: 'direct',
+    heardAgoMs: 1_200,
+    lostTime: null,
+    sentTime: formatApiTime(OBSERVED_AT),
+    uptimeMs: 60_000,
+    peers: [SELF],
+    clockOffsetMs: -12,
+    received: [{ signer: alice.address, statements: 3, signatures: 9 }],
+    outbox: 0,
+    lastCommittedTime: formatApiTime(OBSERVED_AT),
+    historyRoot: `0x${'ab'.repeat(32)}`,
+    state: 'here',
+    behindBecause: null,
+    ...overrides,
+  }
+}
+
+const SILENT_NODE = seenNode({
+  signer: carol.address,
+  connection: 'none',
+  uptimeMs: null,
+  peers: null,
+  clockOffsetMs: null,
+  received: null,
+  outbox: null,
+  lastCommittedTime: null,
+  historyRoot: null,
+  state: 'gone',
+})
+const NETWORK: ApiJson<'Network'> = {
+  network: 'test-network',
+  simulated: false,
+  private: false,
+  pin: `0x${'cd'.repeat(32)}`,
+  client: { pin: `0x${'cd'.repeat(32)}` },
+  role: 'signer',
+  self: alice.address,
+  constants: {
+    pairs: ['ETH-USD'],
+    source: 'coinbase',
+    intervalMs: INTERVAL_MS,
+    quietPeriodMs: 30_000,
+    minimumSigners: 3,
+    maximumSigners: 16,
+    maxDeviationPercent: '1.25',
+    signerCount: 4,
+    signersHash: `0x${'ef'.repeat(32)}`,
+  },
+  signers: [alice, bob, carol, dave].map(({ address }) => address),
+  version: null,
+  names: {},
+  health: healthOf([]),
+  outage: null,
+  nextPrice: { round: round(OBSERVED_AT / INTERVAL_MS + 1), time: formatApiTime(OBSERVED_AT + INTERVAL_MS + 30_000) },
+  clockOffsetMs: 4,
+  nodes: [
+    seenNode({ state: 'behind', behindBecause: 'It was received 31 s ago.' }),
+    seenNode({ signer: alice.address, peerId: SELF, peers: [PEER], connection: null }),
+    SILENT_NODE,
+  ],
+  links: [{ from: SELF, to: PEER }],
+  requests: ['1 request to join: see gossip-price members.'],
+  stampRoots: [],
+  sources: [
+    { name: 'coinbase', pair: 'ETH-USD', price: null, time: null, problem: 'it is unreachable' },
+    { name: 'kraken', pair: 'ETH-USD', price: '3021.455', time: formatApiTime(OBSERVED_AT), problem: null },
+  ],
+}
+
+const NO_DATABASE = 'The database does not answer.'
+
+/** A writer without waiting rows. @param fault - why the table cannot be written */
+export function idleWriter(fault?: string): MonitoredNode['writer'] {
+  return {
+    countWaiting: () => 0,
+    getOldestWaitMs: () => undefined,
+    getOutageMs: () => undefined,
+    getProblem: () => fault,
+  }
+}
+
+/** Those of a node that was started just now. */
+const EXPLANATIONS = new StatementExplainer({
+  pool: { get: () => undefined, getIds: () => [] },
+  node: {
+    lateSignatures: { getArrivalTimes: () => new Map() },
+    writer: idleWriter(),
+    findReachProblem: () => undefined,
+    incompatiblePeers: () => [],
+  },
+  nodes: () => [],
+  clock: systemClock,
+  constants: OWN_CONSTANTS,
+  own: alice.address,
+})
+
+/** A mocked node for the API, with an example of everything. Tests emit its events. */
+export class FakeNode implements NodeView {
+  readonly #listeners = new Set<(event: NodeEvent) => void>()
+  readonly network: string = NETWORK.network
+  readonly intervalMs = INTERVAL_MS
+  /** What it tells of the network, unlike the example. */
+  described: Partial<ApiJson<'Network'>> = {}
+  sentences: readonly string[] = []
+  problems: ApiJson<'Health'>['problems'] = []
+  knowsRounds = true
+  chain: VersionChain = []
+  days: readonly SignedDay[] = []
+
+  get listeners(): number {
+    return this.#listeners.size
+  }
+
+  getReadinessFailures(): readonly string[] {
+    return this.sentences
+  }
+
+  checkHealth(): Promise<readonly string[]> {
+    return Promise.resolve([...this.sentences, ...this.problems.map(({ sentence }) => sentence)])
+  }
+
+  describe(): ApiJson<'Network'> {
+    return { ...NETWORK, health: healthOf(this.sentences, this.problems), ...this.described }
+  }
+
+  getPendingStatements(): readonly ApiJson<'Statement'>[] {
+    return [pending(), provisionalStatement(committed().attestation)]
+  }
+
+  explainStatement(id: StatementId, row: RowLookupResult): ApiJson<'Story'> {
+    if (id !== pending().id) return EXPLANATIONS.explain(id, row)
+    const { pair, price: text, round: number, observedTime, source, proposer, signers, minimum } = pending()
+    const signed = signers.map(({ signer }) => signer)
+    return {
+      id,
+      statement: { pair, price: text, round: number, observedTime, source, proposer, signers: signed, minimum },
+      phase: 'collecting',
+      sentences: ['2 of 3 have signed.', ...(row === 'unavailable' ? [NO_DATABASE] : [])],
+      missing: [{ signer: carol.address, reason: 'not-connected', sentence: 'carol is not connected since 12:00' }],
+      wouldPass: 'one more signature',
+    }
+  }
+
+  explainRound(number: Round, page: PricePage | undefined): ApiJson<'RoundStory'> {
+    const rows = page?.prices ?? []
+    return {
+      round: number,
+      startTime: formatApiTime(number * INTERVAL_MS),
+      endTime: formatApiTime((number + 1) * INTERVAL_MS),
+      known: this.knowsRounds,
+      sentences: ['It is over.', ...(page === undefined ? [NO_DATABASE] : [])],
+      statements: [
+        ...(number === pending().round ? [this.explainStatement(computeStatementId(PENDING), 'no row')] : []),
+        ...rows.map((row) => this.explainStatement(row.attestation.id, row)),
+      ],
+      failures: [{ pair: 'ETH-USD', reason: 'too few signatures' }],
+    }
+  }
+
+  getPeers(): ApiJson<'Peers'> {
+    const connected = { connectedSince: formatApiTime(OBSERVED_AT), bootstrap: false }
+    const known = { peerId: PEER, signer: bob.address, agent: 'gossip-price/0.1.0', addresses: ['/ip4/10.0.0.1/tcp/1'] }
+    const unknown = { peerId: '12D3KooWOther', signer: null, agent: null, addresses: [] }
+    return {
+      peerId: SELF,
+      addresses: [`/ip4/127.0.0.1/tcp/8000/p2p/${SELF}`],
+      peers: [
+        { ...known, ...connected, direction: 'outbound', connection: 'direct' },
+        { ...unknown, ...connected, direction: 'inbound', connection: 'relayed' },
+      ],
+    }
+  }
+
+  getVersions(): VersionChain {
+    return this.chain
+  }
+
+  getSignedDays(): readonly SignedDay[] {
+    return this.days
+  }
+
+  getOverdueDays(): [] {
+    return []
+  }
+
+  subscribe(listener: (event: NodeEvent) => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  tell(...events: readonly NodeEvent[]): void {
+    for (const event of events) for (const listener of this.#listeners) listener(event)
+  }
+}
+
+/** A round with one row. */
+export function committedRound(row: CommittedRow): CommittedRound {
+  const { pair, round: number, price: value, proposer } = row.attestation.statement
+  const median = formatPrice(value)
+  return { pair, round: number, price: row, isFinal: false, median, proposals: [{ proposer, price: median }] }
+}
+
+/** A table in memory, newest first. */
+export class FakeTable implements PriceReader {
+  rows: readonly CommittedRow[] = Array.from({ length: 5 }, (_, age) => committed(age))
+  disputed: readonly WrittenRow[] = []
+  isDown = false
+  /** What it has of signed days, whatever is asked for. */
+  signedDays: Omit<Awaited<ReturnType<PriceReader['listSignedRounds']>>, 'next'> = { days: [], signed: [] }
+  /** The queries so far, in order. */
+  readonly asked: unknown[] = []
+
+  async listPrices(query: Parameters<PriceReader['listPrices']>[0]): ReturnType<PriceReader['listPrices']> {
+    this.ask(query)
+    const { after, limit, fromMs = -Infinity, toMs = Infinity } = query
+    const rows = this.rows.filter(
+      ({
+        attestation: {
+          statement: { observedAt },
+        },
+      }) => {
+        return observedAt >= fromMs && observedAt < toMs && (after === undefined || observedAt < after.observedAt)
+      },
+    )
+    const last = rows.length > limit ? rows[limit - 1]?.attestation : undefined
+    return {
+      prices: rows.slice(0, limit),
+      next: last && { observedAt: last.statement.observedAt, id: last.id },
+    }
+  }
+
+  async findPrice(id: string): ReturnType<PriceReader['findPrice']> {
+    this.ask(id)
+    return this.rows.find(({ attestation }) => attestation.id === id)
+  }
+
+  async findIdsByPrefix(digits: string): ReturnType<PriceReader['findIdsByPrefix']> {
+    this.ask(digits)
+    return this.rows.map(({ attestation }) => attestation.id).filter((id) => id.startsWith(digits))
+  }
+
+  async getPricesByIds(ids: readonly string[]): ReturnType<PriceReader['getPricesByIds']> {
+    this.ask(ids)
+    return this.rows.filter(({ attestation }) => ids.includes(attestation.id)).toReversed()
+  }
+
+  async readChanges(): ReturnType<PriceReader['readChanges']> {
+    this.ask('changes')
+    const written = this.rows.map(({ attestation: { id, statement: row } }) => ({ id, ...row })).toReversed()
+    return { nowMs: Date.now(), written, disputed: this.disputed }
+  }
+
+  async listRounds(query: Parameters<PriceReader['listRounds']>[0]): ReturnType<PriceReader['listRounds']> {
+    this.ask(query)
+    const row = { proposer: alice.address, price: '3021' }
+    const priced = { price: committed(), isFinal: true }
+    const rounds: CommittedRound[] = [
+      {
+        ...priced,
+        pair: 'ETH-USD',
+        round: round(7),
+        median: '3021.0000000000000000005',
+        proposals: [row, { ...row, price: '3021.000000000000000001' }],
+      },
+      { ...priced, pair: 'ETH-USD', round: round(6), median: '3021', proposals: [row] },
+    ]
+    return { rounds, next: { round: round(6), pair: 'ETH-USD' } }
+  }
+
+  /** The first row of each round has its price. */
+  async getRounds(rounds: Parameters<PriceReader['getRounds']>[0]): ReturnType<PriceReader['getRounds']> {
+    this.ask(rounds)
+    return rounds.flatMap(({ pair, round: number }) => {
+      const row = this.rows.find(({ attestation: { statement: each } }) => each.pair === pair && each.round === number)
+      return row === undefined ? [] : [committedRound(row)]
+    })
+  }
+
+  async getPriceAt(query: Parameters<PriceReader['getPriceAt']>[0]): ReturnType<PriceReader['getPriceAt']> {
+    this.ask(query)
+    const { pair, timeMs, maxAgeMs = 2 * INTERVAL_MS } = query
+    const times = this.rows.map(({ attestation }) => attestation.statement.observedAt)
+    const beforeMs = times.find((ms) => ms <= timeMs)
+    const row = this.rows.find(({ attestation }) => attestation.statement.observedAt === beforeMs)
+    return {
+      pair,
+      timeMs,
+      price: row && timeMs - (beforeMs ?? 0) <= maxAgeMs ? committedRound(row) : undefined,
+      isFinal: true,
+      isFuture: false,
+      maxAgeMs,
+      beforeMs,
+      afterMs: times.findLast((ms) => ms > timeMs),
+    }
+  }
+
+  async listDailyPrices(
+    query: Parameters<PriceReader['listDailyPrices']>[0],
+  ): ReturnType<PriceReader['listDailyPrices']> {
+    this.ask(query)
+    const day = {
+      pair: 'ETH-USD',
+      day: '2025-01-01',
+      rounds: 0,
+      missing: 144,
+      final: true,
+      closeId: null,
+      signed: false,
+    }
+    const prices = { open: null, high: null, low: null, close: null, mean: null }
+    return [{ ...day, ...prices }]
+  }
+
+  async getLatestRounds(
+    query: Parameters<PriceReader['getLatestRounds']>[0],
+  ): ReturnType<PriceReader['getLatestRounds']> {
+    this.ask(query)
+    const [newest] = this.rows
+    if (newest === undefined) return []
+    const { pair, round: newestRound } = newest.attestation.statement
+    return [{ pair, round: newestRound, price: newest, isFinal: false, median: '3021.455', prices: [newest] }]
+  }
+
+  async listDayRecords(): ReturnType<PriceReader['listDayRecords']> {
+    return []
+  }
+
+  async findDayProof(attestation: Attestation): ReturnType<PriceReader['findDayProof']> {
+    return proveByDay(attestation)
+  }
+
+  /** By day. */
+  readonly dayStamps = new Map<DayNumber, DayTimestamp>()
+
+  readonly timestamps: PriceReader['timestamps'] = {
+    listDays: async () => [...this.dayStamps.keys()],
+    read: async (day) => this.dayStamps.get(day),
+    readHistory: async () => ({}),
+  }
+
+  async listVersions(): ReturnType<PriceReader['listVersions']> {
+    return []
+  }
+
+  async listSignedRounds(
+    query: Parameters<PriceReader['listSignedRounds']>[0],
+  ): ReturnType<PriceReader['listSignedRounds']> {
+    this.ask(query)
+    return { ...this.signedDays, next: undefined }
+  }
+
+  async listSignedPairs(
+    days: Parameters<PriceReader['listSignedPairs']>[0],
+  ): ReturnType<PriceReader['listSignedPairs']> {
+    this.ask(days)
+    return ['ETH-USD']
+  }
+
+  protected ask(what: unknown): void {
+    this.asked.push(what)
+    if (this.isDown) throw new TableUnavailableError('unreachable', 'secret-host:5432 cannot be reached')
+  }
+}
+
+/** The event of a node that is not ready for these reasons; ready without any. */
+export function healthEvent(...sentences: readonly string[]): NodeEvent {
+  return { kind: 'health', data: healthOf(sentences) }
+}
+
+/** @param sentences - why the node is not ready */
+export function healthOf(
+  sentences: readonly string[],
+  problems: ApiJson<'Health'>['problems'] = [],
+): ApiJson<'Health'> {
+  const ready = sentences.length === 0
+  const healthy = ready && problems.length === 0
+  return { ready, sentences, codes: sentences.map(() => 'table'), healthy, problems, notSigning: [] }
+}
+
+export interface TestApi {
+  readonly server: ApiServer
+  readonly node: FakeNode
+  readonly table: FakeTable
+  readonly logger: RecordingLogger
+  readonly counters: RecordingCounters
+  /** Sends a request and returns the complete response. */
+  readonly ask: (path: string, options?: AskOptions) => Promise<Answer>
+}
+
+export interface AskOptions {
+  readonly method?: string
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body?: string
+}
+
+export interface Answer {
+  readonly status: number
+  readonly headers: IncomingHttpHeaders
+  readonly body: string
+  json(): unknown
+}
+
+export interface TestApiOptions {
+  readonly limits?: Partial<ApiLimits>
+  readonly host?: string
+  readonly hosts?: readonly string[]
+  readonly components?: Partial<ApiComponents>
+}
+
+/** A server with a mocked node and table, closed after the test. */
+export async function startApi(t: TestContext, options: TestApiOptions = {}): Promise<TestApi> {
+  const { limits = {}, host = '127.0.0.1', hosts = [], components = {} } = options
+  const [node, table] = [new FakeNode(), new FakeTable()]
+  const [logger, counters] = [new RecordingLogger(), new RecordingCounters()]
+  const server = await startApiServer(
+    {
+      ...noopMetrics,
+      logger,
+      clock: systemClock,
+      counters,
+      view: node,
+      prices: table,
+      files: new Map(),
+      ...components,
+    },
+    { address: { host, port: 0, tries: 1 }, hosts, bootId: 'test', limits: { ...API_LIMITS, ...limits } },
+  )
+  defer(t, () => server.close())
+  return { server, node, table, logger, counters, ask: (path, how) => askAt(server.url, path, how) }
+}
+
+/** Sends the request target unchanged. */
+export function askAt(
+  url: string,
+  path: string,
+  { method = 'GET', headers = {}, body }: AskOptions = {},
+): Promise<Answer> {
+  const { hostname, port } = new URL(url)
+  return new Promise((resolve, reject) => {
+    const asked = request({ hostname: hostname.replace(/^\[|\]$/g, ''), port, path, method, headers, agent: false })
+    asked.on('error', reject)
+    asked.on('response', (response) => {
+      const chunks: Buffer[] = []
+      response.on('data', (chunk: Buffer) => chunks.push(chunk))
+      response.on('error', reject)
+      response.on('end', () => {
+        const text = Buffer.concat(chunks).toString()
+        const { statusCode: status = 0 } = response
+        resolve({ status, headers: response.headers, body: text, json: () => JSON.parse(text) as unknown })
+      })
+    })
+    asked.end(body)
+  })
+}

@@ -1,0 +1,52 @@
+import type { NodeEvent } from '../../../src/api/node-view.ts'
+import type { ApiJson } from '../../../src/api/schemas/api-schemas.ts'
+import { type NetworkViewOptions, createNetworkView } from '../../../src/views/network-view.ts'
+import type { ReadinessProblem } from '../../../src/monitoring/readiness.ts'
+import type { PriceProblems } from '../../../src/views/price-health.ts'
+import type { ManualClock } from '../manual-clock.ts'
+import { RecordingLogger } from '../recorders.ts'
+import { alice } from '../protocol/statements.ts'
+import { OWN_CONSTANTS } from '../p2p/test-notices.ts'
+
+/** A view with configurable content. Peers whose id begins with `signer` belong to signers. */
+export function createTestView(clock: ManualClock, options: Partial<NetworkViewOptions> = {}) {
+  const state = {
+    published: [] as NodeEvent[],
+    logger: new RecordingLogger(),
+    faults: (): readonly ReadinessProblem[] => [],
+    priceProblems: { problems: [], notSigning: [] } as PriceProblems,
+    shown: (): readonly ApiJson<'Node'>[] => [],
+    checks: 0,
+  }
+  const peerList = {
+    peerId: 'own',
+    addresses: () => [],
+    peers: () => [],
+    connections: () => new Map(),
+    watch: () => () => undefined,
+  }
+  const nothing = { outage: null, nextPrice: null, requests: [], clockOffsetMs: null, sources: [], stampRoots: [] }
+  const view = createNetworkView(
+    {
+      peerList,
+      clock,
+      logger: state.logger,
+      constants: OWN_CONSTANTS,
+      isPrivate: false,
+      versions: () => [],
+      ...options,
+    },
+    {
+      directory: {
+        findSigner: (peerId) => (peerId.startsWith('signer') ? (`0x${'1'.repeat(40)}` as never) : undefined),
+      },
+      seen: { recordConnection: () => undefined },
+      getReadinessProblems: () => state.faults(),
+      priceHealth: { check: () => Promise.resolve(), getProblems: () => state.priceProblems },
+      describeRole: () => ({ self: alice.address, role: 'signer', nodes: state.shown(), ...nothing }),
+      onCheck: () => void (state.checks += 1),
+    },
+  )
+  view.subscribe((event) => state.published.push(event))
+  return Object.assign(state, view)
+}

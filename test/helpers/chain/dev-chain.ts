@@ -1,0 +1,110 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { globSync } from 'node:fs'
+import { type Socket, connect } from 'node:net'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import type { TestContext } from 'node:test'
+import { encodeDeployData } from 'viem'
+import type { CompiledContract } from '../../../scripts/compile-contracts.ts'
+import type { Address } from '../../../src/protocol/address.ts'
+import type { Hex } from '../../../src/protocol/hex.ts'
+import { ChainError } from '../../../src/chain/chain-client.ts'
+import { classifyRpcError } from '../../../src/chain/rpc-errors.ts'
+import { defer } from '../defer.ts'
+import { ROOT } from '../documents.ts'
+import { temporaryDirectory } from '../temporary-directory.ts'
+
+/** Only that of this platform is installed. The command `anvil` would start one more process. */
+const [ANVIL = 'anvil'] = globSync(join(ROOT, 'node_modules/@foundry-rs/anvil-*/bin/anvil*'))
+
+/** What a JSON-RPC server returns instead of a result. */
+export class RpcFault extends ChainError {
+  readonly fault: { readonly code: number; readonly message: string; readonly data?: Hex }
+
+  constructor(fault: RpcFault['fault']) {
+    super(fault.message, { kind: classifyRpcError(200, fault).kind, data: fault.data })
+    this.fault = fault
+  }
+}
+
+interface Answer {
+  readonly id: number
+  readonly error?: RpcFault['fault']
+  readonly result?: unknown
+}
+
+/** An Ethereum node in development mode. */
+export class DevChain {
+  readonly url: string
+  readonly #socket: Socket
+  readonly #waiting = new Map<number, (answer: Answer) => void>()
+  #calls = 0
+
+  /** @param socket - of its IPC endpoint, which takes a tenth of the CPU time of HTTP */
+  constructor(url: string, socket: Socket) {
+    this.url = url
+    this.#socket = socket
+    createInterface(socket).on('line', (line) => {
+      const answer = JSON.parse(line) as Answer
+      this.#waiting.get(answer.id)?.(answer)
+      this.#waiting.delete(answer.id)
+    })
+  }
+
+  /** @throws {RpcFault} */
+  async call(method: string, ...params: readonly unknown[]): Promise<unknown> {
+    const id = ++this.#calls
+    const { error, result } = await new Promise<Answer>((resolve) => {
+      this.#waiting.set(id, resolve)
+      this.#socket.write(JSON.stringify({ jsonrpc: '2.0', id, method, params }))
+    })
+    if (error !== undefined) throw new RpcFault(error)
+    return result
+  }
+
+  /** Calls a method whose result is a number. */
+  async callForNumber(method: string, ...params: readonly unknown[]): Promise<bigint> {
+    return BigInt((await this.call(method, ...params)) as Hex)
+  }
+
+  /** @param owner - @default the first account of the chain @returns the address of the contract */
+  async deploy(contract: CompiledContract, args: readonly unknown[], owner?: Address): Promise<Address> {
+    const [first] = (await this.call('eth_accounts')) as readonly Address[]
+    const from = owner ?? first
+    await this.call('anvil_setBalance', from, '0xde0b6b3a7640000')
+    await this.call('anvil_impersonateAccount', from)
+    const data = encodeDeployData({ ...contract, args })
+    const hash = (await this.call('eth_sendTransaction', { from, data })) as Hex
+    await this.call('evm_mine')
+    const receipt = (await this.call('eth_getTransactionReceipt', hash)) as { readonly contractAddress: Address }
+    return receipt.contractAddress
+  }
+}
+
+/** @param time - of the first block, seconds since the Unix epoch; undefined for a chain that makes a block each second */
+export async function startDevChain(
+  t: TestContext,
+  { time, chainId = 31_337 }: { readonly time?: number; readonly chainId?: number } = {},
+): Promise<DevChain> {
+  const blocks = time === undefined ? ['--block-time', '1'] : ['--no-mining', '--timestamp', `${time}`]
+  const ipc = join(await temporaryDirectory(t), 'ipc')
+  const child = spawn(ANVIL, ['--port', '0', '--ipc', ipc, '--chain-id', `${chainId}`, ...blocks], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  defer(t, async () => {
+    if (child.exitCode === null && child.kill()) await once(child, 'exit')
+  })
+  const url = await new Promise<string>((resolve, reject) => {
+    createInterface(child.stdout).on('line', (line) => {
+      const [, address] = /^Listening on (\S+)/.exec(line) ?? []
+      if (address !== undefined) resolve(`http://${address}`)
+    })
+    child.on('error', reject)
+    child.on('exit', (code) => reject(new Error(`anvil ended with ${code}`)))
+  })
+  const socket = connect(ipc)
+  defer(t, () => socket.destroy())
+  await once(socket, 'connect')
+  return new DevChain(url, socket)
+}

@@ -1,0 +1,119 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { Price } from '../../../src/protocol/price.ts'
+import { DEFAULT_WINDOW_MS, ETHER, PushWorld, deployFeed, writtenAfterMs } from './push-world.ts'
+import type { RpcServer, ServerBehaviour } from './rpc-server.ts'
+import { seededRandom } from '../seeded-random.ts'
+import { INTERVAL_MS, OBSERVED_AT } from '../protocol/statements.ts'
+import type { ChainSetting, Payment } from './virtual-chain.ts'
+
+const MINUTE_MS = 60_000
+const HOUR_MS = 60 * MINUTE_MS
+/** Of a day. */
+const ROUNDS = 144
+/** When the price begins to fall by a tenth, for an hour. */
+const FALL = 60
+
+const GWEI = 10n ** 9n
+
+const CHAINS: Readonly<
+  Record<string, { readonly gwei: number; readonly setting: ChainSetting; readonly server: Partial<ServerBehaviour> }>
+> = {
+  Ethereum: {
+    gwei: 1,
+    setting: { chainId: 1, blockMs: 12_000 },
+    server: { creditsPerSecond: 500, isBalanced: true },
+  },
+  Polygon: {
+    gwei: 60,
+    setting: { chainId: 137, blockMs: 2_000 },
+    server: { leastTip: 25n * GWEI, suggestedTip: 2n * GWEI, isBalanced: true },
+  },
+  'an Arbitrum Orbit chain': {
+    gwei: 0.01,
+    setting: { chainId: 660_279, blockMs: 1_000, isOnDemand: true },
+    server: { creditsPerSecond: 500, suggestedTip: 0n },
+  },
+  Base: {
+    gwei: 0.005,
+    setting: { chainId: 8_453, blockMs: 2_000, rollupFee: 200n * GWEI },
+    server: { suggestedTip: undefined, isBalanced: true },
+  },
+}
+
+/**
+ * Declares a test for each chain, with prices of a day in which they fall, and servers that fail, too.
+ *
+ * @param first - the round of the day with which they begin
+ */
+export function testChains({ first, rounds }: { readonly first: number; readonly rounds: number }): void {
+  for (const [name, { gwei, setting, server }] of Object.entries(CHAINS)) {
+    it(`keeps a feed on ${name} up to date while prices fall and servers fail`, async (t) => {
+      const world = await PushWorld.start(t, { ...setting, baseFee: feesFrom(gwei, first) }, server)
+      const other = world.addServer(server)
+      const prices = fallingPrices()
+      world.priceOf = (round) => prices[first + round] as Price
+      const feed = await deployFeed(world.chain.dev, undefined, { windowMs: DEFAULT_WINDOW_MS })
+      const sender = await world.addPusher(feed, { heartbeatMs: HOUR_MS, servers: [world.server, other] })
+      disturb(world.server, other)
+      for (let round = first; round < first + rounds; round++) {
+        // Each is down in one round of twelve, the first one while the price falls.
+        world.server.behaviour.isDown = round % 12 === 3
+        other.behaviour.isDown = round % 12 === 9
+        other.behaviour.lag = round % 12 === 0 ? 1 : 0
+        await world.run(INTERVAL_MS)
+      }
+
+      const { payments } = world.chain
+      world.assertNothingPaidTwice()
+      assert.deepEqual(
+        payments.map(({ stored }) => stored?.timeMs),
+        payments.map(({ observedAt }) => observedAt),
+        'all that was paid for is in the feed',
+      )
+      const ages = payments.slice(1).map(({ blockMs }, index) => blockMs - (payments[index]?.observedAt ?? 0))
+      assert.ok(Math.max(...ages) <= HOUR_MS + 2 * world.chain.setting.blockMs, `${Math.max(...ages)} ms`)
+      const delays = Array.from({ length: rounds }, (_, round) => {
+        const price = world.priceOf(round)
+        const knownMs = OBSERVED_AT + round * INTERVAL_MS + writtenAfterMs(round)
+        const isNear = ({ stored }: Payment): boolean => {
+          const difference = price - (stored?.price ?? 0n)
+          return (difference < 0n ? -difference : difference) * 200n < (stored?.price ?? 0n)
+        }
+        const before = payments.findLast(({ blockMs }) => blockMs <= knownMs)
+        if (before !== undefined && isNear(before)) return 0
+        return (payments.find((each) => each.blockMs > knownMs && isNear(each))?.blockMs ?? Infinity) - knownMs
+      })
+      assert.ok(Math.max(...delays) <= MINUTE_MS, `outside the deviation for ${Math.max(...delays)} ms`)
+      // All are of servers that are down, or behind for longer than a minute.
+      for (const alarm of sender.alarms) assert.match(alarm, /HTTP 503|cannot be reached|has no block after/)
+      assert.deepEqual([sender.pusher.status.problems, sender.pusher.status.warnings], [[], []])
+      const [count, slowest] = [payments.length, Math.max(...delays) / 1_000]
+      t.diagnostic(`${count} transactions, up to ${slowest} s after the nodes have a price`)
+    })
+  }
+}
+
+/** Fees that are ten times as high while the price falls, gwei. */
+function feesFrom(gwei: number, first: number): (atMs: number) => number {
+  return (atMs) => {
+    const round = first + (atMs - OBSERVED_AT) / INTERVAL_MS
+    return round >= FALL && round < FALL + 12 ? 10 * gwei : gwei
+  }
+}
+
+function fallingPrices(): readonly Price[] {
+  const random = seededRandom(3)
+  let value = 3_000n * ETHER
+  return Array.from({ length: ROUNDS + 1 }, (_, round) => {
+    const change = BigInt(random.below(41) - 20) - (round >= FALL && round < FALL + 6 ? 175n : 0n)
+    value += (value * change) / 10_000n
+    return value as Price
+  })
+}
+
+/** Some requests and answers are lost. */
+function disturb(...servers: readonly RpcServer[]): void {
+  const random = seededRandom(5)
+  for (const { behaviour } of servers) behaviour.lose = () => (['request', 'answer'] as const)[random.below(100)]
+}

@@ -1,0 +1,294 @@
+import assert from 'node:assert/strict'
+import type { TestContext } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import { encodeFunctionData } from 'viem'
+import type { PriceOptions, VerifiedPrice } from '../../../src/client/client.d.ts'
+import { PriceError } from '../../../src/client/price-error.ts'
+import type { Logger } from '../../../src/lib/logger.ts'
+import { getOrInsert } from '../../../src/lib/memoize.ts'
+import { SecretValue } from '../../../src/lib/secret-value.ts'
+import { formatUtcTime } from '../../../src/lib/text.ts'
+import type { Address } from '../../../src/protocol/address.ts'
+import type { SignedVersion } from '../../../src/protocol/members/version-chain.ts'
+import { toSignedVersionJson } from '../../../src/protocol/members/version-json.ts'
+import { DEVIATION_SCALE } from '../../../src/protocol/network.ts'
+import { type Price, formatPrice } from '../../../src/protocol/price.ts'
+import { type Attestation, listSignatures } from '../../../src/protocol/statement.ts'
+import { Account } from '../../../src/push/account.ts'
+import { Chain } from '../../../src/push/chain.ts'
+import { ChainClient } from '../../../src/chain/chain-client.ts'
+import { FeedContract, type FeedPrice } from '../../../src/push/feed-contract.ts'
+import { type FeedPush, FeedPusher } from '../../../src/push/feed-pusher.ts'
+import type { FeedOptions } from '../../../src/push/feed-state.ts'
+import { NodeRequestError } from '../../../src/push/network-members.ts'
+import { runFeeds } from '../../../src/push/push.ts'
+import { getDefaultWindowMs } from '../../../src/push/submission-window.ts'
+import { compiledContract } from './compiled-contract.ts'
+import { defer } from '../defer.ts'
+import type { DevChain } from './dev-chain.ts'
+import { ManualClock } from '../manual-clock.ts'
+import { RpcServer, type ServerBehaviour, allAnswered } from './rpc-server.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  type TestSigner,
+  alice,
+  attest,
+  bob,
+  carol,
+  dave,
+  statement,
+  testSigner,
+} from '../protocol/statements.ts'
+import { type ChainSetting, VirtualChain } from './virtual-chain.ts'
+import { type NodeRows, VirtualNode } from './virtual-node.ts'
+
+/** When a price is written after the beginning of its round, milliseconds. */
+export function writtenAfterMs(round: number): number {
+  return 31_000 + ((round * 7_919) % 10_000)
+}
+
+export const HEARTBEAT_MS = 15 * 60_000
+/** The submission window that `deploy` chooses for the test network. */
+export const DEFAULT_WINDOW_MS = getDefaultWindowMs({ intervalMs: INTERVAL_MS, quietPeriodMs: 30_000 })
+export const ETHER = 10n ** 18n
+
+/**
+ * Deploys a feed of the test network, by default with the one-hour submission window of releases up to 0.5.
+ *
+ * @param owner - defaults to an account that no pusher uses
+ */
+export async function deployFeed(
+  chain: DevChain,
+  owner?: TestSigner,
+  { windowMs = 3_600_000, contract = compiledContract('GossipPriceFeed') } = {},
+): Promise<Address> {
+  const signers = [alice, bob, carol, dave].map(({ address }) => address).toSorted()
+  const constants = ['test-network', 'ETH-USD', 'coinbase', INTERVAL_MS / 1_000, windowMs / 1_000]
+  return chain.deploy(contract, [...constants, signers, 3], owner?.address)
+}
+
+/** As its owner, who deployed it, does in a wallet. */
+export async function setSigners(
+  { dev }: VirtualChain,
+  feed: Address,
+  { signers, minimum }: { readonly signers: readonly TestSigner[]; readonly minimum: number },
+): Promise<void> {
+  const [from] = (await dev.call('eth_accounts')) as readonly Address[]
+  const args = [signers.map(({ address }) => address).toSorted(), minimum]
+  const data = encodeFunctionData({ ...compiledContract('GossipPriceFeed'), functionName: 'setSigners', args })
+  await dev.call('eth_sendTransaction', { from, to: feed, data, gas: '0xf4240' })
+}
+
+/** A program that pushes prices: one account, and its feeds. */
+export interface TestPusher {
+  readonly key: TestSigner
+  readonly feeds: readonly FeedPusher[]
+  /** The first of them. */
+  readonly pusher: FeedPusher
+  readonly account: Account
+  /** Its warnings, each with the time. */
+  readonly alarms: readonly string[]
+  /** The alarms that were logged as errors. */
+  readonly errors: readonly string[]
+  /** Ends it, as `kill -9` does. */
+  stop(): void
+}
+
+/** A feed with options of its own. */
+type FeedChoice = Partial<FeedOptions> & Pick<FeedOptions, 'feed'>
+
+interface PusherOptions extends Partial<FeedOptions> {
+  readonly key?: TestSigner
+  /** Of its account, wei. @default 1 ether */
+  readonly balance?: bigint
+  readonly servers?: readonly RpcServer[]
+  readonly chainId?: bigint
+}
+
+/** A chain, a network that signs a price in each round, and programs that push them, on a virtual clock. */
+export class PushWorld {
+  readonly chain: VirtualChain
+  readonly clock: ManualClock
+  readonly server: RpcServer
+  /** The price of a round, counted from the first one. */
+  priceOf: (round: number) => Price = (round) => (3_000n * ETHER + BigInt(round)) as Price
+  /** Who signs the price of a round, counted from the first one. */
+  signersOf: (round: number) => readonly TestSigner[] = () => [alice, bob, carol]
+  /** The signed versions that nodes have. */
+  versions: readonly SignedVersion[] = []
+  /** Those of a second node, if it has others; none while it does not respond. */
+  otherVersions: readonly SignedVersion[] | undefined
+  /** Whether nodes can be reached. */
+  hasNodes = true
+  /** The rounds, counted from the first one, in which the network signs nothing. */
+  readonly missedRounds = new Set<number>()
+  /** The nodes in which pushers look up the prices of their feeds. */
+  readonly nodes = [new VirtualNode(() => this.#listRows())]
+  readonly #test: TestContext
+  readonly #signed = new Map<number, Attestation>()
+  #pushers = 0
+
+  private constructor(test: TestContext, { chain, clock, server }: Pick<PushWorld, 'chain' | 'clock' | 'server'>) {
+    this.#test = test
+    this.chain = chain
+    this.clock = clock
+    this.server = server
+  }
+
+  static async start(
+    t: TestContext,
+    setting: ChainSetting = {},
+    behaviour: Partial<ServerBehaviour> = {},
+  ): Promise<PushWorld> {
+    const clock = new ManualClock({ wallMs: OBSERVED_AT + writtenAfterMs(0) })
+    const chain = await VirtualChain.start(t, clock, setting)
+    return new PushWorld(t, { chain, clock, server: new RpcServer({ chain, clock }, behaviour) })
+  }
+
+  /** Another server of the chain. */
+  addServer(behaviour: Partial<ServerBehaviour> = {}): RpcServer {
+    return new RpcServer(this, behaviour)
+  }
+
+  /** Adds a node, which the pushers that are added later will use. */
+  addNode(): VirtualNode {
+    const node = new VirtualNode(() => this.#listRows())
+    this.nodes.push(node)
+    return node
+  }
+
+  async addPusher(
+    feeds: Address | readonly (Address | FeedChoice)[],
+    {
+      key = testSigner(10 + this.#pushers++),
+      balance = ETHER,
+      servers = [this.server],
+      chainId,
+      ...options
+    }: PusherOptions = {},
+  ): Promise<TestPusher> {
+    const { clock } = this
+    await this.chain.setBalance(key.address, balance)
+    const alarms: string[] = []
+    const warn = (message: string): void => void alarms.push(`${formatUtcTime(clock.now().wallMs)} ${message}`)
+    const errors: string[] = []
+    const error = (message: string): void => {
+      errors.push(message)
+      warn(message)
+    }
+    const logger: Logger = { debug: ignore, info: ignore, warn, error, child: () => logger }
+    const clients = servers.map(({ url }) => new ChainClient(new SecretValue(url), clock))
+    const chain = new Chain(clock, clients, chainId)
+    const account = new Account<FeedPush>({ clock, chain }, key)
+    const latestPrice = async (_: string, trust: PriceOptions): Promise<VerifiedPrice> => this.#newestPrice(trust)
+    const versionsOf = async (): Promise<readonly (readonly unknown[])[]> =>
+      [this.versions, this.otherVersions ?? this.versions].map((versions) => versions.map(toSignedVersionJson))
+    const nodes = this.nodes.map((_, index) => `${index}`)
+    const requestNode = async (node: string, path: string): Promise<unknown> => {
+      if (!this.hasNodes) throw new NodeRequestError('no node can be reached')
+      return this.nodes[Number(node)]?.respond(path)
+    }
+    const rules = { heartbeatMs: HEARTBEAT_MS, deviation: DEVIATION_SCALE / 200n, delayMs: 0 }
+    const limits = { maxFee: undefined, maxFeePerDay: undefined, pin: undefined, acknowledgedRound: undefined }
+    const pushers = [feeds].flat().map((given) => {
+      const choice = typeof given === 'string' ? { feed: given } : given
+      const all = { nodes, ...rules, ...limits, ...options, ...choice }
+      return new FeedPusher({ clock, logger, chain, account, latestPrice, fetchVersions: versionsOf, requestNode }, all)
+    })
+    const [pusher] = pushers as [FeedPusher]
+    const stopping = new AbortController()
+    const stop = (): void => stopping.abort()
+    defer(this.#test, stop)
+    void runFeeds({ clock, chain, account }, pushers, stopping.signal)
+    return { key, feeds: pushers, pusher, account, alarms, errors, stop }
+  }
+
+  stored(feed: Address): Promise<FeedPrice | undefined> {
+    return new FeedContract(this.chain.dev, feed).readLatestPrice('latest')
+  }
+
+  /** Transactions of a program that are in blocks, each of which it has paid for. */
+  paidBy({ key }: TestPusher): number {
+    return this.chain.payments.filter(({ from }) => from === key.address).length
+  }
+
+  /** The rule that must hold whatever happens. */
+  assertNothingPaidTwice(): void {
+    const prices = this.chain.payments.map(({ from, to, observedAt }) => `${from} ${to} ${observedAt}`)
+    assert.deepEqual(prices, [...new Set(prices)])
+  }
+
+  /** Runs everything for some time. */
+  async run(durationMs: number): Promise<void> {
+    const endMs = this.clock.now().monoMs + durationMs
+    for (;;) {
+      await allWaiting()
+      const leftMs = endMs - this.clock.now().monoMs
+      const { nextInMs = Infinity } = this.clock
+      if (nextInMs > leftMs) {
+        await this.clock.advance(leftMs)
+        await this.chain.newest()
+        return
+      }
+      await this.clock.advance(nextInMs)
+    }
+  }
+
+  /** The proposal that the network signs in a round, counted from the first one. */
+  getProposal(round: number): Attestation {
+    return getOrInsert(this.#signed, round, () => {
+      const proposed = statement({ observedAt: OBSERVED_AT + round * INTERVAL_MS, price: this.priceOf(round) })
+      return attest(proposed, ...this.signersOf(round))
+    })
+  }
+
+  /** The newest round that has begun, and the newest one that has been written. */
+  #getRounds(): { readonly current: number; readonly written: number } {
+    const nowMs = this.clock.now().wallMs + this.chain.aheadMs
+    const current = Math.floor((nowMs - OBSERVED_AT) / INTERVAL_MS)
+    const isWritten = nowMs >= OBSERVED_AT + current * INTERVAL_MS + writtenAfterMs(current)
+    return { current, written: isWritten ? current : current - 1 }
+  }
+
+  #listRows(): NodeRows {
+    const { current, written } = this.#getRounds()
+    const rounds = Array.from({ length: current + 1 }, (_, round) => round)
+    const signed = rounds.filter((round) => !this.missedRounds.has(round))
+    return {
+      written: signed.filter((round) => round <= written).map((round) => this.getProposal(round)),
+      provisional: signed.filter((round) => round > written).map((round) => this.getProposal(round)),
+    }
+  }
+
+  #newestPrice({ signers: trusted = [], minimum = 3, maxAgeMs = Infinity }: PriceOptions): VerifiedPrice {
+    if (!this.hasNodes) throw new PriceError('unreachable', 'no node can be reached')
+    let round = this.#getRounds().written
+    while (this.missedRounds.has(round)) round--
+    const { id, statement: signed, signatures } = this.getProposal(round)
+    if (signed.observedAt < this.clock.now().wallMs - maxAgeMs) throw new PriceError('too-old', 'the price is too old')
+    const { price: value } = signed
+    const listed = listSignatures(signatures).filter(({ signer }) => trusted.includes(signer))
+    if (listed.length < minimum) throw new PriceError('too-few-signers', 'too few of the signers signed it')
+    return {
+      ...signed,
+      id,
+      price: formatPrice(value),
+      value,
+      time: new Date(signed.observedAt),
+      signatures: listed,
+      provisional: false,
+      problems: [],
+    }
+  }
+}
+
+function ignore(): void {}
+
+/** Waits until everything waits for the clock: no request is under way, and no promise is about to settle. */
+async function allWaiting(): Promise<void> {
+  for (let idle = 0; idle < 3; idle++) {
+    await setImmediate()
+    if (await allAnswered()) idle = -1
+  }
+}

@@ -1,0 +1,189 @@
+import { Transaction } from 'micro-eth-signer'
+import type { Clock } from '../../../src/lib/clock.ts'
+import type { Hex } from '../../../src/protocol/hex.ts'
+import { RpcFault } from './dev-chain.ts'
+import { type VirtualChain, refusal } from './virtual-chain.ts'
+
+/** In what servers of real chains differ from a development node. Members can be changed at any time. */
+export interface ServerBehaviour {
+  /** Whether it is down for maintenance. */
+  isDown: boolean
+  /** How many blocks it is behind. */
+  lag: number
+  /** Whether it is several servers behind a load balancer, of which every second one has each block a second later. */
+  isBalanced: boolean
+  /** Of the plan, as Infura counts them. */
+  creditsPerSecond: number
+  /** The HTTP status with which it refuses requests beyond them. */
+  limitStatus: number
+  /** For how long it then refuses all, seconds. */
+  retryAfter: number
+  /** The least tip that it accepts, wei. */
+  leastTip: bigint
+  /** What it suggests as tip, wei; undefined if it lacks the method. */
+  suggestedTip: bigint | undefined
+  /** The most blocks that `eth_getLogs` accepts, or 0 if the method is disabled. */
+  logBlocks: number
+  /** Whether a request is lost, or only its answer. */
+  lose: () => 'request' | 'answer' | undefined
+  /** Changes a result. */
+  forge: (method: string, result: unknown) => unknown
+}
+
+const TAG_AT: Readonly<Record<string, number>> = {
+  eth_getBlockByNumber: 0,
+  eth_call: 1,
+  eth_estimateGas: 1,
+  eth_getBalance: 1,
+  eth_getTransactionCount: 1,
+}
+
+/** By URL. */
+const servers = new Map<string, RpcServer>()
+let underWay = 0
+let onAnswered: () => void = () => undefined
+
+/** Waits until no server has a request. @returns whether there were any */
+export async function allAnswered(): Promise<boolean> {
+  if (underWay === 0) return false
+  await new Promise<void>((resolve) => {
+    onAnswered = resolve
+  })
+  return true
+}
+
+// Connections would take most of the CPU time of these tests.
+const connectedFetch = globalThis.fetch
+globalThis.fetch = async (url, options) => {
+  const server = typeof url === 'string' ? servers.get(url) : undefined
+  if (server === undefined) return connectedFetch(url, options)
+  underWay++
+  try {
+    return await server.respond(JSON.parse(options?.body as string) as Request)
+  } finally {
+    if (--underWay === 0) onAnswered()
+  }
+}
+
+/** A server in front of a {@link VirtualChain}, with the limits, faults and messages of real ones. `fetch` finds it by its URL. */
+export class RpcServer {
+  readonly url = `http://rpc-${servers.size}.invalid/`
+  readonly behaviour: ServerBehaviour
+  /** Requests by method. */
+  readonly requests = new Map<string, number>()
+  /** Requests beyond the credits of a second. */
+  refusals = 0
+  readonly #chain: VirtualChain
+  readonly #clock: Clock
+  #spent: { readonly atMs: number; readonly credits: number }[] = []
+  #closedUntilMs = -Infinity
+  #turn = 0
+
+  constructor(
+    { chain, clock }: { readonly chain: VirtualChain; readonly clock: Clock },
+    behaviour: Partial<ServerBehaviour> = {},
+  ) {
+    servers.set(this.url, this)
+    this.#chain = chain
+    this.#clock = clock
+    this.behaviour = {
+      isDown: false,
+      lag: 0,
+      isBalanced: false,
+      creditsPerSecond: Infinity,
+      limitStatus: 429,
+      retryAfter: 0,
+      leastTip: 0n,
+      suggestedTip: 10n ** 9n,
+      logBlocks: Infinity,
+      lose: () => undefined,
+      forge: (_, result) => result,
+      ...behaviour,
+    }
+  }
+
+  async respond({ id, method, params }: Request): Promise<Response> {
+    const lost = this.behaviour.lose()
+    const answer = (status: number, body: string): Response => {
+      const headers = { 'retry-after': `${this.behaviour.retryAfter}` }
+      if (lost === undefined) return new Response(body, { status, ...(status === 429 && { headers }) })
+      throw new TypeError('fetch failed', { cause: { code: 'UND_ERR_SOCKET' } })
+    }
+    if (this.behaviour.isDown || lost === 'request') return answer(503, '<h1>Service Unavailable</h1>')
+    try {
+      this.#charge(method)
+      const result = this.behaviour.forge(method, await this.#answer(method, params))
+      return answer(200, JSON.stringify({ jsonrpc: '2.0', id, result }))
+    } catch (error) {
+      if (!(error instanceof RpcFault)) throw error
+      return answer(
+        error.fault.code === -32_005 ? this.behaviour.limitStatus : 200,
+        JSON.stringify({ jsonrpc: '2.0', id, error: error.fault }),
+      )
+    }
+  }
+
+  #charge(method: string): void {
+    this.requests.set(method, (this.requests.get(method) ?? 0) + 1)
+    const atMs = this.#clock.now().monoMs
+    const credits = method === 'eth_estimateGas' ? 300 : 80
+    this.#spent = this.#spent.filter((each) => each.atMs > atMs - 1_000)
+    const sum = this.#spent.reduce((total, each) => total + each.credits, credits)
+    if (sum > this.behaviour.creditsPerSecond || atMs < this.#closedUntilMs) {
+      this.refusals++
+      if (atMs >= this.#closedUntilMs) this.#closedUntilMs = atMs + this.behaviour.retryAfter * 1_000
+      throw refusal('project ID request rate exceeded', -32_005)
+    }
+    this.#spent.push({ atMs, credits })
+  }
+
+  async #answer(method: string, params: readonly unknown[]): Promise<unknown> {
+    const { lag, isBalanced, leastTip, suggestedTip } = this.behaviour
+    const newest = await this.#chain.newest()
+    const isBehind = isBalanced && ++this.#turn % 2 === 0 && this.#chain.ageMs < 1_000
+    const head = newest - lag - Number(isBehind)
+    const { dev, setting } = this.#chain
+    if (method === 'eth_maxPriorityFeePerGas') {
+      if (suggestedTip !== undefined) return toQuantity(suggestedTip)
+      throw refusal(`the method ${method} does not exist/is not available`, -32_601)
+    }
+    if (method === 'eth_gasPrice') {
+      return toQuantity(
+        (suggestedTip ?? 10n ** 9n) + BigInt(Math.round(setting.baseFee(this.#clock.now().wallMs) * 1e9)),
+      )
+    }
+    if (method === 'eth_sendRawTransaction') {
+      const raw = params[0] as Hex
+      const { maxPriorityFeePerGas: tip } = Transaction.fromHex(raw).raw as { readonly maxPriorityFeePerGas: bigint }
+      if (tip >= leastTip) return this.#chain.send(raw)
+      throw refusal(`transaction underpriced: gas tip cap ${tip}, minimum needed ${leastTip}`)
+    }
+    if (method === 'eth_getTransactionReceipt') {
+      const receipt = (await dev.call(method, ...params)) as { readonly blockNumber: Hex } | null
+      if (receipt === null || Number(receipt.blockNumber) > head) return null
+      return setting.rollupFee === 0n ? receipt : { ...receipt, l1Fee: toQuantity(setting.rollupFee) }
+    }
+    if (method === 'eth_getLogs') {
+      const { fromBlock, toBlock } = params[0] as { readonly fromBlock: Hex; readonly toBlock: Hex }
+      const { logBlocks } = this.behaviour
+      if (Number(toBlock) - Number(fromBlock) >= logBlocks) throw refusal(`the range exceeds ${logBlocks} blocks`)
+    }
+    const place = TAG_AT[method]
+    if (place === undefined) return dev.call(method, ...params)
+    const tag = params[place]
+    if (tag === 'pending') return dev.call(method, ...params)
+    const number = tag === 'latest' ? head : Number(tag)
+    if (number > head) throw refusal('header not found')
+    return dev.call(method, ...params.toSpliced(place, 1, toQuantity(number)))
+  }
+}
+
+interface Request {
+  readonly id: number
+  readonly method: string
+  readonly params: readonly unknown[]
+}
+
+function toQuantity(value: bigint | number): Hex {
+  return `0x${value.toString(16)}`
+}

@@ -1,0 +1,125 @@
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import process from 'node:process'
+import { Readable, Writable } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import { fileURLToPath } from 'node:url'
+import { run } from '../../../src/cli/program.ts'
+
+const MAIN = fileURLToPath(new URL('../../../dist/main.js', import.meta.url))
+
+export interface CliResult {
+  readonly exitCode: number | null
+  readonly stdout: string
+  readonly stderr: string
+}
+
+export interface CliOptions {
+  /** The working directory. */
+  readonly directory: string
+  /** GP_* and other variables; those of the test run are not inherited. */
+  readonly env?: Readonly<Record<string, string>>
+  readonly stdin?: string
+}
+
+export interface ProcessOptions extends CliOptions {
+  /** Arguments of the interpreter. */
+  readonly nodeArguments?: readonly string[]
+  /** The `dist/main.js` of another version. @default this version's */
+  readonly main?: string
+}
+
+/** Starts `gossip-price` with `args`. */
+export function spawnCli(
+  args: readonly string[],
+  { directory, env = {}, nodeArguments = [], main = MAIN }: Omit<ProcessOptions, 'stdin'>,
+): ChildProcessWithoutNullStreams {
+  return spawn(process.execPath, [...nodeArguments, main, ...args], {
+    cwd: directory,
+    env: environmentOf({ directory, env }),
+    stdio: ['pipe', 'pipe', 'pipe'],
+  })
+}
+
+/** Runs `gossip-price` with `args` in a process of its own, until it exits. */
+export async function runProcess(args: readonly string[], options: ProcessOptions): Promise<CliResult> {
+  const { stdin = '' } = options
+  const child = spawnCli(args, options)
+  // A command that does not read its input may have exited before.
+  child.stdin.on('error', () => undefined)
+  child.stdin.end(stdin)
+  const closed = once(child, 'close') as Promise<[number | null]>
+  const [stdout, stderr, [exitCode]] = await Promise.all([text(child.stdout), text(child.stderr), closed])
+  return { exitCode, stdout, stderr }
+}
+
+let lastRun: Promise<unknown> = Promise.resolve()
+
+/**
+ * Runs `gossip-price` with `args` in this process, one command at a time: to load its code takes most commands far longer than
+ * their work. {@link runProcess} is for those that start a node, or pass on their streams.
+ */
+export function runCli(args: readonly string[], options: CliOptions): Promise<CliResult> {
+  const result = lastRun.then(() => runHere(args, options))
+  lastRun = result.catch(() => undefined)
+  return result
+}
+
+/** Lends the streams, environment, working directory and exit code of this process to a command. */
+async function runHere(args: readonly string[], { stdin = '', ...options }: CliOptions): Promise<CliResult> {
+  const output = { stdout: '', stderr: '' }
+  let exit: { readonly code: number } | undefined
+  const capture = (name: keyof typeof output): Writable =>
+    new Writable({
+      decodeStrings: false,
+      write(chunk: string | Buffer, _encoding, callback) {
+        if (exit === undefined) output[name] += chunk.toString()
+        callback()
+      },
+    })
+  const lent = {
+    stdout: capture('stdout'),
+    stderr: capture('stderr'),
+    stdin: Readable.from([Buffer.from(stdin)]),
+    exit(code: number | undefined = exitCodeNow()): never {
+      exit ??= { code }
+      throw new Error(`the command has ended with ${code}`)
+    },
+  }
+  const own = Object.fromEntries(
+    Object.keys(lent).map((name) => [name, Object.getOwnPropertyDescriptor(process, name) ?? {}]),
+  )
+  const before = { env: { ...process.env }, directory: process.cwd(), exitCode: process.exitCode }
+  const listeners = new Map(process.eventNames().map((name) => [name, process.rawListeners(name)]))
+  for (const [name, value] of Object.entries(lent)) Object.defineProperty(process, name, { value, configurable: true })
+  replaceEnvironment(environmentOf(options))
+  process.chdir(options.directory)
+  process.exitCode = undefined
+  try {
+    await run([process.execPath, MAIN, ...args])
+    return { ...output, exitCode: exit?.code ?? exitCodeNow() }
+  } finally {
+    Object.defineProperties(process, own)
+    replaceEnvironment(before.env)
+    process.chdir(before.directory)
+    process.exitCode = before.exitCode
+    for (const name of process.eventNames()) {
+      for (const listener of process.rawListeners(name)) {
+        if (listeners.get(name)?.includes(listener) !== true) process.off(name, listener as () => void)
+      }
+    }
+  }
+}
+
+function exitCodeNow(): number {
+  return Number(process.exitCode ?? 0)
+}
+
+function environmentOf({ directory, env = {} }: Pick<CliOptions, 'directory' | 'env'>): NodeJS.ProcessEnv {
+  return { PATH: process.env['PATH'], HOME: directory, ...env }
+}
+
+function replaceEnvironment(env: NodeJS.ProcessEnv): void {
+  for (const name of Object.keys(process.env)) delete process.env[name]
+  Object.assign(process.env, env)
+}

@@ -1,0 +1,25 @@
+import { execFile, spawnSync } from 'node:child_process'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { ROOT } from '../documents.ts'
+
+export const PYTHON = process.env['PYTHON'] ?? 'python3'
+const PACKAGE = join(ROOT, 'clients/python')
+
+/** Why Python cannot run code that needs these modules; false if it can. For the option `skip` of a test. */
+export function missingPython(...modules: readonly string[]): string | false {
+  // To import them takes seconds.
+  const program =
+    'import importlib.util as u, sys; assert sys.version_info >= (3, 9) and all(map(u.find_spec, sys.argv[1:]))'
+  const { status } = spawnSync(PYTHON, ['-c', program, ...modules])
+  if (status === 0) return false
+  const packages = modules.map((name) => name.replaceAll('_', '-')).join(' ')
+  return `needs Python 3.9 or newer with ${packages}: install them with pip; PYTHON names another interpreter`
+}
+
+/** Runs Python with the package `gossip_price`. @throws when it fails, with its output */
+export async function runPython(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<string> {
+  const options = { cwd: PACKAGE, env: { ...process.env, PYTHONPATH: PACKAGE, PYTHONDONTWRITEBYTECODE: '1', ...env } }
+  const { stdout, stderr } = await promisify(execFile)(PYTHON, args, options)
+  return stdout + stderr
+}

@@ -1,0 +1,83 @@
+import { execFile } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { delimiter, dirname, join } from 'node:path'
+import process from 'node:process'
+import { promisify } from 'node:util'
+
+const run = promisify(execFile)
+
+const ROOT = join(import.meta.dirname, '../../..')
+/** Not in node_modules, where Node refuses to run the TypeScript of a release's build script. */
+const CACHE = join(ROOT, '.cache', 'releases')
+
+/** Releases that have no tag. Releases 0.1 and 0.2 are missing because they don't sign days. */
+const UNTAGGED_RELEASES: Readonly<Record<string, string>> = {
+  '0.3': '80a74b8d',
+  '0.4': 'd2fea960',
+  '0.5': '3a9813aa',
+}
+const DEFAULT_RELEASE = '0.5'
+
+/** A build of gossip-price. */
+export interface Program {
+  readonly name: string
+  /** The path of its `dist/main.js`. */
+  readonly main: string
+}
+
+/** The global setup of the tests builds it. */
+export const THIS_VERSION: Program = { name: 'this version', main: join(ROOT, 'dist', 'main.js') }
+
+/**
+ * Builds a release from the git history, with the dependencies of its own lock file. Only the first call for a commit
+ * takes long and needs the npm registry.
+ *
+ * @param release - a number such as `0.4`, a tag or a commit. @default the variable RELEASE, or else the latest release
+ */
+export async function buildRelease(release = process.env['RELEASE'] || DEFAULT_RELEASE): Promise<Program> {
+  const commit = await findRelease(release)
+  const directory = join(CACHE, commit)
+  const doneFile = join(directory, 'build-complete')
+  if (!existsSync(doneFile)) {
+    // An interrupted build may have left files.
+    await rm(directory, { recursive: true, force: true })
+    await mkdir(directory, { recursive: true })
+    await build(commit, directory)
+    await writeFile(doneFile, '')
+  }
+  return { name: `release ${release}`, main: join(directory, 'dist', 'main.js') }
+}
+
+/**
+ * Returns the commit of a release.
+ *
+ * @throws with instructions if the repository doesn't contain it
+ */
+export async function findRelease(release: string, repository = ROOT): Promise<string> {
+  const revParse = async (...args: readonly string[]) =>
+    (await run('git', ['rev-parse', ...args], { cwd: repository })).stdout.trim()
+  const isShallow = await revParse('--is-shallow-repository').catch((cause: unknown) => {
+    throw new Error(`Cannot build release ${release}: this needs git and a clone of the repository.`, { cause })
+  })
+  const revision = `${UNTAGGED_RELEASES[release] ?? release}^{commit}`
+  return revParse('--verify', '--end-of-options', revision).catch((cause: unknown) => {
+    const advice =
+      isShallow === 'true'
+        ? 'this is a shallow clone. Run "git fetch --unshallow --tags" to get the history'
+        : `there is no such commit. Set RELEASE to a tag, a commit, or one of ${Object.keys(UNTAGGED_RELEASES).join(', ')}`
+    throw new Error(`Cannot build release ${release}: ${advice}.`, { cause })
+  })
+}
+
+async function build(commit: string, directory: string): Promise<void> {
+  const archive = join(directory, 'source.tar')
+  await run('git', ['archive', '--output', archive, commit], { cwd: ROOT })
+  // The release runs on the same Node as the tests, so its own copy need not be installed by a script.
+  const env = { ...process.env, PATH: `${dirname(process.execPath)}${delimiter}${process.env['PATH']}` }
+  const options = { cwd: directory, env }
+  await run('tar', ['-xf', archive], options)
+  await rm(archive)
+  await run('npm', ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'], options)
+  await run('npm', ['run', 'build'], options)
+}

@@ -1,0 +1,55 @@
+import type { ObservedTimeRange, PendingRowStore, PendingRowChanges } from '../../../src/core/consensus/pending-rows.ts'
+import type { PriceRow } from '../../../src/core/consensus/price-rows.ts'
+import type { StatementId } from '../../../src/protocol/statement.ts'
+
+/** Pending rows with simulated disk errors. They survive a restart of their user within a test. */
+export class PendingRowsInMemory implements PendingRowStore {
+  /** The error that `write` throws, if set. */
+  refuses: Error | undefined
+  /** The successful calls of `write`. */
+  readonly writes: PendingRowChanges[] = []
+  readonly reasons = new Map<StatementId, string>()
+  /** Rows that the table has answered for. */
+  readonly written = new Map<StatementId, PriceRow>()
+  readonly #rows = new Map<StatementId, PriceRow>()
+
+  loadWaiting(): PriceRow[] {
+    return [...this.#rows].flatMap(([id, row]) => (this.reasons.has(id) ? [] : [row]))
+  }
+
+  findLost(
+    { network, fromMs, untilMs }: ObservedTimeRange,
+    present: ReadonlySet<StatementId>,
+    limit: number,
+  ): PriceRow[] {
+    const isLost = ({ attestation: { id, statement } }: PriceRow): boolean =>
+      statement.network === network &&
+      statement.observedAt >= fromMs &&
+      statement.observedAt < untilMs &&
+      !present.has(id)
+    return [...this.written.values()].filter(isLost).slice(0, limit)
+  }
+
+  /** The number of signatures of a pending row; undefined if there is none. */
+  signaturesOf(id: StatementId): number | undefined {
+    return this.reasons.has(id) ? undefined : this.#rows.get(id)?.attestation.signatures.size
+  }
+
+  countParked(): number {
+    return this.reasons.size
+  }
+
+  write({ keep, release, park }: PendingRowChanges): void {
+    if (this.refuses !== undefined) throw this.refuses
+    this.writes.push({ keep, release, park: new Map(park) })
+    for (const row of keep) this.#rows.set(row.attestation.id, row)
+    for (const row of release) {
+      this.written.set(row.attestation.id, row)
+      this.#rows.delete(row.attestation.id)
+    }
+    for (const [id, reason] of park) {
+      if (this.#rows.has(id)) this.reasons.set(id, reason)
+      this.written.delete(id)
+    }
+  }
+}

@@ -1,0 +1,206 @@
+import { CoSigner } from '../../../src/core/consensus/co-signer.ts'
+import { BATCH_PAUSE_MS } from '../../../src/core/consensus/statement-batcher.ts'
+import type { LocalObservations } from '../../../src/core/consensus/price-check.ts'
+import { Engine } from '../../../src/core/consensus/engine.ts'
+import type { Equivocation } from '../../../src/core/consensus/equivocation.ts'
+import { PendingRows } from '../../../src/core/consensus/pending-rows.ts'
+import type { PriceRow, WriteOutcome } from '../../../src/core/consensus/price-rows.ts'
+import { NoticeSigner } from '../../../src/core/consensus/notice-signer.ts'
+import { Signer } from '../../../src/core/consensus/signer.ts'
+import { createLocalSigner } from '../../../src/keys/typed-data-signer.ts'
+import { createEngineRules } from '../../../src/core/consensus/statement-state.ts'
+import { Emitter } from '../../../src/lib/emitter.ts'
+import { EngineDriver } from '../../../src/core/engine-driver.ts'
+import { RefusalPublisher } from '../../../src/p2p/notices/refusal-publisher.ts'
+import { logStatements } from '../../../src/monitoring/statement-log.ts'
+import type { NodeActivity } from '../../../src/core/events.ts'
+import { type NetworkConstants, createFixedConstants } from '../../../src/protocol/network.ts'
+import type { Observation } from '../../../src/protocol/price.ts'
+import type { SignedRefusal } from '../../../src/protocol/refusal.ts'
+import { createSignerSet } from '../../../src/protocol/signer-set.ts'
+import type { Attestation, StatementId } from '../../../src/protocol/statement.ts'
+import { silentTopic } from './silent-topic.ts'
+import { RULES } from './test-engine.ts'
+import { createKeyedHashCurve } from '../keys/keyed-hash-curve.ts'
+import { ManualClock } from '../manual-clock.ts'
+import { PendingRowsInMemory } from './pending-rows-in-memory.ts'
+import { RecordingCounters, RecordingLogger } from '../recorders.ts'
+import { SigningHistoryInMemory } from './signing-history-in-memory.ts'
+import { type TestSigner, alice, attestBy, bob, carol, price, statement } from '../protocol/statements.ts'
+
+const curve = createKeyedHashCurve()
+export const attest = attestBy(curve)
+
+/** The constants of a network with these signers. */
+export function constants(signers: readonly TestSigner[]): NetworkConstants {
+  const entries = signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
+  const { network, pair, source } = statement()
+  return { ...RULES, network, pairs: [pair], source, signers: createSignerSet(entries) }
+}
+
+export interface DriverOptions {
+  readonly store?: PendingRowsInMemory
+  /** @default alice */
+  readonly own?: TestSigner
+  readonly clock?: ManualClock
+  readonly logger?: RecordingLogger
+  /** @default the price of `sees` */
+  readonly near?: LocalObservations['getNearest']
+  /** @default finds nothing, immediately */
+  readonly lookAgain?: LocalObservations['recheck']
+  readonly onPublished?: (attestation: Attestation | undefined, attempt: number) => void
+  readonly onRefused?: (refusal: SignedRefusal) => void
+}
+
+/** The driver of a signer with test doubles that record its calls. */
+export function createDriver(
+  rules = constants([alice, bob, carol]),
+  {
+    store = new PendingRowsInMemory(),
+    own: signerKey = alice,
+    clock = new ManualClock(),
+    logger = new RecordingLogger(),
+    near,
+    lookAgain = async () => undefined,
+    onPublished,
+    onRefused,
+  }: DriverOptions = {},
+) {
+  const memory = new SigningHistoryInMemory()
+  const engine = new Engine(createEngineRules(createFixedConstants(rules)))
+  const key = createLocalSigner(curve, signerKey)
+  const signer = new Signer({ history: memory, clock, logger }, { key, intervalMs: rules.intervalMs })
+  const published: StatementId[] = []
+  /** The number of stored signatures of each statement when it was sent or its row was written. */
+  const onDisk: (number | undefined)[] = []
+  const sent: (Attestation | undefined)[] = []
+  const rows: PriceRow[] = []
+  /** Statements that the table is known to store. */
+  const inTable = new Set<StatementId>()
+  const refusals: SignedRefusal[] = []
+  const evidence: Equivocation[] = []
+  const disk: { refuses: Error | undefined } = { refuses: undefined }
+  const clockWatch: { said: string | undefined } = { said: undefined }
+  /** Statements of others in each round. */
+  const expected = { statements: Number.POSITIVE_INFINITY }
+  const counters = new RecordingCounters()
+  const pendingRows = new PendingRows({ store, clock, counters, logger })
+  let own = price('3021.455')
+  const events = new Emitter<NodeActivity>(logger)
+  const fixed = createFixedConstants(rules)
+  const { pool } = engine
+  const publish = (id: StatementId, attempt: number): void => {
+    published.push(id)
+    pendingRows.flush()
+    const attestation = pool.get(id)?.toAttestation()
+    sent.push(attestation)
+    onDisk.push(store.signaturesOf(id))
+    onPublished?.(attestation, attempt)
+  }
+  const driver = new EngineDriver(
+    {
+      engine,
+      signer,
+      clockMonitor: { getProblem: () => clockWatch.said },
+      publisher: { announce: (id) => publish(id, 0), resend: publish },
+      coSigner: new CoSigner(
+        {
+          signer,
+          observations: {
+            getNearest: near ?? (async (pair, { observedAtMs }) => ({ pair, price: own, observedAtMs })),
+            recheck: lookAgain,
+          },
+          clock,
+          pool,
+          getExpectedStatements: () => ({ signers: 1, pairs: expected.statements }),
+          counters,
+          logger,
+        },
+        fixed,
+      ),
+      refuser: Object.assign(
+        new RefusalPublisher(
+          {
+            noticeSigner: new NoticeSigner(key),
+            topic: silentTopic,
+            pool,
+            handle: (event) => driver.handle(event),
+            clock,
+            counters,
+            logger,
+          },
+          rules,
+        ),
+        {
+          publish(refusal: SignedRefusal) {
+            refusals.push(refusal)
+            onRefused?.(refusal)
+          },
+        },
+      ),
+      pendingRows,
+      writer: {
+        findRow: (id) => (inTable.has(id) ? 'committed' : undefined),
+        enqueue: (row) => {
+          rows.push(row)
+          onDisk.push(store.signaturesOf(row.attestation.id))
+        },
+      },
+      evidence: {
+        save: async (equivocation) => {
+          if (disk.refuses !== undefined) throw disk.refuses
+          evidence.push(equivocation)
+        },
+      },
+      clock,
+      counters,
+      events,
+      logger,
+    },
+    fixed,
+  )
+  logStatements({ events, signer, findReachProblem: () => undefined, constants: fixed, clock, counters, logger })
+  /** Takes up pending rows, as after a restart. */
+  const restore = (): void => {
+    for (const row of pendingRows.restore(fixed)) driver.handle({ kind: 'pending-row', row })
+  }
+  /** Publishes again what was signed before a restart. */
+  const republish = (): void => {
+    for (const attestation of signer.loadUnfinished(fixed)) driver.handle({ kind: 'restored', attestation })
+  }
+  const sees = (text: string): void => {
+    own = price(text)
+  }
+  const receive = async (attestation: Attestation): Promise<void> => {
+    driver.handle({ kind: 'received', attestation, reemit: false })
+    await clock.advance(BATCH_PAUSE_MS)
+  }
+  /** Sends the outcome of a write to the driver. */
+  const settle = (id: StatementId, outcome: WriteOutcome): void => {
+    for (const row of rows) if (row.attestation.id === id) driver.settle(row, outcome)
+  }
+  const recorded = { published, onDisk, sent, rows, inTable, refusals, evidence }
+  return {
+    driver,
+    engine,
+    memory,
+    clock,
+    logger,
+    counters,
+    store,
+    pendingRows,
+    disk,
+    clockWatch,
+    expected,
+    sees,
+    receive,
+    settle,
+    restore,
+    republish,
+    ...recorded,
+  }
+}
+
+export function observe(text: string, clock: ManualClock): Observation {
+  return { pair: statement().pair, price: price(text), observedAtMs: clock.now().wallMs }
+}

@@ -1,0 +1,142 @@
+import { type EngineEffect, type EngineEvent, Engine } from '../../../src/core/consensus/engine.ts'
+import type { Equivocation } from '../../../src/core/consensus/equivocation.ts'
+import type { PriceRow, WriteOutcome } from '../../../src/core/consensus/price-rows.ts'
+import type { EngineRules, StatementRules } from '../../../src/core/consensus/statement-state.ts'
+import type { Price } from '../../../src/protocol/price.ts'
+import type { RefusalReason, SignedRefusal } from '../../../src/protocol/refusal.ts'
+import { createSignerSet } from '../../../src/protocol/signer-set.ts'
+import type { Attestation, StatementId } from '../../../src/protocol/statement.ts'
+import { createKeyedHashCurve } from '../keys/keyed-hash-curve.ts'
+import { ManualClock } from '../manual-clock.ts'
+import { INTERVAL_MS, type TestSigner, attestBy } from '../protocol/statements.ts'
+
+/** Rules that are the same in every round. */
+export type FixedRules = StatementRules & Omit<EngineRules, 'at'>
+
+/** The default constants: 10 minutes, 30 seconds, 3 to 16 signers. */
+export const RULES: FixedRules = {
+  intervalMs: INTERVAL_MS,
+  quietPeriodMs: 30_000,
+  minimumSigners: 3,
+  maximumSigners: 16,
+  maxDeviation: 10_000_000n,
+  signers: createSignerSet([]),
+  signersPerRound: Number.POSITIVE_INFINITY,
+}
+
+/** The rules of an engine. @param changes - of {@link RULES} */
+export function engineRulesOf(changes: Partial<FixedRules> = {}): EngineRules {
+  const rules = { ...RULES, ...changes }
+  return { ...rules, at: () => rules }
+}
+
+/** The engine does not verify signatures, so fake ones suffice. */
+export const attestFake = attestBy(createKeyedHashCurve())
+
+/** A refusal as a validator returns it, with an invalid signature, which the engine does not check. */
+export function refusalOf(
+  id: StatementId,
+  {
+    signer,
+    reason,
+    ownPrice,
+  }: { readonly signer: TestSigner; readonly reason: RefusalReason; readonly ownPrice?: Price },
+): SignedRefusal {
+  const refusal = { network: 'test-network', statement: id, reason, ownPrice, signedInstead: undefined, refusedAt: 0 }
+  return { refusal, signer: signer.address, signature: new Uint8Array(65) }
+}
+
+/** An engine with its timer. All effects are recorded with their time. */
+export class TestEngine {
+  readonly clock = new ManualClock()
+  readonly engine: Engine
+  readonly effects: { readonly atMs: number; readonly effect: EngineEffect }[] = []
+  /** The number of timer events. */
+  wakes = 0
+  readonly #startMs: number
+  #cancelWake: (() => void) | undefined
+
+  constructor(rules: Partial<FixedRules> = {}) {
+    this.engine = new Engine(engineRulesOf(rules))
+    this.#startMs = this.clock.now().monoMs
+  }
+
+  /** @returns the effects, except those that only inform */
+  handle(event: EngineEvent): EngineEffect[] {
+    const effects = this.engine.handle(event, this.clock.now())
+    const atMs = this.clock.now().monoMs - this.#startMs
+    for (const effect of effects) this.effects.push({ atMs, effect })
+    this.#cancelWake?.()
+    const delayMs = this.engine.getNextTickDelayMs(this.clock.now())
+    this.#cancelWake = delayMs === undefined ? undefined : this.clock.after(delayMs, () => this.#wake())
+    return effects.filter(({ kind }) => kind !== 'held' && kind !== 'signature')
+  }
+
+  receive(attestation: Attestation, { reemit = false } = {}): EngineEffect[] {
+    return this.handle({ kind: 'received', attestation, reemit })
+  }
+
+  /** Adds the signature of this node. */
+  sign({ id, statement }: Attestation, signer: TestSigner): EngineEffect[] {
+    const signature = attestFake(statement, signer).signatures.get(signer.address)
+    if (signature === undefined) throw new RangeError('nothing was signed')
+    return this.handle({ kind: 'signed', id, statement, signer: signer.address, signature })
+  }
+
+  settle(id: StatementId, outcome: WriteOutcome = { kind: 'written' }): EngineEffect[] {
+    return this.handle({ kind: 'outcome', id, outcome })
+  }
+
+  /** Advances to `atMs` milliseconds after the start. */
+  async until(atMs: number): Promise<void> {
+    await this.clock.advance(this.#startMs + atMs - this.clock.now().monoMs)
+  }
+
+  /** The transitions of a statement with their times, as `quorum@0`. */
+  moves(id: StatementId): string[] {
+    return this.effects.flatMap(({ atMs, effect }) =>
+      effect.kind === 'moved' && effect.id === id ? [`${effect.to}@${atMs}`] : [],
+    )
+  }
+
+  /** The publications of a statement with attempt and time, as `0@5000`. */
+  published(id: StatementId): string[] {
+    return this.effects.flatMap(({ atMs, effect }) =>
+      effect.kind === 'publish' && effect.id === id ? [`${effect.attempt}@${atMs}`] : [],
+    )
+  }
+
+  commits(): { readonly atMs: number; readonly row: PriceRow }[] {
+    return this.effects.flatMap(({ atMs, effect }) => (effect.kind === 'commit' ? [{ atMs, row: effect.row }] : []))
+  }
+
+  /** The effects that require a write to disk, with their times. */
+  kept(): { readonly atMs: number; readonly row: PriceRow }[] {
+    return this.effects.flatMap(({ atMs, effect }) => (effect.kind === 'keep' ? [{ atMs, row: effect.row }] : []))
+  }
+
+  /** Restores a row that was pending when the node stopped. */
+  owe(attestation: Attestation, lastSignedAtMs = this.clock.now().wallMs): EngineEffect[] {
+    return this.handle({ kind: 'pending-row', row: { attestation, lastSignedAtMs } })
+  }
+
+  /** The detected equivocations. */
+  equivocations(): Equivocation[] {
+    return this.effects.flatMap(({ effect }) => (effect.kind === 'equivocation' ? [effect.equivocation] : []))
+  }
+
+  /** Handles a refusal of a signer. */
+  refuse(id: StatementId, signer: TestSigner, reason: RefusalReason = 'feed-down'): EngineEffect[] {
+    return this.handle({ kind: 'refused', refusal: refusalOf(id, { signer, reason }) })
+  }
+
+  /** The statements that were passed to the co-sign policy. */
+  considered(): StatementId[] {
+    return this.effects.flatMap(({ effect }) => (effect.kind === 'consider' ? [effect.id] : []))
+  }
+
+  #wake(): void {
+    this.wakes += 1
+    this.handle({ kind: 'tick' })
+  }
+}

@@ -1,0 +1,54 @@
+import { PeerScores, type PeerScoresComponents } from '../../../src/core/gossip/peer-scores.ts'
+import type { TrafficLimits } from '../../../src/core/gossip/traffic-limits.ts'
+import { ManualClock } from '../manual-clock.ts'
+import { RecordingCounters, RecordingLogger } from '../recorders.ts'
+
+/** More than any test needs. */
+const UNLIMITED = { capacity: 1_000_000_000, refillPerSecond: 1_000_000 }
+
+export interface TestScores {
+  readonly scores: PeerScores
+  readonly clock: ManualClock
+  readonly counters: RecordingCounters
+  readonly logger: RecordingLogger
+  /** Peers of signers. */
+  readonly signerPeers: Set<string>
+  /** Peers that used to belong to signers. */
+  readonly formerPeers: Set<string>
+  readonly connected: string[]
+  readonly hungUp: string[]
+}
+
+/** Peer scores with configurable traffic limits. */
+export function createTestScores(
+  components: Partial<PeerScoresComponents> & { readonly clock?: ManualClock } = {},
+  limits: Partial<TrafficLimits> = {},
+): TestScores {
+  const clock = components.clock ?? new ManualClock()
+  const counters = new RecordingCounters()
+  const logger = new RecordingLogger()
+  const signerPeers = new Set<string>()
+  const formerPeers = new Set<string>()
+  const connected: string[] = []
+  const hungUp: string[] = []
+  const all = { messages: UNLIMITED, wastedSignatures: UNLIMITED, ...limits }
+  const scores = new PeerScores(
+    {
+      counters,
+      logger,
+      getPeerSigners: (peerId) => (signerPeers.has(peerId) ? [`signer of ${peerId}`] : []),
+      wasSignerPeer: (peerId) => formerPeers.has(peerId),
+      connectedPeers: () => connected,
+      hangUp: (peerId) => void hungUp.push(peerId),
+      ...components,
+      clock,
+    },
+    () => all,
+  )
+  return { scores, clock, counters, logger, signerPeers, formerPeers, connected, hungUp }
+}
+
+/** Uses up the time budget for verifying messages of unknown peers. */
+export function useUpTimeBudget({ scores, clock }: Pick<TestScores, 'scores' | 'clock'>, ms = 60_000): void {
+  scores.createSender('unknown peer').budget?.spend(() => clock.compute(ms))
+}

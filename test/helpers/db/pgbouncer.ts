@@ -1,0 +1,87 @@
+import { spawn } from 'node:child_process'
+import { accessSync, constants } from 'node:fs'
+import { chmod, writeFile } from 'node:fs/promises'
+import { delimiter, join } from 'node:path'
+import process from 'node:process'
+import { createInterface } from 'node:readline'
+import type { TestContext } from 'node:test'
+import { freePorts } from '../ports.ts'
+import { defer } from '../defer.ts'
+import { temporaryDirectory } from '../temporary-directory.ts'
+
+/** The user id if the tests run as root, which pgbouncer refuses. */
+const NOBODY_UID = 65_534
+const MISSING = 'there is no pgbouncer here: apt-get install --no-install-recommends pgbouncer'
+
+/** For `skip`: why tests with a pooler cannot run here; false if they can, or if they are required. */
+export const WITHOUT_POOLER: false | string =
+  executable() === undefined && process.env['CI'] !== 'true' ? MISSING : false
+
+/**
+ * Starts a pgbouncer with default settings in front of a server.
+ *
+ * @param options - `mode`: whether a client keeps its server connection for its session, or for a transaction
+ *
+ * @returns the URL through it
+ */
+export async function startPooler(
+  t: TestContext,
+  url: string,
+  { mode }: { readonly mode: 'session' | 'transaction' },
+): Promise<string> {
+  const program = executable()
+  if (program === undefined) throw new Error(MISSING)
+  const directory = await temporaryDirectory(t)
+  await chmod(directory, 0o755)
+  const { hostname, port: serverPort, username, password } = new URL(url)
+  const port = await freePorts(1)
+  const users = join(directory, 'users.txt')
+  const configuration = join(directory, 'pgbouncer.ini')
+  await writeFile(users, `"${username}" "${password}"\n`)
+  await writeFile(
+    configuration,
+    `[databases]
+* = host=${hostname} port=${serverPort}
+[pgbouncer]
+listen_addr = 127.0.0.1
+listen_port = ${port}
+unix_socket_dir =
+auth_type = scram-sha-256
+auth_file = ${users}
+pool_mode = ${mode}
+`,
+  )
+  const isRoot = process.getuid?.() === 0
+  const pooler = spawn(program, [configuration], {
+    stdio: ['ignore', 'ignore', 'pipe'],
+    ...(isRoot && { uid: NOBODY_UID, gid: NOBODY_UID }),
+  })
+  const ended = new Promise((resolve) => pooler.once('close', resolve))
+  defer(t, async () => {
+    pooler.kill('SIGKILL')
+    await ended
+  })
+  const said: string[] = []
+  const up = Promise.withResolvers<void>()
+  createInterface({ input: pooler.stderr }).on('line', (line) => {
+    said.push(line)
+    if (line.includes('process up')) up.resolve()
+  })
+  void ended.then(() => up.reject(new Error(`pgbouncer ended:\n${said.join('\n')}`)))
+  await up.promise
+  return Object.assign(new URL(url), { hostname: '127.0.0.1', port: String(port) }).href
+}
+
+function executable(): string | undefined {
+  const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin']
+  return folders.map((folder) => join(folder, 'pgbouncer')).find(isExecutable)
+}
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK)
+    return true
+  } catch {
+    return false
+  }
+}

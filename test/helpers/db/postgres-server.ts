@@ -1,0 +1,100 @@
+import { execFile } from 'node:child_process'
+import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import process from 'node:process'
+import { promisify } from 'node:util'
+import { Client } from 'pg'
+import { startEmbeddedPostgres } from '../../../src/db/embedded/embedded-postgres.ts'
+import { isProcessRunning } from '../../../src/db/embedded/postmaster.ts'
+import { migrate } from '../../../src/db/connection/migrations.ts'
+import { systemClock } from '../../../src/lib/clock.ts'
+import { RecordingLogger } from '../recorders.ts'
+
+/** The environment variable with the URL of the server that all test files share. */
+export const SERVER_URL = 'TEST_POSTGRES_URL'
+
+/** The environment variable with a directory that has the data of a new server, for tests that need their own. */
+const NEW_DATA = 'TEST_POSTGRES_DATA'
+
+/** A migrated database that accepts no connections; test databases are copies of it. */
+export const TEMPLATE = 'prices_template'
+
+export interface TestServer {
+  /** URL of its maintenance database. */
+  readonly url: string
+  /** Stops the server and removes its data. */
+  stop(): Promise<void>
+}
+
+/** A Postgres in a new temporary directory, with the template database. */
+export async function startTestServer(): Promise<TestServer> {
+  await removeAbandoned()
+  const directory = await mkdtemp(join(tmpdir(), `${PREFIX}${process.pid}-`))
+  await prepareData(directory)
+  const newData = join(directory, 'new')
+  await mkdir(newData)
+  await copyData(directory, newData)
+  process.env[NEW_DATA] = newData
+  const postgres = await startEmbeddedPostgres(components(), { directory, database: TEMPLATE })
+  await migrate(components(), { url: postgres.url })
+  const url = urlOf(postgres.url, 'postgres')
+  // The data need not survive a crash. Without fsync, copying files is the fastest way to copy the template.
+  for (const setting of ['fsync', 'full_page_writes', 'synchronous_commit']) {
+    await query(url, `ALTER SYSTEM SET ${setting} = off`)
+  }
+  await query(url, 'SELECT pg_reload_conf()')
+  await query(url, `ALTER DATABASE ${TEMPLATE} WITH IS_TEMPLATE true ALLOW_CONNECTIONS false`)
+  return {
+    url,
+    async stop() {
+      await postgres.stop()
+      await rm(directory, { recursive: true, force: true })
+    },
+  }
+}
+
+const components = () => ({ logger: new RecordingLogger(), clock: systemClock })
+
+async function copyData(from: string, to: string): Promise<void> {
+  await promisify(execFile)('cp', ['-a', join(from, 'data'), join(from, 'password'), to])
+}
+
+/** Puts the data of a new server with a database `prices` into a directory. To copy them takes a tenth of the time of initdb. */
+export async function prepareData(directory: string): Promise<void> {
+  const newData = process.env[NEW_DATA]
+  if (newData !== undefined) await copyData(newData, directory)
+  // A test file that is run directly.
+  else await (await startEmbeddedPostgres(components(), { directory, database: 'prices' })).stop()
+}
+
+const PREFIX = 'gossip-price-tests-'
+
+/** Removes the data of killed test runs, some 50 MB each; the process id in the name tells whether a run has ended. */
+async function removeAbandoned(): Promise<void> {
+  for (const name of await readdir(tmpdir())) {
+    if (!name.startsWith(PREFIX) || isProcessRunning(Number.parseInt(name.slice(PREFIX.length), 10))) continue
+    await rm(join(tmpdir(), name), { recursive: true, force: true })
+  }
+}
+
+/** The URL of another database on the same server. */
+export function urlOf(url: string, database: string): string {
+  const other = new URL(url)
+  other.pathname = `/${database}`
+  return other.href
+}
+
+/** Runs one statement on a new connection. */
+export async function query<R extends object>(url: string, text: string, values: unknown[] = []): Promise<R[]> {
+  const client = new Client({ connectionString: url })
+  // When a server stops, the running statement fails too; without a listener the event would end the process.
+  client.on('error', () => undefined)
+  await client.connect()
+  try {
+    const { rows } = await client.query(text, values)
+    return rows as R[]
+  } finally {
+    await client.end()
+  }
+}

@@ -1,0 +1,163 @@
+import { randomBytes } from 'node:crypto'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import process from 'node:process'
+import { type TestContext, after } from 'node:test'
+import { Client } from 'pg'
+import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../../src/db/embedded/embedded-postgres.ts'
+import { systemClock } from '../../../src/lib/clock.ts'
+import { defer } from '../defer.ts'
+import { SERVER_URL, TEMPLATE, type TestServer, prepareData, query, startTestServer, urlOf } from './postgres-server.ts'
+import { RecordingLogger } from '../recorders.ts'
+import { until } from '../until.ts'
+
+let ownServer: Promise<TestServer> | undefined
+
+// A test file that is run directly starts its own server.
+after(async () => {
+  await (await ownServer)?.stop()
+})
+
+async function serverUrl(): Promise<string> {
+  const shared = process.env[SERVER_URL]
+  if (shared !== undefined) return shared
+  ownServer ??= startTestServer()
+  return (await ownServer).url
+}
+
+const serverSocket = new Socket()
+let serverClient: Promise<Client> | undefined
+
+let lastAnswer: Promise<unknown> = Promise.resolve()
+
+/**
+ * Runs one statement on a connection that all tests of this process share, since each new one is a process of Postgres: one
+ * after the other.
+ */
+function queryServer(text: string, values: unknown[] = []): Promise<readonly object[]> {
+  const answer = lastAnswer.then(async () => {
+    serverClient ??= serverUrl().then(async (connectionString) => {
+      const client = new Client({ connectionString, stream: () => serverSocket })
+      // The server may end first.
+      client.on('error', () => undefined)
+      await client.connect()
+      return client
+    })
+    const client = await serverClient
+    serverSocket.ref()
+    try {
+      return (await client.query(text, values)).rows as object[]
+    } finally {
+      // It must not keep the process from ending.
+      serverSocket.unref()
+    }
+  })
+  lastAnswer = answer.catch(() => undefined)
+  return answer
+}
+
+export interface TestDatabase {
+  readonly url: string
+  /** Runs one statement on a new connection. */
+  query<R extends object>(text: string, values?: unknown[]): Promise<R[]>
+  /** Ends the other connections to this database, or only those whose last statement was `statement`. */
+  endOthers(statement?: string): Promise<void>
+  /** Creates a role that may only log in. @returns its name and URL; it is dropped with the database */
+  createRole(): Promise<{ url: string; role: string }>
+  /** Runs `release` after the test, before the database is dropped; the last deferred first. */
+  defer(release: () => unknown): void
+}
+
+/**
+ * A database with the current schema for one test, dropped afterwards. The test fails if it leaves a connection open.
+ *
+ * @param options - `migrated`: false for an empty one; `language`: for one that sorts text as in this language, empty too
+ */
+export async function createTestDatabase(
+  t: TestContext,
+  { migrated = true, language }: { migrated?: boolean; language?: string } = {},
+): Promise<TestDatabase> {
+  const name = `test_${randomBytes(8).toString('hex')}`
+  const template = migrated && language === undefined ? TEMPLATE : 'template0'
+  const collation = language === undefined ? '' : `LOCALE_PROVIDER icu ICU_LOCALE '${language}'`
+  await queryServer(`CREATE DATABASE ${name} TEMPLATE ${template} STRATEGY FILE_COPY ${collation}`)
+  const url = urlOf(await serverUrl(), name)
+  defer(t, async () => {
+    try {
+      await until(async () => {
+        const connections = await queryServer('SELECT FROM pg_stat_activity WHERE datname = $1', [name])
+        return connections.length === 0
+      }, 'all connections to the test database are closed')
+    } finally {
+      await queryServer(`DROP DATABASE ${name} WITH (FORCE)`)
+    }
+  })
+  return {
+    url,
+    query: (text, values) => query(url, text, values),
+    defer: (release) => defer(t, release),
+    async endOthers(statement) {
+      const ended = await query<{ pid: number }>(url, END_OTHERS, [statement])
+      await until(async () => {
+        const left = await query(url, 'SELECT FROM pg_stat_activity WHERE pid = ANY ($1)', [
+          ended.map(({ pid }) => pid),
+        ])
+        return left.length === 0
+      }, 'other connections are closed')
+    },
+    async createRole() {
+      const role = `role_${randomBytes(8).toString('hex')}`
+      await query(url, `CREATE ROLE ${role} LOGIN PASSWORD '${role}'`)
+      defer(t, async () => {
+        await query(url, `DROP OWNED BY ${role}`)
+        await query(url, `DROP ROLE ${role}`)
+      })
+      const roleUrl = new URL(url)
+      roleUrl.username = role
+      roleUrl.password = role
+      return { role, url: roleUrl.href }
+    },
+  }
+}
+
+// Other test files use the same server, so only connections to this database may be ended.
+const END_OTHERS = `
+SELECT pid, pg_terminate_backend(pid) FROM pg_stat_activity
+WHERE datname = current_database() AND pid <> pg_backend_pid() AND query = coalesce($1, query)`
+
+export interface OwnPostgres {
+  /** Constant, so that restarts use the same one. */
+  readonly url: string
+  start(): Promise<void>
+  stop(): Promise<void>
+}
+
+/**
+ * A running server for one test, which can stop it and restart it on the same port. It is removed after the test.
+ *
+ * @param options - `isCopy`: false for one with a system identifier of its own
+ */
+export async function startOwnPostgres(t: TestContext, { isCopy = true } = {}): Promise<OwnPostgres> {
+  const directory = await mkdtemp(join(tmpdir(), 'gossip-price-postgres-'))
+  if (isCopy) await prepareData(directory)
+  const components = { logger: new RecordingLogger(), clock: systemClock }
+  let running: EmbeddedPostgres | undefined = await startEmbeddedPostgres(components, { directory, database: 'prices' })
+  const { url, port } = running
+  const stop = async (): Promise<void> => {
+    await running?.stop()
+    running = undefined
+  }
+  defer(t, async () => {
+    await stop()
+    await rm(directory, { recursive: true, force: true })
+  })
+  return {
+    url,
+    stop,
+    async start() {
+      running ??= await startEmbeddedPostgres(components, { directory, port, database: 'prices' })
+    },
+  }
+}

@@ -1,0 +1,53 @@
+import type { PriceRow, WriteResult } from '../../../src/core/consensus/price-rows.ts'
+import { type PostgresPriceReader, createPostgresPriceReader } from '../../../src/db/read/postgres-price-reader.ts'
+import type { SignerQuietPeriod } from '../../../src/db/write/prepared-database.ts'
+import { PostgresPriceTable } from '../../../src/db/write/price-table.ts'
+import type { StatementId } from '../../../src/protocol/statement.ts'
+import type { TestDatabase } from './postgres.ts'
+import { RecordingCounters, RecordingLogger } from '../recorders.ts'
+import { INTERVAL_MS } from '../protocol/statements.ts'
+
+export interface TableOptions {
+  readonly url?: string
+  readonly network?: string
+  readonly intervalMs?: number
+  readonly counters?: RecordingCounters
+  readonly logger?: RecordingLogger
+  readonly quietPeriod?: SignerQuietPeriod | undefined
+}
+
+/** The table of a test database, closed after the test. */
+export function tableOf(database: Pick<TestDatabase, 'url' | 'defer'>, options: TableOptions = {}): PostgresPriceTable {
+  const {
+    url = database.url,
+    network = 'test-network',
+    intervalMs = INTERVAL_MS,
+    counters,
+    logger,
+    quietPeriod,
+  } = options
+  const table = new PostgresPriceTable(
+    { logger: logger ?? new RecordingLogger(), counters: counters ?? new RecordingCounters() },
+    { url, network, intervalMs, quietPeriod },
+  )
+  database.defer(() => table.close())
+  return table
+}
+
+/** Reads the prices of `test-network` in a test database; closed after the test. */
+export function readerOf(database: Pick<TestDatabase, 'url' | 'defer'>): PostgresPriceReader {
+  const reader = createPostgresPriceReader(
+    { logger: new RecordingLogger(), counters: new RecordingCounters() },
+    { url: database.url, network: 'test-network' },
+  )
+  database.defer(() => reader.close())
+  return reader
+}
+
+/** The write outcomes of `rows`, in the same order. */
+export function kindsOf(
+  outcomes: ReadonlyMap<StatementId, WriteResult>,
+  rows: readonly PriceRow[],
+): (WriteResult['kind'] | undefined)[] {
+  return rows.map(({ attestation }) => outcomes.get(attestation.id)?.kind)
+}

@@ -1,0 +1,182 @@
+import { writeSync } from 'node:fs'
+import { createInterface } from 'node:readline'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { CoSigner } from '../../../src/core/consensus/co-signer.ts'
+import { Engine } from '../../../src/core/consensus/engine.ts'
+import { PendingRows, type PendingRowStore } from '../../../src/core/consensus/pending-rows.ts'
+import type { PriceTable, WriteOutcome } from '../../../src/core/consensus/price-rows.ts'
+import { Signer } from '../../../src/core/consensus/signer.ts'
+import { createLocalSigner } from '../../../src/keys/typed-data-signer.ts'
+import { createEngineRules } from '../../../src/core/consensus/statement-state.ts'
+import { NodeDisk } from '../../../src/db/disk/node-disk.ts'
+import { TableWriter } from '../../../src/core/table-writer.ts'
+import { systemClock } from '../../../src/lib/clock.ts'
+import { Emitter } from '../../../src/lib/emitter.ts'
+import { EngineDriver } from '../../../src/core/engine-driver.ts'
+import type { NodeActivity } from '../../../src/core/events.ts'
+import { createFixedConstants } from '../../../src/protocol/network.ts'
+import { type Attestation, type StatementId, getSlotKey } from '../../../src/protocol/statement.ts'
+import { createKeyedHashCurve } from '../keys/keyed-hash-curve.ts'
+import { RecordingCounters, RecordingLogger } from '../recorders.ts'
+import { alice, attestBy, bob, carol, dave, price, statement } from '../protocol/statements.ts'
+import { networkOf } from '../core/traffic.ts'
+
+// Run as a separate process by a test that kills it: alice's node with a real disk, and with the test as its table. It
+// prints the stored rows (`owes` at the start, `kept`, `left`), sent messages (`sent`) and writes (`write`), which the
+// test answers with `ID OUTCOME`. In runs from 0 it accepts and makes statements until it is killed; in run −1 it
+// writes the remaining rows. The statements of others in `steadily` are the same in every run, all others differ.
+const PAIRS = 400
+const NEW_PAIRS_A_RUN = 12
+const OVERLAP = 6
+
+const [, , directory = '', runText = '', startedText = ''] = process.argv
+const run = Number(runText)
+const startedAtMs = Number(startedText)
+const STDOUT = 1
+/** Writes synchronously, so that printed lines are not lost by a kill. Retries while the pipe is full. */
+function say(line: string): void {
+  let rest = Buffer.from(`${line}\n`)
+  while (rest.length > 0) {
+    try {
+      rest = rest.subarray(writeSync(STDOUT, rest))
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error
+    }
+  }
+}
+
+const curve = createKeyedHashCurve()
+const attest = attestBy(curve)
+const clock = systemClock
+const logger = new RecordingLogger()
+const counters = new RecordingCounters()
+const pairs = Array.from({ length: PAIRS }, (_, index) => `P${index}-USD`)
+const constants = createFixedConstants(
+  networkOf({ network: 'test-network', signers: 4, pairs, quietPeriodMs: 20, minimumSigners: 3 }),
+)
+
+const disk = new NodeDisk({ clock, logger }, { directory })
+const memory = disk.openSigningHistory(alice.address, { isNew: true })
+const store: PendingRowStore = {
+  loadWaiting: () => disk.pendingRows.loadWaiting(),
+  countParked: () => disk.pendingRows.countParked(),
+  findLost: () => [],
+  write(changes) {
+    disk.pendingRows.write(changes)
+    for (const { attestation } of changes.keep) say(`kept ${attestation.id}`)
+    for (const { attestation } of changes.release) say(`left ${attestation.id}`)
+  },
+}
+const pendingRows = new PendingRows({ store, clock, counters, logger })
+
+const answers = new Map<StatementId, (outcome: WriteOutcome) => void>()
+createInterface({ input: process.stdin }).on('line', (line) => {
+  const [id = '', kind = ''] = line.split(' ')
+  answers.get(id as StatementId)?.({ kind: kind as 'written' | 'present' })
+})
+const table: PriceTable = {
+  async write(rows) {
+    const outcomes = rows.map(({ attestation: { id, signatures } }) => {
+      const { promise, resolve } = Promise.withResolvers<WriteOutcome>()
+      answers.set(id, resolve)
+      say(`write ${id} ${signatures.size}`)
+      return promise.then((outcome) => [id, outcome] as const)
+    })
+    return new Map(await Promise.all(outcomes))
+  },
+  readContents: async () => ({
+    committed: new Set(),
+    disputed: new Set(),
+    server: '0x00',
+    removals: '',
+    insertions: 0,
+  }),
+}
+const writer = new TableWriter({
+  table,
+  constants,
+  clock,
+  random: () => 0,
+  counters,
+  logger,
+  onSettled: (row, outcome) => driver.settle(row, outcome),
+  onFatal: (error) => {
+    throw error
+  },
+})
+
+const send = ({ id, statement: sent, signatures }: Attestation): void => {
+  const own = signatures.has(alice.address) ? getSlotKey(sent) : '-'
+  say(`sent ${id} ${signatures.size} ${own}`)
+}
+const engine = new Engine(createEngineRules(constants))
+const key = createLocalSigner(curve, alice)
+const signer = new Signer({ history: memory, clock, logger }, { key, intervalMs: constants.intervalMs })
+const { pool } = engine
+const publish = (id: StatementId): void => {
+  clock.after(0, () => {
+    pendingRows.flush()
+    const attestation = pool.get(id)?.toAttestation()
+    if (attestation !== undefined) send(attestation)
+  })
+}
+const driver = new EngineDriver(
+  {
+    engine,
+    signer,
+    clockMonitor: { getProblem: () => undefined },
+    publisher: { announce: publish, resend: publish },
+    coSigner: new CoSigner(
+      {
+        signer,
+        observations: {
+          getNearest: async (pair, { observedAtMs }) => ({ pair, price: price(`${run + 2}`), observedAtMs }),
+          recheck: async () => undefined,
+        },
+        clock,
+        pool,
+        getExpectedStatements: () => ({ signers: 1, pairs: Number.POSITIVE_INFINITY }),
+        counters,
+        logger,
+      },
+      constants,
+    ),
+    refuser: { refuse: () => Promise.resolve() },
+    pendingRows,
+    writer,
+    evidence: { save: () => Promise.resolve() },
+    clock,
+    counters,
+    events: new Emitter<NodeActivity>(logger),
+    logger,
+  },
+  constants,
+)
+
+say(
+  `owes ${disk.pendingRows
+    .loadWaiting()
+    .map(({ attestation }) => attestation.id)
+    .join(' ')}`,
+)
+for (const row of pendingRows.restore(constants)) driver.handle({ kind: 'pending-row', row })
+writer.start()
+for (const attestation of signer.loadUnfinished(constants)) driver.handle({ kind: 'restored', attestation })
+say('started')
+
+for (const pair of run < 0 ? [] : pairs.slice(Math.max(0, run * NEW_PAIRS_A_RUN - OVERLAP))) {
+  const receive = (attestation: Attestation): void => driver.handle({ kind: 'received', attestation, reemit: false })
+  const observedAt = Date.now()
+  const now = { pair, observedAt, price: price(`${run + 2}`) }
+  const steadily = statement({ pair, observedAt: startedAtMs, proposer: carol.address })
+  const own = driver.propose({ pair, price: now.price, observedAtMs: observedAt })
+  receive(attest(statement({ ...now, proposer: bob.address }), bob, dave))
+  receive(attest(steadily, carol, bob))
+  await nextTurn()
+  receive(attest(steadily, dave))
+  await own
+  const made = memory.findSignedInSlot(statement({ ...now, proposer: alice.address }))
+  const mine = memory.loadSince('test-network', statement(now).round).find(({ id }) => id === made)
+  if (mine !== undefined) receive(attest(mine.statement, alice, bob, carol))
+  await clock.sleep(1)
+}

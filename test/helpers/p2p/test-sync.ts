@@ -1,0 +1,194 @@
+import assert from 'node:assert/strict'
+import { SignatureVerifier } from '../../../src/core/gossip/signature-verifier.ts'
+import { SyncPeer, type SyncPeerComponents } from '../../../src/p2p/sync/sync-peer.ts'
+import type { HistorySyncComponents } from '../../../src/p2p/sync/history-session.ts'
+import { HistorySync } from '../../../src/p2p/sync/history-sync.ts'
+import type { PendingSyncComponents } from '../../../src/p2p/sync/pending-sync.ts'
+import { type SyncServerComponents, createSyncServer } from '../../../src/p2p/sync/sync-server.ts'
+import type { RequestStreams } from '../../../src/p2p/sync/request-streams.ts'
+import { SyncError } from '../../../src/p2p/sync/sync-error.ts'
+import {
+  SYNC_PROTOCOL,
+  type SyncResponse,
+  type SyncRequest,
+  decodeSyncResponse,
+  decodeSyncRequest,
+  encodeSyncResponse,
+} from '../../../src/p2p/sync/sync-messages.ts'
+import type { Hex } from '../../../src/protocol/hex.ts'
+import { type NetworkConstants, createFixedConstants } from '../../../src/protocol/network.ts'
+import { createSignerSet } from '../../../src/protocol/signer-set.ts'
+import type { Attestation } from '../../../src/protocol/statement.ts'
+import { RULES, attestFake } from '../core/test-engine.ts'
+import { HistoryInMemory } from '../db/history-in-memory.ts'
+import { ALLOWED, type TestInbox, createTestInbox } from '../core/test-inbox.ts'
+import { createKeyedHashCurve } from '../keys/keyed-hash-curve.ts'
+import { INTERVAL_MS, OBSERVED_AT, statement } from '../protocol/statements.ts'
+
+export const CONSTANTS: NetworkConstants = {
+  network: statement().network,
+  pairs: ['ETH-USD', 'BTC-USD'],
+  source: statement().source,
+  intervalMs: RULES.intervalMs,
+  quietPeriodMs: RULES.quietPeriodMs,
+  minimumSigners: RULES.minimumSigners,
+  maximumSigners: RULES.maximumSigners,
+  maxDeviation: 10_000_000n,
+  signers: createSignerSet(ALLOWED.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))),
+}
+
+/** A row that was committed `roundsAgo` rounds before the initial time of the test clocks. */
+export function committed(roundsAgo: number, { signers = 3 }: { readonly signers?: number } = {}): Attestation {
+  return attestFake(statement({ observedAt: OBSERVED_AT - roundsAgo * INTERVAL_MS }), ...ALLOWED.slice(0, signers))
+}
+
+/** Decodes a response, which must be valid. */
+export function answerIn(bytes: Uint8Array): SyncResponse {
+  const answer = decodeSyncResponse(bytes, CONSTANTS)
+  return typeof answer === 'string' ? assert.fail(answer) : answer
+}
+
+/** Mocked streams to peers, by name. They record all requests. */
+export class FakeStreams implements RequestStreams {
+  readonly asked: { readonly peerId: string; readonly question: SyncRequest }[] = []
+  readonly #peers = new Map<string, (request: Uint8Array) => Promise<Uint8Array | undefined>>()
+  readonly #listeners = new Set<(peerId: string) => void>()
+
+  /** The kinds of requests that were sent, in order. */
+  get kinds(): readonly string[] {
+    return this.asked.map(({ question }) => question.kind)
+  }
+
+  /** Connects a peer with this request handler. */
+  connect(peerId: string, respond: (request: Uint8Array) => Promise<Uint8Array | undefined>): void {
+    this.#peers.set(peerId, respond)
+    for (const listener of this.#listeners) listener(peerId)
+  }
+
+  /** Connects a peer with arbitrary answers. */
+  connectLiar(peerId: string, answerTo: (question: SyncRequest) => SyncResponse | Uint8Array | undefined): void {
+    this.connect(peerId, async (bytes) => {
+      const question = decodeSyncRequest(bytes, CONSTANTS)
+      const answer = typeof question === 'string' ? undefined : answerTo(question)
+      return answer === undefined || answer instanceof Uint8Array ? answer : encodeSyncResponse(answer, CONSTANTS)
+    })
+  }
+
+  peers(): readonly string[] {
+    return [...this.#peers.keys()]
+  }
+
+  onPeer(listener: (peerId: string) => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  async request(peerId: string, bytes: Uint8Array): Promise<Uint8Array> {
+    const question = decodeSyncRequest(bytes, CONSTANTS)
+    if (typeof question !== 'string') this.asked.push({ peerId, question })
+    const response = await this.#peers.get(peerId)?.(bytes)
+    if (response === undefined) throw new SyncError('broken', 'there is no response')
+    if (response.length > SYNC_PROTOCOL.responseLimit) throw new SyncError('too-long')
+    return response
+  }
+
+  serve(): void {}
+}
+
+export interface TestSync extends TestInbox {
+  readonly streams: FakeStreams
+  readonly table: HistoryInMemory
+  /** The components that are needed to synchronise pending statements. */
+  readonly pending: PendingSyncComponents & SyncPeerComponents
+  /** Begins a session with a peer. */
+  peer(peerId: string, signal?: AbortSignal): SyncPeer
+  readonly history: HistorySync
+  /** Creates another one with some components replaced. */
+  openHistory(components: Partial<HistorySyncComponents>, historyMs?: number): HistorySync
+  /** The reported peers with the reasons. */
+  readonly blamed: { readonly peerId: string; readonly code: string }[]
+  /** Answers a request as this node. */
+  respond(request: Uint8Array, peerId?: string): Promise<Uint8Array | undefined>
+}
+
+export interface TestSyncOptions {
+  readonly historyMs?: number
+  /** Names the database. */
+  readonly server?: Hex
+  readonly serving?: Partial<SyncServerComponents>
+}
+
+/** The synchronisation of a node: an engine with an inbox, a table, and client and server of the protocol. */
+export function createTestSync({ historyMs = Infinity, server: name, serving }: TestSyncOptions = {}): TestSync {
+  const work = createTestInbox()
+  const { engine, clock, counters, logger, scores, signerPeers } = work
+  const streams = new FakeStreams()
+  const table = Object.assign(new HistoryInMemory(), { server: name })
+  const blamed: { readonly peerId: string; readonly code: string }[] = []
+  const blame: SyncPeerComponents['penalize'] = (peerId, fault) => {
+    blamed.push({ peerId, code: fault.code })
+    scores.penalize(peerId, fault)
+  }
+  const constants = createFixedConstants(CONSTANTS)
+  const client = { streams, clock, counters, penalize: blame, constants }
+  const respond = createSyncServer(
+    {
+      constants,
+      pending: engine.pool,
+      history: historyMs === 0 ? undefined : table,
+      table,
+      getSigners: (peerId) => (signerPeers.has(peerId) ? [`signer of ${peerId}`] : []),
+      scores,
+      penalize: (peerId, fault) => scores.penalize(peerId, fault),
+      clock,
+      counters,
+      logger,
+      ...serving,
+    },
+    historyMs,
+  )
+  const openHistory: TestSync['openHistory'] = (components, ownHistoryMs = Infinity) =>
+    new HistorySync(
+      {
+        constants,
+        history: table,
+        table,
+        verifier: new SignatureVerifier({
+          curve: createKeyedHashCurve(),
+          yieldToEventLoop: () => Promise.resolve(),
+        }),
+        budget: { hasTime: () => true, spend: (task) => task() },
+        clock,
+        counters,
+        logger,
+        ...components,
+      },
+      ownHistoryMs,
+    )
+  return {
+    ...work,
+    streams,
+    table,
+    peer: (peerId, signal = new AbortController().signal) => new SyncPeer(client, peerId, signal),
+    pending: { ...client, pending: engine.pool, receive: (data, peerId) => work.inbox.receive(data, peerId) },
+    history: openHistory({}),
+    openHistory,
+    blamed,
+    respond: (request, peerId = 'peer') => respond(request, peerId),
+  }
+}
+
+/** Advances `clock` until `promise` is settled. @returns its result */
+export async function advanceUntilSettled<T>(promise: Promise<T>, { clock }: Pick<TestSync, 'clock'>): Promise<T> {
+  const progress = { isOver: false }
+  const settled = promise.finally(() => {
+    progress.isOver = true
+  })
+  // The caller handles a rejection.
+  settled.catch(() => undefined)
+  for (let turn = 0; turn < 10_000 && !progress.isOver; turn++) {
+    await clock.settle()
+    if (!progress.isOver) await clock.advance(clock.nextInMs ?? 0)
+  }
+  return settled
+}

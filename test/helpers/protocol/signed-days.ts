@@ -1,0 +1,95 @@
+import { InvalidDataError } from '../../../src/lib/errors.ts'
+import type { StoredDay } from '../../../src/protocol/days/day-json.ts'
+import {
+  type PriceDayProof,
+  parseSignedRecord,
+  validateDaySigners,
+  verifyPriceInclusion,
+} from '../../../src/protocol/days/day-proof.ts'
+import {
+  type DayNumber,
+  type DayRecord,
+  type DayRules,
+  type RoundContent,
+  type UnsignedDay,
+  createUnsignedDay,
+  getDayOfRound,
+  hashRoundLeaf,
+} from '../../../src/protocol/days/day-record.ts'
+import { fromHex, toHex } from '../../../src/protocol/hex.ts'
+import { computeMerklePath } from '../../../src/protocol/days/merkle-tree.ts'
+import { type Attestation, type Round, type StatementId, listSignatures } from '../../../src/protocol/statement.ts'
+import { INTERVAL_MS, type TestSigner, alice, bob, carol, testCurve } from './statements.ts'
+
+/** Signs the record of a day with these rounds. */
+export function signDay(
+  day: DayRecord['day'],
+  rounds: readonly RoundContent[],
+  {
+    history = [],
+    signers = [alice, bob, carol],
+    network = 'test-network',
+  }: {
+    readonly history?: readonly UnsignedDay[]
+    readonly signers?: readonly TestSigner[] | undefined
+    readonly network?: string
+  } = {},
+): StoredDay {
+  const unsigned = createUnsignedDay(
+    { network, day },
+    rounds,
+    history.map(({ record }) => record),
+  )
+  const sign = ({ address, privateKey }: TestSigner) =>
+    [address, testCurve.sign(fromHex(unsigned.id), privateKey.reveal())] as const
+  return { ...unsigned, rounds, signatures: new Map(signers.map(sign)) }
+}
+
+/** A signed record. @throws {InvalidDataError} also when it does not count by these rules */
+export function readCountedRecord(json: unknown, rules: DayRules): DayRecord {
+  const { record, signers } = parseSignedRecord(testCurve, json, rules.network)
+  const fault = validateDaySigners(record, signers, rules)?.error
+  if (fault !== undefined) throw new InvalidDataError(fault)
+  return record
+}
+
+/** What a {@link PriceDayProof} says of a price. @throws {InvalidDataError} when it is none, or does not count by these rules */
+export function readRole(
+  price: Parameters<typeof verifyPriceInclusion>[1],
+  json: unknown,
+  rules: DayRules,
+): ReturnType<typeof verifyPriceInclusion> {
+  return verifyPriceInclusion(readCountedRecord((json as PriceDayProof | null | undefined)?.signed, rules), price, json)
+}
+
+/** Signs the day of a price, and a later one whose record contains it. */
+export function proveByDay(
+  { id, statement }: Attestation,
+  {
+    others = [],
+    signers,
+    laterSigners,
+  }: {
+    /** Other statements of its round, before and after it in order of price. */
+    readonly others?: readonly StatementId[]
+    readonly signers?: readonly TestSigner[]
+    /** @default there is no later day */
+    readonly laterSigners?: readonly TestSigner[]
+  } = {},
+): PriceDayProof {
+  const { network, pair, round } = statement
+  const own = { pair, round, ids: [id, ...others] }
+  const next = { pair, round: (round + 1) as Round, ids: [] }
+  const day = getDayOfRound(round, { network, intervalMs: INTERVAL_MS })
+  const signed = signDay(day, [own, next], { signers, network })
+  const newest =
+    laterSigners && signDay((day + 300) as DayNumber, [next], { signers: laterSigners, history: [signed], network })
+  const { record, signatures } = newest ?? signed
+  return {
+    ids: own.ids,
+    path: computeMerklePath([own, next].map(hashRoundLeaf), hashRoundLeaf(own)).map(toHex),
+    record: signed.record,
+    historyPath: [],
+    signed: { record, signatures: listSignatures(signatures) },
+  }
+}

@@ -1,0 +1,166 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { once } from 'node:events'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { type IncomingMessage, type ServerResponse, createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import type { TestContext } from 'node:test'
+import type { DayTimestamp } from '../../../src/protocol/days/day-proof.ts'
+import { toBase64, toHex } from '../../../src/protocol/hex.ts'
+import { encodeTimestampRequest } from '../../../src/protocol/timestamps/timestamp.ts'
+import { defer } from '../defer.ts'
+import { temporaryDirectory } from '../temporary-directory.ts'
+
+/** For `skip`: why tests with an authority of their own cannot run here; false if they can, or if they are required. */
+export const WITHOUT_OPENSSL: false | string =
+  process.env['CI'] !== 'true' && spawnSync('openssl', ['ts', '-help']).status !== 0
+    ? 'there is no openssl here: apt-get install openssl'
+    : false
+
+const CONFIG = `
+[ authority ]
+basicConstraints = critical,CA:TRUE
+keyUsage = critical,keyCertSign,cRLSign
+[ stamps ]
+basicConstraints = critical,CA:FALSE
+keyUsage = critical,digitalSignature
+extendedKeyUsage = critical,timeStamping
+[ websites ]
+basicConstraints = critical,CA:TRUE
+extendedKeyUsage = serverAuth
+[ tsa ]
+default_tsa = tsa_config
+[ tsa_config ]
+serial = serial
+signer_cert = signer.pem
+certs = root.pem
+signer_key = signer.key
+signer_digest = sha256
+default_policy = 1.2.3.4.1
+digests = sha256, sha384, sha512
+accuracy = secs:1
+ess_cert_id_alg = sha256
+`
+
+interface AuthorityOptions {
+  /** @default an RSA key */
+  readonly curve?: string
+  /** How long the certificate of its stamps is valid from now on, days. @default 30 */
+  readonly days?: number
+  /** Whether it may only certify websites. */
+  readonly isForWebsites?: boolean
+}
+
+/** A time-stamp authority as `openssl ts` makes it. Its clock is that of this machine. */
+export class TimeStampAuthority {
+  /** Its certificate in PEM. */
+  readonly rootFile: string
+  readonly #directory: string
+
+  constructor(directory: string, { curve, days = 30, isForWebsites = false }: AuthorityOptions = {}) {
+    this.#directory = directory
+    this.rootFile = join(directory, 'root.pem')
+    writeFileSync(join(directory, 'openssl.cnf'), CONFIG)
+    writeFileSync(join(directory, 'serial'), '01')
+    const key = curve === undefined ? ['rsa:2048'] : ['ec', '-pkeyopt', `ec_paramgen_curve:${curve}`]
+    const config = ['-config', 'openssl.cnf']
+    this.#openssl(
+      'req',
+      '-x509',
+      '-newkey',
+      ...key,
+      '-nodes',
+      '-keyout',
+      'root.key',
+      '-out',
+      'root.pem',
+      '-days',
+      '3650',
+      '-subj',
+      '/O=Local Trust GmbH/CN=Root',
+      '-extensions',
+      isForWebsites ? 'websites' : 'authority',
+      ...config,
+    )
+    this.#openssl(
+      'req',
+      '-newkey',
+      ...key,
+      '-nodes',
+      '-keyout',
+      'signer.key',
+      '-out',
+      'signer.csr',
+      '-subj',
+      '/O=Local Trust GmbH/CN=Stamps',
+      ...config,
+    )
+    this.#openssl(
+      'x509',
+      '-req',
+      '-in',
+      'signer.csr',
+      '-CA',
+      'root.pem',
+      '-CAkey',
+      'root.key',
+      '-set_serial',
+      '2',
+      '-days',
+      String(days),
+      '-extfile',
+      'openssl.cnf',
+      '-extensions',
+      'stamps',
+      '-out',
+      'signer.pem',
+    )
+  }
+
+  /** Its certificate in DER. */
+  get root(): Uint8Array {
+    return new Uint8Array(this.#openssl('x509', '-in', 'root.pem', '-outform', 'der'))
+  }
+
+  /** Answers a request. */
+  stamp(request: Uint8Array): Uint8Array {
+    writeFileSync(join(this.#directory, 'request.tsq'), request)
+    this.#openssl('ts', '-reply', '-config', 'openssl.cnf', '-queryfile', 'request.tsq', '-out', 'answer.tsr')
+    return new Uint8Array(readFileSync(join(this.#directory, 'answer.tsr')))
+  }
+
+  /** Stamps a text, as a node has it done. */
+  stampText(text: string): DayTimestamp {
+    const hash = toHex(createHash('sha256').update(text).digest())
+    return { text, token: toBase64(this.stamp(encodeTimestampRequest(hash, '0x0123456789abcdef'))) }
+  }
+
+  #openssl(...options: readonly string[]): Buffer {
+    return execFileSync('openssl', options, { cwd: this.#directory, stdio: ['ignore', 'pipe', 'pipe'] })
+  }
+}
+
+export async function createAuthority(t: TestContext, options?: AuthorityOptions): Promise<TimeStampAuthority> {
+  return new TimeStampAuthority(await temporaryDirectory(t), options)
+}
+
+/** A server on 127.0.0.1 that answers requests with these bytes. @returns its URL */
+export async function serveStamps(
+  t: TestContext,
+  answer: (request: Uint8Array, response: ServerResponse) => Uint8Array | undefined,
+): Promise<string> {
+  const handle = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+    const bytes = answer(await buffer(request), response)
+    if (bytes !== undefined) response.setHeader('content-type', 'application/timestamp-reply').end(bytes)
+  }
+  const server = createServer((request, response) => void handle(request, response))
+  server.listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  defer(t, () => {
+    server.closeAllConnections()
+    server.close()
+  })
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}

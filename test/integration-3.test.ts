@@ -1,3 +1,0 @@
-import { runPart } from './helpers/run-together.ts'
-
-runPart(import.meta.filename)

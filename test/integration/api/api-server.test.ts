@@ -1,0 +1,491 @@
+import assert from 'node:assert/strict'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { once } from 'node:events'
+import type { Server as HttpServer } from 'node:http'
+import { type AddressInfo, type Socket, connect, createServer } from 'node:net'
+import { type TestContext, describe, it } from 'node:test'
+import { startApiServer, startWaitingRoomServer } from '../../../src/api/api-server.ts'
+import { createStaticFile } from '../../../src/api/server/static-files.ts'
+import { listLargeFiles } from '../../../src/web/assets.ts'
+import { systemClock } from '../../../src/lib/clock.ts'
+import { noopMetrics } from '../../../src/lib/measurements.ts'
+import { FakeNode, startApi } from '../../helpers/api/test-api.ts'
+import { testMembership } from '../../helpers/members/test-membership.ts'
+import { defer } from '../../helpers/defer.ts'
+import { openStream } from '../../helpers/api/event-reader.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
+import { RecordingCounters, RecordingLogger } from '../../helpers/recorders.ts'
+import { until } from '../../helpers/until.ts'
+
+const PAGE_TEXT = '<!doctype html><title>prices</title>'
+const PAGE = createStaticFile('text/html; charset=utf-8', PAGE_TEXT)
+const FILES = new Map([
+  ['/', PAGE],
+  ['/index.html', PAGE],
+])
+
+/** Sends raw bytes and returns everything received until the server closes the connection. */
+async function exchange(t: TestContext, url: string, bytes: string): Promise<string> {
+  const socket = await dial(t, url)
+  socket.write(bytes)
+  return rest(socket)
+}
+
+async function dial(t: TestContext, url: string): Promise<Socket> {
+  const { hostname, port } = new URL(url)
+  const socket = connect({ host: hostname, port: Number(port) })
+  defer(t, () => socket.destroy())
+  socket.on('error', () => undefined)
+  await once(socket, 'connect')
+  return socket
+}
+
+async function rest(socket: Socket): Promise<string> {
+  let text = ''
+  socket.setEncoding('utf8').on('data', (chunk: string) => (text += chunk))
+  await once(socket, 'close')
+  return text
+}
+
+it('a node without members serves its metrics, and explains at all other URLs what it is waiting for', async (t) => {
+  const reason = 'waiting for the first members'
+  const metrics = { text: async () => 'gp_open_decisions 1', contentType: 'text/plain' }
+  const server = await startWaitingRoomServer(
+    {
+      ...noopMetrics,
+      clock: systemClock,
+      logger: new RecordingLogger(),
+      metrics,
+      reason,
+      membership: async () => testMembership(),
+      files: FILES,
+    },
+    { address: { host: '127.0.0.1', port: 0, tries: 1 }, hosts: [] },
+  )
+  defer(t, () => server.close())
+  const answers = ['/metrics', '/livez', '/readyz', '/v1/network', '/'].map(async (path) => {
+    const response = await fetch(`${server.url}${path}`)
+    return [response.status, (await response.text()).includes(reason)]
+  })
+  assert.deepEqual(await Promise.all(answers), [
+    [200, false],
+    [200, false],
+    [503, true],
+    [503, true],
+    [200, false],
+  ])
+})
+
+describe('every response', () => {
+  it('has the security headers', async (t) => {
+    const { ask } = await startApi(t, { components: { files: FILES } })
+    for (const path of ['/', '/livez', '/v1/prices', '/v1/nothing', '/v1/prices?x=1', '/%zz', '/openapi.json']) {
+      const { headers } = await ask(path)
+      assert.match(headers['content-security-policy']?.toString() ?? '', /default-src 'none'; script-src 'self'/, path)
+      assert.doesNotMatch(headers['content-security-policy']?.toString() ?? '', /unsafe|\*|https?:/)
+      assert.equal(headers['x-content-type-options'], 'nosniff')
+      assert.equal(headers['x-frame-options'], 'DENY')
+      assert.equal(headers['referrer-policy'], 'no-referrer')
+    }
+  })
+
+  it('allows cross-origin reads of prices and of the OpenAPI document only', async (t) => {
+    const { ask } = await startApi(t, { components: { files: FILES } })
+    const headers = { origin: 'https://example.org' }
+    const prices = ['/v1/prices', '/v1/prices/latest', '/v1/prices/provisional', '/v1/rounds', '/v1/prices?limit=0']
+    for (const path of [...prices, '/openapi.json']) {
+      const answer = await ask(path, { headers })
+      assert.equal(answer.headers['access-control-allow-origin'], '*', path)
+      assert.match(answer.headers['access-control-expose-headers'] ?? '', /link/)
+    }
+    for (const path of ['/', '/v1/peers', '/v1/network', '/v1/statements', '/metrics', '/readyz', '/nothing']) {
+      const answer = await ask(path, { headers })
+      assert.equal(answer.headers['access-control-allow-origin'], undefined, path)
+      assert.equal(answer.headers['cross-origin-resource-policy'], 'same-origin', path)
+    }
+  })
+})
+
+describe('request methods', () => {
+  it('HEAD returns the headers of GET without a body', async (t) => {
+    const { ask } = await startApi(t, { components: { files: FILES } })
+    for (const path of ['/', '/livez', '/v1/prices', '/v1/network', '/openapi.json']) {
+      const [get, head] = [await ask(path), await ask(path, { method: 'HEAD' })]
+      assert.equal(head.status, get.status)
+      assert.equal(head.body, '')
+      assert.equal(head.headers['content-length'], get.headers['content-length'], path)
+      assert.equal(head.headers['content-type'], get.headers['content-type'])
+    }
+  })
+
+  it('OPTIONS returns the allowed methods', async (t) => {
+    const { ask } = await startApi(t)
+    const own = await ask('/v1/network', { method: 'OPTIONS' })
+    assert.equal(own.status, 204)
+    assert.equal(own.headers.allow, 'GET, HEAD, OPTIONS')
+    const shared = await ask('/v1/prices?pair=ETH-USD', { method: 'OPTIONS' })
+    assert.equal(shared.headers['access-control-allow-origin'], '*')
+    assert.match(shared.headers['access-control-allow-headers'] ?? '', /last-event-id/)
+    assert.equal(shared.headers['access-control-allow-private-network'], undefined)
+  })
+
+  it('any other method returns 405 with the allowed methods', async (t) => {
+    const { ask } = await startApi(t)
+    for (const method of ['POST', 'PUT', 'PATCH', 'DELETE', 'TRACE', 'PROPFIND', 'M-SEARCH', 'QUERY']) {
+      const answer = await ask('/v1/prices', { method })
+      assert.equal(answer.status, 405, method)
+      assert.equal(answer.headers['content-type'], 'application/problem+json')
+      assert.equal(answer.headers.allow, 'GET, HEAD, OPTIONS')
+    }
+  })
+})
+
+describe('request handling', () => {
+  it('returns 404 for an unknown path', async (t) => {
+    const { ask } = await startApi(t)
+    for (const path of [
+      '/nothing',
+      '/v1',
+      '/v1/prices/',
+      '/V1/prices',
+      '/eth/v1/nothing',
+      '/v1/prices/../../etc/passwd',
+    ]) {
+      const answer = await ask(path)
+      assert.ok([400, 404].includes(answer.status), path)
+      assert.equal(answer.headers['content-type'], 'application/problem+json')
+    }
+  })
+
+  it('returns 414 for a URL that is too long', async (t) => {
+    const { ask } = await startApi(t)
+    for (const path of [
+      `/v1/prices?cursor=${'A'.repeat(2_048)}`,
+      `/${'a'.repeat(2_048)}`,
+      `/v1/prices/${'f'.repeat(2_048)}`,
+    ]) {
+      const answer = await ask(path)
+      assert.equal(answer.status, 414)
+      assert.equal(answer.headers['content-type'], 'application/problem+json')
+    }
+  })
+
+  it('returns 400 for a request with a body, and closes the connection', async (t) => {
+    const { ask } = await startApi(t)
+    for (const method of ['GET', 'POST']) {
+      const answer = await ask('/v1/prices', {
+        method,
+        body: '{"a":1}',
+        headers: { 'content-type': 'application/json' },
+      })
+      assert.equal(answer.status, 400)
+      assert.equal(answer.headers.connection, 'close')
+    }
+    const chunked = await ask('/v1/prices', { body: 'x', headers: { 'transfer-encoding': 'chunked' } })
+    assert.equal(chunked.status, 400)
+  })
+
+  it('returns a problem document for oversized headers (431) and for malformed requests (400)', async (t) => {
+    const { server } = await startApi(t)
+    const large = await exchange(t, server.url, `GET / HTTP/1.1\r\nhost: localhost\r\nx: ${'y'.repeat(9_000)}\r\n\r\n`)
+    assert.match(large, /^HTTP\/1\.1 431 [\s\S]*application\/problem\+json[\s\S]*"status":431/)
+    assert.match(await exchange(t, server.url, 'nonsense\r\n\r\n'), /^HTTP\/1\.1 400 [\s\S]*"status":400/)
+    const smuggled = 'GET / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 3\r\ntransfer-encoding: chunked\r\n\r\n'
+    assert.match(await exchange(t, server.url, smuggled), /^HTTP\/1\.1 400 /)
+  })
+
+  it('accepts requests even if idle connections occupy all slots', async (t) => {
+    const { server, ask } = await startApi(t, { limits: { connections: 4 } })
+    const stream = await openStream(t, server)
+    const idle: Socket[] = []
+    for (let count = 0; count < 12; count++) idle.push(await dial(t, server.url))
+    const incomplete = idle.at(-1) ?? assert.fail()
+    incomplete.write('GET /livez HTT')
+    for (let count = 0; count < 5; count++) assert.equal((await ask('/livez')).status, 200)
+    assert.equal(stream.isEnded, false)
+  })
+
+  it('refuses connections while all slots are used by active requests', async (t) => {
+    const { server, ask } = await startApi(t, { limits: { connections: 2 } })
+    const [first] = [await openStream(t, server), await openStream(t, server)]
+    await assert.rejects(ask('/livez'), { code: 'ECONNRESET' })
+    first?.leave()
+    await until(async () => {
+      try {
+        return (await ask('/livez')).status === 200
+      } catch {
+        return false
+      }
+    }, 'a connection slot is available again')
+  })
+
+  it('returns 408 for a request that is not completed in time', async (t) => {
+    const { server } = await startApi(t, { limits: { requestTimeoutMs: 50 } })
+    assert.match(await exchange(t, server.url, 'GET /livez HTTP/1.1\r\nhost: local'), /^HTTP\/1\.1 408 /)
+  })
+
+  it('keeps idle connections open longer than load balancers do, and advertises a shorter timeout to clients', async (t) => {
+    const { ask } = await startApi(t)
+    let keptMs = 0
+    const onRequest = (message: unknown): void => {
+      keptMs = (message as { readonly server: HttpServer }).server.keepAliveTimeout
+    }
+    subscribe('http.server.request.start', onRequest)
+    defer(t, () => unsubscribe('http.server.request.start', onRequest))
+    const { headers } = await ask('/livez', { headers: { connection: 'keep-alive' } })
+    assert.ok(keptMs > 600_000)
+    assert.equal(headers['keep-alive'], 'timeout=60')
+  })
+
+  it('closes a connection after the maximum number of requests', async (t) => {
+    const { server } = await startApi(t, { limits: { requestsPerConnection: 2, keepAliveMs: 50 } })
+    const one = 'GET /livez HTTP/1.1\r\nhost: localhost\r\n\r\n'
+    const text = await exchange(t, server.url, one + one + one)
+    assert.equal(text.match(/HTTP\/1\.1 200/g)?.length, 2)
+  })
+
+  it('returns 429 with Retry-After when the rate limit is exceeded', async (t) => {
+    const clock = new ManualClock()
+    const { ask } = await startApi(t, { limits: { burst: 10, costPerSecond: 2 }, components: { clock } })
+    // A request that queries the table costs five.
+    assert.equal((await ask('/v1/prices')).status, 200)
+    assert.equal((await ask('/v1/prices')).status, 200)
+    const refused = await ask('/livez')
+    assert.equal(refused.status, 429)
+    assert.equal(refused.headers['content-type'], 'application/problem+json')
+    assert.equal(refused.headers['retry-after'], '1')
+    assert.equal((await ask('/nothing')).status, 429)
+    assert.equal((await ask('/%zz')).status, 429)
+    const { headers } = await ask('/v1/prices')
+    assert.equal(headers['retry-after'], '3')
+    assert.equal(headers['access-control-allow-origin'], '*')
+    await clock.advance(500)
+    assert.equal((await ask('/livez')).status, 200)
+    assert.equal((await ask('/livez')).status, 429)
+  })
+
+  it('limits the rate per client as reported by a local proxy', async (t) => {
+    const clock = new ManualClock()
+    const limits = { burst: 1, costPerSecond: 0.001 }
+    const { ask } = await startApi(t, { limits, components: { clock } })
+    const from = async (client: string): Promise<number> =>
+      (await ask('/livez', { headers: { 'x-forwarded-for': client } })).status
+    assert.deepEqual([await from('203.0.113.1'), await from('203.0.113.1')], [200, 429])
+    assert.equal(await from('203.0.113.2'), 200)
+    // The entry that the client sent itself precedes the one that the proxy appended.
+    assert.equal(await from('198.51.100.1, 203.0.113.2'), 429)
+    assert.deepEqual([await from('made up'), await from('made up too')], [200, 429])
+  })
+
+  it('serves the node below a path prefix of a proxy, whether or not the proxy strips the prefix', async (t) => {
+    const { ask } = await startApi(t, { components: { files: FILES } })
+    for (const [path, same] of [
+      ['/eth/', '/'],
+      ['/prices/of/eth/index.html', '/'],
+      ['/eth/v1/network', '/v1/network'],
+      ['/eth/v1/rounds?limit=1', '/v1/rounds?limit=1'],
+      ['//v1/network', '/v1/network'],
+    ] as const) {
+      const answer = await ask(path)
+      assert.equal(answer.status, 200, path)
+      assert.equal(answer.body, (await ask(same)).body, path)
+    }
+  })
+
+  it('accepts unknown parameters and a trailing slash on monitoring endpoints', async (t) => {
+    const { ask } = await startApi(t, { components: { files: FILES } })
+    for (const path of [
+      '/livez?_=1734',
+      '/livez/',
+      '/healthz/',
+      '/readyz?verbose&exclude=db',
+      '/readyz/?a=1&a=2',
+      '/?utm_source=x',
+    ]) {
+      assert.equal((await ask(path)).status, 200, path)
+      assert.equal((await ask(path, { method: 'HEAD' })).status, 200, path)
+    }
+  })
+
+  it('counts requests by route and status, without labels for unknown paths', async (t) => {
+    const { ask, counters } = await startApi(t)
+    await ask('/livez')
+    await ask('/v1/prices/0x')
+    await ask('/made-up')
+    assert.equal(counters.count('gp_http_requests_total', { route: '/livez', status: '200' }), 1)
+    assert.equal(counters.count('gp_http_requests_total', { route: '/v1/prices/:id', status: '400' }), 1)
+    assert.equal(counters.count('gp_http_requests_total', { route: 'none', status: '404' }), 1)
+  })
+})
+
+describe('the Host header', () => {
+  it('must be a loopback name when the server listens on loopback', async (t) => {
+    const { ask } = await startApi(t)
+    const accepted = [
+      'localhost',
+      'localhost:8080',
+      '127.0.0.1:1',
+      '127.9.9.9',
+      '[::1]:80',
+      'LOCALHOST',
+      'app.localhost',
+    ]
+    for (const host of accepted) assert.equal((await ask('/v1/prices', { headers: { host } })).status, 200, host)
+    const rejected = [
+      'evil.example',
+      '127.0.0.1.evil.example',
+      'localhost.evil.example',
+      '10.0.0.1',
+      '[::2]',
+      'a@b',
+      '127.0.0.1:80:80',
+    ]
+    for (const host of rejected) {
+      const answer = await ask('/v1/prices', { headers: { host } })
+      assert.equal(answer.status, 421, host)
+      assert.equal(answer.headers['access-control-allow-origin'], undefined)
+    }
+  })
+
+  it('may be missing in HTTP/1.0 or empty, as in some health checks', async (t) => {
+    const { server } = await startApi(t)
+    for (const head of ['HTTP/1.0\r\n', 'HTTP/1.0\r\nhost: \r\n', 'HTTP/1.1\r\nhost:\r\nconnection: close\r\n']) {
+      assert.match(await exchange(t, server.url, `GET /livez ${head}\r\n`), /^HTTP\/1\.1 200 /, head)
+    }
+  })
+
+  it('may be one of the configured hosts, as forwarded by a local proxy', async (t) => {
+    const { ask } = await startApi(t, { hosts: ['prices.example.org', '10.0.0.1'] })
+    const accepted = ['prices.example.org', 'PRICES.Example.org:443', 'prices.example.org.', '10.0.0.1:80', 'localhost']
+    for (const host of accepted) assert.equal((await ask('/v1/prices', { headers: { host } })).status, 200, host)
+    const rejected = ['example.org', 'x.prices.example.org', 'prices.example.org.evil.example', '10.0.0.2']
+    for (const host of rejected) assert.equal((await ask('/v1/prices', { headers: { host } })).status, 421, host)
+  })
+
+  it('must be present exactly once in HTTP/1.1', async (t) => {
+    for (const host of ['127.0.0.1', '0.0.0.0']) {
+      const { server } = await startApi(t, { host })
+      for (const headers of ['', 'host: localhost\r\nhost: localhost\r\n', 'Host: a\r\nhOST: b\r\n']) {
+        const answer = await exchange(t, server.url, `GET /livez HTTP/1.1\r\n${headers}\r\n`)
+        assert.match(answer, /^HTTP\/1\.1 400 [\s\S]*application\/problem\+json[\s\S]*"status":400/)
+      }
+    }
+  })
+
+  it('may be any name when the server listens on all interfaces', async (t) => {
+    const { ask, server } = await startApi(t, { host: '0.0.0.0' })
+    assert.match(server.url, /^http:\/\/0\.0\.0\.0:\d+$/)
+    assert.equal((await ask('/v1/prices', { headers: { host: 'prices.example.org' } })).status, 200)
+  })
+})
+
+describe('the dashboard', () => {
+  it('is served with an ETag, and returns 304 when unchanged', async (t) => {
+    const { ask } = await startApi(t, { components: { files: FILES } })
+    const first = await ask('/')
+    assert.equal(first.status, 200)
+    assert.equal(first.body, PAGE_TEXT)
+    assert.equal(first.headers['content-type'], PAGE.type)
+    assert.equal(first.headers['cache-control'], 'no-cache')
+    const etag = first.headers.etag ?? ''
+    for (const header of [etag, `W/${etag}`, `"other", ${etag}`, '*']) {
+      const again = await ask('/', { headers: { 'if-none-match': header } })
+      assert.equal(again.status, 304, header)
+      assert.equal(again.body, '')
+      assert.equal(again.headers.etag, etag)
+    }
+    assert.equal((await ask('/', { headers: { 'if-none-match': '"other"' } })).status, 200)
+    assert.equal((await ask('/index.html')).body, first.body)
+  })
+
+  it("compresses the browser peer's script unless the client doesn't accept gzip", async (t) => {
+    const { ask } = await startApi(t, { components: { files: await listLargeFiles() } })
+    const small = await ask('/peer.js', { headers: { 'accept-encoding': 'gzip, deflate, br' } })
+    const large = await ask('/peer.js')
+    assert.deepEqual([small.headers['content-encoding'], large.headers['content-encoding']], ['gzip', undefined])
+    assert.ok(Number(small.headers['content-length']) < 0.4 * Number(large.headers['content-length']))
+    assert.match(large.body, /gossip-price/)
+  })
+
+  it('returns 404 when there are no dashboard files', async (t) => {
+    const { ask } = await startApi(t)
+    assert.equal((await ask('/')).status, 404)
+  })
+})
+
+async function occupyPort(t: TestContext): Promise<number> {
+  const server = createServer()
+  server.listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  defer(t, () => server.close())
+  return (server.address() as AddressInfo).port
+}
+
+describe('the listen address', () => {
+  const parts = {
+    ...noopMetrics,
+    logger: new RecordingLogger(),
+    clock: systemClock,
+    counters: new RecordingCounters(),
+    view: new FakeNode(),
+    files: new Map(),
+  }
+  const options = { hosts: [], bootId: '0' }
+
+  it('uses the next free port when several ports may be tried', async (t) => {
+    const port = await occupyPort(t)
+    const server = await startApiServer(parts, { ...options, address: { host: '127.0.0.1', port, tries: 20 } })
+    defer(t, () => server.close())
+    assert.ok(Number(new URL(server.url).port) > port)
+  })
+
+  it('is an error when the only port allowed is in use', async (t) => {
+    const port = await occupyPort(t)
+    await assert.rejects(startApiServer(parts, { ...options, address: { host: '127.0.0.1', port, tries: 1 } }), {
+      name: 'HttpAddressError',
+      message: new RegExp(`^127\\.0\\.0\\.1:${port} is in use: .* GP_HTTPADDR `),
+    })
+  })
+})
+
+describe('closing the server', () => {
+  it('completes a request in progress and accepts no new connection', async (t) => {
+    const { server, table, ask } = await startApi(t, { limits: { closeMs: 60_000 } })
+    const asked = Promise.withResolvers<void>()
+    const answering = Promise.withResolvers<void>()
+    const latest = table.getLatestRounds.bind(table)
+    table.getLatestRounds = async (query) => {
+      asked.resolve()
+      await answering.promise
+      return latest(query)
+    }
+    const answer = ask('/v1/prices/latest')
+    await asked.promise
+    const closing = server.close()
+    await assert.rejects(ask('/livez'), { code: 'ECONNREFUSED' })
+    answering.resolve()
+    assert.equal((await answer).status, 200)
+    await closing
+  })
+
+  it('aborts requests in progress after half a second', async (t) => {
+    const { server, table, ask } = await startApi(t)
+    const asked = Promise.withResolvers<void>()
+    table.getLatestRounds = () => {
+      asked.resolve()
+      return new Promise(() => undefined)
+    }
+    const answer = ask('/v1/prices/latest')
+    await asked.promise
+    const [, outcome] = await Promise.allSettled([server.close(), answer])
+    assert.equal(outcome?.status, 'rejected')
+  })
+
+  it('closes idle connections', async (t) => {
+    const { server } = await startApi(t)
+    const socket = await dial(t, server.url)
+    const closed = once(socket, 'close')
+    await server.close()
+    await closed
+  })
+})

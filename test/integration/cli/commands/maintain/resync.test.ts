@@ -1,0 +1,123 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type TestContext, describe, it } from 'node:test'
+import { Client } from 'pg'
+import type { PriceRow } from '../../../../../src/core/consensus/price-rows.ts'
+import { PostgresPriceHistory } from '../../../../../src/db/read/price-history.ts'
+import { systemClock } from '../../../../../src/lib/clock.ts'
+import { DAY_MS } from '../../../../../src/lib/time.ts'
+import { type UtcDay, type HistoryRange, type PriceHistory } from '../../../../../src/protocol/history.ts'
+import { type TestDatabase, createTestDatabase } from '../../../../helpers/db/postgres.ts'
+import { rootIn } from '../../../../helpers/db/price-history-contract.ts'
+import { priceRow } from '../../../../helpers/db/price-rows.ts'
+import { tableOf } from '../../../../helpers/db/price-tables.ts'
+import { RecordingCounters, RecordingLogger } from '../../../../helpers/recorders.ts'
+import { type CliResult, runCli, spawnCli } from '../../../../helpers/cli/run-cli.ts'
+import { NodeNetwork } from '../../../../helpers/cluster/running-node.ts'
+import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, price } from '../../../../helpers/protocol/statements.ts'
+import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
+
+const ALL: HistoryRange = { fromDay: 0 as UtcDay, untilMs: OBSERVED_AT + 100 * DAY_MS }
+const SIGNERS = [alice, bob, carol, dave].map(({ address }) => address).join(',')
+
+function historyOf(database: TestDatabase): PriceHistory {
+  const history = new PostgresPriceHistory(
+    { clock: systemClock, counters: new RecordingCounters(), logger: new RecordingLogger() },
+    { url: database.url, network: 'test-network', intervalMs: INTERVAL_MS },
+  )
+  database.defer(() => history.close())
+  return history
+}
+
+/** Rows of several days, including three statements for one slot. */
+function someHistory(): readonly PriceRow[] {
+  const plain = Array.from({ length: 90 }, (_, index) =>
+    priceRow({ observedAt: OBSERVED_AT + Math.floor(index / 30) * DAY_MS + index * INTERVAL_MS }),
+  )
+  const conflicting = ['1', '2', '3'].map((text) => priceRow({ price: price(text), pair: 'BTC-USD' }))
+  return [...plain, ...conflicting]
+}
+
+async function write(database: TestDatabase, rows: readonly PriceRow[]): Promise<void> {
+  await tableOf(database).write(rows)
+}
+
+/** A node with a history, and the resync command with an empty database. */
+async function createNetwork(t: TestContext) {
+  const full = await createTestDatabase(t)
+  await write(full, someHistory())
+  const network = await NodeNetwork.open(t, { databaseUrl: full.url, signers: 0, env: { GP_SIGNERS: SIGNERS } })
+  const { address } = await network.node('full')
+  const directory = await temporaryDirectory(t)
+  const env = {
+    GP_NETWORK: 'test-network',
+    GP_SIGNERS: SIGNERS,
+    GP_DATABASEURL: (await createTestDatabase(t)).url,
+    GP_CONNECTIONADDR: '/ip4/127.0.0.1/tcp/0',
+    GP_BOOTSTRAPADDR: address,
+    GP_HTTPADDR: '',
+    // Same constants as the nodes of the test network.
+    GP_QUIETPERIOD: '1',
+    GP_DATADIR: directory,
+  }
+  const resync = (args: readonly string[] = [], other: Readonly<Record<string, string>> = {}): Promise<CliResult> =>
+    runCli(['resync', ...args], { directory, env: { ...env, ...other } })
+  return { full, resync, environment: { directory, env } }
+}
+
+/** Blocks all reads of prices until the returned function is called, so that a resync cannot complete before. */
+async function blockTable({ url }: TestDatabase): Promise<() => Promise<void>> {
+  const blocker = new Client({ connectionString: url })
+  blocker.on('error', () => undefined)
+  await blocker.connect()
+  await blocker.query('BEGIN; LOCK TABLE prices IN ACCESS EXCLUSIVE MODE')
+  return () => blocker.end()
+}
+
+describe('an incorrect intervalMs', { timeout: 300_000 }, () => {
+  it('is identified in the error message', async (t) => {
+    const { full, resync, environment } = await createNetwork(t)
+
+    await t.test('options from untyped programs', async () => {
+      const { exitCode, stdout, stderr } = await resync(['--from', '2025-01-02', '--json'])
+      assert.equal(exitCode, 0, stderr)
+      const { rows, disputed, history, peers, troubles } = JSON.parse(stdout) as Record<string, unknown>
+      assert.deepEqual(
+        { rows, disputed, history, troubles },
+        { rows: 60, disputed: 0, history: { rows: 60, days: 2 }, troubles: [] },
+      )
+      assert.equal(Array.isArray(peers) && peers.length, 1)
+    })
+
+    await t.test('cause an options error when they are missing or have the wrong type', async () => {
+      const { exitCode, stdout, stderr } = await resync()
+      assert.equal(exitCode, 0, stderr)
+      assert.match(stdout, /^restored 33 rows from 1 node; .* 93 rows in 3 days, .* 1 other node\n$/)
+    })
+
+    await t.test('may include a timeout that exceeds the maximum timer delay', async () => {
+      const { exitCode, stderr } = await resync([], { GP_DATABASEURL: full.url })
+      assert.equal(exitCode, 1)
+      assert.match(stderr, / same database/)
+    })
+
+    await t.test('stops when it is interrupted, and resumes in the next run', async () => {
+      const empty = await createTestDatabase(t)
+      const env = { ...environment.env, GP_DATABASEURL: empty.url }
+      const unblock = await blockTable(full)
+      const child = spawnCli(['resync'], { ...environment, env })
+      let errorOutput = ''
+      child.stderr.on('data', (chunk: Buffer) => {
+        errorOutput += chunk.toString()
+        if (errorOutput.includes('asking')) child.kill('SIGINT')
+      })
+      const [exitCode] = (await once(child, 'close')) as [number | null]
+      await unblock()
+      assert.equal(exitCode, 1, errorOutput)
+      assert.match(errorOutput, /gossip-price: stopped after \d+ rows; .*again.*\n$/)
+      const { exitCode: last, stderr } = await resync([], env)
+      assert.equal(last, 0, stderr)
+      assert.equal(await rootIn(historyOf(empty), ALL), await rootIn(historyOf(full), ALL))
+    })
+  })
+})

@@ -1,0 +1,162 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { decodeQR } from 'qr/decode.js'
+import { renderQrCode } from '../../../../../src/cli/commands/manage/network.ts'
+import { startControlServer } from '../../../../../src/members/control-socket.ts'
+import { getChangeId } from '../../../../../src/protocol/members/network-version.ts'
+import { defer } from '../../../../helpers/defer.ts'
+import { RecordingLogger } from '../../../../helpers/recorders.ts'
+import { runCli } from '../../../../helpers/cli/run-cli.ts'
+import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
+import { ADDRESSES, TestControl, testMembership } from '../../../../helpers/members/test-membership.ts'
+
+const CONNECTION = { network: 'acme-eth', databaseUrl: undefined }
+
+/** Runs commands beside a node whose operator types them. */
+async function startWithCli(t: TestContext, state = testMembership()) {
+  const directory = await temporaryDirectory(t)
+  const control = new TestControl(state)
+  const server = await startControlServer(
+    { logger: new RecordingLogger() },
+    { directory, control, connection: CONNECTION },
+  )
+  defer(t, () => server.close())
+  const cli = (...args: readonly string[]) => runCli(args, { directory, env: { GP_DATADIR: directory } })
+  return { control, cli }
+}
+
+describe('fails with an error that reports where it ends', { timeout: 300_000 }, () => {
+  it('does no harm next to an honest node if it ${what}', async (t) => {
+    const [own = assert.fail(), , , , kyoto = assert.fail()] = ADDRESSES
+    const { current = assert.fail(), ...rest } = testMembership()
+    const change = { ...current, minimum: 4 }
+    const { cli } = await startWithCli(t, {
+      ...rest,
+      current,
+      requests: [{ signer: kyoto, name: '\u001b[2Jkyoto', requestedAt: 0 }],
+      pending: [{ id: getChangeId(change), change, approvedBy: [own], comesFirst: false }],
+    })
+    const { exitCode, stdout, stderr } = await cli('members')
+    assert.deepEqual([exitCode, stderr], [0, ''])
+    assert.match(stdout, /^acme-eth: 3 of 4 members online; .* 3 signatures, .* 3 approvals\./)
+    assert.match(stdout, /pune +○ offline/)
+    assert.match(stdout, /\\u\{1b\}\[2Jkyoto/)
+    assert.match(stdout, /2 approvals missing; .* lagos\n {2}quorum, .*: 3 → 4/)
+    assert.ok(!stdout.includes('\u001b'))
+    const json = JSON.parse((await cli('members', '--json')).stdout)
+    assert.equal(json.members.length, 4)
+    assert.equal('invitation' in json, false)
+    assert.deepEqual(JSON.parse((await cli('members', 'list', '--json')).stdout), json)
+    assert.match((await cli('members', 'list')).stdout, /^acme-eth: 3 of 4 members online/)
+  })
+
+  it('is retried after a connection failure, even if it is missing the newest days', async (t) => {
+    const { cli, control } = await startWithCli(t)
+    const added = await cli('members', 'add', 'kyoto')
+    assert.equal(added.exitCode, 0, added.stderr)
+    const [change = assert.fail()] = control.approved
+    assert.equal(change.members.length, 5)
+    assert.match(added.stdout, /\+ kyoto 0x.*\n(?:.*\n)+Approved\. 2 more approvals needed/)
+    const id = getChangeId(change).slice(0, 10)
+    const unnamed = await cli('members', 'approve')
+    assert.equal(unnamed.exitCode, 1)
+    assert.match(unnamed.stderr, new RegExp(`members approve ${id}`))
+    assert.equal(control.approved.length, 1)
+    assert.equal((await cli('members', 'approve', id)).exitCode, 0)
+    assert.deepEqual(control.approved[1], change)
+    assert.match((await cli('members', 'remove', 'pune')).stdout, /\nquorum, .*: 3, as before\n/)
+    control.approved.pop()
+    const other = await cli('network', 'change', '--add-pair', 'BTC-USD')
+    assert.match(other.stdout, new RegExp(`replaces your approval of ${id}`))
+    assert.deepEqual(control.approved[2]?.pairs, ['ETH-USD', 'BTC-USD'])
+  })
+
+  it('with a missing day causes an error that identifies the day, unless a second archive fills the gap', async (t) => {
+    const { current = assert.fail(), electors } = testMembership()
+    const change = { ...current, deviation: 1 }
+    const id = getChangeId(change)
+    const pending = [{ id, change, approvedBy: [], comesFirst: true, claimedBy: electors.slice(1, 2) }]
+    const { cli } = await startWithCli(t, testMembership({ pending }))
+    const { stdout } = await cli('members', 'remove', 'pune')
+    assert.match(stdout, new RegExp(`signed by oslo\\..*members approve ${id.slice(0, 10)}`, 's'))
+  })
+
+  it('a pair that the network only had for part of the time', async (t) => {
+    const { current = assert.fail(), electors, ...rest } = testMembership()
+    const three = { ...current, members: current.members.slice(0, 3) }
+    const { cli } = await startWithCli(t, { ...rest, current: three, electors: electors.slice(0, 3) })
+    const { stdout } = await cli('members', 'remove', 'lima')
+    assert.match(stdout, /has to approve it, too, since a change needs 3 of 3 .* found a new network .* four members/)
+    assert.match((await cli('members', 'rename', 'lima', 'quito')).stdout, / 2 more approvals needed/)
+  })
+
+  it("returns the prices that exist from ${what === 'node' ? 'a node' : 'an archive'}", async (t) => {
+    const { cli } = await startWithCli(t)
+    const output = async (...args: string[]) => (await cli(...args)).stdout
+    assert.match(await output('members'), /3 out of 4 tolerates 1 offline member or 1 dishonest member/)
+    assert.deepEqual(JSON.parse(await output('members', '--json')).faultTolerance, { dishonest: 1, offline: 1 })
+
+    const unsafe = /3 out of 5 tolerates 2 offline members and no dishonest member[^]*use a quorum of 4/
+    assert.match(await output('members', 'add', 'kyoto', '--minimum', '3'), unsafe)
+    assert.match(await output('members'), unsafe, 'those who have to approve it see the same')
+    assert.match(await output('members', 'remove', 'pune'), /no offline member and no dishonest[^]*add 1 more member/)
+    assert.match(await output('network', 'change', '--minimum', '4'), /no offline member[^]*use a quorum of 3/)
+    assert.doesNotMatch(await output('members', 'rename', 'pune', 'goa'), /tolerate/)
+
+    const json = JSON.parse(await output('network', 'change', '--minimum', '2', '--json'))
+    assert.deepEqual(json.faultTolerance, { dishonest: 0, offline: 2 })
+    assert.match(json.warnings.join(), /use a quorum of 3/)
+  })
+
+  it('is rejected if an archive hides one of its files, or part of a file', async (t) => {
+    const { cli } = await startWithCli(t, testMembership({ interval: 2_000 }))
+    assert.doesNotMatch((await cli('members')).stdout, /record of a day/)
+    const warning = /record of a day needs about 28 MB.* at least 3 seconds/
+    assert.match((await cli('network', 'change', '--add-pair', 'BTC-USD')).stdout, warning)
+    assert.match((await cli('members')).stdout, warning)
+  })
+
+  it('causes an error if the network never had the pair', async (t) => {
+    const { cli } = await startWithCli(t)
+    assert.equal((await cli('members', 'signers')).stdout, `${ADDRESSES.slice(0, 4).join(',')}\n`)
+    assert.equal((await cli('network', 'invite')).stdout, 'gp1qtest\n')
+  })
+
+  it('adopts the constants of a running network, given its name', async (t) => {
+    const { cli, control } = await startWithCli(t, testMembership({ state: 'configured', version: undefined }))
+    assert.match((await cli('network', 'create', 'acme', '--adopt')).stderr, /belongs to acme-eth/)
+    const adopted = await cli('network', 'create', 'acme-eth', '--adopt')
+    assert.equal(adopted.exitCode, 0)
+    assert.match(adopted.stdout, /3 out of 4 tolerates/)
+    assert.deepEqual(control.approved, [control.state.current])
+  })
+
+  it('returns its prices from a node, even for a period that ends after the removal', async (t) => {
+    const directory = await temporaryDirectory(t)
+    const { exitCode, stderr } = await runCli(['members'], { directory })
+    assert.equal(exitCode, 1)
+    assert.match(stderr, /^gossip-price: .* \.gossip-price\/node \(ENOENT\): start it/)
+  })
+})
+
+describe('cannot be faked by a node, whether it serves or hides the later signed days', () => {
+  it('an index with a missing day', () => {
+    const text = 'GP1QQYXZCMDV5KK2ARG4W46H2AT4W46H2AT4W46H2AT4W46H2ATPQZVVVMYQURP7SQ3F70Y6'
+    const { width, lines } = renderQrCode(text)
+    const rows = lines.flatMap((line) => {
+      // eslint-disable-next-line no-control-regex
+      const blocks = Array.from(line.replace(/\u001b\[[\d;]*m/g, ''))
+      assert.equal(blocks.length, width)
+      return [blocks.map((block) => '▀█'.includes(block)), blocks.map((block) => '▄█'.includes(block))]
+    })
+    const scale = 4
+    const size = { width: width * scale, height: rows.length * scale }
+    const data = new Uint8Array(size.width * size.height * 4)
+    for (let index = 0; index < data.length / 4; index++) {
+      const [x, y] = [index % size.width, Math.floor(index / size.width)]
+      const isDark = rows[Math.floor(y / scale)]?.[Math.floor(x / scale)]
+      data.set(isDark ? [0, 0, 0, 255] : [255, 255, 255, 255], index * 4)
+    }
+    assert.equal(decodeQR({ ...size, data }), text)
+  })
+})

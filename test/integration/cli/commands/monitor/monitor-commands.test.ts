@@ -1,0 +1,293 @@
+import assert from 'node:assert/strict'
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { access, open } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import type { Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import { type TestContext, describe, it } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { httpAddressFile } from '../../../../../src/cli/connect/local-nodes.ts'
+import { VERSION } from '../../../../../src/version.ts'
+import { freePorts } from '../../../../helpers/ports.ts'
+import { type TestApi, committed, healthOf, pending, startApi } from '../../../../helpers/api/test-api.ts'
+import { defer } from '../../../../helpers/defer.ts'
+import { runCli } from '../../../../helpers/cli/run-cli.ts'
+import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
+
+const MAIN = fileURLToPath(new URL('../../../../../dist/main.js', import.meta.url))
+/** `script` from util-linux runs a command in a new pseudo-terminal. */
+const HAS_TERMINALS = await promisify(execFile)('script', ['--version']).then(
+  ({ stdout }) => stdout.includes('util-linux'),
+  () => false,
+)
+
+const HAS_FULL_DEVICE = await access('/dev/full').then(
+  () => true,
+  () => false,
+)
+
+/** Runs commands next to a node with an HTTP API. */
+async function startNodeWithCli(t: TestContext) {
+  const api = await startApi(t)
+  const directory = await temporaryDirectory(t)
+  const env = { GP_HTTPADDR: new URL(api.server.url).host }
+  const cli = (args: string, more: Readonly<Record<string, string>> = {}) =>
+    runCli(args.split(' '), { directory, env: { ...env, ...more } })
+  return { ...api, directory, cli }
+}
+
+/** Runs `gossip-price` in a pseudo-terminal: returns its output, and sends key presses. */
+function inTerminal(t: TestContext, api: TestApi, args: string) {
+  const line = `stty rows 40 cols 100; exec ${process.execPath} ${MAIN} ${args} --url ${api.server.url}`
+  const child = spawn('script', ['-qec', line, '/dev/null'], { env: { PATH: process.env['PATH'], TERM: 'xterm' } })
+  defer(t, async () => void child.kill('SIGKILL'))
+  let shown = ''
+  const { promise: isDrawn, resolve } = Promise.withResolvers<void>()
+  child.stdout.on('data', (chunk: Buffer) => {
+    shown += chunk.toString()
+    if (shown.includes('\u001b[?2026l')) resolve()
+  })
+  const ended = once(child, 'close') as Promise<[number | null]>
+  return { isDrawn, ended, shown: () => shown, type: (keys: string) => void child.stdin.write(keys) }
+}
+
+describe('is rejected, because that day could have prices', { timeout: 300_000 }, () => {
+  it("a period that starts before an archive's first day", async (t) => {
+    const { cli, server } = await startNodeWithCli(t)
+    const { exitCode, stdout, stderr } = await cli('status')
+    assert.deepEqual([exitCode, stderr], [0, ''])
+    assert.match(stdout, new RegExp(`^test-network, as the signer 0x\\w{4}…\\w{4} sees it at ${server.url}, `))
+    assert.match(stdout, / ○ offline /)
+    assert.ok(!stdout.includes('\u001b'))
+  })
+
+  it('returns the archived prices, and reports where they begin', async (t) => {
+    const { cli, ask } = await startNodeWithCli(t)
+    const { exitCode, stdout } = await cli('status --json')
+    assert.equal(exitCode, 0)
+    assert.equal(stdout.trimEnd().split('\n').length, 1)
+    assert.deepEqual(JSON.parse(stdout), (await ask('/v1/network')).json())
+  })
+
+  it('shows the network even if prices cannot be read', async (t) => {
+    const { cli, table } = await startNodeWithCli(t)
+    table.isDown = true
+    const { exitCode, stdout } = await cli('status')
+    assert.equal(exitCode, 0)
+    assert.match(stdout, /\n● Ready: 1 of 4 signers online\.\n(?: {2}\S.*\n)+\nnode /)
+  })
+
+  it('uses the most recently started node in the directory that still responds', async (t) => {
+    const { directory, server } = await startNodeWithCli(t)
+    await httpAddressFile.write(join(directory, '.gossip-price/node1'), server.url)
+    await httpAddressFile.write(join(directory, '.gossip-price/node2'), `http://127.0.0.1:${await freePorts(1)}`)
+    const here = await runCli(['status'], { directory })
+    assert.deepEqual([here.exitCode, here.stdout.includes(server.url)], [0, true], here.stderr)
+  })
+
+  it('waits for a rate-limited node, even on the first request', async (t) => {
+    const otherServer = createServer((_request, response) => response.end('<html>')).listen(0, '127.0.0.1')
+    defer(t, async () => void otherServer.close())
+    await once(otherServer, 'listening')
+    const url = `http://127.0.0.1:${(otherServer.address() as AddressInfo).port}`
+    const directory = await temporaryDirectory(t)
+    const { exitCode, stdout, stderr } = await runCli(['status', '--url', url], { directory })
+    assert.deepEqual([exitCode, stdout], [1, ''])
+    assert.match(stderr, / status 200, .* URL /)
+    const health = await runCli(['health', '--url', url], { directory })
+    assert.equal(health.exitCode, 1)
+    assert.match(health.stdout, / status 200, but not as a node/)
+  })
+
+  it('reports the reason if a node stays rate-limited for too long', { skip: !HAS_TERMINALS }, async (t) => {
+    const { isDrawn, ended, shown, type } = inTerminal(t, await startApi(t), 'status')
+    await isDrawn
+    type('\u0003')
+    assert.equal((await ended)[0], 0, shown())
+    assert.ok(shown().startsWith('\u001b[?1049h\u001b[?25l'))
+    assert.ok(shown().endsWith('\u001b[?25h\u001b[?1049l'))
+    assert.ok(shown().includes('\u001b[32m● online'))
+  })
+
+  it('treats a list that contains null instead of a price as invalid', { skip: !HAS_TERMINALS }, async (t) => {
+    const { ended, shown } = inTerminal(t, await startApi(t), 'status --once')
+    assert.equal((await ended)[0], 0)
+    assert.ok(!shown().includes('\u001b[?1049h'))
+    assert.ok(shown().includes('\u001b[32m● online'))
+    assert.match(shown(), /wider terminal/)
+  })
+})
+
+describe('resumes after a failed request', { timeout: 300_000 }, () => {
+  it('rejects a period whose end no node has reached, and returns results that serialize to JSON', async (t) => {
+    const { cli } = await startNodeWithCli(t)
+    const { id, round } = pending()
+    const { exitCode, stdout, stderr } = await cli(`why ${id}`)
+    assert.deepEqual([exitCode, stderr], [0, ''])
+    assert.match(
+      stdout,
+      new RegExp(`^${id}: collecting\n  2 of 3 have signed\\.\n  Missing:\n    carol is not connected`),
+    )
+    assert.match(stdout, /\n {2}[^\n]*: one more signature\n$/)
+    assert.equal((await cli(`why ${id.slice(0, 9).toUpperCase().replace('X', 'x')}`)).stdout, stdout)
+    assert.ok((await cli('why latest')).stdout.startsWith(`${committed().attestation.id}: committed\n`))
+    const ofRound = (await cli(`why ${round}`)).stdout
+    const [head = '', ...table] = ofRound.split('\n')
+    assert.match(head, /^statement +pair +price +round +proposer +signed +state +by +missing$/)
+    const lines = table.slice(0, 2).map((line) => line.split(/ {2,}/).slice(1, 7).join(' '))
+    const proposer = committed().attestation.statement.proposer.slice(2, 6)
+    assert.deepEqual(lines, [
+      `ETH-USD 2999.5 ${round} ${proposer} 2 of 3 collecting`,
+      `ETH-USD 3021.455 ${round} ${proposer} 3 committed`,
+    ])
+    assert.ok(ofRound.includes(`${id}: collecting\n`) && ofRound.includes(`${committed().attestation.id}: committed\n`))
+    const objects = (await cli(`why ${round} --json`)).stdout.trimEnd().split('\n')
+    const phases = objects.map((line) => (JSON.parse(line) as { readonly phase: string }).phase)
+    assert.deepEqual(phases.toSorted(), ['collecting', 'committed'])
+  })
+
+  it('reports that the local clock is behind if several nodes have prices from the future', async (t) => {
+    const { cli, table } = await startNodeWithCli(t)
+    table.isDown = true
+    const { id } = pending()
+    const { exitCode, stdout } = await cli(`why ${id.slice(0, 9)}`)
+    assert.equal(exitCode, 0)
+    assert.match(stdout, new RegExp(`^${id}: collecting\n`))
+  })
+
+  it('times out a request whose response body never ends', async (t) => {
+    const { cli, node } = await startNodeWithCli(t)
+    const unknown = await cli(`why 0x${'12'.repeat(32)}`)
+    assert.deepEqual([unknown.exitCode, unknown.stderr], [1, ''])
+    assert.match(unknown.stdout, /: unknown\n {2}This node has no record of the statement: [^\n]+\n {2}[^\n]+\n$/)
+    const prefix = await cli('why 0x123456')
+    assert.deepEqual([prefix.exitCode, prefix.stdout], [1, ''])
+    assert.match(prefix.stderr, /^gossip-price: .* 0x123456\.\n$/)
+    node.knowsRounds = false
+    const { exitCode, stdout, stderr } = await cli('why 1')
+    assert.deepEqual([exitCode, stderr], [1, ''])
+    assert.match(stdout, /^It is over\.\n$/)
+  })
+
+  it("doesn't report node problems for a period before the network existed", async (t) => {
+    const { cli } = await startNodeWithCli(t)
+    const { exitCode, stdout, stderr } = await cli('why 1')
+    assert.deepEqual([exitCode, stderr], [0, ''])
+    assert.match(stdout, /^It is over\.\n$/)
+  })
+})
+
+/** Runs `health` against a server with these responses. `*` stands for all other paths. */
+async function checkServer(t: TestContext, responses: Record<string, [number, string]>, ...flags: string[]) {
+  const server = createServer(({ url = '' }, response) => {
+    const [status, body] = responses[url] ?? responses['*'] ?? [500, '']
+    response.writeHead(status).end(body)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  defer(t, async () => void (await once(server.close(), 'close')))
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  return runCli(['health', '--url', url, ...flags], { directory: await temporaryDirectory(t) })
+}
+
+describe('reads from a node that runs release 0.1', { timeout: 300_000 }, () => {
+  it('reports the missing period when no node returns it', async (t) => {
+    const { cli, node, server } = await startNodeWithCli(t)
+    node.described = { requests: [] }
+    assert.deepEqual(await cli('health'), { exitCode: 0, stdout: 'ready\n', stderr: '' })
+    node.sentences = ['the mesh is empty', 'no price has come']
+    assert.deepEqual(await cli('health'), {
+      exitCode: 1,
+      stdout: 'the mesh is empty\nno price has come\n',
+      stderr: '',
+    })
+    const machine = await cli('health --json')
+    const report = { ready: false, healthy: false, reasons: node.sentences, requests: [], url: server.url }
+    assert.deepEqual([machine.exitCode, JSON.parse(machine.stdout)], [1, report])
+    node.sentences = []
+    node.described = { requests: ['The database lacks signed prices.'] }
+    assert.deepEqual(await cli('health'), {
+      exitCode: 0,
+      stdout: 'ready\n',
+      stderr: 'The database lacks signed prices.\n',
+    })
+  })
+
+  it('rejects a period that ends before it starts, or is in the future', async (t) => {
+    const { cli, node, server } = await startNodeWithCli(t)
+    node.described = { requests: [] }
+    node.problems = [{ code: 'overdue', pairs: ['ETH-USD'], sentence: 'ETH-USD is overdue.' }]
+    for (const args of ['health', `health --url ${server.url}/healthz`]) {
+      assert.deepEqual(await cli(args), { exitCode: 1, stdout: 'ETH-USD is overdue.\n', stderr: '' }, args)
+    }
+    for (const args of ['health --ready', `health --url ${server.url}/readyz`]) {
+      assert.deepEqual(await cli(args), { exitCode: 0, stdout: 'ready\n', stderr: '' }, args)
+    }
+  })
+
+  it("doesn't rely on a node that is missing rounds that other nodes returned before they failed", async (t) => {
+    const released: Record<string, [number, string]> = {
+      '/readyz': [200, 'ready\n'],
+      '/v1/network': [200, '{"health":{"ready":true,"sentences":[],"codes":[]},"requests":[]}'],
+      '*': [404, '{"status":404,"detail":"Nothing is served at this URL."}'],
+    }
+    assert.deepEqual(await checkServer(t, released), { exitCode: 0, stdout: 'ready\n', stderr: '' })
+    const report = JSON.parse((await checkServer(t, released, '--json')).stdout) as object
+    assert.deepEqual(Object.keys(report), ['ready', 'reasons', 'requests', 'url'])
+    const founding = await checkServer(t, { '/readyz': [503, 'waiting\n'], '*': [503, '{"detail":"waiting"}'] })
+    assert.deepEqual(founding, { exitCode: 1, stdout: 'waiting\n', stderr: '' })
+  })
+
+  it("returns rounds that one node hides, and doesn't let another node stall it", async (t) => {
+    const proxy: Record<string, [number, string]> = {
+      '/readyz': [200, 'ready\n'],
+      '*': [404, '<html>Not Found</html>'],
+    }
+    const { exitCode, stderr } = await checkServer(t, proxy)
+    assert.deepEqual([exitCode, stderr.startsWith('Only readiness was checked')], [0, true])
+    const health = healthOf([], [{ code: 'overdue', pairs: ['ETH-USD'], sentence: 'ETH-USD is overdue.' }])
+    const withApi = await checkServer(t, { ...proxy, '/v1/network': [200, JSON.stringify({ health })] })
+    assert.deepEqual(withApi, { exitCode: 1, stdout: 'ETH-USD is overdue.\n', stderr: '' })
+  })
+})
+
+describe(
+  'fails for rounds that only former signers have signed',
+  { skip: !HAS_FULL_DEVICE && 'needs /dev/full', timeout: 300_000 },
+  () => {
+    it('omits invalid statements, whichever nodes list them', async (t) => {
+      const { server } = await startNodeWithCli(t)
+      const full = await open('/dev/full', 'w')
+      defer(t, () => full.close())
+      for (const args of [
+        ['status', '--url', server.url],
+        ['config', 'table'],
+      ]) {
+        const child = spawn(process.execPath, [MAIN, ...args], { stdio: ['ignore', full.fd, 'pipe'] })
+        const closed = once(child, 'close') as Promise<[number | null]>
+        const stderr = await text(child.stderr as Readable)
+        assert.match(stderr, /^gossip-price: the output cannot be written: ENOSPC.*\n.+\n$/, args.join(' '))
+        assert.equal((await closed)[0], 1)
+      }
+    })
+  },
+)
+
+describe('commands whose output is closed by the reader', { timeout: 300_000 }, () => {
+  it('yields all rounds after afterRound through a slow proxy', async (t) => {
+    const { server } = await startNodeWithCli(t)
+    for (const args of [
+      ['status', '--url', server.url],
+      ['config', 'table'],
+    ]) {
+      const child = spawn(process.execPath, [MAIN, ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
+      child.stdout.destroy()
+      const closed = once(child, 'close') as Promise<[number | null]>
+      assert.equal(await text(child.stderr), '', args.join(' '))
+      assert.equal((await closed)[0], 0, `${args.join(' ')} of ${VERSION}`)
+    }
+  })
+})

@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { freePorts } from '../../helpers/ports.ts'
+import { startCommand } from '../../helpers/cli/child-process.ts'
+import { PYTHON, missingPython } from '../../helpers/client/python.ts'
+import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
+import { until } from '../../helpers/until.ts'
+
+/** Runs a command on a terminal that is stopped, as by Ctrl-S. */
+const ON_STOPPED_TERMINAL = `
+import os, pty, signal, sys, termios
+child, terminal = pty.fork()
+if child == 0:
+    termios.tcflow(1, termios.TCOOFF)
+    os.execv(sys.argv[1], sys.argv[1:])
+signal.signal(signal.SIGTERM, lambda *_: os.kill(child, signal.SIGTERM))
+sys.exit(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
+`
+
+describe('is rejected with a suggestion', { skip: missingPython('pty', 'termios') }, () => {
+  it('prices from signed days', async (t) => {
+    const port = await freePorts(1)
+    const command = startCommand(t, ['simulate-prices', '--listen', `127.0.0.1:${port}`], {
+      directory: await temporaryDirectory(t),
+      through: [PYTHON, '-c', ON_STOPPED_TERMINAL],
+    })
+    const isServing = (): Promise<boolean> =>
+      fetch(`http://127.0.0.1:${port}`, { signal: AbortSignal.timeout(1_000) }).then(
+        () => true,
+        () => false,
+      )
+    await until(isServing, 'prices are served')
+    command.send('SIGTERM')
+    assert.equal(await command.ended, 0)
+  })
+})

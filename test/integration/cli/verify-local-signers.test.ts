@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict'
+import { mkdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type TestContext, describe, it } from 'node:test'
+import { startControlServer } from '../../../src/members/control-socket.ts'
+import { getDayOfRound, getFirstRoundOfDay } from '../../../src/protocol/days/day-record.ts'
+import type { SignedVersion } from '../../../src/protocol/members/version-chain.ts'
+import { defer } from '../../helpers/defer.ts'
+import { createTestDatabase } from '../../helpers/db/postgres.ts'
+import { priceRow } from '../../helpers/db/price-rows.ts'
+import { tableOf } from '../../helpers/db/price-tables.ts'
+import { RecordingLogger } from '../../helpers/recorders.ts'
+import { runCli } from '../../helpers/cli/run-cli.ts'
+import { signDay } from '../../helpers/protocol/signed-days.ts'
+import { INTERVAL_MS, alice, bob, carol, testSigner } from '../../helpers/protocol/statements.ts'
+import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
+import { TestControl, testMembership } from '../../helpers/members/test-membership.ts'
+import { TEST_CHAIN } from '../../helpers/members/version-chains.ts'
+
+const NETWORK = 'test-network'
+const STRANGERS = [testSigner(21), testSigner(22), testSigner(23)] as const
+const STATIC_NETWORK = testMembership({
+  network: NETWORK,
+  state: 'configured',
+  version: undefined,
+  interval: INTERVAL_MS,
+})
+
+/** A database with one good row, and the control socket of a node that writes to it, where `npm start` would put it. */
+async function startLocalNode(t: TestContext, control: TestControl | undefined) {
+  const database = await createTestDatabase(t)
+  const table = tableOf(database)
+  await table.write([priceRow()])
+  const directory = await temporaryDirectory(t)
+  const dataDir = join(directory, '.gossip-price/node1')
+  await mkdir(dataDir, { recursive: true })
+  const connection = { network: NETWORK, databaseUrl: database.url }
+  const server = await startControlServer(
+    { logger: new RecordingLogger() },
+    { directory: dataDir, control, connection },
+  )
+  defer(t, () => server.close())
+  return { database, table, verify: (...args: string[]) => runCli(['verify', ...args], { directory }) }
+}
+
+describe('gossip-price verify without trust flags', () => {
+  it("compares signatures with the local node's signers, and prints only the note about unsigned days", async (t) => {
+    const { verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
+    const { exitCode, stdout, stderr } = await verify()
+    assert.deepEqual([exitCode, stderr], [0, ''])
+    const [verdict = '', comparison = '', days = '', ...others] = stdout.trimEnd().split('\n')
+    assert.match(verdict, /all are valid$/)
+    assert.match(comparison, /^compared with the 4 signers of the local network \(quorum 3, .*node1\): 1 row /)
+    assert.match(days, /no signed day/)
+    assert.deepEqual(others, [])
+  })
+
+  it('warns about rows from unknown signers and rows below the quorum, without changing the exit code', async (t) => {
+    const { table, verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
+    await table.write([
+      priceRow({ proposer: STRANGERS[0].address }, STRANGERS),
+      priceRow({ proposer: bob.address }, [alice, bob]),
+    ])
+    const { exitCode, stdout } = await verify()
+    assert.equal(exitCode, 0)
+    assert.match(stdout, /^WARNING: .*: 2 rows and 0 signed days do not match\n.*--signers/m)
+    const summary = JSON.parse((await verify('--json')).stdout)
+    assert.deepEqual([summary.true, summary.signersChecked], [true, false])
+    assert.deepEqual([summary.localSigners.matchingRows, summary.localSigners.mismatchedRows], [1, 2])
+  })
+
+  it('warns about a day that was signed by unknown signers', async (t) => {
+    const { table, verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
+    const { id, statement } = priceRow().attestation
+    const rules = { network: NETWORK, intervalMs: INTERVAL_MS }
+    const day = getDayOfRound(statement.round, rules)
+    const forged = signDay(day, [{ pair: statement.pair, round: statement.round, ids: [id] }], { signers: STRANGERS })
+    await table.saveDay(forged, { from: getFirstRoundOfDay(day, rules), before: getFirstRoundOfDay(day + 1, rules) })
+    const { exitCode, stdout } = await verify()
+    assert.equal(exitCode, 0)
+    assert.match(stdout, /^WARNING: .*: 0 rows and 1 signed day do not match$/m)
+  })
+
+  it('reports that rows from other networks were not compared', async (t) => {
+    const { database, verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
+    await tableOf(database, { network: 'other' }).write([priceRow({ network: 'other' })])
+    assert.match((await verify()).stdout, /not checked for 1 row from networks other than test-network/)
+    assert.match((await verify('--network', 'other')).stdout, /signer set was not checked/)
+  })
+
+  it("follows the network's signed versions, and reports when they are missing from the database", async (t) => {
+    const { id, version } = TEST_CHAIN[0] as SignedVersion
+    const newest = { id, number: version.number, firstRound: version.firstRound }
+    const { table, verify } = await startLocalNode(
+      t,
+      new TestControl({ ...STATIC_NETWORK, state: 'agreed', version: newest }),
+    )
+    const without = await verify()
+    assert.equal(without.exitCode, 0)
+    assert.match(without.stderr, /cannot compare with the signers of the local node/)
+    assert.match(without.stdout, /signer set was not checked/)
+
+    await table.saveVersions(TEST_CHAIN)
+    assert.match((await verify()).stdout, /^compared with .*: 1 row signed by them$/m)
+  })
+
+  it('skips the comparison in an open network, or when the user specifies the signers', async (t) => {
+    const open = await (await startLocalNode(t, undefined)).verify()
+    assert.deepEqual([open.exitCode, open.stderr], [0, ''])
+    assert.match(open.stdout, /signer set was not checked/)
+
+    const { verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
+    const named = await verify('--signers', [alice, bob, carol].map(({ address }) => address).join())
+    assert.doesNotMatch(named.stdout, /local network/)
+  })
+})

@@ -1,7 +1,0 @@
-import assert from 'node:assert/strict'
-import { it } from 'node:test'
-import { missingPython, runPython } from '../helpers/python.ts'
-
-it("the Python client's test suite passes", { skip: missingPython('eth_account') }, async () => {
-  assert.match(await runPython(['-m', 'unittest', 'discover', '-s', 'tests']), /^OK$/m)
-})

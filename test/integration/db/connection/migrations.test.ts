@@ -1,0 +1,235 @@
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { readdirSync } from 'node:fs'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import process from 'node:process'
+import { it } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { runner } from 'node-pg-migrate'
+import { Client } from 'pg'
+import { migrate } from '../../../../src/db/connection/migrations.ts'
+import { textOf } from '../../../helpers/documents.ts'
+import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { until } from '../../../helpers/until.ts'
+
+const MIGRATOR = fileURLToPath(new URL('../../../helpers/db/migrate-once.ts', import.meta.url))
+const MIGRATIONS = fileURLToPath(new URL('../../../../migrations', import.meta.url))
+const NAMES = readdirSync(MIGRATIONS).map((file) => basename(file, '.sql'))
+
+const appliedIn = (database: TestDatabase): Promise<{ name: string }[]> =>
+  database.query('SELECT name FROM pgmigrations ORDER BY id')
+
+it('five concurrent processes apply the migrations once', async (t) => {
+  const database = await createTestDatabase(t, { migrated: false })
+  const runs = await Promise.all(
+    Array.from({ length: 5 }, () => promisify(execFile)(process.execPath, [MIGRATOR, database.url])),
+  )
+  const applied = runs.map(({ stdout }) => JSON.parse(stdout) as string[])
+  assert.deepEqual(
+    applied.filter((names) => names.length > 0),
+    [NAMES],
+  )
+  assert.deepEqual(
+    await appliedIn(database),
+    NAMES.map((name) => ({ name })),
+  )
+})
+
+it('migrations can run concurrently with earlier releases, which use a session-level lock', async (t) => {
+  const database = await createTestDatabase(t, { migrated: false })
+  const earlier = (): Promise<readonly unknown[]> =>
+    runner({
+      databaseUrl: database.url,
+      dir: MIGRATIONS,
+      schema: 'public',
+      migrationsTable: 'pgmigrations',
+      direction: 'up',
+      singleTransaction: true,
+      advisoryLockMode: 'wait',
+      log: () => undefined,
+    })
+  const now = (): Promise<readonly unknown[]> => migrate({ logger: new RecordingLogger() }, { url: database.url })
+  const applied = await Promise.all([earlier(), now(), earlier(), now(), earlier(), now()])
+  assert.deepEqual(
+    applied.map(({ length }) => length).toSorted((a, b) => b - a),
+    [NAMES.length, 0, 0, 0, 0, 0],
+  )
+  assert.deepEqual(
+    await appliedIn(database),
+    NAMES.map((name) => ({ name })),
+  )
+  assert.deepEqual(await earlier(), [])
+})
+
+it('a database that is up to date is not changed', async (t) => {
+  const database = await createTestDatabase(t)
+  assert.deepEqual(await migrate({ logger: new RecordingLogger() }, { url: database.url }), [])
+})
+
+/** What a program does that has its migrations in the same table as released versions of this one. */
+async function migrateOther(database: TestDatabase, names: readonly string[]): Promise<number> {
+  const directory = await mkdtemp(join(tmpdir(), 'migrations-'))
+  try {
+    for (const name of names) await writeFile(join(directory, `${name}.sql`), `CREATE TABLE "${name}" ()`)
+    const { url: databaseUrl } = database
+    const options = { migrationsTable: 'pgmigrations', direction: 'up', log: () => undefined } as const
+    return (await runner({ databaseUrl, dir: directory, ...options })).length
+  } finally {
+    await rm(directory, { recursive: true })
+  }
+}
+
+it('another program that uses the table pgmigrations can still migrate', async (t) => {
+  const database = await createTestDatabase(t, { migrated: false })
+  const now = (): Promise<readonly string[]> => migrate({ logger: new RecordingLogger() }, { url: database.url })
+  await migrateOther(database, ['1_first'])
+  assert.deepEqual(await now(), NAMES)
+  assert.deepEqual(await appliedIn(database), [{ name: '1_first' }])
+  assert.equal(await migrateOther(database, ['1_first', '2_second']), 1)
+  // As released versions have left it.
+  await database.query('DROP TABLE gossip_price_migrations')
+  await database.query('INSERT INTO pgmigrations (name, run_on) SELECT unnest($1::text[]), now()', [NAMES])
+  await assert.rejects(migrateOther(database, ['1_first', '2_second', '3_third']))
+  assert.deepEqual(await now(), [])
+  assert.equal(await migrateOther(database, ['1_first', '2_second', '3_third']), 1)
+})
+
+it('an unreadable pgmigrations table is left alone', async (t) => {
+  const logger = new RecordingLogger()
+  for (const columns of ['name text', 'version integer']) {
+    const database = await createTestDatabase(t, { migrated: false })
+    await database.query(`CREATE TABLE pgmigrations (${columns})`)
+    assert.deepEqual(await migrate({ logger }, { url: database.url }), NAMES)
+    assert.deepEqual(await migrate({ logger }, await database.createRole()), [])
+    assert.deepEqual(await database.query('SELECT FROM pgmigrations'), [])
+  }
+})
+
+it('a program that is installed later can migrate once pgmigrations is dropped', async (t) => {
+  const database = await createTestDatabase(t)
+  await database.query('DROP TABLE pgmigrations')
+  assert.deepEqual(await migrate({ logger: new RecordingLogger() }, { url: database.url }), [])
+  assert.equal(await migrateOther(database, ['1_first']), 1)
+})
+
+it('pgmigrations is kept up to date for nodes of earlier releases, which read it', async (t) => {
+  const database = await createTestDatabase(t)
+  const { url } = await database.createRole()
+  await database.query('GRANT CREATE ON SCHEMA public TO PUBLIC')
+  const now = (as = database.url): Promise<readonly string[]> => migrate({ logger: new RecordingLogger() }, { url: as })
+  await database.query('DROP TABLE gossip_price_migrations')
+  assert.deepEqual(await now(url), [], 'a role that does not own the tables needs no new list')
+  await database.query('DELETE FROM pgmigrations WHERE name = $1', [NAMES.at(-1)])
+  assert.deepEqual(await now(), NAMES.slice(-1))
+  assert.deepEqual(
+    await appliedIn(database),
+    NAMES.map((name) => ({ name })),
+  )
+  await database.query('DROP TABLE pgmigrations')
+  assert.deepEqual([await now(), await now(url)], [[], []])
+})
+
+it('conflicting tables of other programs are reported and left unchanged', async (t) => {
+  for (const name of ['prices', 'networks', 'daily_prices']) {
+    const database = await createTestDatabase(t, { migrated: false })
+    await database.query(`CREATE TABLE ${name} (id integer, price money)`)
+    const migrating = migrate({ logger: new RecordingLogger() }, { url: database.url })
+    await assert.rejects(migrating, { code: 'foreign-table', message: new RegExp(`\\b${name}\\b.* GP_DATABASEURL`) })
+    assert.equal((await database.query('SELECT FROM pg_tables WHERE schemaname = $1', ['public'])).length, 1)
+  }
+})
+
+it("our own tables are not mistaken for another program's when the migration history is missing", async (t) => {
+  const database = await createTestDatabase(t)
+  await database.query('DROP TABLE gossip_price_migrations, pgmigrations')
+  const migrating = migrate({ logger: new RecordingLogger() }, { url: database.url })
+  await assert.rejects(migrating, { code: 'other', message: /restore the whole backup/ })
+})
+
+it('dropped tables are reported with recovery instructions', async (t) => {
+  const database = await createTestDatabase(t)
+  await database.query('DROP TABLE equivocations')
+  const migrating = migrate({ logger: new RecordingLogger() }, { url: database.url })
+  await assert.rejects(migrating, { code: 'not-migrated', message: / equivocations .* DROP SCHEMA public / })
+  await database.query('DROP SCHEMA public CASCADE')
+  await database.query('CREATE SCHEMA public')
+  assert.deepEqual(await migrate({ logger: new RecordingLogger() }, { url: database.url }), NAMES)
+})
+
+it('the instructions for logical replication publish all tables except those that nodes fill on each server', async (t) => {
+  const database = await createTestDatabase(t)
+  await database.query(/^CREATE PUBLICATION [^;]*/m.exec(textOf('docs/database.md'))?.[0] ?? '')
+  const others = await database.query(`
+    SELECT tablename FROM pg_tables WHERE schemaname = 'public' EXCEPT SELECT tablename FROM pg_publication_tables ORDER BY 1`)
+  assert.deepEqual(
+    others,
+    ['gossip_price_migrations', 'pgmigrations', 'signer_quiet_periods'].map((tablename) => ({ tablename })),
+  )
+})
+
+it('the first migration causes no error in the server log', async (t) => {
+  const database = await createTestDatabase(t, { migrated: false })
+  const { mock } = t.mock.method(Client.prototype, 'query')
+  assert.deepEqual(await migrate({ logger: new RecordingLogger() }, { url: database.url }), NAMES)
+  assert.notEqual(mock.callCount(), 0)
+  for (const { result } of mock.calls) await assert.doesNotReject(async () => result)
+})
+
+it('the down migrations remove everything that the up migrations created', async (t) => {
+  const database = await createTestDatabase(t)
+  const remaining = (): Promise<object[]> =>
+    database.query(`
+      SELECT relname FROM pg_class WHERE relnamespace = 'public'::regnamespace AND relname !~ 'migrations'
+      UNION ALL SELECT proname FROM pg_proc WHERE pronamespace = 'public'::regnamespace`)
+  assert.notEqual((await remaining()).length, 0)
+  await runner({
+    databaseUrl: database.url,
+    dir: MIGRATIONS,
+    count: NAMES.length,
+    migrationsTable: 'pgmigrations',
+    direction: 'down',
+    log: () => undefined,
+  })
+  assert.deepEqual(await remaining(), [])
+})
+
+it('a role without the privilege to migrate can use a migrated database', async (t) => {
+  const database = await createTestDatabase(t)
+  const { url } = await database.createRole()
+  assert.deepEqual(await migrate({ logger: new RecordingLogger() }, { url }), [])
+})
+
+it('a role without the privilege to migrate gets an error that suggests the migrate command', async (t) => {
+  const database = await createTestDatabase(t, { migrated: false })
+  const { url } = await database.createRole()
+  await assert.rejects(migrate({ logger: new RecordingLogger() }, { url }), {
+    name: 'TableUnavailableError',
+    code: 'not-migrated',
+    message: /`gossip-price migrate` .*`npm run migrate`/,
+  })
+})
+
+it('nodes continue to write while a migration waits for a long query', async (t) => {
+  const database = await createTestDatabase(t)
+  // The newest one that replaces a view, and those after it.
+  const names = NAMES.filter((name) => name >= '0009')
+  await database.query(`DELETE FROM gossip_price_migrations WHERE name >= '0009'`)
+  await database.query(`DELETE FROM pgmigrations WHERE name >= '0009'`)
+  const reader = new Client(database.url)
+  await reader.connect()
+  const logger = new RecordingLogger()
+  let migrating: Promise<readonly string[]>
+  try {
+    await reader.query('BEGIN; SELECT FROM daily_prices')
+    migrating = migrate({ logger }, { url: database.url })
+    await until(() => logger.at('warn').length > 0, 'a warning')
+    await database.query(`SET lock_timeout = '10s'; LOCK TABLE prices IN ROW EXCLUSIVE MODE`)
+  } finally {
+    await reader.end()
+  }
+  assert.deepEqual(await migrating, names)
+})

@@ -1,0 +1,118 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { inspect } from 'node:util'
+import { PostgresPriceTable } from '../../../../src/db/write/price-table.ts'
+import { defer } from '../../../helpers/defer.ts'
+import { query } from '../../../helpers/db/postgres-server.ts'
+import { createTestDatabase, startOwnPostgres } from '../../../helpers/db/postgres.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { kindsOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
+import { INTERVAL_MS, round } from '../../../helpers/protocol/statements.ts'
+import { until } from '../../../helpers/until.ts'
+
+/** A table at `url`, closed when the test ends, and its logger. */
+function tableAt(t: TestContext, url: string): { table: PostgresPriceTable; logger: RecordingLogger } {
+  const logger = new RecordingLogger()
+  const table = new PostgresPriceTable(
+    { logger, counters: new RecordingCounters() },
+    { url, network: 'test-network', intervalMs: INTERVAL_MS },
+  )
+  defer(t, () => table.close())
+  return { table, logger }
+}
+
+describe('writing to an unavailable database', () => {
+  const SECRET = 'a-secret-password'
+
+  /** Expects reads and writes to fail with `code`, without the password in the error or the log. */
+  async function failsWith(t: TestContext, change: (url: URL) => void, code: string, expected: RegExp): Promise<void> {
+    const database = await createTestDatabase(t)
+    const url = new URL(database.url)
+    url.password = SECRET
+    change(url)
+    const { table, logger } = tableAt(t, url.href)
+    for (const attempt of [
+      () => table.write([priceRow()]),
+      () => table.readContents({ from: round(0), before: round(1) }),
+    ]) {
+      await assert.rejects(attempt, (error: Error & { code: string }) => {
+        assert.equal(error.name, 'TableUnavailableError')
+        assert.equal(error.code, code)
+        assert.match(error.message, expected)
+        assert.doesNotMatch(inspect(error, { depth: 10 }), new RegExp(SECRET))
+        return true
+      })
+    }
+    assert.doesNotMatch(inspect(logger.lines, { depth: 10 }), new RegExp(SECRET))
+  }
+
+  it('reports a wrong password', (t) => failsWith(t, () => undefined, 'wrong-password', /refuses this user/))
+
+  it('reports a refused connection', (t) =>
+    failsWith(t, (url) => (url.port = '1'), 'unreachable', /127\.0\.0\.1:1\/.* cannot be reached .*ECONNREFUSED/))
+
+  it('reports an unknown host', (t) =>
+    failsWith(
+      t,
+      (url) => (url.hostname = 'nowhere.invalid'),
+      'unreachable',
+      /nowhere\.invalid:\d+\/.* cannot be reached/,
+    ))
+
+  it('reports a missing database', async (t) => {
+    const { url } = await createTestDatabase(t)
+    const { table } = tableAt(t, url.replace(/[^/]*$/, 'no_such_database'))
+    await assert.rejects(table.write([priceRow()]), { code: 'no-database', message: /no_such_database: create it/ })
+  })
+
+  it('fails instead of reconnecting after the table has been closed', async (t) => {
+    const database = await createTestDatabase(t)
+    const table = tableOf(database)
+    await table.write([priceRow()])
+    await table.close()
+    await table.close()
+    await assert.rejects(table.write([priceRow()]), { code: 'other', message: /are closed/ })
+  })
+})
+
+it('reconnects when the server becomes read-only, since another server may now be the primary', async (t) => {
+  const database = await createTestDatabase(t)
+  const { table } = tableAt(t, database.url)
+  const name = new URL(database.url).pathname.slice(1)
+  await database.query(`ALTER DATABASE ${name} SET default_transaction_read_only = on`)
+  await assert.rejects(table.write([priceRow()]), /is read-only: .*GP_DATABASEURL/)
+  await database.query(`SET transaction_read_only = off; ALTER DATABASE ${name} RESET ALL`)
+  assert.deepEqual(kindsOf(await table.write([priceRow()]), [priceRow()]), ['written'])
+})
+
+describe('a server that stops and restarts', () => {
+  it('causes one failed write, and later writes succeed', async (t) => {
+    const server = await startOwnPostgres(t)
+    const { table } = tableAt(t, server.url)
+    const rows = [priceRow(), priceRow({ pair: 'BTC-USD' })]
+    await table.write(rows.slice(0, 1))
+    await server.stop()
+    await assert.rejects(table.write(rows), { name: 'TableUnavailableError', code: 'unreachable' })
+    await server.start()
+    assert.deepEqual(kindsOf(await table.write(rows), rows), ['present', 'written'])
+  })
+
+  it('does not crash the process when it stops during a query', async (t) => {
+    const server = await startOwnPostgres(t)
+    const { table } = tableAt(t, server.url)
+    await table.write([priceRow()])
+    const blocker = query(server.url, 'BEGIN; LOCK networks IN ACCESS EXCLUSIVE MODE; SELECT pg_sleep(60)')
+    const ended = assert.rejects(blocker, { code: '57P01' })
+    const waits = (event: string): Promise<boolean> =>
+      query(server.url, 'SELECT FROM pg_stat_activity WHERE wait_event = $1', [event]).then(({ length }) => length > 0)
+    await until(() => waits('PgSleep'), 'the lock is held')
+    const blocked = assert.rejects(table.write([priceRow({ pair: 'BTC-USD' })]), { code: 'unreachable' })
+    await until(() => waits('relation'), 'the write waits for the lock')
+    // Ended before the session that holds the lock: the order in which a stopping server ends sessions is undefined.
+    await query(server.url, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'relation'")
+    await blocked
+    await server.stop()
+    await ended
+  })
+})

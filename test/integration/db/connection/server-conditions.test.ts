@@ -1,0 +1,151 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { Client } from 'pg'
+import { ConnectionPool } from '../../../../src/db/connection/connection-pool.ts'
+import { closeClient, connectDatabase } from '../../../../src/db/connection/connection.ts'
+import { resolveDatabaseTarget } from '../../../../src/db/connection/database-target.ts'
+import { migrate } from '../../../../src/db/connection/migrations.ts'
+import { MultiNetworkReader } from '../../../../src/db/read/multi-network-reader.ts'
+import { systemClock } from '../../../../src/lib/clock.ts'
+import { compareClocks } from '../../../../src/node/table.ts'
+import { defer } from '../../../helpers/defer.ts'
+import { createTestDatabase, startOwnPostgres } from '../../../helpers/db/postgres.ts'
+import { query } from '../../../helpers/db/postgres-server.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { TIMEOUT_MS, until } from '../../../helpers/until.ts'
+
+const logger = new RecordingLogger()
+
+describe('a database with row-level security', () => {
+  it('causes an error instead of an empty result, unless a policy exposes all rows', async (t) => {
+    const database = await createTestDatabase(t)
+    const { role, url } = await database.createRole()
+    await database.query(`GRANT SELECT ON ALL TABLES IN SCHEMA public TO ${role}`)
+    const open = async (): Promise<void> => (await MultiNetworkReader.open({ logger }, { url })).close()
+    await open()
+    await database.query('ALTER TABLE prices ENABLE ROW LEVEL SECURITY')
+    await assert.rejects(open(), { code: 'no-permission', message: /^Row-level security .* prices/ })
+    await assert.rejects(tableOf({ ...database, url }).write([]), { code: 'no-permission' })
+    await database.query(`CREATE POLICY everything ON prices FOR SELECT TO ${role} USING (true)`)
+    await open()
+  })
+})
+
+it('nodes use READ COMMITTED even if the database defaults to SERIALIZABLE, which would cause sporadic failures', async (t) => {
+  const database = await createTestDatabase(t)
+  const { url } = database
+  await database.query(
+    `ALTER DATABASE ${resolveDatabaseTarget(url).database} SET default_transaction_isolation = 'serializable'`,
+  )
+  const pool = new ConnectionPool({ logger }, { url, size: 1 })
+  defer(t, () => pool.close())
+  const levels = await pool.query(`SELECT current_setting('transaction_isolation') AS level`, [])
+  assert.deepEqual(levels, [{ level: 'read committed' }])
+})
+
+describe('several servers in a connection string', () => {
+  it('cause an error that lists them when more than one accepts writes', async (t) => {
+    const [one, other] = [await startOwnPostgres(t), await startOwnPostgres(t)]
+    const { user, password = '', database } = resolveDatabaseTarget(one.url)
+    await query(other.url, `ALTER ROLE ${user} PASSWORD '${password}'`)
+    const [first, second] = [one, other].map(({ url }) => new URL(url).port)
+    const errorsOf = async (...ports: readonly (string | undefined)[]): Promise<readonly string[]> => {
+      const recorder = new RecordingLogger()
+      const hosts = ports.map((port) => `127.0.0.1:${port}`).join()
+      const url = `postgres://${user}:${password}@${hosts}/${database}?target_session_attrs=read-write`
+      await closeClient(await connectDatabase({ logger: recorder }, url))
+      return recorder.at('error')
+    }
+    // As two poolers of one server.
+    assert.deepEqual(await errorsOf(first, first), [])
+    const [message = ''] = await errorsOf(first, second)
+    assert.match(message, /both accept writes/)
+    assert.ok([first, second].every((port) => message.includes(`127.0.0.1:${port}`)))
+    await other.stop()
+    assert.deepEqual(await errorsOf(second, first), [])
+  })
+})
+
+describe('a database that waits for a synchronous standby', () => {
+  // Postgres itself does not end a commit that waits.
+  it('is reported as the cause before any timeout expires', async (t) => {
+    const postgres = await startOwnPostgres(t)
+    const table = tableOf({ url: postgres.url, defer: (release) => defer(t, release) })
+    await table.write([priceRow()])
+    await query(postgres.url, `ALTER SYSTEM SET synchronous_standby_names = '*'`)
+    await query(postgres.url, 'SELECT pg_reload_conf()')
+    const write = table.write([priceRow({ pair: 'BTC-USD' })])
+    await assert.rejects(write, { code: 'other', message: /waits for a synchronous standby/ })
+  })
+})
+
+describe('the clock of a database', () => {
+  it("is compared with the node's clock", async (t) => {
+    const table = tableOf(await createTestDatabase(t))
+    /** The difference that is reported, in minutes; positive when the database is ahead. */
+    const differenceTo = async (wallMs: number): Promise<number | undefined> => {
+      const recorder = new RecordingLogger()
+      const clock = { ...systemClock, now: () => ({ monoMs: 0, wallMs }) }
+      await compareClocks({ clock, logger: recorder }, table)
+      const [, seconds, direction] = /(\d+) s (ahead|behind)/.exec(recorder.at('warn').join()) ?? []
+      return seconds === undefined ? undefined : Math.round(Number(seconds) / 60) * (direction === 'ahead' ? 1 : -1)
+    }
+    assert.equal(await differenceTo(Date.now()), undefined)
+    assert.equal(await differenceTo(Date.now() - 3_600_000), 60)
+    assert.equal(await differenceTo(Date.now() + 3_600_000), -60)
+  })
+})
+
+describe('a table locked by a forgotten transaction', () => {
+  it("is reported with the blocking connection, and with the transaction's start time if the role may see it", async (t) => {
+    const database = await createTestDatabase(t)
+    const { role, url } = await database.createRole()
+    await database.query(`GRANT INSERT ON networks TO ${role}`)
+    const forgotten = new Client({ connectionString: database.url, application_name: 'psql' })
+    await forgotten.connect()
+    database.defer(() => forgotten.end())
+    await forgotten.query('BEGIN; LOCK TABLE networks IN EXCLUSIVE MODE')
+    const [own] = (await forgotten.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')).rows
+    const insert = async (as: string): Promise<unknown> => {
+      const pool = new ConnectionPool({ logger }, { url: as, size: 1, statementTimeoutMs: TIMEOUT_MS })
+      database.defer(() => pool.close())
+      const limit = await pool.queryOne(`SELECT setting::integer FROM pg_settings WHERE name = 'statement_timeout'`)
+      assert.deepEqual(limit, { setting: TIMEOUT_MS })
+      return pool.query(`INSERT INTO networks VALUES ('a', 1)`, [])
+    }
+    const waiting = `FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`
+    /** Ends the statements with the error code of the server's time limit. */
+    const cancel = async (): Promise<void> => {
+      await until(async () => (await database.query(`SELECT ${waiting}`)).length === 2, 'both wait for the lock')
+      await database.query(`SELECT pg_cancel_backend(pid) ${waiting}`)
+    }
+    const connection = `connection ${own?.pid} \\(psql, role \\w+`
+    await Promise.all([
+      cancel(),
+      assert.rejects(insert(database.url), { message: new RegExp(`${connection}, since 20[^)]* UTC\\)`) }),
+      assert.rejects(insert(url), { message: new RegExp(`${connection}\\)`) }),
+    ])
+  })
+})
+
+describe('a database that was moved to another server', () => {
+  it('can be migrated although logical replication does not copy sequences', async (t) => {
+    const database = await createTestDatabase(t)
+    const [last] = await database.query<{ name: string }>('SELECT name FROM pgmigrations ORDER BY id DESC LIMIT 1')
+    await database.query('DROP TABLE gossip_price_migrations')
+    await database.query('DELETE FROM pgmigrations WHERE name = $1', [last?.name])
+    await database.query(`SELECT setval('pgmigrations_id_seq', 1, false)`)
+    assert.deepEqual(await migrate({ logger }, { url: database.url }), [last?.name])
+  })
+
+  it('returns daily prices for time zones that are given by their former names', async (t) => {
+    const database = await createTestDatabase(t)
+    await tableOf(database).write([priceRow()])
+    const daysIn = (timezone: string) =>
+      readerOf(database).listDailyPrices({ timezone, from: '2025-01-01', to: '2025-01-02' })
+    assert.ok((await daysIn('Asia/Calcutta')).length > 0)
+    assert.deepEqual(await daysIn('Asia/Calcutta'), await daysIn('Asia/Kolkata'))
+  })
+})

@@ -1,0 +1,142 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { Client } from 'pg'
+import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
+import { type DayNumber, getFirstRoundOfDay } from '../../../../src/protocol/days/day-record.ts'
+import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { signDay } from '../../../helpers/protocol/signed-days.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  alice,
+  bob,
+  carol,
+  dave,
+  price,
+  round,
+} from '../../../helpers/protocol/statements.ts'
+import { until } from '../../../helpers/until.ts'
+
+const DAY = (OBSERVED_AT / 86_400_000) as DayNumber
+const CONSTANTS = { network: 'test-network', intervalMs: INTERVAL_MS }
+const ROUND = round(OBSERVED_AT / INTERVAL_MS)
+const [ALICE, BOB, CAROL] = [
+  priceRow({ price: price('1') }),
+  priceRow({ price: price('2'), proposer: bob.address }),
+  priceRow({ price: price('3'), proposer: carol.address }),
+]
+/** Another statement of alice in the same round, also with a quorum. */
+const SECOND = priceRow({ price: price('9') })
+
+/** Stores the record of the day, with these statements in order of price. */
+function sign(database: TestDatabase, ...rows: readonly PriceRow[]): Promise<void> {
+  return signOther(database, DAY, rows)
+}
+
+async function signOther(database: TestDatabase, number: DayNumber, rows: readonly PriceRow[]): Promise<void> {
+  const day = signDay(number, [{ pair: 'ETH-USD', round: ROUND, ids: rows.map(({ attestation }) => attestation.id) }])
+  const rounds = { from: getFirstRoundOfDay(number, CONSTANTS), before: getFirstRoundOfDay(number + 1, CONSTANTS) }
+  await tableOf(database).saveDay(day, rounds)
+}
+
+/** The price of the round, and how many proposals count for it. */
+async function roundOf(database: TestDatabase): Promise<readonly unknown[]> {
+  const [row] = await database.query('SELECT price::text, rows::int FROM price_rounds')
+  return row === undefined ? [] : Object.values(row)
+}
+
+describe('a signed day', () => {
+  it('is computed from its statements in price order, with the same result on all nodes', async (t) => {
+    const database = await createTestDatabase(t)
+    const table = tableOf(database)
+    await table.write([CAROL, ALICE, BOB])
+    const [found] = await table.readStatementsBetween(ROUND, round(OBSERVED_AT / INTERVAL_MS + 1))
+    assert.deepEqual(
+      found?.ids,
+      [ALICE, BOB, CAROL].map(({ attestation }) => attestation.id),
+    )
+  })
+
+  it('keeps its prices when a statement or a dispute arrives later', async (t) => {
+    const database = await createTestDatabase(t)
+    await tableOf(database).write([ALICE, BOB, CAROL])
+    await sign(database, ALICE, BOB, CAROL)
+    const late = priceRow({ price: price('4'), proposer: dave.address }, [alice, bob, carol, dave])
+    await tableOf(database).write([late])
+    await tableOf(database).write([SECOND])
+    assert.deepEqual(await roundOf(database), ['2', 3])
+    const reader = readerOf(database)
+    assert.equal((await reader.findPrice(late.attestation.id))?.excluded, true)
+    assert.equal((await reader.findPrice(ALICE.attestation.id))?.excluded, false)
+  })
+
+  it('excludes statements that were already disputed, and includes those that the signers did not know to be disputed', async (t) => {
+    const [known, unknown] = [await createTestDatabase(t), await createTestDatabase(t)]
+    for (const database of [known, unknown]) {
+      await tableOf(database).write([ALICE, BOB, CAROL])
+      await tableOf(database).write([SECOND])
+      assert.deepEqual(await roundOf(database), ['2', 2])
+    }
+    await sign(known, BOB, CAROL)
+    await sign(unknown, ALICE, BOB, CAROL)
+    assert.deepEqual(
+      [await roundOf(known), await roundOf(unknown)],
+      [
+        ['2', 2],
+        ['2', 3],
+      ],
+    )
+  })
+
+  it('keeps the signed statement when a slot has two, regardless of which was written first', async (t) => {
+    const [before, after] = [await createTestDatabase(t), await createTestDatabase(t)]
+    await tableOf(before).write([SECOND, BOB])
+    await tableOf(before).write([ALICE, CAROL])
+    assert.deepEqual(await roundOf(before), ['2', 2])
+    await sign(before, ALICE, BOB, CAROL)
+    await sign(after, ALICE, BOB, CAROL)
+    await tableOf(after).write([SECOND, BOB, CAROL])
+    assert.deepEqual(await roundOf(after), ['2', 2])
+    await tableOf(after).write([ALICE])
+    for (const database of [before, after]) {
+      assert.deepEqual(await roundOf(database), ['2', 3])
+      assert.deepEqual(await database.query('SELECT id FROM equivocations'), [{ id: SECOND.attestation.id }])
+      assert.deepEqual(await database.query('SELECT FROM excluded_statements'), [])
+      assert.equal((await readerOf(database).findPrice(ALICE.attestation.id))?.excluded, false)
+      await assert.rejects(database.query('DELETE FROM equivocations'), /append-only/)
+    }
+  })
+
+  it('can be stored concurrently with other days', async (t) => {
+    const database = await createTestDatabase(t)
+    const days = Array.from({ length: 12 }, (_, index) => (DAY + index) as DayNumber)
+    await Promise.all(days.map((day) => signOther(database, day, [ALICE])))
+    assert.equal((await database.query('SELECT FROM signed_days')).length, days.length)
+  })
+
+  it('excludes a statement that is written while the day is being stored', async (t) => {
+    const database = await createTestDatabase(t)
+    await tableOf(database).write([BOB, CAROL])
+    const other = await createTestDatabase(t)
+    await tableOf(other).write([ALICE])
+    const [copied] = await other.query<{ row: unknown }>('SELECT to_jsonb(prices) AS row FROM prices')
+    const writer = new Client(database.url)
+    await writer.connect()
+    try {
+      await writer.query('BEGIN')
+      await writer.query('INSERT INTO prices SELECT * FROM jsonb_populate_record(NULL::prices, $1)', [copied?.row])
+      const signing = sign(database, BOB, CAROL)
+      // It waits for the lock that the writer has on its network.
+      const locks =
+        'SELECT FROM pg_locks JOIN pg_stat_activity USING (pid) WHERE NOT granted AND datname = current_database()'
+      await until(async () => (await database.query(locks)).length > 0, 'the day waits')
+      await writer.query('COMMIT')
+      await signing
+    } finally {
+      await writer.end()
+    }
+    assert.deepEqual(await roundOf(database), ['2', 2])
+  })
+})

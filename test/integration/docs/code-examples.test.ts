@@ -1,0 +1,181 @@
+import assert from 'node:assert/strict'
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { type TestContext, describe, it } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { migrate } from '../../../src/db/connection/migrations.ts'
+import { startApi } from '../../helpers/api/test-api.ts'
+import { defer } from '../../helpers/defer.ts'
+import { textOf } from '../../helpers/documents.ts'
+import { openStream } from '../../helpers/api/event-reader.ts'
+import { startSilentServer } from '../../helpers/db/silent-server.ts'
+import { query } from '../../helpers/db/postgres-server.ts'
+import { createTestDatabase } from '../../helpers/db/postgres.ts'
+import { priceRow } from '../../helpers/db/price-rows.ts'
+import { kindsOf, tableOf } from '../../helpers/db/price-tables.ts'
+import { RecordingLogger } from '../../helpers/recorders.ts'
+import { runCli } from '../../helpers/cli/run-cli.ts'
+import { INTERVAL_MS, alice, bob, price } from '../../helpers/protocol/statements.ts'
+import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
+import { until } from '../../helpers/until.ts'
+
+/** Writes a program to a script next to the tests, so that its imports resolve. */
+async function scriptOf(t: TestContext, program: string): Promise<string> {
+  const script = fileURLToPath(new URL(`docs-code-${process.pid}-${Date.now()}.tmp.mjs`, import.meta.url))
+  await writeFile(script, program)
+  defer(t, () => rm(script, { force: true }))
+  return script
+}
+
+async function run(script: string, options: { readonly url?: string; readonly cwd?: string }): Promise<string> {
+  const env = { ...process.env, GP_DATABASEURL: options.url }
+  return (await promisify(execFile)(process.execPath, [script], { env, cwd: options.cwd })).stdout
+}
+
+describe('the example programs for rows', () => {
+  it('verify a row and its proof, and detect invalid rows', async (t) => {
+    const database = await createTestDatabase(t)
+    const row = priceRow()
+    await tableOf(database).write([row])
+    const rowScript = await scriptOf(t, textOf('examples/verify-row.js'))
+    const verified = (await run(rowScript, database)).trim().split('\n')
+    assert.equal(verified.length, 4)
+    assert.ok(verified.every((line) => /is what was signed$|signed it$/.test(line)))
+
+    const proofScript = await scriptOf(t, textOf('examples/verify-proof.js'))
+    const cwd = await temporaryDirectory(t)
+    const { stdout: proof } = await runCli(['prove', row.attestation.id, '--database', database.url], {
+      directory: cwd,
+    })
+    await writeFile(join(cwd, 'proof.json'), proof)
+    assert.equal(await run(proofScript, { cwd }), 'true\n'.repeat(4))
+    await writeFile(join(cwd, 'proof.json'), proof.replace('"3021455', '"3021456'))
+    assert.equal(await run(proofScript, { cwd }), 'false\n'.repeat(4))
+
+    await database.query('ALTER TABLE prices DISABLE TRIGGER ALL')
+    await database.query('UPDATE prices SET price = price + 1')
+    assert.match(await run(rowScript, database), /IS FALSE/)
+  })
+
+  it('keep following the table when a connection fails silently', async (t) => {
+    const database = await createTestDatabase(t)
+    const server = await startSilentServer(t, database.url)
+    const program = textOf('examples/follow.js')
+    const accelerated = program.replace('30_000', '300').replace('10_000', '1_000')
+    assert.notEqual(accelerated, program)
+    const script = await scriptOf(t, accelerated)
+    const env = { ...process.env, GP_DATABASEURL: server.url }
+    const child = spawn(process.execPath, [script], { env, stdio: ['ignore', 'pipe', 'ignore'] })
+    defer(t, async () => {
+      child.kill('SIGKILL')
+      if (child.exitCode === null && child.signalCode === null) await once(child, 'exit')
+    })
+    const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
+    await until(async () => {
+      const listening = `SELECT FROM pg_stat_activity WHERE datname = current_database() AND query LIKE '%ANY ($1)'`
+      return (await database.query(listening)).length === 1
+    }, 'the script is listening')
+    await database.query(`SELECT pg_notify('price_committed', '{"network":"x","ids":[],"probe":"y"}')`)
+    await tableOf(database).write([priceRow()])
+    assert.match(String((await lines.next()).value), /^ETH-USD 3021\.455000000000000000 \d+$/)
+    server.hang()
+    await tableOf(database).write([priceRow({ pair: 'BTC-USD' })])
+    assert.match(String((await lines.next()).value), /^BTC-USD 3021\.455000000000000000 \d+$/)
+  })
+})
+
+describe('the files in sql/', () => {
+  it('select current and past prices, the last final round, chart data, hourly prices and disputed slots', async (t) => {
+    const database = await createTestDatabase(t)
+    const network = 'gossip-price'
+    // A round that is final.
+    const startMs = (Math.floor(Date.now() / INTERVAL_MS) - 3) * INTERVAL_MS
+    await tableOf(database, { network }).write([
+      priceRow({ network, price: price('1'), observedAt: startMs - INTERVAL_MS }),
+      priceRow({ network, price: price('2'), observedAt: startMs - INTERVAL_MS }, [alice, bob]),
+      priceRow({ network, price: price('3'), observedAt: startMs + 1 }),
+      priceRow({ network, price: price('5'), observedAt: startMs, proposer: bob.address }),
+    ])
+    const answers: Record<string, unknown>[][] = []
+    for (const text of textOf('sql/queries.sql').split(';').slice(0, -1)) {
+      answers.push(await database.query(text))
+    }
+    const [current, moment, days, final, chart, hours, disputed] = answers
+    assert.equal(current?.[0]?.['price'], '3')
+    assert.deepEqual(moment, [])
+    // Soon after midnight, today has no price yet.
+    assert.equal(days?.findLast(({ close }) => close !== null)?.['close'], '3')
+    assert.deepEqual([final?.[0]?.['price'], final?.[0]?.['round']], ['3', `${startMs / INTERVAL_MS}`])
+    assert.deepEqual(chart, [{ time: new Date(startMs + 1), price: '3' }])
+    assert.deepEqual([hours?.[0]?.['low'], hours?.[0]?.['high']], ['3.000000000000000000', '5.000000000000000000'])
+    assert.deepEqual(new Set(disputed?.map((row) => row['signed_both'])), new Set([alice.address, bob.address]))
+  })
+
+  it("recreate the Go original's table as a view of ETH-USD in one network, replacing the view from release 0.5", async (t) => {
+    const database = await createTestDatabase(t)
+    const network = 'gossip-price'
+    const row = priceRow({ network, price: price('3021.456') })
+    await tableOf(database, { network }).write([row, priceRow({ network, pair: 'BTC-USD' })])
+    await tableOf(database).write([priceRow()])
+    await database.query(`
+      CREATE VIEW rate AS
+      SELECT id, round(price, 2)::text AS price, first_signer, sign_data::text AS sign_data,
+        lastsigned_time AT TIME ZONE 'UTC' AS lastsigned_time, created_time AT TIME ZONE 'UTC' AS created_time
+      FROM prices`)
+    await database.query(textOf('sql/rate.sql'))
+    const [rate, ...others] = await database.query('SELECT id, price, first_signer FROM rate')
+    assert.deepEqual([rate, others], [{ id: row.attestation.id, price: '3021.46', first_signer: alice.address }, []])
+  })
+
+  it('let an administrator who is not a superuser create roles for migrating, writing and reading', async (t) => {
+    const database = await createTestDatabase(t, { migrated: false })
+    const components = { logger: new RecordingLogger() }
+    const administrator = await database.createRole()
+    const name = new URL(database.url).pathname.slice(1)
+    await database.query(`ALTER ROLE ${administrator.role} CREATEROLE`)
+    await database.query(`ALTER DATABASE ${name} OWNER TO ${administrator.role}`)
+    database.defer(() => database.query(`ALTER DATABASE ${name} OWNER TO CURRENT_USER`))
+    /** Runs SQL that creates a role, under a name that only this test uses, because roles belong to the whole server. */
+    const create = async (role: string): Promise<string> => {
+      const text = textOf(`sql/${role.replace('_', '-')}.sql`)
+      const own = `${role}_${name}`
+      database.defer(() => database.query(`DROP OWNED BY ${own}; DROP ROLE ${own}`))
+      await query(administrator.url, text.replaceAll(role, own))
+      await query(administrator.url, `ALTER ROLE ${own} PASSWORD 'change me'`)
+      const url = new URL(database.url)
+      url.username = own
+      url.password = 'change me'
+      return url.href
+    }
+    const migrator = await create('prices_migrator')
+    assert.notDeepEqual(await migrate(components, { url: migrator }), [])
+
+    const writer = await create('prices_writer')
+    const rows = [priceRow({ price: price('1') }), priceRow({ price: price('2') })]
+    const outcomes = await tableOf(database, { url: writer }).write(rows)
+    assert.deepEqual(new Set(kindsOf(outcomes, rows)), new Set(['slot-taken', 'written']))
+    await assert.rejects(query(writer, 'DELETE FROM prices'), { code: '42501' })
+    const signsDays = await query(writer, "SELECT has_table_privilege('signed_days', 'INSERT') AS may")
+    assert.deepEqual(signsDays, [{ may: true }])
+
+    await create('prices_reader')
+  })
+})
+
+describe('the example requests in docs/api.md', () => {
+  it('return status 200', async (t) => {
+    const { server, ask } = await startApi(t, {
+      components: { metrics: { contentType: 'text/plain', text: async () => '' } },
+    })
+    const paths = [...textOf('docs/api.md').matchAll(/^(?:curl .*?| {4})http:\/\/127\.0\.0\.1:8080(\S*?)'?(?: |$)/gm)]
+    assert.notEqual(paths.length, 0)
+    for (const [, path = ''] of paths) {
+      const { status } = path === '/v1/stream' ? await openStream(t, server) : await ask(path)
+      assert.equal(status, 200, path)
+    }
+  })
+})

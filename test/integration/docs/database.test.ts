@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { Document, quoted, unquoted } from '../../helpers/documents.ts'
+import { createTestDatabase } from '../../helpers/db/postgres.ts'
+import { priceRow } from '../../helpers/db/price-rows.ts'
+import { tableOf } from '../../helpers/db/price-tables.ts'
+import { INTERVAL_MS } from '../../helpers/protocol/statements.ts'
+
+const manual = new Document('docs/database.md')
+
+type Relation = { name: string; kind: string; columns: string[][] }
+
+/** Every table and view except the lists of applied migrations, with `[name, type]` for each column. */
+const RELATIONS_QUERY = `
+  SELECT
+    relname AS name,
+    CASE relkind WHEN 'v' THEN 'view' ELSE 'table' END AS kind,
+    json_agg(
+      ARRAY[attname::text, replace(format_type(atttypid, atttypmod), 'timestamp with time zone', 'timestamptz')]
+      ORDER BY attnum
+    ) AS columns
+  FROM pg_class
+  JOIN pg_attribute ON attrelid = pg_class.oid AND attnum > 0 AND NOT attisdropped
+  WHERE relnamespace = 'public'::regnamespace
+    AND relkind IN ('r', 'p', 'v')
+    AND relname NOT IN ('gossip_price_migrations', 'pgmigrations')
+  GROUP BY relname, relkind`
+
+/** `[name, type]` for each column in a relation's section, which either has a table or refers to another section. */
+function readDocumentedColumns(relation: string): string[][] {
+  const heading = `### \`${relation}\`\n`
+  const section = manual.text.split(heading)[1]?.split(/^#/m)[0]
+  assert.ok(section !== undefined, `docs/database.md has no section for ${relation}`)
+
+  const sameAs = /same\s+columns\s+as\s+\[`(?<relation>\w+)`\]/.exec(section)?.groups?.['relation']
+  if (sameAs !== undefined) {
+    // Such a section can declare a type for all prices, and a different one for single columns.
+    const priceType = /prices\s+as\s+`(?<type>[^`]+)`/.exec(section)?.groups?.['type'] ?? 'numeric'
+    return readDocumentedColumns(sameAs).map(([name = '', type = '']) => {
+      const ownType = new RegExp(`\`${name}\` is \`(?<type>[^\`]+)\``).exec(section)?.groups?.['type']
+      return [name, ownType ?? (type === 'numeric' ? priceType : type)]
+    })
+  }
+
+  return manual.table(heading).map(([name, type, description]) => {
+    assert.ok(description, `${relation}.${name} has no description`)
+    return [unquoted(name), unquoted(type)]
+  })
+}
+
+describe('the schema reference in docs/database.md', () => {
+  it('lists every table and view', async (t) => {
+    const database = await createTestDatabase(t)
+    const relations = await database.query<Relation>(RELATIONS_QUERY)
+    const documented = manual.table('## Tables\n').map(([link = '', kind]) => [quoted(link)[0], kind] as const)
+    assert.deepEqual(new Map(documented), new Map(relations.map(({ name, kind }) => [name, kind])))
+  })
+
+  it('describes every column, with its type', async (t) => {
+    const database = await createTestDatabase(t)
+    for (const { name, columns } of await database.query<Relation>(RELATIONS_QUERY)) {
+      assert.deepEqual({ [name]: readDocumentedColumns(name) }, { [name]: columns })
+    }
+  })
+})
+
+describe('the introductory queries in the manual', () => {
+  it('return rows in the quick start network', async (t) => {
+    const database = await createTestDatabase(t)
+    const network = 'gossip-price-10s-simulated'
+    const observedAt = Date.UTC(2025, 0, 1) + INTERVAL_MS
+    await tableOf(database, { network }).write([priceRow({ network, observedAt })])
+
+    const introduction = manual.text.slice(0, manual.text.indexOf('### Grafana'))
+    const databaseQueries = introduction.match(/^SELECT [^;]*/gm) ?? []
+    const shellQueries = new Document('docs/cli.md').text.match(/(?<=psql -c ")[^"]*/g) ?? []
+    assert.notEqual(databaseQueries.length, 0)
+    assert.notEqual(shellQueries.length, 0)
+    for (const query of [...databaseQueries, ...shellQueries]) {
+      assert.notDeepEqual(await database.query(query), [], query)
+    }
+  })
+})

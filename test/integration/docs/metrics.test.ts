@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import process from 'node:process'
+import { type TestContext, describe, it } from 'node:test'
+import { renderMetricsPage } from '../../../scripts/metrics-page.ts'
+import { MEASURED_TOPICS, startMeasuredHost } from '../../helpers/monitoring/all-metrics.ts'
+import { defer } from '../../helpers/defer.ts'
+import { textOf } from '../../helpers/documents.ts'
+import { startRawPeer } from '../../helpers/p2p/raw-peer.ts'
+import { until } from '../../helpers/until.ts'
+
+describe('docs/metrics.md', () => {
+  // On other platforms the process metrics differ.
+  const skip = process.platform === 'linux' ? false : 'the page is that of Linux'
+
+  it('lists every metric of a node (update it with npm run docs:metrics)', { skip }, async () => {
+    assert.equal(textOf('docs/metrics.md'), await renderMetricsPage())
+  })
+})
+
+async function start(t: TestContext): ReturnType<typeof startMeasuredHost> {
+  const started = await startMeasuredHost()
+  defer(t, () => started.host.stop())
+  for (const topic of Object.values(MEASURED_TOPICS)) started.host.services.pubsub.subscribe(topic)
+  return started
+}
+
+/** Returns every libp2p and gossipsub series without its value. */
+async function seriesOf({ metrics }: Awaited<ReturnType<typeof start>>): Promise<readonly string[]> {
+  const lines = (await metrics.text()).split('\n')
+  return lines.filter((line) => /^(?:libp2p|goss?ip)/.test(line)).map((line) => line.slice(0, line.lastIndexOf(' ')))
+}
+
+describe('metrics of libp2p and gossipsub', () => {
+  it('are kept separately for each host in a process', async (t) => {
+    const [a, b] = [await start(t), await start(t)]
+    const topic = MEASURED_TOPICS.prices
+    const subscribed = once(a.host.services.pubsub as unknown as EventTarget, 'subscription-change')
+    await a.host.dial(b.host.getMultiaddrs())
+    await subscribed
+    await a.host.services.pubsub.publish(topic, new Uint8Array(100))
+    const [textOfA, textOfB] = [await a.metrics.text(), await b.metrics.text()]
+    assert.match(textOfA, new RegExp(`^gossipsub_topic_peer_count\\{topicStr="${topic}"\\} 1$`, 'm'))
+    assert.match(textOfA, new RegExp(`^gossipsub_msg_publish_count_total\\{topic="${topic}"\\} 1$`, 'm'))
+    assert.doesNotMatch(textOfB, new RegExp(`^gossipsub_msg_publish_count_total\\{topic="${topic}"\\} 1$`, 'm'))
+    for (const text of [textOfA, textOfB]) {
+      assert.match(text, /^libp2p_data_transfer_bytes_total\{protocol="global sent"\} [1-9]/m)
+    }
+  })
+
+  it('do not grow with the number of past peers or unknown topics', async (t) => {
+    const measured = await start(t)
+    const { host } = measured
+    const visit = async (number: number, { beats = 0 } = {}): Promise<void> => {
+      const topic = `made-up-${number}`
+      const addresses = host.getMultiaddrs().map(String)
+      const peer = await startRawPeer(t, { topics: [MEASURED_TOPICS.prices], moreTopics: [topic], addresses })
+      await peer.publish(new Uint8Array(50).fill(number))
+      await until(() => host.services.pubsub.getSubscribers(MEASURED_TOPICS.prices).length === 1, 'it is received')
+      for (let beat = 0; beat < beats; beat++) await once(host.services.pubsub, 'gossipsub:heartbeat')
+      // Some metrics are only updated when they are collected.
+      await measured.metrics.text()
+      await peer.leave()
+      await until(() => host.getPeers().length === 0, 'the peer is disconnected')
+    }
+    // A peer that stays for some heartbeats joins the mesh, which has its own series.
+    for (let number = 0; number < 3; number++) await visit(number, { beats: 3 })
+    const before = new Set(await seriesOf(measured))
+    for (let number = 3; number < 13; number++) await visit(number)
+    const after = await seriesOf(measured)
+    const peerIds = /12D3Koo|made-up/
+    assert.deepEqual(
+      after.filter((each) => peerIds.test(each)),
+      [],
+    )
+    // Later peers may cause events that the first ones did not, but ten peers must not add ten series.
+    assert.ok(after.length < before.size + 10, after.filter((each) => !before.has(each)).join('\n'))
+  })
+})

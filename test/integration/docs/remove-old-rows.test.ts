@@ -1,0 +1,168 @@
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { symlink } from 'node:fs/promises'
+import { join } from 'node:path'
+import process from 'node:process'
+import { type TestContext, describe, it } from 'node:test'
+import { priceAt } from '../../../src/client/index.ts'
+import { DAY_MS } from '../../../src/lib/time.ts'
+import type { StoredDay } from '../../../src/protocol/days/day-json.ts'
+import {
+  type DayNumber,
+  HISTORY_DELAY_DAYS,
+  formatDay,
+  getFirstRoundOfDay,
+} from '../../../src/protocol/days/day-record.ts'
+import { ROOT, textOf } from '../../helpers/documents.ts'
+import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
+import { priceRow } from '../../helpers/db/price-rows.ts'
+import { tableOf } from '../../helpers/db/price-tables.ts'
+import { type CliResult, runProcess } from '../../helpers/cli/run-cli.ts'
+import { NodeNetwork } from '../../helpers/cluster/running-node.ts'
+import { signDay } from '../../helpers/protocol/signed-days.ts'
+import { INTERVAL_MS, alice, bob, carol, price, round } from '../../helpers/protocol/statements.ts'
+import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
+
+const skip = spawnSync('psql', ['--version']).status !== 0 && 'needs psql: install postgresql-client'
+
+const network = 'test-network'
+const RULES = { network, intervalMs: INTERVAL_MS }
+const SIGNERS = [alice, bob, carol].map(({ address }) => address)
+const TODAY = Math.floor(Date.now() / DAY_MS)
+const [FIRST_DAY, UNSIGNED_DAY] = [TODAY - 94, TODAY - 93]
+const [, SECTION = ''] = textOf('docs/database.md').split('## Remove old rows\n')
+
+/** Writes one price for each day before today, and signs all days but one. The first day also has a disputed slot. */
+async function createHistory(t: TestContext): Promise<TestDatabase> {
+  const database = await createTestDatabase(t)
+  const table = tableOf(database)
+  const disputed = { observedAt: FIRST_DAY * DAY_MS, proposer: bob.address }
+  await table.write([priceRow(disputed), priceRow({ ...disputed, price: price('1') })])
+  await tableOf(database, { network: 'other' }).write([priceRow({ network: 'other', observedAt: FIRST_DAY * DAY_MS })])
+  const history: StoredDay[] = []
+  for (let day = FIRST_DAY; day < TODAY; day++) {
+    const row = priceRow({ observedAt: day * DAY_MS })
+    await table.write([row])
+    if (day === UNSIGNED_DAY) continue
+    const [from, before] = [getFirstRoundOfDay(day, RULES), getFirstRoundOfDay(day + 1, RULES)]
+    const rounds = Array.from({ length: before - from }, (_, index) => ({
+      pair: 'ETH-USD',
+      round: round(from + index),
+      ids: index === 0 ? [row.attestation.id] : [],
+    }))
+    const earlier = history.filter(({ record }) => record.day <= day - HISTORY_DELAY_DAYS)
+    const signed = signDay(day as DayNumber, rounds, { history: earlier })
+    history.push(signed)
+    await table.saveDay(signed, { from, before })
+  }
+  return database
+}
+
+/** Returns a function that runs the command line in a directory that has `sql/`, as a checkout does. */
+async function createShell(t: TestContext, database: TestDatabase): Promise<(...args: string[]) => Promise<CliResult>> {
+  const directory = await temporaryDirectory(t)
+  await symlink(join(ROOT, 'sql'), join(directory, 'sql'))
+  const env = { GP_DATABASEURL: database.url, PATH: process.env['PATH'] ?? '' }
+  return (...args) => runProcess(args, { directory, env })
+}
+
+describe('removing old rows', { skip, timeout: 480_000 }, () => {
+  it('works with the commands from the manual while a node is running', async (t) => {
+    const database = await createHistory(t)
+    const run = await createShell(t, database)
+    const [, history = ''] = /^ +GP_HISTORY=(\d+)$/m.exec(SECTION) ?? assert.fail('the manual sets GP_HISTORY')
+    const env = { GP_SIGNERS: SIGNERS.join(), GP_HISTORY: history, GP_SYNCINTERVAL: '2', GP_HTTPADDR: '127.0.0.1:0' }
+    const nodes = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0, env })
+    const node = await nodes.node('node')
+    const { httpUrl = '' } = node
+    await nodes.until(async () => (await fetch(`${httpUrl}/v1/days/index.json`)).ok, 'the node serves signed days')
+
+    const commands = Array.from(SECTION.matchAll(/^ +gossip-price (.*)$/gm), ([, command = '']) =>
+      command
+        .replace('http://127.0.0.1:8080', httpUrl)
+        .replace('ADDRESSES', SIGNERS.join())
+        .replace('network=gossip-price', `network=${network}`),
+    )
+    assert.equal(commands.length, 4)
+    const runDocumented = async (command = ''): Promise<CliResult> => {
+      const result = await run(...command.split(' '))
+      assert.equal(result.exitCode, 0, `${command}\n${result.stdout}${result.stderr}`)
+      return result
+    }
+    const [publish, verifyArchive, remove, verifyTable = ''] = commands
+    await runDocumented(publish)
+    await runDocumented(verifyArchive)
+    const removal = await runDocumented(remove)
+
+    // The script uses the date of the database, which changes if the test runs at midnight.
+    const [, firstKept = ''] =
+      /signed days of test-network before ([\d-]+)\./.exec(removal.stderr) ?? assert.fail(removal.stderr)
+    const firstKeptDay = Date.parse(firstKept) / DAY_MS
+    assert.ok([TODAY - 90, TODAY - 89].includes(firstKeptDay), firstKept)
+    const removedDays = firstKeptDay - FIRST_DAY - 1
+    assert.match(removal.stderr, new RegExp(`Deleted ${removedDays + 1} rows[^]*Kept 1 older rows`))
+    const older = await database.query(
+      `SELECT network, (observed_time AT TIME ZONE 'UTC')::date::text AS day FROM prices WHERE observed_time < $1 ORDER BY network`,
+      [new Date(firstKept)],
+    )
+    assert.deepEqual(older, [
+      { network: 'other', day: formatDay(FIRST_DAY as DayNumber, network) },
+      { network, day: formatDay(UNSIGNED_DAY as DayNumber, network) },
+    ])
+    assert.deepEqual(await database.query('SELECT id FROM equivocations UNION SELECT id FROM excluded_statements'), [])
+    for (const table of ['prices', 'equivocations'])
+      await assert.rejects(database.query(`DELETE FROM ${table}`), /append-only/)
+
+    await runDocumented(verifyTable.replace('2026-03-01', firstKept))
+    const whole = await run('verify', '--signers', SIGNERS.join(), '--network', network)
+    const [finding, summary] = whole.stdout.split('\n')
+    assert.equal(finding, `${network}: days before ${firstKept} are not in this table (${removedDays} signed days)`)
+    assert.match(summary ?? '', /: 1 finding above$/)
+    assert.equal(whole.exitCode, 1)
+
+    // The node still proves the remaining days, and the next run of the procedure succeeds.
+    const kept = await priceAt('ETH-USD', new Date(firstKept), { nodes: [httpUrl], signers: SIGNERS, network })
+    assert.equal(kept.price, '3021.455')
+    await runDocumented(publish)
+    await runDocumented(verifyArchive)
+    await runDocumented(remove)
+
+    // A peer with another database still has the deleted days. GP_HISTORY keeps the node from copying them.
+    const peerDatabase = await createTestDatabase(t)
+    peerDatabase.defer(() => peer.stop())
+    const onlyAtPeer = priceRow({ observedAt: (TODAY - 80) * DAY_MS, proposer: carol.address })
+    const deleted = priceRow({ observedAt: (firstKeptDay - 1) * DAY_MS })
+    await tableOf(peerDatabase).write([onlyAtPeer, deleted])
+    const peer = await nodes.node('peer', {
+      GP_DATABASEURL: peerDatabase.url,
+      GP_HISTORY: 'all',
+      GP_BOOTSTRAPADDR: node.address,
+    })
+    const isSynced = (): boolean =>
+      node.counters.count('gp_sync_history_total', { outcome: 'complete', reason: '' }) > 0
+    await nodes.until(isSynced, 'the node has compared its history with the peer')
+    const copied = await database.query('SELECT id FROM prices WHERE id = ANY ($1)', [
+      [onlyAtPeer, deleted].map(({ attestation }) => attestation.id),
+    ])
+    assert.deepEqual(copied, [{ id: onlyAtPeer.attestation.id }])
+  })
+
+  it('deletes nothing if a setting is missing or unsafe', async (t) => {
+    const database = await createHistory(t)
+    const run = await createShell(t, database)
+    const before = await database.query('SELECT count(*) FROM prices')
+    for (const [settings, message] of [
+      [['keep_days=90'], /-v network=NAME[^]*other, test-network/],
+      [['network=gossip-price', 'keep_days=90'], /no network "gossip-price"/],
+      [[`network=${network}`], /keep_days=DAYS/],
+      [[`network=${network}`, 'keep_days=13'], /minimum is 14/],
+      [[`network=${network}`, 'keep_days=-90'], /minimum is 14/],
+    ] as const) {
+      const variables = settings.flatMap((setting) => ['-v', setting])
+      const { exitCode, stderr } = await run('psql', ...variables, '-f', 'sql/delete-old-days.sql')
+      assert.match(stderr, message)
+      assert.equal(exitCode, 3)
+    }
+    assert.deepEqual(await database.query('SELECT count(*) FROM prices'), before)
+  })
+})

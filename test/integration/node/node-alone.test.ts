@@ -1,0 +1,161 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { type TestContext, describe, it } from 'node:test'
+import type { Environment } from '../../../src/config/variables.ts'
+import { toSentence } from '../../../src/lib/text.ts'
+import { toHex } from '../../../src/protocol/hex.ts'
+import { type Answer, answers } from '../../helpers/sources/coinbase-mock.ts'
+import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
+import { roundThatLasts } from '../../helpers/cluster/round-length.ts'
+import { prove, tableRows } from '../../helpers/protocol/row-proof.ts'
+import { type ObservedNode, NodeNetwork } from '../../helpers/cluster/running-node.ts'
+import { openSmallDisk } from '../../helpers/cluster/small-disk.ts'
+import { alice } from '../../helpers/protocol/statements.ts'
+import { startWeb3signerMock } from '../../helpers/keys/web3signer-mock.ts'
+
+interface Alone {
+  readonly database: TestDatabase
+  readonly network: NodeNetwork
+}
+
+/** A network in which one signature is a quorum, so that each node needs no other one. */
+async function openAlone(t: TestContext, env: Environment): Promise<Alone> {
+  const database = await createTestDatabase(t)
+  const quorum = { GP_MINIMUMSIGNERCOUNT: '1', GP_QUIETPERIOD: '0.1' }
+  const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0, env: { ...quorum, ...env } })
+  return { database, network }
+}
+
+function proposed({ counters }: ObservedNode): number {
+  return counters.count('gp_statements_proposed_total', { pair: 'ETH-USD' })
+}
+
+// They wait for timers most of the time, so they run at the same time.
+describe('a node whose own signature is a quorum', { timeout: 480_000, concurrency: true }, () => {
+  it('commits a row for each pair, with one price request for each base currency', async (t) => {
+    const { database, network } = await openAlone(t, {
+      GP_FETCHPRICEINTERVAL: `${roundThatLasts()}`,
+      GP_PAIRS: 'ETH-USD,ETH-EUR,BTC-USD',
+    })
+    network.coinbase.setPrice('BTC-USD', '60123.45')
+    const node = await network.node('node1')
+    assert.ok(node.line('warn', /^this network is open: .*GP_SIGNERS/))
+    await network.committed([node], 3)
+    const rows = (await tableRows(database.url)).toSorted((a, b) => (a.pair < b.pair ? -1 : 1))
+    await Promise.all(rows.map(prove))
+    assert.deepEqual(
+      rows.map(({ pair, price }) => [pair, price]),
+      [
+        ['BTC-USD', '60123.450000000000000000'],
+        ['ETH-EUR', '2781.403951250000000000'],
+        ['ETH-USD', '3021.455000000000000000'],
+      ],
+    )
+    assert.equal(rows[1]?.observedAt, rows[2]?.observedAt, 'both prices are from one response')
+    assert.deepEqual(network.coinbase.requests.map(({ base }) => base).toSorted(), ['BTC', 'ETH'])
+
+    const other = await network.node('other', { GP_FETCHPRICEINTERVAL: '60' })
+    const { message } = await network.failureOf(other)
+    assert.match(message, / \d+ s, .* 60 s: set GP_FETCHPRICEINTERVAL to \d+,/)
+  })
+
+  it('signs nothing without a price, logs the reason, and resumes when the source recovers', async (t) => {
+    // Longer than the request timeout, so that a server that hangs is detected within a round.
+    const { database, network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: '7' })
+    const failures: Readonly<Record<string, { readonly answer: Answer; readonly reason: string }>> = {
+      hang: { answer: answers.hang(), reason: ' 5 s' },
+      nan: { answer: answers.usd('NaN'), reason: ' "NaN"' },
+    }
+    await Promise.all(
+      Object.entries(failures).map(async ([name, { answer, reason }]) => {
+        const coinbase = await network.addPriceServer()
+        coinbase.always(answer)
+        const node = await network.node(name, { GP_NETWORK: name, GP_PRICEURL: coinbase.url })
+        // Not necessarily the first warning: on a busy machine a response may be too late.
+        const warning = new RegExp(`^coinbase .*${reason}.* ETH-USD `)
+        await network.until(() => node.line('warn', warning) ?? false, `${name} warns`)
+        const missed = (): boolean => node.counters.count('gp_rounds_missed_total', { pair: 'ETH-USD' }) >= 1
+        await network.until(() => missed() && coinbase.requests.length >= 2, `${name} retries, and a round is missed`)
+        assert.equal(proposed(node), 0, name)
+        coinbase.always(answers.ok())
+        await network.committed([node], 1)
+      }),
+    )
+    for (const row of await tableRows(database.url)) {
+      await prove(row)
+      assert.equal(row.price, '3021.455000000000000000')
+    }
+  })
+
+  it('signs nothing while its remote signer is unavailable', async (t) => {
+    const mock = await startWeb3signerMock(t, [alice])
+    const { database, network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: '3', GP_SIGNERS: alice.address })
+    const node = await network.node('node1', { GP_REMOTESIGNER: mock.url, GP_REMOTESIGNERADDRESS: alice.address })
+    await network.committed([node], 1)
+    mock.isAway = true
+    const isReported = (): boolean => node.readiness().some((line) => line.startsWith('This node signs nothing'))
+    await network.until(isReported, 'the node reports it')
+    const lost = /^not proposed: 127\.0\.0\.1:\d+ cannot be reached/
+    await network.until(() => node.line('info', lost) ?? false, 'a round is lost')
+    mock.isAway = false
+    await network.until(() => node.line('info', /^signing again/) ?? false, 'it signs again')
+    await network.committed([node], node.committed() + 1)
+    for (const row of await tableRows(database.url)) assert.deepEqual(await prove(row), [alice.address])
+  })
+
+  it('signs nothing while its disk is full, and does not start with a new data directory there', async (t) => {
+    const disk = await openSmallDisk(t)
+    if (disk === undefined) return
+    const { directory } = disk
+    const { network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: '1' })
+    const dataDir = join(directory, 'node1')
+    const node = await network.node('node1', { GP_DATADIR: dataDir })
+    network.expectErrors(node)
+    const countLogged = (level: 'info' | 'error', beginning: string): number =>
+      node.logger.at(level).filter((line) => line.startsWith(beginning)).length
+    await network.committed([node], 1)
+    assert.deepEqual(node.readiness(), [])
+
+    disk.fill()
+    const full = `the disk at ${directory} is full, and GP_DATADIR ${dataDir} is on it: free some space there`
+    await network.until(() => node.readiness().includes(toSentence(full)), 'the node is not ready')
+    const skipped = 'not proposed: writing to GP_DATADIR failed'
+    await network.until(() => countLogged('info', skipped) >= 2, 'two rounds are skipped')
+    assert.equal(countLogged('error', 'cannot sign: writing to GP_DATADIR failed; '), 1)
+    assert.equal(countLogged('error', full), 1)
+    await assert.rejects(network.node('node2', { GP_DATADIR: join(directory, 'new') }), {
+      name: 'NodeDiskError',
+      code: 'full',
+    })
+
+    const before = node.committed()
+    disk.free()
+    await network.until(() => node.readiness().length === 0, 'the node is ready again')
+    await network.committed([node], before + 1)
+    assert.equal(countLogged('info', 'signing again: '), 1)
+  })
+
+  it('does not sign in rounds in which its key may have been used elsewhere', async (t) => {
+    const intervalMs = 4_000
+    const otherClocksAheadMs = 10_000
+    const { network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: `${intervalMs / 1_000}` })
+    const startedAtMs = Date.now()
+    const node = await network.node('node1', { GP_PRIVATEKEY: toHex(alice.privateKey.reveal()) })
+    assert.ok(node.line('warn', /^no complete signing history .*GP_DATADIR/))
+    await network.until(() => proposed(node) > 0, 'it proposes')
+    const { facts } = node.logger.lines.find(({ message }) => message.startsWith('proposed ')) ?? assert.fail()
+    assert.ok(Number(facts['round']) * intervalMs >= startedAtMs + otherClocksAheadMs)
+  })
+
+  it('logs a wrong database password immediately, and retries', async (t) => {
+    const { database, network } = await openAlone(t, {})
+    const url = new URL(database.url)
+    url.password = 'not-the-password'
+    const node = await network.node('node1', { GP_DATABASEURL: url.href })
+    const sentence = /refuses this user and password \(.+\): correct GP_DATABASEURL/
+    await network.until(() => node.line('warn', sentence) ?? false, 'the node logs the reason')
+    const retries = (): number => node.counters.count('gp_table_failures_total', { code: 'wrong-password' })
+    await network.until(() => retries() >= 2, 'the node retries')
+    assert.ok(!node.logger.lines.some(({ message }) => message.includes('not-the-password')))
+  })
+})

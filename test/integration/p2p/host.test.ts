@@ -1,0 +1,230 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
+import { afterEach, describe, it } from 'node:test'
+import { generateKeyPair, publicKeyToProtobuf } from '@libp2p/crypto/keys'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { lpStream } from '@libp2p/utils'
+import { multiaddr } from '@multiformats/multiaddr'
+import { DHT_PROTOCOL, searchPeers } from '../../../src/p2p/dht.ts'
+import { describeDialError } from '../../../src/p2p/dialer.ts'
+import { MAX_KNOWN_PEERS } from '../../../src/p2p/known-peers.ts'
+import { Libp2pNetwork, type NodeOptions, allConnected } from '../../helpers/p2p/libp2p-network.ts'
+import { until } from '../../helpers/until.ts'
+
+/** A protobuf field with fewer than 128 bytes. */
+const field = (number: number, content: Uint8Array): Buffer =>
+  Buffer.from([(number << 3) | 2, content.length, ...content])
+
+describe('the libp2p host', { timeout: 300_000 }, () => {
+  const network = new Libp2pNetwork()
+  afterEach(() => network.stop())
+
+  it('discovers peers through the DHT without dialing them', async () => {
+    const [hub, first, second] = await Promise.all([1, 2, 3].map(() => network.node({ idle: true })))
+    assert.ok(hub && first && second)
+    await Promise.all([first.dial(hub), second.dial(hub)])
+    await until(async () => {
+      await searchPeers(first.host.services.dht, second.host.peerId.toMultihash().bytes, new AbortController().signal)
+      return first.host.peerStore.has(second.host.peerId)
+    }, 'the first node knows the address of the second')
+    await searchPeers(first.host.services.dht, second.host.peerId.toMultihash().bytes, new AbortController().signal)
+    assert.deepEqual(first.host.getDialQueue(), [])
+    assert.deepEqual(first.host.getPeers().map(String), [hub.host.peerId.toString()])
+  })
+
+  const refuses = (options: NodeOptions, message: RegExp) => assert.rejects(network.node(options), { message })
+
+  it('reports which setting to change when a listen address is in use, and leaves no socket open', async () => {
+    const occupied = createServer().listen(0, '127.0.0.1')
+    await once(occupied, 'listening')
+    const address = `/ip4/127.0.0.1/tcp/${(occupied.address() as AddressInfo).port}`
+    const free = await network.node()
+    await free.stop()
+    await refuses(
+      { listen: [free.address, address] },
+
+      new RegExp(`^${address} is in use: stop the process that listens there, or set GP_CONNECTIONADDR`),
+    )
+    occupied.close()
+    const again = await network.node({ listen: [free.address] })
+    assert.equal(again.address, free.address)
+  })
+
+  it('fails to start if any listen address fails, for example IPv6 next to IPv4', async () => {
+    const listen = ['/ip4/127.0.0.1/tcp/0', '/ip6/2001:db8::1/tcp/0']
+    await refuses({ listen }, /^\/ip6\/2001:db8::1\/tcp\/0 is no address of this machine/)
+  })
+
+  it('announces additional addresses to peers, unless they contain a different peer id', async () => {
+    const [a, b] = await network.nodes(2, { announce: ['/dns4/node.example/tcp/443/wss'], idle: true })
+    assert.ok(a && b)
+    const connection = await a.host.dial(multiaddr(b.address))
+    const { listenAddrs } = await a.host.services.identify.identify(connection)
+    assert.deepEqual(listenAddrs.map(String), [b.address, '/dns4/node.example/tcp/443/wss'])
+    const announce = [`/ip4/192.0.2.1/tcp/1/p2p/${a.peerId}`]
+    await refuses({ announce }, /^GP_ANNOUNCEADDR: .* names another peer than this node, which is 12D3/)
+  })
+
+  it('forgets the oldest disconnected peers when there are too many, but never a connected peer', async () => {
+    const [node, staying, leaving] = await network.nodes(3, { idle: true })
+    assert.ok(node && staying && leaving)
+    const { peerStore } = node.host
+    for (const peer of [staying, leaving]) {
+      await peer.dial(node)
+      await until(() => peerStore.has(peer.host.peerId), 'the peer is stored')
+    }
+    await leaving.stop()
+    await until(() => node.host.getPeers().length === 1, 'the peer has left')
+
+    const addPeers = async (count: number) => {
+      for (let index = 0; index < count; index++) {
+        const peerId = peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
+        await peerStore.merge(peerId, { protocols: ['/reported-by-others'] })
+      }
+    }
+    await addPeers(MAX_KNOWN_PEERS - 1)
+    assert.equal(await peerStore.has(leaving.host.peerId), true)
+    await addPeers(100)
+    assert.equal(await peerStore.has(leaving.host.peerId), false)
+    assert.equal(await peerStore.has(staying.host.peerId), true)
+    const others = async () => (await peerStore.all()).filter(({ id }) => !id.equals(node.host.peerId))
+    await until(async () => (await others()).length === MAX_KNOWN_PEERS + 1, 'the store is at its limit')
+  })
+
+  it('dials DNS names and IP addresses, with or without a peer id', async () => {
+    const target = await network.node({ idle: true })
+    const port = target.address.split('/').at(-1)
+    for (const address of [
+      `/dns4/localhost/tcp/${port}`,
+      `/dns4/localhost/tcp/${port}/p2p/${target.peerId}`,
+      `/dns/localhost/tcp/${port}`,
+      target.address,
+    ]) {
+      const node = await network.node({ bootstrap: [address] })
+      await until(() => node.host.getPeers().some(target.host.peerId.equals.bind(target.host.peerId)), address)
+      await node.stop()
+    }
+  })
+
+  it('logs the peer id found at a bootstrap address if it differs from the expected one', async () => {
+    const [actual, expected] = await network.nodes(2, { idle: true })
+    assert.ok(actual && expected)
+    const { logger } = await network.node({ bootstrap: [`${actual.address}/p2p/${expected.peerId}`] })
+    const reported = (): boolean =>
+      logger.at('warn').some((line) => line.includes(`answers there is ${actual.peerId}, not`))
+    await until(reported, 'its peer id is logged')
+  })
+
+  it('sends its agent version, and supports the protocols of this network', async () => {
+    const [a, b] = await network.nodes(2, { idle: true })
+    assert.ok(a && b)
+    const connection = await a.host.dial(multiaddr(b.address))
+    const { agentVersion, protocols } = await a.host.services.identify.identify(connection)
+    assert.equal(agentVersion, 'gossip-price/0.0.0')
+    assert.ok(protocols.includes('/gossip-price/kad/1'))
+    assert.ok(protocols.includes('/meshsub/1.2.0'))
+    assert.ok(!protocols.some((protocol) => protocol.includes('floodsub')))
+  })
+
+  it('responds to DHT peer lookups, and refuses to store or serve anything else', async () => {
+    const [a, b] = await network.nodes(2, { idle: true })
+    assert.ok(a && b)
+    await a.host.dial(multiaddr(b.address))
+    const { publicKey } = a.host.peerId
+    assert.ok(publicKey)
+    const id = a.host.peerId.toMultihash().bytes
+    const key = Buffer.concat([Buffer.from('/pk/'), id])
+    const record = Buffer.concat([field(1, key), field(2, publicKeyToProtobuf(publicKey))])
+    const answers: Record<string, boolean> = {}
+    for (const [name, type, ...fields] of [
+      ['PUT_VALUE', 0, field(2, key), field(3, record)],
+      ['GET_VALUE', 1, field(2, key)],
+      ['ADD_PROVIDER', 2, field(2, a.host.peerId.toCID().bytes), field(9, field(1, id))],
+      ['GET_PROVIDERS', 3, field(2, a.host.peerId.toCID().bytes)],
+      ['FIND_NODE', 4, field(2, id)],
+      ['PING', 5],
+    ] as const) {
+      const messages = lpStream(await a.host.dialProtocol(b.host.peerId, DHT_PROTOCOL))
+      await messages.write(Buffer.concat([Buffer.from([1 << 3, type]), ...fields]))
+      answers[name] = await messages.read().then(
+        () => true,
+        () => false,
+      )
+    }
+    assert.deepEqual(answers, {
+      PUT_VALUE: false,
+      GET_VALUE: false,
+      ADD_PROVIDER: false,
+      GET_PROVIDERS: false,
+      FIND_NODE: true,
+      PING: true,
+    })
+  })
+
+  it('supports several concurrent pings and identify requests to one peer', async () => {
+    const [a, b] = await network.nodes(2, { idle: true })
+    assert.ok(a && b)
+    const connection = await a.host.dial(multiaddr(b.address))
+    const { ping, identify } = a.host.services
+    await Promise.all([1, 2, 3].flatMap(() => [ping.ping(b.host.peerId), identify.identify(connection)]))
+  })
+
+  it('connects only to peers with the same network key', async () => {
+    const networkKey = Buffer.alloc(32, 1)
+    const bootstrap = await network.bootstrap({ networkKey })
+    const members = await network.nodes(2, { networkKey, bootstrap: [bootstrap.address] })
+    const outsiders = await Promise.all([
+      network.node({ bootstrap: [bootstrap.address], networkKey: Buffer.alloc(32, 2) }),
+      network.node({ bootstrap: [bootstrap.address] }),
+    ])
+    await allConnected(members)
+    const refusals = ({ counters }: (typeof outsiders)[number]): number => {
+      const outcomes = ['handshake', 'no-answer', 'other']
+      return outcomes.reduce(
+        (sum, outcome) => sum + counters.count('gp_dials_total', { target: 'bootstrap', outcome }),
+        0,
+      )
+    }
+    await until(() => outsiders.every((node) => refusals(node) > 0), 'outsiders are rejected')
+    for (const outsider of outsiders) assert.deepEqual(outsider.host.getPeers(), [])
+  })
+
+  it('connects only to allowed peers, in both directions', async () => {
+    const [ownKey, allowedKey] = await Promise.all([generateKeyPair('Ed25519'), generateKeyPair('Ed25519')])
+    const allowed = await network.node({ privateKey: allowedKey })
+    const notAllowed = await network.node()
+    const restricted = await network.node({
+      privateKey: ownKey,
+      allowPeers: [allowed.peerId],
+      bootstrap: [allowed.address, notAllowed.address],
+    })
+    const incoming = await network.node({ bootstrap: [restricted.address] })
+    await allConnected([allowed, restricted])
+    const { counters } = restricted
+    await until(
+      () => counters.count('gp_dials_total', { target: 'bootstrap', outcome: 'not-allowed' }) > 0,
+      'the unknown peer is rejected',
+    )
+    await until(
+      () => incoming.logger.lines.some(({ message }) => message === 'a peer is disconnected'),
+      'the peer without access is disconnected',
+    )
+    assert.deepEqual(restricted.host.getPeers().map(String), [allowed.peerId])
+  })
+
+  it('reports that the peer may be too busy when a connection closes during the handshake', async (t) => {
+    const busy = createServer((socket) => socket.once('data', () => socket.end())).listen(0, '127.0.0.1')
+    t.after(() => busy.close())
+    await once(busy, 'listening')
+    const { host } = await network.node()
+    const address = multiaddr(`/ip4/127.0.0.1/tcp/${(busy.address() as AddressInfo).port}`)
+    const error: unknown = await host.dial(address).then(
+      () => assert.fail('connected'),
+      (cause: unknown) => cause,
+    )
+    const { code, reason } = describeDialError(error)
+    assert.equal(code, 'handshake')
+    assert.match(reason, /too busy to answer/)
+  })
+})

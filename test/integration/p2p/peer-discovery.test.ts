@@ -1,0 +1,117 @@
+import assert from 'node:assert/strict'
+import { afterEach, describe, it } from 'node:test'
+import { Libp2pNetwork, type TestNode, allConnected } from '../../helpers/p2p/libp2p-network.ts'
+import { until } from '../../helpers/until.ts'
+
+/** Every node publishes a message, and receives the messages of all others. */
+async function allReceive(nodes: readonly TestNode[], text: string): Promise<void> {
+  await Promise.all(nodes.map((node) => node.publish(`${text} ${node.peerId}`)))
+  const receives = ({ received, peerId }: TestNode): boolean => {
+    return nodes.every((other) => other.peerId === peerId || received.includes(`${text} ${other.peerId}`))
+  }
+  await until(() => nodes.every(receives), `all nodes receive "${text}"`)
+}
+
+const timeOut = (): Promise<number> => Promise.reject(new Error('timed out'))
+
+describe('peer discovery', { timeout: 300_000 }, () => {
+  const network = new Libp2pNetwork()
+  afterEach(() => network.stop())
+
+  it('connects five nodes that only know a bootstrap address without a peer id', async () => {
+    const bootstrap = await network.bootstrap()
+    const nodes = await network.nodes(5, { bootstrap: [bootstrap.address] })
+    await allConnected(nodes)
+    await allReceive(nodes, 'hello')
+    for (const { logger } of nodes) {
+      assert.equal(logger.at('info').filter((line) => line === 'joined the network').length, 1)
+      assert.deepEqual(logger.at('warn'), [])
+    }
+  })
+
+  it('connects nodes whose pings time out, as they do on a busy machine', async (t) => {
+    const hub = await network.node()
+    t.mock.method(hub.host.services.ping, 'ping', timeOut)
+    const others = await network.nodes(2, { bootstrap: [hub.address] })
+    for (const { host } of others) t.mock.method(host.services.ping, 'ping', timeOut)
+    await allConnected([hub, ...others])
+  })
+
+  it('works with any gossip node as the bootstrap node', async () => {
+    const first = await network.node()
+    const others = await network.nodes(3, { bootstrap: [first.address] })
+    await allConnected([first, ...others])
+    await allReceive([first, ...others], 'hello')
+  })
+
+  it('connects nodes that start before their bootstrap node', async () => {
+    const reserved = await network.bootstrap()
+    await reserved.stop()
+    const nodes = await network.nodes(2, { bootstrap: [reserved.address] })
+    await until(
+      () =>
+        nodes.every(
+          ({ counters }) => counters.count('gp_dials_total', { target: 'bootstrap', outcome: 'refused' }) > 1,
+        ),
+      'they have tried to connect',
+    )
+    await network.bootstrap({ listen: [reserved.address] })
+    await allConnected(nodes)
+  })
+
+  it('keeps nodes connected while the bootstrap node is down, and reconnects them to it when it is back', async () => {
+    const dataDir = await network.dataDir()
+    const bootstrap = await network.bootstrap({ dataDir })
+    const nodes = await network.nodes(3, { bootstrap: [bootstrap.address] })
+    await allConnected(nodes)
+    await bootstrap.stop()
+    await until(() => nodes.every(({ host }) => host.getPeers().length === 2), 'the peer is disconnected')
+    await allReceive(nodes, 'still here')
+
+    const returned = await network.bootstrap({ dataDir, listen: [bootstrap.address] })
+    assert.equal(returned.peerId, bootstrap.peerId)
+    await until(
+      () => nodes.every(({ host }) => host.getPeers().some((peer) => peer.toString() === returned.peerId)),
+      'the peer is connected again',
+    )
+    const newNode = await network.node({ bootstrap: [returned.address] })
+    await allConnected([...nodes, newNode])
+  })
+
+  it('reconnects a restarted node through its saved peers while the bootstrap node is down', async () => {
+    const bootstrap = await network.bootstrap()
+    const nodes = await network.nodes(3, { bootstrap: [bootstrap.address] })
+    await allConnected(nodes)
+    const [restarted, ...others] = nodes
+    assert.ok(restarted)
+    await until(() => restarted.savedPeers.load().length === 3, 'all peers are saved')
+    await bootstrap.stop()
+    await restarted.stop()
+    const back = await network.node({ bootstrap: [bootstrap.address], savedPeers: restarted.savedPeers })
+    await allConnected([back, ...others])
+  })
+
+  it('skips a bootstrap address that belongs to the node itself', async () => {
+    const first = await network.node()
+    await first.stop()
+    const restarted = await network.node({ listen: [first.address], bootstrap: [first.address] })
+    await until(
+      () => restarted.logger.at('info').some((line) => line.includes('is this node itself')),
+      'the node detects its own address',
+    )
+    const other = await network.node({ bootstrap: [restarted.address] })
+    await allConnected([restarted, other])
+  })
+
+  it('reconnects a restarted bootstrap node through its own bootstrap addresses', async () => {
+    const nodes = await network.nodes(2)
+    const [a, b] = nodes
+    assert.ok(a && b)
+    await a.dial(b)
+    const bootstrap = await network.bootstrap({ bootstrapAddresses: [a.address] })
+    await until(
+      () => nodes.every(({ host }) => host.getPeers().some((peer) => peer.toString() === bootstrap.peerId)),
+      'it is connected to both',
+    )
+  })
+})

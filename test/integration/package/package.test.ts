@@ -1,0 +1,141 @@
+import assert from 'node:assert/strict'
+import { cp, lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises'
+import { dirname, join, posix } from 'node:path'
+import { type TestContext, describe, it } from 'node:test'
+import { VERSION } from '../../../src/version.ts'
+import { ROOT, linksOf, textOf } from '../../helpers/documents.ts'
+import { runOrFail, runProgram } from '../../helpers/cli/npm.ts'
+import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
+
+// These tests need no registry. test/long/install.test.ts installs the real package with all its dependencies.
+
+/** The environment for an npm that is offline and has a cache of its own. */
+async function offlineNpm(t: TestContext): Promise<Record<string, string>> {
+  const cache = await temporaryDirectory(t)
+  return { npm_config_cache: cache, npm_config_offline: 'true', npm_config_audit: 'false' }
+}
+
+/** A checkout with the real install scripts, in which the build has a single, local dependency. */
+async function createCheckout(t: TestContext, env: Record<string, string>): Promise<string> {
+  const directory = await temporaryDirectory(t)
+  const { name, type, bin, scripts } = JSON.parse(textOf('package.json'))
+  const files = {
+    'package.json': JSON.stringify({
+      name,
+      type,
+      bin,
+      version: VERSION,
+      files: ['dist'],
+      scripts: { prepare: scripts.prepare, start: scripts.start },
+      dependencies: { bundler: 'file:bundler' },
+      bundleDependencies: ['bundler'],
+    }),
+    'bundler/package.json': JSON.stringify({ name: 'bundler', version: '1.0.0', type: 'module' }),
+    'bundler/index.js': `export const program = '#!/usr/bin/env node\\nconsole.log("built")'`,
+    'scripts/build.ts': `import { mkdirSync, writeFileSync } from 'node:fs'
+      import { program } from 'bundler/index.js'
+      mkdirSync('dist', { recursive: true })
+      writeFileSync('dist/main.js', program)`,
+    ...Object.fromEntries(
+      ['scripts/prepare.js', 'scripts/require-node.js', 'src/lib/commit.ts', '.npmrc'].map((path) => [
+        path,
+        textOf(path),
+      ]),
+    ),
+  }
+  for (const [path, content] of Object.entries(files)) {
+    await mkdir(dirname(join(directory, path)), { recursive: true })
+    await writeFile(join(directory, path), content)
+  }
+  const commit = 'git init && git add . && git -c user.name=Test -c user.email=test@example.com commit --message First'
+  await runOrFail(['sh', '-c', `npm install --package-lock-only --ignore-scripts && ${commit}`], { directory, env })
+  return directory
+}
+
+describe('the npm package', () => {
+  it('contains every file that its README and its manual link to', async (t) => {
+    const pack = ['npm', 'pack', '--dry-run', '--json', '--ignore-scripts']
+    const output = JSON.parse(await runOrFail(pack, { directory: ROOT, env: await offlineNpm(t) }))
+    const [{ files }] = Object.values(output) as [{ readonly files: readonly { readonly path: string }[] }]
+    const packed = files.map(({ path }) => path)
+    const pages = packed.filter((path) => path.endsWith('.md') && !path.startsWith('node_modules/'))
+    assert.ok(pages.includes('README.md') && pages.includes('docs/cli.md'))
+
+    const deadLinks = pages.flatMap((page) =>
+      linksOf(textOf(page))
+        .map((link) => link.replace(/\/?(?:#.*)?$/, ''))
+        .filter((path) => path !== '')
+        .map((path) => posix.join(posix.dirname(page), decodeURIComponent(path)))
+        .filter((target) => !packed.some((path) => path === target || path.startsWith(`${target}/`)))
+        .map((target) => `${page} links to ${target}`),
+    )
+    assert.deepEqual(deadLinks, [], 'add these files to "files" in package.json')
+  })
+
+  it('bundles a dependency, which a global install from git relies on', () => {
+    assert.notDeepEqual(JSON.parse(textOf('package.json')).bundleDependencies ?? [], [])
+  })
+})
+
+describe('installation', () => {
+  it('builds the program when installing globally from a git URL, even over an earlier installation', async (t) => {
+    const env = await offlineNpm(t)
+    const checkout = await createCheckout(t, env)
+    const prefix = await temporaryDirectory(t)
+    const options = { directory: prefix, env }
+    for (const attempt of ['first install', 'upgrade']) {
+      await runOrFail(['npm', 'install', '--global', '--prefix', prefix, `git+file://${checkout}`], options)
+      const installed = join(prefix, 'lib/node_modules/gossip-price')
+      assert.ok((await lstat(installed)).isDirectory(), `${attempt}: not a link to the temporary clone`)
+      assert.deepEqual(await readdir(join(installed, 'dist')), ['commit.txt', 'main.js'], attempt)
+      assert.equal(await runOrFail([join(prefix, 'bin/gossip-price')], options), 'built\n', attempt)
+    }
+  })
+
+  it('fails with a single message when installing globally from a git URL on Node 20', async (t) => {
+    const env = await offlineNpm(t)
+    const checkout = await createCheckout(t, env)
+    const prefix = await temporaryDirectory(t)
+    const preload = join(prefix, 'node-20.cjs')
+    await writeFile(
+      preload,
+      `if (process.argv[1].endsWith('prepare.js')) Object.defineProperty(process.versions, 'node', { value: '20.19.0' })`,
+    )
+    const { exitCode, stderr } = await runProgram(
+      ['npm', 'install', '--global', '--prefix', prefix, `git+file://${checkout}`],
+      {
+        directory: prefix,
+        env: { ...env, NODE_OPTIONS: `--require ${JSON.stringify(preload)}` },
+      },
+    )
+    assert.equal(exitCode, 78)
+    assert.equal(stderr.match(/gossip-price needs Node 24 or newer .* run npm ci/g)?.length, 1, stderr)
+    assert.doesNotMatch(stderr, / {4}at /)
+  })
+
+  it('is suggested in a fresh clone, instead of a stack trace', async (t) => {
+    const env = await offlineNpm(t)
+    const { exitCode, stderr } = await runProgram(['npm', 'start'], { directory: await createCheckout(t, env), env })
+    assert.deepEqual(
+      [exitCode, stderr],
+      [78, 'gossip-price: the dependencies are not installed. Run npm ci in this directory first.\n'],
+    )
+  })
+
+  it('prints nothing while it builds', async () => {
+    const result = await runProgram(['npm', 'run', '--silent', 'build'], { directory: ROOT })
+    assert.deepEqual(result, { exitCode: 0, stdout: '', stderr: '' })
+  })
+
+  it('of the client from a tarball still works after the project is copied', async (t) => {
+    const env = await offlineNpm(t)
+    const [project, copy] = [await temporaryDirectory(t), await temporaryDirectory(t)]
+    await writeFile(join(project, 'package.json'), '{}')
+    await runOrFail(['npm', 'pack', join(ROOT, 'dist/client')], { directory: project, env })
+    await runOrFail(['npm', 'install', `./gossip-price-client-${VERSION}.tgz`], { directory: project, env })
+    await cp(project, copy, { recursive: true, verbatimSymlinks: true })
+    await rm(project, { recursive: true })
+    const program = "console.log(typeof (await import('gossip-price-client')).latestPrice)"
+    assert.equal(await runOrFail(['node', '--input-type=module', '--eval', program], { directory: copy }), 'function\n')
+  })
+})

@@ -1,0 +1,290 @@
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { cp, readFile, readdir, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type TestContext, describe, it } from 'node:test'
+import { migrate } from '../../../../src/db/connection/migrations.ts'
+import { DAY_MS } from '../../../../src/lib/time.ts'
+import { formatDayName } from '../../../../src/protocol/days/day-files.ts'
+import { type DayNumber, type SignedDay, getFirstRoundOfDay } from '../../../../src/protocol/days/day-record.ts'
+import type { Price } from '../../../../src/protocol/price.ts'
+import { type Round, listSignatures } from '../../../../src/protocol/statement.ts'
+import { createTestDatabase } from '../../../helpers/db/postgres.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { runCli } from '../../../helpers/cli/run-cli.ts'
+import { signDay } from '../../../helpers/protocol/signed-days.ts'
+import { INTERVAL_MS, type TestSigner, alice, bob, carol, dave, price } from '../../../helpers/protocol/statements.ts'
+import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
+import { startApi } from '../../../helpers/api/test-api.ts'
+import {
+  type TimeStampAuthority,
+  WITHOUT_OPENSSL,
+  createAuthority,
+} from '../../../helpers/protocol/timestamp-authority.ts'
+
+const CONSTANTS = { network: 'test-network', intervalMs: INTERVAL_MS }
+const COUNT = 14
+/** The authority has the clock of this machine, so the days end yesterday. */
+const FIRST = Math.floor(Date.now() / DAY_MS) - COUNT
+const SIGNERS = ['--signers', [alice, bob, carol].map(({ address }) => address).join()]
+const nameOf = (index: number): string => formatDayName((FIRST + index) as DayNumber, CONSTANTS.network)
+
+interface PastOptions {
+  /** The days whose record is stamped. @default the last eight */
+  readonly stamped?: readonly number[]
+  /** The last price of the days with these numbers is 2000. */
+  readonly changed?: readonly number[]
+  /** Whose signatures are stamped. @default all */
+  readonly stampedSigners?: readonly TestSigner[]
+}
+
+/** A database with a price in the last round of each day, a node that serves it, and a directory for commands. */
+async function startPast(t: TestContext, authority: TimeStampAuthority, options: PastOptions = {}) {
+  const { stamped = [6, 7, 8, 9, 10, 11, 12, 13], changed = [], stampedSigners } = options
+  const database = await createTestDatabase(t)
+  const table = tableOf(database)
+  const days: SignedDay[] = []
+  const ids: string[] = []
+  for (let index = 0; index < COUNT; index++) {
+    const day = (FIRST + index) as DayNumber
+    const [from, before] = [getFirstRoundOfDay(day, CONSTANTS), getFirstRoundOfDay(day + 1, CONSTANTS)]
+    const value: Price = price(changed.includes(index) ? '2000' : '3059.5')
+    const row = priceRow({ observedAt: (before - 1) * INTERVAL_MS, price: value })
+    await table.write([row])
+    const rounds = Array.from({ length: before - from }, (_, place) => {
+      const round = (from + place) as Round
+      return { pair: 'ETH-USD', round, ids: round === before - 1 ? [row.attestation.id] : [] }
+    })
+    const history = days.slice(0, Math.max(0, index - 7))
+    const signed = signDay(day, rounds, { history })
+    await table.saveDay(signed, { from, before })
+    days.push(signed)
+    ids.push(row.attestation.id)
+    if (!stamped.includes(index)) continue
+    const { record, signatures } = signDay(day, rounds, { history, signers: stampedSigners })
+    const stamp = authority.stampText(JSON.stringify({ record, signatures: listSignatures(signatures) }))
+    await table.saveTimestamp({ ...stamp, day, timeMs: Date.now() })
+  }
+  const api = await startApi(t, { components: { prices: readerOf(database) } })
+  api.node.days = days
+  const cwd = await temporaryDirectory(t)
+  const run = (...args: string[]) => runCli(args, { directory: cwd, env: { GP_DATABASEURL: database.url } })
+  const verify = (...args: string[]) => run('verify', ...args, ...SIGNERS, '--stamp-roots', authority.rootFile)
+  /** @returns the path of the proof of a day's price */
+  const prove = async (index: number): Promise<string> => {
+    const path = join(cwd, `${index}.json`)
+    await writeFile(path, (await run('prove', ids[index] ?? '')).stdout)
+    return path
+  }
+  const publish = () => run('publish', 'archive', '--url', api.server.url, ...SIGNERS)
+  return { database, table, api, days, ids, cwd, archive: join(cwd, 'archive'), run, verify, prove, publish }
+}
+
+const createTestAuthority = (t: TestContext) => createAuthority(t, { curve: 'P-256' })
+const linesOf = (text: string) =>
+  text
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line))
+const EXISTED = /existed on \d{4}-\d\d-\d\d \d\d:\d\d UTC, according to a timestamp from Local Trust GmbH/
+const LATER = /all signers together could have written the record later/
+
+describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
+  it("in a proof come from the earliest timestamped record that covers the proof's day", async (t) => {
+    const { prove, verify, run } = await startPast(t, await createTestAuthority(t), { stamped: [6, 9, 12, 13] })
+    const files = await Promise.all([9, 4, 0, 11].map(prove))
+    const proofs = await Promise.all(files.map(async (file) => JSON.parse(await readFile(file, 'utf8'))))
+    assert.deepEqual(
+      proofs.map(({ signedDay: { stamp } }) => stamp && JSON.parse(stamp.text).record.day - FIRST),
+      [9, 12, 9, undefined],
+    )
+    const { stdout, exitCode: code } = await verify(...files)
+    const lines = stdout.trim().split('\n')
+    assert.deepEqual(
+      [code, lines.map((line) => [/: valid: /, EXISTED, LATER].map((text) => text.test(line)))],
+      [
+        0,
+        [
+          [true, true, false],
+          [true, true, false],
+          [true, true, true],
+          [true, false, true],
+        ],
+      ],
+    )
+    const unknown = await run('verify', files[0] ?? '', ...SIGNERS)
+    assert.equal(unknown.exitCode, 0)
+    assert.match(unknown.stdout, /later; .*Local Trust GmbH is not a trusted authority.*--stamp-roots/)
+  })
+
+  it('are not accepted with too few signatures, with unknown signers, or for another record', async (t) => {
+    const authority = await createTestAuthority(t)
+    for (const [stampedSigners, reason] of [
+      [[alice], /1 of the signers had signed the stamped record, not 3: the others can have joined since$/],
+      [[alice, bob, dave], /2 of the signers .* can have left/],
+    ] as const) {
+      const { prove, verify } = await startPast(t, authority, { stamped: [13], stampedSigners })
+      const [{ valid, stamps }] = linesOf((await verify(await prove(13), '--json')).stdout)
+      assert.deepEqual([valid, stamps[0].stamp], [true, null])
+      assert.match(stamps[0].fault, reason)
+    }
+    const { prove, verify } = await startPast(t, authority, { stamped: [12, 13] })
+    const file = await prove(13)
+    const [proof, other] = await Promise.all(
+      [file, await prove(12)].map(async (path) => JSON.parse(await readFile(path, 'utf8'))),
+    )
+    const { stamp } = proof.signedDay
+    for (const wrong of [
+      other.signedDay.stamp,
+      { ...stamp, token: other.signedDay.stamp.token },
+      { ...stamp, token: '%' },
+      1,
+    ]) {
+      await writeFile(file, JSON.stringify({ ...proof, signedDay: { ...proof.signedDay, stamp: wrong } }))
+      const { exitCode: code, stdout } = await verify(file)
+      assert.deepEqual([code, EXISTED.test(stdout), /does not count/.test(stdout)], [0, false, true], stdout)
+    }
+  })
+
+  it('are included in receipts, files of daily closes and proofs of payments', async (t) => {
+    const { run, verify, ids, cwd, api } = await startPast(t, await createTestAuthority(t))
+    const receipt = (await run('prove', ids[9] ?? '', '--html')).stdout.trim()
+    const closes = (await run('prices', '--html', '--from', nameOf(0), '--to', nameOf(COUNT))).stdout.trim()
+    await writeFile(join(cwd, 'paid.csv'), `Time,Amount\n${nameOf(5)}T23:55:00Z,1 ETH\n${nameOf(9)}T23:55:00Z,2 ETH\n`)
+    const valued = await run('value', 'paid.csv', '--url', api.server.url, '--network', CONSTANTS.network, ...SIGNERS)
+    assert.equal(valued.exitCode, 0, valued.stderr)
+    const found = linesOf((await verify(receipt, closes, 'paid-proof.html', '--json')).stdout)
+    assert.deepEqual(
+      found.map(({ valid, stamps }) => [
+        valid,
+        stamps.filter(({ stamp }: { stamp: unknown }) => stamp !== null).length,
+      ]),
+      [
+        [true, 1],
+        [true, COUNT],
+        [true, 2],
+      ],
+    )
+  })
+
+  it('are copied to archives, where openssl can verify them, and are replaced if corrupt', async (t) => {
+    const authority = await createTestAuthority(t)
+    const { publish, verify, run, archive } = await startPast(t, authority)
+    assert.equal((await publish()).exitCode, 0)
+    const directory = join(archive, 'v1/stamps')
+    assert.equal((await readdir(directory)).length, 16)
+    const [text, token] = [join(directory, `${nameOf(9)}.json`), join(directory, `${nameOf(9)}.tsr`)]
+    const openssl = ['ts', '-verify', '-data', text, '-in', token, '-CAfile', authority.rootFile]
+    assert.match(spawnSync('openssl', openssl, { encoding: 'utf8' }).stdout, /Verification: OK/)
+    const valid = await verify('archive')
+    assert.deepEqual([valid.exitCode, /records of 14 days existed on/.test(valid.stdout)], [0, true])
+    assert.equal((await run('verify', 'archive', ...SIGNERS)).exitCode, 0, 'an unknown authority is no fault')
+
+    const original = await readFile(token)
+    for (const damage of [() => writeFile(token, original.subarray(0, 500)), () => rm(text)]) {
+      await damage()
+      const { exitCode: code, stdout } = await verify('archive', '--json')
+      assert.deepEqual([code, linesOf(stdout).map(({ file }) => file)], [1, [`archive/v1/stamps/${nameOf(9)}.tsr`]])
+      assert.equal((await publish()).exitCode, 0)
+      assert.deepEqual(await readFile(token), original)
+    }
+  })
+
+  it("by signers that the reader doesn't know are not corrupt, unless they belong to another record", async (t) => {
+    const authority = await createTestAuthority(t)
+    const few = await startPast(t, authority, { stampedSigners: [alice, bob] })
+    assert.equal((await few.publish()).exitCode, 0)
+    const { exitCode: code, stdout } = await few.verify('archive')
+    assert.deepEqual([code, /: valid: /.test(stdout), /can have joined/.test(stdout)], [0, true, true])
+    const { stderr } = await few.verify(await few.prove(13), '--stamps', 'archive')
+    assert.match(stderr, /^archive: no valid timestamp for .* and 4 more: 2 of the signers.*\n.*NOT compared.*\n$/)
+
+    const { table, publish, archive } = await startPast(t, authority, { stamped: [12] })
+    const day = (FIRST + 13) as DayNumber
+    const { record, signatures } = signDay(day, [{ pair: 'ETH-USD', round: 1 as Round, ids: [] }], { signers: [dave] })
+    const foreign = authority.stampText(JSON.stringify({ record, signatures: listSignatures(signatures) }))
+    await table.saveTimestamp({ ...foreign, day, timeMs: Date.now() })
+    const published = await publish()
+    assert.deepEqual([published.exitCode, /it is of another record/.test(published.stderr)], [1, true])
+    assert.deepEqual(await readdir(join(archive, 'v1/stamps')), [`${nameOf(12)}.json`, `${nameOf(12)}.tsr`])
+  })
+
+  it('in a proof of payments are the earliest ones that any node has', async (t) => {
+    const authority = await createTestAuthority(t)
+    const [late, early] = [
+      await startPast(t, authority, { stamped: [13] }),
+      await startPast(t, authority, { stamped: [9] }),
+    ]
+    await writeFile(join(late.cwd, 'paid.csv'), `Time,Amount\n${nameOf(1)}T23:55:00Z,1 ETH\n`)
+    const urls = [late, early].map(({ api }) => api.server.url)
+    const valued = await late.run('value', 'paid.csv', '--url', ...urls, '--network', CONSTANTS.network, ...SIGNERS)
+    assert.equal(valued.exitCode, 0, valued.stderr)
+    const html = await readFile(join(late.cwd, 'paid-proof.html'), 'utf8')
+    const has = async ({ database }: typeof late, index: number): Promise<boolean> =>
+      html.includes((await readerOf(database).timestamps.read((FIRST + index) as DayNumber))?.token ?? '-')
+    assert.deepEqual([await has(late, 13), await has(early, 9)], [false, true])
+  })
+
+  it('that were saved earlier expose a rewritten history', async (t) => {
+    const authority = await createTestAuthority(t)
+    const genuine = await startPast(t, authority)
+    const forged = await startPast(t, authority, { changed: [2, 7] })
+    await Promise.all([genuine.publish(), forged.publish()])
+    const kept = join(genuine.cwd, 'kept')
+    await cp(join(genuine.archive, 'v1/stamps'), kept, { recursive: true })
+    assert.equal((await genuine.verify(await genuine.prove(7), '--stamps', kept)).exitCode, 0)
+    assert.equal((await genuine.verify('--stamps', genuine.archive)).exitCode, 0)
+
+    const proof = await forged.prove(7)
+    assert.equal((await forged.verify(proof)).exitCode, 0, 'a stamp alone does not show it')
+    const { exitCode: code, stdout } = await forged.verify(proof, '--stamps', kept)
+    const [, heading, ...records] = stdout.trim().split('\n')
+    assert.deepEqual(
+      [code, heading],
+      [1, `ANOTHER PAST: the signers of test-network have signed 2 records of ${nameOf(7)}`],
+    )
+    for (const [index, { days }] of [genuine, forged].entries()) {
+      assert.match(records[index] ?? '', new RegExp(`${days[7]?.id} in .*${EXISTED.source}`))
+    }
+
+    const daysOf = async (...args: string[]) => {
+      const result = await forged.verify(...args, '--json')
+      assert.equal(result.exitCode, 1)
+      return linesOf(result.stdout).flatMap((line) => (line.kind === 'another-past' ? line.records[0].day : []))
+    }
+    assert.deepEqual(await daysOf(proof, await genuine.prove(7)), [nameOf(7)])
+    // Later records contain the changed one, and the index of an archive has those that its stamps contain.
+    const all = [2, 7, 10, 11, 12, 13].map(nameOf)
+    assert.deepEqual(await daysOf('archive', '--stamps', genuine.archive), all)
+    assert.deepEqual(await daysOf('--stamps', kept), all.slice(1))
+
+    const unrelated = await forged.verify(await forged.prove(0), '--stamps', await temporaryDirectory(t))
+    assert.deepEqual([unrelated.exitCode, /has no timestamps/.test(unrelated.stderr)], [2, true])
+    const uncompared = await genuine.verify(await genuine.prove(0), '--stamps', kept)
+    assert.deepEqual([uncompared.exitCode, /NOT compared/.test(uncompared.stderr)], [2, true])
+  })
+
+  it('are stored byte for byte, never change, and are accessible to the roles of an earlier release', async (t) => {
+    const database = await createTestDatabase(t)
+    await tableOf(database).write([priceRow()])
+    await database.query(`DROP TABLE day_stamps;
+      DELETE FROM gossip_price_migrations WHERE name >= '0011';
+      DELETE FROM pgmigrations WHERE name >= '0011'`)
+    const role = await database.createRole()
+    await database.query(`GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO ${role.role}`)
+    assert.deepEqual(await readerOf(database).timestamps.listDays(), [])
+    await migrate({ logger: new RecordingLogger() }, { url: database.url })
+
+    const own = { ...database, url: role.url }
+    const stamp = { text: '{"b": 1,  "a":2}', token: createHash('sha512').digest('base64') }
+    const day = FIRST as DayNumber
+    await tableOf(own).saveTimestamp({ ...stamp, day, timeMs: 1_500 })
+    await tableOf(own).saveTimestamp({ text: '{}', token: '', day, timeMs: 2_000 })
+    assert.deepEqual(await readerOf(own).timestamps.read(day), stamp)
+    assert.deepEqual(await tableOf(own).readTimestampedDays(), [{ day, timeMs: 1_500 }])
+    await assert.rejects(database.query('DELETE FROM day_stamps'), /append-only/)
+  })
+})

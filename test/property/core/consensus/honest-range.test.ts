@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { countToleratedFaults, judgeRange } from '../../../../src/core/consensus/honest-range.ts'
+import type { Price } from '../../../../src/protocol/price.ts'
+import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import * as fc from '../../../helpers/fast-check.ts'
+import { OBSERVED_AT, statement, testSigners } from '../../../helpers/protocol/statements.ts'
+import { constants } from '../../../helpers/core/test-driver.ts'
+
+const OPTIONS = { numRuns: 300 }
+const SIGNERS = testSigners(13)
+const { round } = statement()
+
+const proposal = fc.record({
+  price: fc.bigInt({ min: 990_000n, max: 1_010_000n }),
+  delayMs: fc.integer({ min: 0, max: 30_000 }),
+})
+
+/** A network in which as many signers as are tolerated make any number of proposals, and all others make one. */
+const rounds = fc
+  .integer({ min: 4, max: SIGNERS.length })
+  .chain((size) => fc.record({ size: fc.constant(size), quorum: fc.integer({ min: 3, max: size - 1 }) }))
+  .chain(({ size, quorum }) => {
+    const rules = { ...constants(SIGNERS.slice(0, size)), minimumSigners: quorum }
+    const faulty = countToleratedFaults(rules, round)
+    const toStatement = (index: number, { price, delayMs }: { price: bigint; delayMs: number }) =>
+      statement({
+        proposer: SIGNERS[index]?.address ?? assert.fail(),
+        price: price as Price,
+        observedAt: OBSERVED_AT + delayMs,
+      })
+    return fc.record({
+      rules: fc.constant(rules),
+      honest: fc
+        .array(proposal, { minLength: size - faulty, maxLength: size - faulty })
+        .map((drawn) => drawn.map((one, index) => toStatement(faulty + index, one))),
+      dishonest: fc
+        .array(proposal, { maxLength: 3 * faulty })
+        .map((drawn) => drawn.map((one, index) => toStatement(index % faulty, one))),
+      waitedMs: fc.integer({ min: 0, max: 60_000 }),
+    })
+  })
+
+describe('the range check', () => {
+  it('passes no price outside the honest range, however long it has waited', () => {
+    fc.assert(
+      fc.property(rounds, ({ rules, honest, dishonest, waitedMs }) => {
+        const proposals = { all: [...honest, ...dishonest], withQuorum: [] }
+        const prices = honest.map(({ price }) => Number(price))
+        for (const candidate of dishonest) {
+          if (judgeRange(candidate, proposals, rules, { waitedMs, leftMs: 1 }).kind !== 'pass') continue
+          assert.ok(Number(candidate.price) >= 0.999 * Math.min(...prices) - 1e-6)
+          assert.ok(Number(candidate.price) <= 1.001 * Math.max(...prices) + 1e-6)
+        }
+      }),
+      OPTIONS,
+    )
+  })
+
+  it('passes the median of the honest proposals immediately, whatever the others propose', () => {
+    fc.assert(
+      fc.property(rounds, ({ rules, honest, dishonest }) => {
+        const median = honest.toSorted((a, b) => Number(a.price - b.price))[honest.length >> 1] ?? assert.fail()
+        const proposals = { all: [...honest, ...dishonest], withQuorum: [] }
+        assert.deepEqual(judgeRange(median, proposals, rules, { waitedMs: 0, leftMs: 0 }), { kind: 'pass' })
+      }),
+      OPTIONS,
+    )
+  })
+
+  it('tolerates the documented number of faulty signers', () => {
+    const tolerated = (quorum: number, size: number) =>
+      countToleratedFaults({ ...constants(SIGNERS.slice(0, size)), minimumSigners: quorum }, round)
+    assert.deepEqual([tolerated(1, 1), tolerated(2, 3), tolerated(3, 3)], [0, 0, 0])
+    assert.deepEqual([tolerated(3, 4), tolerated(3, 6), tolerated(4, 5)], [1, 1, 1])
+    assert.deepEqual([tolerated(5, 7), tolerated(9, 13)], [2, 4])
+    assert.equal(countToleratedFaults({ minimumSigners: 3, signers: createSignerSet([]) }, round), 1)
+  })
+})

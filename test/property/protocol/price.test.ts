@@ -1,0 +1,126 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import {
+  PRICE_DECIMALS,
+  PRICE_LIMIT,
+  formatPrice,
+  isPriceParseError,
+  parsePrice,
+  parseTruncatedPrice,
+} from '../../../src/protocol/price.ts'
+import * as fc from '../../helpers/fast-check.ts'
+
+const DIGITS = '0123456789'
+const characters = (of: string) => fc.constantFrom(...Array.from(of))
+const digits = (minLength: number, maxLength: number) =>
+  fc.array(characters(DIGITS), { minLength, maxLength }).map((each) => each.join(''))
+
+/** Integer digits, and at most 18 decimals. */
+const decimal = fc.record({ whole: digits(1, 22), places: digits(0, PRICE_DECIMALS) })
+const textOf = ({ whole, places }: { whole: string; places: string }) => (places === '' ? whole : `${whole}.${places}`)
+/** The expected integer: the digits padded to 18 decimals, without arithmetic. */
+const integerOf = ({ whole, places }: { whole: string; places: string }) =>
+  BigInt(whole + places + '0'.repeat(PRICE_DECIMALS - places.length))
+
+const price = fc.bigInt({ min: 1n, max: PRICE_LIMIT - 1n })
+
+const isDigits = (part: string) => part !== '' && Array.from(part).every((character) => DIGITS.includes(character))
+
+/** Decimal text, as specified by the format and independent of the parser. */
+function isDecimalText(text: string): boolean {
+  const [whole = '', places, ...more] = text.split('.')
+  return more.length === 0 && isDigits(whole) && (places === undefined || isDigits(places))
+}
+
+describe('parsing and formatting prices', () => {
+  it('decimal text with up to 18 decimals is parsed exactly, or rejected because of its size', () => {
+    fc.assert(
+      fc.property(decimal, (parts) => {
+        const expected = integerOf(parts)
+        const parsed = parsePrice(textOf(parts))
+        if (expected === 0n) assert.equal(parsed, 'zero')
+        else if (expected >= PRICE_LIMIT) assert.equal(parsed, 'too-large')
+        else assert.equal(parsed, expected)
+      }),
+      { numRuns: 500 },
+    )
+  })
+
+  it('every price is formatted as text that is parsed as the same price', () => {
+    fc.assert(
+      fc.property(price, (value) => {
+        const parsed = parsePrice(formatPrice(value as Parameters<typeof formatPrice>[0]))
+        assert.equal(parsed, value)
+      }),
+      { numRuns: 500 },
+    )
+  })
+
+  it('canonical text is unchanged by parsing and formatting', () => {
+    const canonical = decimal.map(({ whole, places }) =>
+      textOf({ whole: whole.replace(/^0+(?=.)/, ''), places: places.replace(/0+$/, '') }),
+    )
+    fc.assert(
+      fc.property(canonical, (text) => {
+        const parsed = parsePrice(text)
+        fc.pre(!isPriceParseError(parsed))
+        assert.equal(formatPrice(parsed), text)
+      }),
+      { numRuns: 500 },
+    )
+  })
+
+  it('decimal text with more than 18 decimals is rejected, even if the additional ones are zeros', () => {
+    fc.assert(
+      fc.property(digits(1, 18), digits(PRICE_DECIMALS + 1, 40), (whole, places) => {
+        assert.equal(parsePrice(`${whole}.${places}`), 'too-precise')
+      }),
+    )
+  })
+
+  it('text from a price source is truncated to 18 decimals, and otherwise parsed like any other', () => {
+    const rest = digits(0, 20)
+    fc.assert(
+      fc.property(decimal, rest, (parts, beyond) => {
+        const places = beyond === '' ? parts.places : parts.places.padEnd(PRICE_DECIMALS, '0')
+        const text = textOf({ whole: parts.whole, places: places + beyond })
+        assert.equal(parseTruncatedPrice(text), parsePrice(textOf(parts)))
+      }),
+      { numRuns: 500 },
+    )
+    fc.assert(fc.property(fc.string(), (text) => parseTruncatedPrice(text) === parsePrice(text)))
+  })
+
+  it('text that is not plain decimal is rejected', () => {
+    const nearlyDecimal = fc
+      .array(characters('0123456789.,-+eE xX_∞٣\n'), { maxLength: 24 })
+      .map((each) => each.join(''))
+    const named = fc.constantFrom(
+      '',
+      'NaN',
+      'Infinity',
+      '-1',
+      '+1',
+      '1e999',
+      '1e3',
+      '0x10',
+      '.5',
+      '5.',
+      '1,000',
+      ' 1',
+      '1\n',
+    )
+    fc.assert(
+      fc.property(fc.oneof(fc.string(), fc.string({ unit: fc.anyCharacter }), nearlyDecimal, named), (text) => {
+        fc.pre(!isDecimalText(text))
+        assert.equal(parsePrice(text), 'not-decimal')
+      }),
+      { numRuns: 1_000 },
+    )
+  })
+
+  it('text of any length is parsed or rejected without an exception', () => {
+    assert.equal(parsePrice('9'.repeat(1_000_000)), 'not-decimal')
+    assert.equal(parsePrice('9'.repeat(40)), 'too-large')
+  })
+})

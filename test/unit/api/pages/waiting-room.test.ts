@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { renderWaitingRoomPage } from '../../../../src/api/pages/waiting-room.ts'
+import type { Address } from '../../../../src/protocol/address.ts'
+import { formatInvitation } from '../../../../src/protocol/members/invitation.ts'
+import { ADDRESSES, testMembership } from '../../../helpers/members/test-membership.ts'
+
+const [own, other, third] = ADDRESSES as [Address, Address, Address]
+const asking = testMembership({ state: 'founding', version: undefined, members: [] })
+const founder = {
+  ...asking,
+  current: asking.current && { ...asking.current, members: [{ signer: own, name: 'lagos' }] },
+}
+
+it('the waiting room shows the founder the command that adds the connected nodes, once there are enough', () => {
+  const requests = [other, third].map((signer, at) => ({ signer, name: `node ${at}`, requestedAt: 0 }))
+  const page = renderWaitingRoomPage({ ...founder, requests })
+  assert.ok(page.includes(`gossip-price members add ${other.slice(0, 10)} ${third.slice(0, 10)}</pre>`))
+  assert.match(renderWaitingRoomPage({ ...founder, requests: requests.slice(0, 1) }), /1 more member must ask/)
+  assert.doesNotMatch(
+    renderWaitingRoomPage({ ...founder, requests, current: undefined }),
+    /members add/,
+    'of a node that joins',
+  )
+})
+
+it('the waiting room hides the key of a private network, and escapes names', () => {
+  const invitation = (networkKey?: Uint8Array): string =>
+    formatInvitation({
+      network: 'acme-eth',
+      pin: { kind: 'founder', founder: own },
+      addresses: ['/ip4/8.8.8.8/tcp/8000'],
+      networkKey,
+    })
+  const [open, secret] = [invitation(), invitation(new Uint8Array(32))]
+  assert.ok(renderWaitingRoomPage({ ...founder, invitation: open }).includes(open))
+  assert.ok(!renderWaitingRoomPage({ ...founder, invitation: secret }).includes(secret))
+  const requests = [{ signer: own, name: '<script>', requestedAt: 0 }]
+  assert.ok(!renderWaitingRoomPage({ ...founder, requests }).includes('<script>'))
+})

@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import pc from 'picocolors'
+import { formatMembership } from '../../../../../src/cli/commands/manage/members-output.ts'
+import type { Membership, PendingChange } from '../../../../../src/members/membership.ts'
+import { getChangeId } from '../../../../../src/protocol/members/network-version.ts'
+import { round } from '../../../../helpers/protocol/statements.ts'
+import { ADDRESSES, testMembership } from '../../../../helpers/members/test-membership.ts'
+
+const [lagos = assert.fail(), oslo = assert.fail(), lima = assert.fail()] = ADDRESSES
+const { current = assert.fail(), members } = testMembership()
+const INTERVAL_MS = 600_000
+
+function listingOf(changed: Partial<Membership>, width = Infinity): string {
+  const layout = { paint: pc.createColors(false), width }
+  return formatMembership(testMembership({ interval: INTERVAL_MS, ...changed }), layout, 100 * INTERVAL_MS).join('\n')
+}
+
+/** A listing in which three members want to remove pune, while a change of the deviation is reported as signed. */
+function listClaim(claim: Pick<PendingChange, 'comesFirst' | 'claimedBy'>): { text: string; signedId: string } {
+  const signed = { ...current, deviation: 1 }
+  const removal = { ...current, members: current.members.slice(0, 3) }
+  const pending = [
+    { id: getChangeId(signed), change: signed, approvedBy: [], ...claim },
+    { id: getChangeId(removal), change: removal, approvedBy: [lagos, oslo, lima], comesFirst: false },
+  ]
+  return { text: listingOf({ pending }), signedId: getChangeId(signed).slice(0, 10) }
+}
+
+describe('the member list', () => {
+  it('shows which signed change blocks another one, who claims to have signed it, and what to run', () => {
+    const { text, signedId } = listClaim({ comesFirst: true, claimedBy: [oslo] })
+    assert.match(text, /approved, but waiting/)
+    assert.match(
+      text,
+      new RegExp(
+        `is blocked by change ${signedId}, .* by oslo\\.(?:.*\n){3} +gossip-price members approve ${signedId}`,
+      ),
+    )
+    assert.match(text, /Unless 3 other members/)
+    assert.doesNotMatch(listClaim({ comesFirst: true, claimedBy: [oslo, lima] }).text, /Unless/)
+  })
+
+  it("does not recommend approving a change based on one member's claim", () => {
+    const { text } = listClaim({ comesFirst: false, claimedBy: [oslo] })
+    assert.match(text, /signed by oslo, but this node has seen no proof/)
+    assert.doesNotMatch(text, /is blocked by|comes before/)
+  })
+
+  it('shows whose signature the first version is missing, and whether that node is connected', () => {
+    const pending = [
+      { id: getChangeId(current), change: current, approvedBy: [lagos], comesFirst: false, signedBy: [lagos, oslo] },
+    ]
+    const text = listingOf({ state: 'founding', version: undefined, members: [], pending, online: [oslo, lima] })
+    assert.match(text, /oslo +● signed\n.*lima +○ .*, connected\n.*pune +○ .*, not connected/)
+  })
+
+  it('shows when a version takes effect, when members join and leave, and what applies until then', () => {
+    const { version = assert.fail() } = testMembership()
+    const [first = assert.fail(), second = assert.fail(), ...others] = members
+    const text = listingOf({
+      version: { ...version, firstRound: round(102) },
+      before: { ...current, minimum: 2 },
+      members: [{ ...first, toRound: round(101) }, { ...second, fromRound: round(102) }, ...others],
+    })
+    assert.match(text, /a price needs 2 signatures/)
+    assert.match(text, /lagos +until 1970-01-01T17:00:00Z\n.*oslo +from 1970-01-01T17:00:00Z/)
+    assert.match(text, /begins at 1970-01-01T17:00:00Z, in 20 min:\n {2}quorum, .*: 2 → 3/)
+  })
+
+  it('reports that a network can never change again, and what to do', () => {
+    const { version = assert.fail() } = testMembership()
+    const [first = assert.fail(), ...others] = members
+    const text = listingOf({
+      version: { ...version, firstRound: round(9e15) },
+      isBlocked: true,
+      members: [{ ...first, toRound: round(9e15 - 1) }, ...others],
+    })
+    assert.match(text, /never change again.*found a new network/)
+    assert.doesNotMatch(text, / ms|e\+/)
+  })
+
+  it('suggests adding the connected nodes under distinct names, and dismissing the others', () => {
+    const requests = ADDRESSES.slice(3).map((signer) => ({ signer, name: 'kyoto', requestedAt: 0 }))
+    const text = listingOf({ requests, online: ADDRESSES.slice(4) })
+    const [gone, one, another] = ADDRESSES.slice(3).map((address) => address.slice(0, 10))
+    assert.match(text, new RegExp(`members add ${one} ${another} NAME\n.*members dismiss ${gone}\n`))
+  })
+
+  it('keeps the command that adds all nodes on one line, even in a narrow terminal', () => {
+    const requests = Array.from({ length: 12 }, (_, at) => {
+      const signer = `0x${at.toString(16).repeat(40)}` as (typeof ADDRESSES)[number]
+      return { signer, name: `member ${at}`, requestedAt: 0 }
+    })
+    const text = listingOf({ requests, online: requests.map(({ signer }) => signer) }, 80)
+    const ids = requests.map(({ signer }) => signer.slice(0, 10)).join(' ')
+    assert.ok(text.includes(`gossip-price members add ${ids}\n`), text)
+  })
+})

@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import pc from 'picocolors'
+import {
+  type ClusterState,
+  formatClusterBanner,
+  formatClusterScreen,
+} from '../../../../../src/cli/commands/run/cluster-screen.ts'
+import type { Cluster } from '../../../../../src/cluster/cluster.ts'
+import { createSignerSet } from '../../../../../src/protocol/signer-set.ts'
+import { INTERVAL_MS, testSigners } from '../../../../helpers/protocol/statements.ts'
+
+const SIGNERS = testSigners(4).map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
+
+const cluster: Cluster = {
+  constants: {
+    network: 'test-network',
+    pairs: ['ETH-USD'],
+    source: 'coinbase',
+    intervalMs: INTERVAL_MS,
+    quietPeriodMs: 5_000,
+    minimumSigners: 3,
+    maximumSigners: 16,
+    maxDeviation: 10_000_000n,
+    signers: createSignerSet(SIGNERS),
+  },
+  dashboardUrl: 'http://127.0.0.1:8080',
+  isSimulated: true,
+  sourceWarning: `COINBASE CANNOT BE REACHED: coinbase (api.coinbase.com) cannot be reached: ${'check the connection '.repeat(6)}`,
+  stop: () => Promise.resolve(),
+}
+const starting: ClusterState = { startedNodes: 3 }
+const running: ClusterState = { ...starting, cluster }
+const paint = pc.createColors(false)
+const options = { nodes: 4, dataDir: '.gossip-price' }
+
+const linesOf = (state: ClusterState): readonly string[] =>
+  formatClusterScreen(state, { options, logFile: '.gossip-price/cluster.log', paint, width: 80 })
+
+describe('the cluster screen', () => {
+  it('shows the startup progress', () => {
+    assert.match(linesOf(starting).join('\n'), /✓ Postgres\n +nodes +3 of 4\n/)
+  })
+
+  it('shows the quiet period in effect', () => {
+    assert.match(linesOf(running).join('\n'), /^ +timing +a round every 600 s, quiet period 5 s$/m)
+  })
+
+  it('mentions short intervals only when rounds are long', () => {
+    const short = { ...cluster, constants: { ...cluster.constants, intervalMs: 10_000 } }
+    assert.match(linesOf(running).join('\n'), /npm start -- --simulate --interval 10/)
+    assert.doesNotMatch(linesOf({ ...running, cluster: short }).join('\n'), /--interval 10/)
+  })
+
+  it("leaves room for the network's state and prices on a terminal of 80 by 24", () => {
+    const lines = linesOf({ ...running, warning: 'a long warning '.repeat(20) })
+    assert.ok(lines.length <= 10, `${lines.length} lines`)
+    for (const line of lines) assert.ok(line.length <= 80, line)
+  })
+})
+
+it("the banner for scrolling output prints each of a cluster's addresses on its own line", () => {
+  const banner = formatClusterBanner(cluster, { ...options, dataDir: 'my data' }, paint)
+  for (const line of [
+    ' test-network: 4 signing nodes and a bootstrap node',
+    '   timing     a round every 600 s, quiet period 5 s',
+    '   dashboard  http://127.0.0.1:8080',
+    "   terminal   npm run gossip-price -- status --data-dir 'my data'",
+    "   newest     npm run gossip-price -- prices --data-dir 'my data'",
+    "   database   npm run gossip-price -- psql --data-dir 'my data'",
+  ]) {
+    assert.ok(banner.split('\n').includes(line), `${line} in ${banner}`)
+  }
+})

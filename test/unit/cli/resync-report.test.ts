@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { listResyncProblems, toResyncJson, summarizeResync } from '../../../src/cli/commands/maintain/resync.ts'
+import type { PeerResult, ResyncReport } from '../../../src/node/resync.ts'
+
+function report(peers: Readonly<Record<string, Partial<PeerResult>>>): ResyncReport {
+  const none = {
+    outcome: 'same',
+    reason: undefined,
+    written: 0,
+    present: 0,
+    disputed: 0,
+    refused: 0,
+    leftOut: 0,
+  } as const
+  return {
+    peers: new Map(Object.entries(peers).map(([peerId, peer]) => [peerId, { ...none, ...peer }])),
+    history: { rows: 5_678, days: 12 },
+  }
+}
+
+describe('the resync report', () => {
+  it('contains the number of rows received, the number of nodes and the size of the history', () => {
+    const result = report({ a: { outcome: 'complete', written: 1_200, disputed: 34 }, b: {}, c: { outcome: 'shared' } })
+    assert.match(summarizeResync(result), /^\D+1,234 rows from 1 node; \D+5,678 rows in 12 days, \D+2 \D+$/)
+    assert.deepEqual(listResyncProblems(result), [])
+  })
+
+  it('names peers that sent invalid data and peers whose sync was interrupted', () => {
+    const result = report({
+      a: { outcome: 'lied', reason: 'bad-signature' },
+      b: { outcome: 'stopped', reason: 'timeout' },
+      c: {},
+    })
+    const [invalidData, interrupted, ...others] = listResyncProblems(result)
+    assert.match(invalidData ?? '', /^peer a gave a false response \(bad-signature\)/)
+    assert.match(interrupted ?? '', /^synchronising with peer b stopped \(timeout\)/)
+    assert.deepEqual(others, [])
+    assert.match(summarizeResync(result), /^no rows .* 1 other node$/)
+    assert.deepEqual(toResyncJson(result)['peers'], [
+      { peer: 'a', outcome: 'lied', reason: 'bad-signature', rows: 0, leftOut: 0, refused: 0 },
+      { peer: 'b', outcome: 'stopped', reason: 'timeout', rows: 0, leftOut: 0, refused: 0 },
+      { peer: 'c', outcome: 'same', rows: 0, leftOut: 0, refused: 0 },
+    ])
+  })
+
+  it('counts omitted statements once if several peers have them', () => {
+    const [sentence] = listResyncProblems(report({ a: { leftOut: 3 }, b: { leftOut: 3 } }))
+    assert.match(sentence ?? '', /^3 statements had no quorum/)
+  })
+
+  it('throws an error with the reason if no peer completed the sync', () => {
+    const cases = [
+      { peers: {}, message: /no node could be reached: check GP_BOOTSTRAPADDR/ },
+      { peers: { a: { outcome: 'shared' } }, message: /this same database/ },
+      { peers: { a: { outcome: 'not-served' } }, message: /no connected node serves its history/ },
+      { peers: { a: { outcome: 'stopped' }, b: { outcome: 'shared' } }, message: /no node sent its whole history/ },
+    ] as const
+    for (const { peers, message } of cases) assert.throws(() => summarizeResync(report(peers)), message)
+  })
+})

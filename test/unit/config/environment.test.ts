@@ -1,0 +1,128 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { parseEnv } from 'node:util'
+import { type EnvFile, parseEnvFile } from '../../../src/config/environment.ts'
+import { formatProblem } from '../../../src/config/problem.ts'
+import { textOf } from '../../helpers/documents.ts'
+
+function read(text: string, set: readonly string[] = []): EnvFile {
+  return parseEnvFile(text, (name) => set.includes(name))
+}
+
+const problemsOf = (text: string, set?: readonly string[]): readonly string[] =>
+  read(text, set).problems.map(formatProblem)
+
+describe('an invalid line in .env', () => {
+  for (const line of [
+    'gp_signers=0xaa',
+    'Gp_Signers = 0xaa',
+    'set GP_SIGNERS=0xaa',
+    'setx GP_SIGNERS 0xaa',
+    '$env:GP_SIGNERS="0xaa"',
+    '$GP_SIGNERS=0xaa',
+    'GP_SIGNERS: 0xaa',
+    '"GP_SIGNERS": "0xaa",',
+    '- GP_SIGNERS=0xaa',
+    '-e GP_SIGNERS=0xaa',
+    'ENV GP_SIGNERS=0xaa',
+    'declare -x GP_SIGNERS=0xaa',
+    'export\tGP_SIGNERS=0xaa',
+    '\u00A0GP_SIGNERS=0xaa',
+    '\uFFFDGP_SIGNERS=0xaa',
+    'GP_SIGNERS\u200B=0xaa',
+    'GP-SIGNERS=0xaa',
+    'GP_SIGNERS 0xaa',
+  ]) {
+    it(`is an error with its line number: ${JSON.stringify(line)}`, () => {
+      const [problem = '', ...others] = problemsOf(`# ours\nGP_PAIRS=ETH-USD\n${line}\n`)
+      assert.match(problem, /\b3 \D*\.env\b.* GP_SIGNERS=VALUE\b/i)
+      assert.deepEqual(others, [])
+    })
+  }
+
+  it('is an error for Postgres variables', () => {
+    assert.match(problemsOf('set PGPASSWORD=geheim').join(), /\b1 \D*\.env\b.* PGPASSWORD=VALUE\b[^=]*$/)
+  })
+
+  it('is an error when an unclosed quote on an earlier line makes it part of another value', () => {
+    const [problem = '', ...others] = problemsOf('POSTGRES_PASSWORD="a\nGP_SIGNERS=0xaa\nOTHER=b"\nGP_PAIRS=ETH-USD')
+    assert.match(problem, /\b2 \D*\.env\b.*GP_SIGNERS/)
+    assert.deepEqual(others, [])
+  })
+
+  it('is an error when its value is not valid UTF-8', () => {
+    assert.match(problemsOf('GP_DATADIR=/z\uFFFDrich').join(), /\b1 \D*\.env\b.*GP_DATADIR .*UTF-8/)
+  })
+
+  it('is ignored when it is a comment, a variable of another program or already set in the environment', () => {
+    const others = [
+      '# set GP_SIGNERS=x',
+      '; gp_signers=x',
+      '// GP_SIGNERS: x',
+      'X=GP_SIGNERS=x',
+      'MY_GP_SIGNERS: x',
+      'gpg_key=1',
+      'pgport=5439',
+    ]
+    assert.deepEqual(problemsOf([...others, 'NAME=Z\uFFFDrich', 'GP_SIGNERS', 'GPU: 1'].join('\n')), [])
+    assert.deepEqual(problemsOf('gp_signers=0xaa', ['GP_SIGNERS']), [])
+  })
+})
+
+describe('the example in docs/configuration.md', () => {
+  it('is parsed identically by Node and docker compose', () => {
+    const [, example = ''] = /```sh\n([^`]*a\$b[^`]*)```/.exec(textOf('docs/configuration.md')) ?? []
+    const { env, problems, warnings } = read(example)
+    assert.equal(env['GP_DATABASEURL'], 'postgres://prices:a$b@db.example.com/prices')
+    assert.deepEqual([Object.keys(env).length, problems, warnings], [3, [], []])
+  })
+})
+
+describe('a line of .env', () => {
+  it('has the same value as in Node', () => {
+    const text = 'export GP_NETWORK="zurich" # ours\nGP_HISTORY = 7\nGP_SIGNERS="0xaa\n0xbb"\nGP_PAIRS=a#b\n'
+    const { env, problems } = read(text)
+    assert.deepEqual([{ ...env }, problems], [{ ...parseEnv(text) }, []])
+  })
+
+  it('has an empty value when only spaces follow the equals sign, unlike in Node, which uses the next line', () => {
+    assert.deepEqual({ ...read('GP_KEYFILE=  \nGP_SIGNERS=0xaa').env }, { GP_KEYFILE: '', GP_SIGNERS: '0xaa' })
+  })
+
+  for (const line of [
+    'GP_X=',
+    'GP_X=a b',
+    'GP_X=a # b$c',
+    'GP_X="a b" # c',
+    "GP_X='a$b#c'",
+    String.raw`GP_X=C:\data\node1`,
+    'GP_X=$HOME/node1',
+    'OTHER=a$b#c',
+    'GP_X="a\nb"',
+  ]) {
+    it(`that docker compose parses identically causes no warning: ${JSON.stringify(line)}`, () => {
+      assert.deepEqual(read(line).warnings, [])
+    })
+  }
+
+  for (const line of [
+    'GP_NETWORK=a$b',
+    'GP_NETWORK=a#b',
+    'GP_NETWORK="a$b"',
+    'GP_NETWORK=`a`',
+    String.raw`GP_NETWORK="a\tb"`,
+    "GP_NETWORK='a' b",
+    'GP_NETWORK=$a"\'',
+  ]) {
+    it(`that docker compose parses differently causes a warning: ${line}`, () => {
+      const [warning = '', ...others] = read(`\n${line}`).warnings
+      assert.match(warning, /\b2 \D*\.env\b.*GP_NETWORK\b/)
+      assert.deepEqual(others, [])
+    })
+  }
+
+  it('causes no warning when it is already set in the environment or belongs to another program', () => {
+    assert.deepEqual(read('PGPASSWORD=ab$cd', ['PGPASSWORD']).warnings, [])
+    assert.deepEqual(read('PGPASSFILE=$HOME/.pgpass').warnings, [])
+  })
+})

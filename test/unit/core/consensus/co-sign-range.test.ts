@@ -1,0 +1,235 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { BATCH_PAUSE_MS } from '../../../../src/core/consensus/statement-batcher.ts'
+import { STRAGGLER_MS } from '../../../../src/core/consensus/honest-range.ts'
+import { LocalPrices } from '../../../../src/core/local-prices.ts'
+import { PAIR_INTERVAL_MS } from '../../../../src/core/recheck-scheduler.ts'
+import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import type { Attestation } from '../../../../src/protocol/statement.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { ScriptedFeed, priced } from '../../../helpers/sources/scripted-feed.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  alice,
+  bob,
+  carol,
+  dave,
+  price,
+  statement,
+} from '../../../helpers/protocol/statements.ts'
+import { attest, constants, createDriver, observe } from '../../../helpers/core/test-driver.ts'
+
+const PATIENCE_MS = 20_000
+const DEADLINE_MS = 57_000
+
+/** Alice's node in a network of four, at the start of a round. Her source returns 3000. */
+function createNode(rules = constants([alice, bob, carol, dave])) {
+  const clock = new ManualClock()
+  const feed = new ScriptedFeed(clock)
+  feed.always = priced({ price: '3000' })
+  const components = { priceSource: feed, clock, logger: new RecordingLogger(), random: () => 0 }
+  const prices = new LocalPrices(components, createFixedConstants(rules))
+  const node = createDriver(rules, {
+    clock,
+    near: (pair, options) => prices.getNearest(pair, options),
+    lookAgain: (pair, options) => prices.recheck(pair, options),
+  })
+  const propose = async (amount = '3000') => {
+    void node.driver.propose(observe(amount, clock))
+    await clock.advance(0)
+  }
+  const answerTo = ({ id }: Attestation) => {
+    const held = node.engine.pool.get(id)
+    if (held?.signatures.has(alice.address)) return 'signed'
+    return held?.refusals.get(alice.address)?.refusal.reason ?? 'undecided'
+  }
+  return { ...node, feed, propose, answerTo }
+}
+
+function proposal(proposer: typeof bob, amount: string, delayMs = 0): Attestation {
+  const fields = { proposer: proposer.address, price: price(amount), observedAt: OBSERVED_AT + delayMs }
+  return attest(statement(fields), proposer)
+}
+
+/** A node whose round has the price 3000, from proposals of alice, bob and carol. */
+async function createPricedRound() {
+  const node = createNode()
+  await node.propose()
+  await node.receive(proposal(carol, '3000'))
+  await node.receive(attest(proposal(bob, '3000').statement, bob, carol))
+  return node
+}
+
+describe('co-signing in a calm market', () => {
+  it('signs every proposal as soon as it arrives, with one request to the source', async () => {
+    const node = createNode()
+    await node.propose()
+    for (const other of [proposal(bob, '2997'), proposal(carol, '3003'), proposal(dave, '3001')]) {
+      await node.receive(other)
+      assert.equal(node.answerTo(other), 'signed')
+    }
+    await node.clock.advance(INTERVAL_MS)
+    assert.equal(node.feed.calls.length, 1)
+  })
+})
+
+describe('a proposal outside the range of the others', () => {
+  for (const amount of ['2996.999999999999999999', '3003.000000000000000001']) {
+    it(`is refused just beyond the tolerance, at ${amount}`, async () => {
+      const node = await createPricedRound()
+      const outlier = proposal(dave, amount)
+      await node.receive(outlier)
+      await node.clock.advance(STRAGGLER_MS - 1)
+      assert.equal(node.answerTo(outlier), 'undecided')
+      await node.clock.advance(1)
+      assert.equal(node.answerTo(outlier), 'deviation')
+    })
+  }
+
+  it('is signed as soon as another proposal puts it within the range', async () => {
+    const node = createNode()
+    await node.propose()
+    const low = proposal(bob, '2985')
+    await node.receive(low)
+    await node.clock.advance(7_001)
+    assert.equal(node.answerTo(low), 'undecided')
+    node.driver.handle({ kind: 'received', attestation: proposal(carol, '2980'), reemit: false })
+    await node.clock.advance(0)
+    assert.equal(node.answerTo(low), 'signed')
+  })
+
+  it('is not supported by a second proposal from the same signer', async () => {
+    const node = createNode()
+    await node.propose()
+    const [first, second] = [proposal(dave, '2985'), proposal(dave, '2980')]
+    await node.receive(first)
+    await node.receive(second)
+    assert.deepEqual([node.answerTo(first), node.answerTo(second)], ['slot-contested', 'slot-contested'])
+  })
+
+  it('is never signed while a quorum of signers has proposed, even if the round gets no price', async () => {
+    const node = createNode()
+    await node.propose()
+    await node.receive(proposal(bob, '3000'))
+    const outlier = proposal(dave, '2973')
+    await node.receive(outlier)
+    await node.clock.advance(DEADLINE_MS)
+    assert.equal(node.answerTo(outlier), 'deviation')
+    assert.equal(node.feed.calls.length, 1)
+  })
+
+  it('causes no warning in a round that has a price, when it is refused or when it expires', async () => {
+    const node = await createPricedRound()
+    await node.receive(attest(proposal(carol, '3000').statement, carol, bob))
+    await node.receive(attest(proposal(alice, '3000').statement, alice, bob, carol))
+    await node.receive(proposal(dave, '2973'))
+    await node.clock.advance(2 * INTERVAL_MS)
+    assert.deepEqual(node.logger.at('warn'), [])
+    assert.ok(node.logger.at('debug').some((line) => line.startsWith('left out of a round that has a price')))
+  })
+
+  it("still causes warnings if it is far from the round's price", async () => {
+    const node = await createPricedRound()
+    await node.receive(proposal(dave, '1'))
+    await node.clock.advance(2 * INTERVAL_MS)
+    const warnings = node.logger.at('warn').join('\n')
+    assert.match(warnings, /^not co-signed: proposed 1, observed here 3000/m)
+    assert.match(warnings, /^no quorum for 3 statements of ETH-USD .*; observed another price: /m)
+    assert.match(node.logger.at('debug').join('\n'), /^no quorum for ETH-USD 1 by/m)
+  })
+
+  it('is signed if the quorum has no signer to spare', async () => {
+    const node = createNode(constants([alice, bob, carol]))
+    const lone = proposal(bob, '2973')
+    await node.receive(lone)
+    assert.equal(node.answerTo(lone), 'signed')
+  })
+})
+
+describe('a lone proposal', () => {
+  it('is signed after 20 s, so that a round survives the restart of a needed signer', async () => {
+    const node = createNode()
+    const lone = proposal(bob, '2973')
+    await node.receive(lone)
+    await node.clock.advance(PATIENCE_MS - 1)
+    assert.equal(node.answerTo(lone), 'undecided')
+    await node.clock.advance(1)
+    assert.equal(node.answerTo(lone), 'signed')
+  })
+
+  it('is not signed any sooner if it arrives before its round', async () => {
+    const node = createNode()
+    node.clock.jumpWall(-9_000)
+    const early = proposal(bob, '2973')
+    await node.receive(early)
+    await node.clock.advance(9_000 - BATCH_PAUSE_MS + PATIENCE_MS - 1)
+    assert.equal(node.answerTo(early), 'undecided')
+    await node.clock.advance(1)
+    assert.equal(node.answerTo(early), 'signed')
+  })
+
+  it('is not signed after the node stops', async () => {
+    const node = createNode()
+    await node.receive(proposal(bob, '2973'))
+    await node.driver.stop()
+    await node.clock.advance(PATIENCE_MS)
+    assert.deepEqual([node.memory.writes, node.logger.at('error')], [[], []])
+  })
+})
+
+describe('a late proposal in a round that has a price', () => {
+  for (const [delayMs, answer] of [
+    [STRAGGLER_MS, 'signed'],
+    [STRAGGLER_MS + 1, 'outside-window'],
+    [590_000, 'outside-window'],
+  ] as const) {
+    it(`after ${delayMs} ms: ${answer}, without a request to the source`, async () => {
+      const node = await createPricedRound()
+      await node.clock.advance(delayMs)
+      const late = proposal(dave, '3000', delayMs)
+      await node.receive(late)
+      assert.deepEqual([node.answerTo(late), node.feed.calls.length], [answer, 1])
+    })
+  }
+})
+
+async function receiveFallenPrices() {
+  const node = createNode()
+  await node.propose()
+  const middle = proposal(bob, '2955')
+  await node.receive(middle)
+  await node.receive(proposal(carol, '2940'))
+  return { node, middle }
+}
+
+describe('a supported proposal that is far from the local price', () => {
+  it('is signed once the source confirms it', async () => {
+    const { node, middle } = await receiveFallenPrices()
+    await node.clock.advance(PAIR_INTERVAL_MS)
+    assert.equal(node.answerTo(middle), 'undecided')
+    node.feed.always = priced({ price: '2950' })
+    await node.clock.advance(PAIR_INTERVAL_MS)
+    assert.equal(node.answerTo(middle), 'signed')
+    await node.clock.advance(INTERVAL_MS)
+    assert.equal(node.feed.calls.length, 3)
+  })
+
+  it('is refused with a warning if the source never confirms it', async () => {
+    const { node, middle } = await receiveFallenPrices()
+    await node.clock.advance(DEADLINE_MS)
+    assert.equal(node.answerTo(middle), 'deviation')
+    assert.match(node.logger.at('warn').join('\n'), /proposed 2955, observed here 3000: 1\.5 % apart/)
+    await node.clock.advance(INTERVAL_MS)
+    assert.equal(node.feed.calls.length, 12)
+  })
+
+  it('causes no further request once the round has a price', async () => {
+    const { node, middle } = await receiveFallenPrices()
+    await node.receive(attest(middle.statement, bob, carol, dave))
+    assert.equal(node.answerTo(middle), 'deviation')
+    await node.clock.advance(INTERVAL_MS)
+    assert.equal(node.feed.calls.length, 1)
+  })
+})

@@ -1,0 +1,360 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { type CoSignResult, type CoSignOptions, coSign } from '../../../../src/core/consensus/co-signer.ts'
+import type { LocalObservations } from '../../../../src/core/consensus/price-check.ts'
+import { ProposalChanges } from '../../../../src/core/consensus/proposal-changes.ts'
+import { Signer } from '../../../../src/core/consensus/signer.ts'
+import { createLocalSigner } from '../../../../src/keys/typed-data-signer.ts'
+import { MAX_CO_SIGN_DELAY_MS, CO_SIGN_WAIT_MS, computeCoSignDelayMs } from '../../../../src/core/consensus/timing.ts'
+import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { type Attestation, type PriceStatement, getRoundAt } from '../../../../src/protocol/statement.ts'
+import { TestEngine, RULES, attestFake as attest } from '../../../helpers/core/test-engine.ts'
+import { createKeyedHashCurve } from '../../../helpers/keys/keyed-hash-curve.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { SigningHistoryInMemory } from '../../../helpers/core/signing-history-in-memory.ts'
+import { OBSERVED_AT, type TestSigner, price, statement, testSigners } from '../../../helpers/protocol/statements.ts'
+
+const signers = testSigners(40)
+const [proposer = assert.fail(), ...others] = signers
+const addresses = signers.map(({ address }) => address)
+const proposed = statement({ proposer: proposer.address })
+const { id } = attest(proposed, proposer)
+const entries = addresses.map((address) => ({ address, fromRound: undefined, toRound: undefined }))
+const closed = createSignerSet(entries)
+
+function delayOf({ address }: TestSigner, of = id): number {
+  return computeCoSignDelayMs(
+    { id: of, proposer: proposer.address, localSigner: address },
+    { among: addresses, maximumSigners: RULES.maximumSigners },
+  )
+}
+
+const inTurn = others.toSorted((a, b) => delayOf(a) - delayOf(b))
+const atOnce = inTurn.slice(0, RULES.maximumSigners - 1)
+const [first = assert.fail(), second = assert.fail()] = inTurn.slice(RULES.maximumSigners - 1)
+const last = inTurn.at(-1) ?? assert.fail()
+
+const FEED_MS = 200
+const observation = (pair: string) => ({ pair, price: proposed.price, observedAtMs: OBSERVED_AT })
+
+/** A node with the key `own` that has received the statement and considers signing it. */
+function consider(
+  own: TestSigner,
+  {
+    near = (pair) => Promise.resolve(observation(pair)),
+    arrivesAfterMs = 0,
+    of = proposed,
+    engine = new TestEngine(),
+    ...options
+  }: {
+    readonly near?: LocalObservations['getNearest']
+    readonly arrivesAfterMs?: number
+    readonly of?: PriceStatement
+    readonly engine?: TestEngine
+  } & Partial<Pick<CoSignOptions, 'signal' | 'constants'>> = {},
+) {
+  const { clock } = engine
+  const history = new SigningHistoryInMemory()
+  const curve = createKeyedHashCurve()
+  const signer = new Signer(
+    { history, clock, logger: new RecordingLogger() },
+    { key: createLocalSigner(curve, own), intervalMs: RULES.intervalMs },
+  )
+  clock.jumpWall(arrivesAfterMs)
+  const received = attest(of, proposer)
+  engine.receive(received)
+  // A second proposal of the same price puts the statement within the honest range.
+  engine.receive(attest({ ...of, proposer: own.address }, own))
+  const startMs = clock.now().monoMs
+  const requests: number[] = []
+  const answers: { readonly atMs: number; readonly answer: CoSignResult | { readonly thrown: unknown } }[] = []
+  const note = (answer: CoSignResult | { readonly thrown: unknown }): void => {
+    answers.push({ atMs: clock.now().monoMs - startMs, answer })
+  }
+  const observations: LocalObservations = {
+    getNearest(pair, about) {
+      requests.push(clock.now().monoMs - startMs)
+      return near(pair, about)
+    },
+    recheck: async () => undefined,
+  }
+  const constants = { ...RULES, maxDeviation: 10n ** 7n, signers: closed }
+  coSign(
+    { signer, observations, clock, pool: engine.engine.pool, changes: new ProposalChanges(clock) },
+    { id: received.id, statement: of, constants, ...options },
+  ).then(note, (thrown: unknown) => note({ thrown }))
+  return { engine, clock, history, requests, answers }
+}
+
+function full(): Attestation {
+  return attest(proposed, proposer, ...atOnce)
+}
+
+const wasSigned = (answer: unknown): boolean => typeof answer === 'object' && answer !== null && 'signature' in answer
+
+describe('a signer', () => {
+  it('does not wait when it is among the first', async () => {
+    for (const own of atOnce) {
+      const node = consider(own)
+      await node.clock.advance(0)
+      assert.deepEqual(
+        node.answers.map(({ answer }) => wasSigned(answer)),
+        [true],
+      )
+    }
+  })
+
+  it('requests a price and signs only after its delay', async () => {
+    for (const own of [first, second, last]) {
+      const node = consider(own)
+      await node.clock.advance(delayOf(own) - 1)
+      assert.deepEqual([node.requests, node.answers], [[], []])
+      await node.clock.advance(1)
+      assert.deepEqual(node.requests, [delayOf(own)])
+      assert.deepEqual(
+        node.answers.map(({ atMs, answer }) => [atMs, wasSigned(answer)]),
+        [[delayOf(own), true]],
+      )
+    }
+  })
+
+  it('stores its signature together with those received during its delay', async () => {
+    const node = consider(first)
+    node.engine.receive(attest(proposed, proposer, ...atOnce.slice(1)))
+    await node.clock.advance(delayOf(first))
+    assert.equal(node.history.writes.flat()[0]?.signatures.size, RULES.maximumSigners)
+  })
+
+  it('neither signs, refuses nor requests a price when the set is full after its delay', async () => {
+    const node = consider(first)
+    await node.clock.advance(delayOf(first) - 1)
+    node.engine.receive(full())
+    await node.clock.advance(1)
+    assert.deepEqual(node.answers, [{ atMs: delayOf(first), answer: { notNeeded: true } }])
+    assert.deepEqual([node.requests, node.history.writes], [[], []])
+  })
+
+  it('does not act when the set has closed below its maximum, or the statement was dropped', async () => {
+    for (const end of ['closed', 'committed', 'dropped'] as const) {
+      const node = consider(last, { engine: new TestEngine({ quietPeriodMs: 1_000 }) })
+      if (end !== 'dropped') node.engine.receive(attest(proposed, proposer, ...atOnce.slice(0, 2)))
+      await node.clock.advance(1_000)
+      if (end === 'committed') node.engine.settle(id)
+      if (end === 'dropped') node.clock.jumpWall(2 * RULES.intervalMs)
+      node.engine.handle({ kind: 'tick' })
+      await node.clock.advance(MAX_CO_SIGN_DELAY_MS)
+      assert.deepEqual(
+        node.answers.map(({ answer }) => answer),
+        [{ notNeeded: true }],
+        end,
+      )
+      assert.deepEqual(node.requests, [])
+    }
+  })
+
+  it('signs a statement that reached quorum long ago, as long as its set accepts another signature', async () => {
+    const node = consider(last)
+    node.engine.receive(attest(proposed, proposer, ...atOnce.slice(1)))
+    await node.clock.advance(delayOf(last))
+    assert.deepEqual(
+      node.answers.map(({ answer }) => wasSigned(answer)),
+      [true],
+    )
+  })
+
+  it('does not sign in a slot that became contested during its delay', async () => {
+    const node = consider(first)
+    node.engine.receive(attest(statement({ proposer: proposer.address, price: price('3021.456') }), proposer))
+    await node.clock.advance(delayOf(first))
+    assert.deepEqual(
+      node.answers.map(({ answer }) => 'objection' in answer && answer.objection.code),
+      ['slot-contested'],
+    )
+    assert.deepEqual(node.requests, [])
+  })
+
+  it('measures its delay with the monotonic clock', async () => {
+    const node = consider(first)
+    node.clock.jumpWall(-5_000)
+    await node.clock.advance(delayOf(first) - 1)
+    assert.equal(node.answers.length, 0)
+    await node.clock.advance(1)
+    assert.equal(node.answers.length, 1)
+  })
+
+  it('stops waiting when aborted, and leaves no timer behind', async () => {
+    const stopping = new AbortController()
+    const node = consider(first, { signal: stopping.signal })
+    await node.clock.advance(10)
+    const timers = node.clock.pending
+    stopping.abort(new Error('stopping'))
+    await node.clock.settle()
+    assert.deepEqual(
+      node.answers.map(({ answer }) => answer),
+      [{ thrown: stopping.signal.reason }],
+    )
+    assert.equal(node.clock.pending, timers - 1)
+  })
+})
+
+describe("a signer's delay", () => {
+  it('is at most half of the time that is left in the co-sign window', async () => {
+    const node = consider(last, { arrivesAfterMs: 58_000 })
+    await node.clock.advance(1_000)
+    assert.deepEqual(
+      node.answers.map(({ atMs, answer }) => [atMs, wasSigned(answer)]),
+      [[1_000, true]],
+    )
+  })
+
+  it('is at most half of the time that is left in the collect window if rounds are short', async () => {
+    const intervalMs = 1_000
+    const engine = new TestEngine({ intervalMs })
+    const of = { ...proposed, round: Math.floor(OBSERVED_AT / intervalMs) as PriceStatement['round'] }
+    const constants = { ...RULES, intervalMs, maxDeviation: 10n ** 7n, signers: closed }
+    const ofSigner = attest(of, proposer).id
+    const slow = others.toSorted((a, b) => delayOf(a, ofSigner) - delayOf(b, ofSigner)).at(-1) ?? assert.fail()
+    const node = consider(slow, { engine, of, constants })
+    await node.clock.advance(1_000)
+    assert.deepEqual(node.requests, [1_000])
+  })
+
+  it('is not shortened for a statement that is too old to be signed, which is then refused', async () => {
+    const node = consider(first, { arrivesAfterMs: 61_000 })
+    await node.clock.advance(delayOf(first))
+    assert.deepEqual(
+      node.answers.map(({ atMs, answer }) => [atMs, 'objection' in answer && answer.objection.code]),
+      [[delayOf(first), 'outside-window']],
+    )
+  })
+
+  it('is repeated after a long wait for a price, since all feeds may have recovered at the same time', async () => {
+    const node = consider(first, {
+      near: async (pair) => {
+        await node.clock.sleep(CO_SIGN_WAIT_MS + 1)
+        return observation(pair)
+      },
+    })
+    await node.clock.advance(delayOf(first) + CO_SIGN_WAIT_MS + 1)
+    assert.equal(node.answers.length, 0)
+    node.engine.receive(full())
+    await node.clock.advance(delayOf(first))
+    assert.deepEqual(
+      node.answers.map(({ answer }) => answer),
+      [{ notNeeded: true }],
+    )
+  })
+
+  it('is also shortened when it is repeated, so that the statement can still be signed', async () => {
+    const RECOVERED_MS = 56_000
+    const node = consider(last, {
+      near: async (pair) => {
+        await node.clock.sleep(RECOVERED_MS - delayOf(last))
+        return observation(pair)
+      },
+    })
+    await node.clock.advance(60_000 - 1)
+    assert.deepEqual(
+      node.answers.map(({ atMs, answer }) => [atMs, wasSigned(answer)]),
+      [[RECOVERED_MS + (60_000 - RECOVERED_MS) / 2, true]],
+    )
+  })
+
+  it('is not repeated after a short wait for a price, and a set that is full by then gets no signature', async () => {
+    for (const isFull of [false, true]) {
+      const node = consider(first, {
+        near: async (pair) => {
+          await node.clock.sleep(FEED_MS)
+          if (isFull) node.engine.receive(full())
+          return observation(pair)
+        },
+      })
+      await node.clock.advance(delayOf(first) + FEED_MS)
+      assert.deepEqual(
+        node.answers.map(({ answer }) => wasSigned(answer)),
+        [!isFull],
+      )
+    }
+  })
+
+  it('is repeated in full before a refusal for a missing price, since the feeds of all nodes time out at the same time', async () => {
+    const TIMEOUT_MS = 59_900
+    const node = consider(first, {
+      near: async () => {
+        await node.clock.sleep(TIMEOUT_MS - delayOf(first))
+        return { reason: 'down' }
+      },
+    })
+    await node.clock.advance(TIMEOUT_MS + delayOf(first) - 1)
+    assert.equal(node.answers.length, 0)
+    await node.clock.advance(1)
+    assert.deepEqual(
+      node.answers.map(({ answer }) => 'objection' in answer && answer.objection.code),
+      ['feed-down'],
+    )
+  })
+})
+
+describe('a signer without a local price', () => {
+  it('requests a price only while its refusal can still be accepted', async () => {
+    for (const [intervalMs, waitsMs] of [
+      [600_000, 60_000],
+      [10_000, 17_000],
+    ] as const) {
+      const requests: number[] = []
+      const node = consider(atOnce[0] ?? assert.fail(), {
+        constants: { ...RULES, intervalMs, maxDeviation: 10n ** 7n, signers: closed },
+        of: statement({ proposer: proposer.address, round: getRoundAt(OBSERVED_AT, intervalMs) }),
+        near: (_pair, { untilMs }) => {
+          requests.push(untilMs - OBSERVED_AT)
+          return Promise.resolve({ reason: 'down' })
+        },
+      })
+      await node.clock.advance(0)
+      assert.deepEqual(requests, [waitsMs])
+    }
+  })
+
+  it('refuses a statement whose set has closed in the meantime, but not one whose set is full', async () => {
+    for (const isFull of [false, true]) {
+      const own = inTurn.find((one) => !atOnce.slice(0, RULES.minimumSigners).includes(one)) ?? assert.fail()
+      const node = consider(own, {
+        near: async () => {
+          node.engine.receive(isFull ? full() : attest(proposed, proposer, ...atOnce.slice(0, RULES.minimumSigners)))
+          await node.clock.sleep(3 * RULES.quietPeriodMs)
+          assert.equal(node.engine.engine.pool.get(id)?.isOpen, false)
+          return { reason: 'down' }
+        },
+      })
+      await node.clock.advance(0)
+      await node.clock.advance(3 * RULES.quietPeriodMs)
+      await node.clock.advance(20_000)
+      assert.deepEqual(
+        node.answers.map(({ answer }) => ('objection' in answer ? answer.objection.code : 'notNeeded' in answer)),
+        [isFull ? true : 'feed-down'],
+      )
+    }
+  })
+})
+
+describe('in an open network', () => {
+  const constants = { ...RULES, maxDeviation: 10n ** 7n, signers: createSignerSet([]) }
+
+  it('all signers sign immediately if all known signers fit in the set', async () => {
+    const node = consider(last, { constants })
+    await node.clock.advance(0)
+    assert.equal(node.answers.length, 1)
+  })
+
+  it('signers seen in the current or the previous round take turns', async () => {
+    const engine = new TestEngine({ maximumSigners: 64 })
+    const before = { ...proposed, observedAt: OBSERVED_AT - 1, round: (proposed.round - 1) as PriceStatement['round'] }
+    engine.receive(attest(before, proposer, ...others.slice(0, 20)))
+    engine.receive(attest(statement({ pair: 'BTC-USD', proposer: proposer.address }), proposer, ...others.slice(20)))
+    const node = consider(last, { constants, engine })
+    await node.clock.advance(delayOf(last) - 1)
+    assert.equal(node.answers.length, 0)
+    await node.clock.advance(1)
+    assert.equal(node.answers.length, 1)
+  })
+})

@@ -1,0 +1,313 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { type CoSignResult, type CoSignOptions, coSign } from '../../../../src/core/consensus/co-signer.ts'
+import { type Objection, toRefusal } from '../../../../src/core/consensus/objection.ts'
+import type { LocalObservations } from '../../../../src/core/consensus/price-check.ts'
+import { ProposalChanges } from '../../../../src/core/consensus/proposal-changes.ts'
+import { Signer } from '../../../../src/core/consensus/signer.ts'
+import { createLocalSigner } from '../../../../src/keys/typed-data-signer.ts'
+import type { Observation, Price } from '../../../../src/protocol/price.ts'
+import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import type { Attestation, PriceStatement, SignatureSet } from '../../../../src/protocol/statement.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { SigningHistoryInMemory } from '../../../helpers/core/signing-history-in-memory.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  alice,
+  attest,
+  bob,
+  digest,
+  price,
+  round,
+  statement,
+  testCurve,
+} from '../../../helpers/protocol/statements.ts'
+
+const ONE_PERCENT = 10n ** 7n
+const OWN_PRICE = price('3000')
+const proposed = statement({ price: OWN_PRICE })
+const POOL = {
+  get: () => ({ isOpen: true, signatures: new Map() }),
+  isContested: () => false,
+  getRecentSigners: () => [],
+  // A second proposal of the same price puts every statement within the honest range.
+  getProposals: (one: PriceStatement) => ({ all: [one, { ...one, proposer: bob.address }], withQuorum: [] }),
+}
+const lookAgain = async () => undefined
+
+interface PriceRequest {
+  readonly pair: string
+  readonly observedAtMs: number
+  readonly withinMs: number
+  readonly untilMs: number
+}
+
+/** Bob's node, which observes a price of 3000 for every pair by default. */
+function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Promise.resolve(observation(pair))) {
+  const clock = new ManualClock()
+  const history = new SigningHistoryInMemory()
+  const logger = new RecordingLogger()
+  const signer = new Signer(
+    { history, clock, logger },
+    { key: createLocalSigner(testCurve, bob), intervalMs: INTERVAL_MS },
+  )
+  const requests: PriceRequest[] = []
+  const constants: CoSignOptions['constants'] = {
+    intervalMs: INTERVAL_MS,
+    maxDeviation: ONE_PERCENT,
+    minimumSigners: 3,
+    maximumSigners: 3,
+    signers: createSignerSet([]),
+  }
+  const observations: LocalObservations = {
+    getNearest(pair, options) {
+      requests.push({ pair, ...options })
+      return observe(pair, options)
+    },
+    recheck: lookAgain,
+  }
+  let signatures: SignatureSet = new Map()
+  let contested = false
+  const decide = async (one: PriceStatement, others = constants): Promise<ReturnType<typeof reported>> => {
+    const pool = { ...POOL, get: () => ({ isOpen: true, signatures }), isContested: () => contested }
+    const components = { signer, observations, clock, pool, changes: new ProposalChanges(clock) }
+    const answer = coSign(components, { id: digest(one), statement: one, constants: others })
+    await clock.settle()
+    await clock.advance(0)
+    return reported(await answer)
+  }
+  const hold = (attestation: Attestation): void => {
+    signatures = attestation.signatures
+  }
+  const contest = (): void => {
+    contested = true
+  }
+  return { clock, history, signer, requests, constants, decide, hold, contest }
+}
+
+function reported(answer: CoSignResult): Objection['code'] | 'signed' | 'not needed' {
+  if ('notNeeded' in answer) return 'not needed'
+  return 'objection' in answer ? answer.objection.code : 'signed'
+}
+
+function observation(pair: string, own: Price = OWN_PRICE): Observation {
+  return { pair, price: own, observedAtMs: OBSERVED_AT }
+}
+
+describe('a co-signing node', () => {
+  it('signs an acceptable statement, and stores it with the signatures received so far', async () => {
+    const { history, decide, hold } = createCoSigner()
+    hold(attest(proposed, alice))
+    assert.equal(await decide(proposed), 'signed')
+    assert.deepEqual(history.writes, [[attest(proposed, alice, bob)]])
+  })
+
+  it('requests the local price once, within 60 s of the statement’s time and until the window closes', async () => {
+    const { requests, decide } = createCoSigner()
+    await decide(proposed)
+    const untilMs = OBSERVED_AT + 60_000
+    assert.deepEqual(requests, [{ pair: 'ETH-USD', observedAtMs: OBSERVED_AT, withinMs: 60_000, untilMs }])
+  })
+})
+
+describe('the co-sign window', () => {
+  const edges = [
+    { name: 'exactly 60 s ago', agoMs: 60_000, answer: 'signed' },
+    { name: '60.001 s ago', agoMs: 60_001, answer: 'outside-window' },
+    { name: 'exactly 10 s ahead', agoMs: -10_000, answer: 'signed' },
+    { name: '10.001 s ahead', agoMs: -10_001, answer: 'outside-window' },
+  ] as const
+
+  for (const { name, agoMs, answer } of edges) {
+    it(`${name}: ${answer}`, async () => {
+      const { clock, requests, decide } = createCoSigner()
+      clock.jumpWall(agoMs)
+      assert.equal(await decide(proposed), answer)
+      assert.equal(requests.length, answer === 'signed' ? 1 : 0, 'number of price requests')
+    })
+  }
+
+  it('prevents a signature if it closes while the node waits for the local price', async () => {
+    const { clock, decide, history } = createCoSigner((pair) => {
+      clock.jumpWall(60_001)
+      return Promise.resolve(observation(pair))
+    })
+    assert.equal(await decide(proposed), 'outside-window')
+    assert.deepEqual(history.writes, [])
+  })
+
+  it('allows a signature when it is still open after the price arrives', async () => {
+    const { clock, decide } = createCoSigner((pair) => {
+      clock.jumpWall(60_000)
+      return Promise.resolve(observation(pair))
+    })
+    assert.equal(await decide(proposed), 'signed')
+  })
+})
+
+describe('the deviation', () => {
+  const allowed = OWN_PRICE / 100n
+  const edges = [
+    { name: 'none', proposes: OWN_PRICE, answer: 'signed' },
+    { name: 'exactly one percent above', proposes: OWN_PRICE + allowed, answer: 'signed' },
+    { name: 'one unit of 10^-18 beyond, above', proposes: OWN_PRICE + allowed + 1n, answer: 'deviation' },
+    { name: 'exactly one percent below', proposes: OWN_PRICE - allowed, answer: 'signed' },
+    { name: 'one unit of 10^-18 beyond, below', proposes: OWN_PRICE - allowed - 1n, answer: 'deviation' },
+    { name: 'the smallest price', proposes: 1n, answer: 'deviation' },
+    { name: 'the largest price', proposes: 10n ** 36n - 1n, answer: 'deviation' },
+  ] as const
+
+  for (const { name, proposes, answer } of edges) {
+    it(`${name}: ${answer}`, async () => {
+      const { decide } = createCoSigner()
+      assert.equal(await decide(statement({ price: proposes as Price })), answer)
+    })
+  }
+
+  it('with a limit of 0 allows only the identical price', async () => {
+    const { decide, constants } = createCoSigner()
+    const none = { ...constants, maxDeviation: 0n }
+    assert.equal(await decide(statement({ price: (OWN_PRICE + 1n) as Price }), none), 'deviation')
+    assert.equal(await decide(statement({ price: OWN_PRICE }), none), 'signed')
+  })
+
+  it('is calculated exactly, relative to the local price', async () => {
+    const { decide } = createCoSigner((pair) => Promise.resolve(observation(pair, 199n as Price)))
+    assert.equal(await decide(statement({ price: 200n as Price })), 'signed')
+    assert.equal(await decide(statement({ price: 201n as Price, pair: 'BTC-USD' })), 'deviation')
+    const other = createCoSigner((pair) => Promise.resolve(observation(pair, 99n as Price)))
+    assert.equal(await other.decide(statement({ price: 100n as Price })), 'deviation')
+  })
+})
+
+describe('the published refusal', () => {
+  const about = { network: 'test-network', statement: digest(proposed), refusedAt: OBSERVED_AT }
+  const noDetails = { ownPrice: undefined, signedInstead: undefined }
+  const cases = [
+    {
+      objection: { code: 'deviation', message: '', ownPrice: OWN_PRICE },
+      refusal: { ...about, ...noDetails, reason: 'deviation', ownPrice: OWN_PRICE },
+    },
+    {
+      objection: { code: 'slot-signed', message: '', signedInstead: digest(proposed) },
+      refusal: { ...about, ...noDetails, reason: 'slot-signed', signedInstead: digest(proposed) },
+    },
+    { objection: { code: 'disk', message: '' }, refusal: { ...about, ...noDetails, reason: 'disk' } },
+    { objection: { code: 'not-a-signer', message: '' }, refusal: undefined },
+    { objection: { code: 'no-signature', message: '' }, refusal: undefined },
+  ] as const
+
+  for (const { objection, refusal } of cases) {
+    it(`for ${objection.code}: ${refusal === undefined ? 'nothing' : 'the reason and its details'}`, () => {
+      assert.deepEqual(toRefusal(objection, about), refusal)
+    })
+  }
+
+  it('contains the observed price for a deviation, and the signed statement for a signed slot', async () => {
+    const { signer, clock, constants } = createCoSigner()
+    const observations = { getNearest: (pair: string) => Promise.resolve(observation(pair)), recheck: lookAgain }
+    const changes = new ProposalChanges(clock)
+    const ask = async (one: PriceStatement) => {
+      const answer = coSign(
+        { signer, observations, clock, changes, pool: POOL },
+        { id: digest(one), statement: one, constants },
+      )
+      await clock.advance(0)
+      const settled = await answer
+      return 'objection' in settled ? toRefusal(settled.objection, about) : undefined
+    }
+    assert.equal((await ask(statement({ price: price('2000') })))?.ownPrice, OWN_PRICE)
+    assert.equal(await ask(proposed), undefined)
+    assert.equal((await ask(statement({ price: price('3000.01') })))?.signedInstead, digest(proposed))
+  })
+})
+
+describe('a node refuses', () => {
+  it("while its feed is down, with the feed's error message", async () => {
+    const { clock, signer, history, constants } = createCoSigner()
+    const observations = {
+      getNearest: () => Promise.resolve({ reason: 'api.coinbase.com does not answer' }),
+      recheck: lookAgain,
+    }
+    const answer = await coSign(
+      { signer, observations, clock, changes: new ProposalChanges(clock), pool: POOL },
+      { id: digest(proposed), statement: proposed, constants },
+    )
+    assert.deepEqual(answer, { objection: { code: 'feed-down', message: 'api.coinbase.com does not answer' } })
+    assert.deepEqual(history.writes, [])
+  })
+
+  it('when it is not a signer in the round, without requesting a price', async () => {
+    const { requests, decide, constants } = createCoSigner()
+    const until = { address: bob.address, fromRound: undefined, toRound: round(proposed.round - 1) }
+    const retired = { ...constants, signers: createSignerSet([until]) }
+    assert.equal(await decide(proposed, retired), 'not-a-signer')
+    const last = { ...constants, signers: createSignerSet([{ ...until, toRound: proposed.round }]) }
+    assert.deepEqual(requests, [])
+    assert.equal(await decide(proposed, last), 'signed')
+  })
+
+  it('when it has already signed in the slot, without requesting a price', async () => {
+    const { requests, decide } = createCoSigner()
+    await decide(proposed)
+    assert.equal(await decide(statement({ price: price('3000.01') })), 'slot-signed')
+    assert.equal(requests.length, 1)
+  })
+
+  it('a statement when it signed another one for the same slot while waiting for a price', async () => {
+    const { decide, signer, clock, history } = createCoSigner(async (pair) => {
+      const rival = statement({ price: price('3000.01') })
+      const first = signer.sign({ id: digest(rival), statement: rival, held: new Map() })
+      await clock.advance(0)
+      await first
+      return observation(pair)
+    })
+    assert.equal(await decide(proposed), 'slot-signed')
+    assert.equal(history.writes.flat().length, 1)
+  })
+
+  it('a statement in a contested slot, without requesting a price', async () => {
+    const { requests, decide, contest, history } = createCoSigner()
+    contest()
+    assert.equal(await decide(proposed), 'slot-contested')
+    assert.deepEqual([requests, history.writes], [[], []])
+  })
+
+  it('a statement whose slot became contested while it waited for a price', async () => {
+    const { decide, contest, history } = createCoSigner((pair) => {
+      contest()
+      return Promise.resolve(observation(pair))
+    })
+    assert.equal(await decide(proposed), 'slot-contested')
+    assert.deepEqual(history.writes, [])
+  })
+
+  it('a second statement in a contested slot because it signed the first, which is the more specific reason', async () => {
+    const { decide, contest } = createCoSigner()
+    await decide(proposed)
+    contest()
+    assert.equal(await decide(statement({ price: price('3000.01') })), 'slot-signed')
+  })
+
+  it('a round at or below the low-water mark, without requesting a price', async () => {
+    const { requests, decide, history } = createCoSigner()
+    history.mark = proposed.round
+    assert.equal(await decide(proposed), 'old-round')
+    assert.deepEqual(requests, [])
+  })
+
+  it('a round for which its signing history is incomplete, without requesting a price', async () => {
+    const { requests, decide, history } = createCoSigner()
+    history.completeFromMs = OBSERVED_AT + 1
+    assert.equal(await decide(proposed), 'no-memory')
+    assert.deepEqual(requests, [])
+  })
+
+  it('when it cannot write to its disk', async () => {
+    const { decide, history } = createCoSigner()
+    history.refuses = new Error('disk full')
+    assert.equal(await decide(proposed), 'disk')
+  })
+})

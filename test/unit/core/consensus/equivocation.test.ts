@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import {
+  type Equivocation,
+  createEquivocation,
+  validateEquivocation,
+  isByProposer,
+} from '../../../../src/core/consensus/equivocation.ts'
+import {
+  type TestSigner,
+  alice,
+  attest,
+  bob,
+  price,
+  statement,
+  testCurve,
+} from '../../../helpers/protocol/statements.ts'
+
+const proposed = statement()
+const rival = statement({ price: price('3021.456') })
+
+function signed(one = proposed, signer: TestSigner = bob) {
+  const { id, signatures } = attest(one, signer)
+  const signature = signatures.get(signer.address)
+  assert.ok(signature)
+  return { id, statement: one, signature }
+}
+
+const valid = createEquivocation(bob.address, [signed(proposed), signed(rival)])
+const [first, second] = valid.statements
+
+describe('equivocation proof', () => {
+  it('does not depend on the order of its statements, which are sorted by id', () => {
+    assert.deepEqual(createEquivocation(bob.address, [signed(rival), signed(proposed)]), valid)
+    assert.ok(first.id < second.id)
+  })
+
+  it('distinguishes equivocation by the proposer from equivocation by a co-signer', () => {
+    assert.equal(isByProposer(valid), false)
+    assert.equal(isByProposer({ ...valid, signer: alice.address }), true)
+  })
+
+  it('is valid with two conflicting statements signed by the same signer', () => {
+    assert.equal(validateEquivocation(testCurve, valid), undefined)
+  })
+
+  const swapped = { ...second, signature: first.signature }
+  const invalidProofs: readonly { readonly name: string; readonly proof: Equivocation; readonly fault: string }[] = [
+    {
+      name: 'with the same statement twice',
+      proof: { ...valid, statements: [first, first] },
+      fault: 'same-statement',
+    },
+    {
+      name: 'with the same statement twice under two ids',
+      proof: { ...valid, statements: [first, { ...first, id: second.id }] },
+      fault: 'wrong-id',
+    },
+    {
+      name: 'with a statement for another pair',
+      proof: createEquivocation(bob.address, [signed(), signed(statement({ pair: 'BTC-USD' }))]),
+      fault: 'other-slot',
+    },
+    {
+      name: 'with a statement for another round',
+      proof: createEquivocation(bob.address, [
+        signed(),
+        signed(statement({ observedAt: proposed.observedAt + 600_000 })),
+      ]),
+      fault: 'other-slot',
+    },
+    {
+      name: 'with a statement for another network',
+      proof: createEquivocation(bob.address, [signed(), signed(statement({ network: 'another' }))]),
+      fault: 'other-slot',
+    },
+    {
+      name: 'with a statement by another proposer',
+      proof: createEquivocation(bob.address, [signed(), signed(statement({ proposer: bob.address }))]),
+      fault: 'other-slot',
+    },
+    {
+      name: 'with a slot that differs from its statements',
+      proof: { ...valid, slot: { ...valid.slot, pair: 'BTC-USD' } },
+      fault: 'other-slot',
+    },
+    {
+      name: 'with a price changed after signing',
+      proof: { ...valid, statements: [first, { ...second, statement: { ...second.statement, price: price('1') } }] },
+      fault: 'wrong-id',
+    },
+    {
+      name: 'with the signature of the other statement',
+      proof: { ...valid, statements: [first, swapped] },
+      fault: 'other-signer',
+    },
+    { name: 'that names another signer', proof: { ...valid, signer: alice.address }, fault: 'other-signer' },
+    {
+      name: 'with a signature by another signer',
+      proof: createEquivocation(bob.address, [signed(), signed(rival, alice)]),
+      fault: 'other-signer',
+    },
+    {
+      name: 'with an invalid signature',
+      proof: { ...valid, statements: [first, { ...second, signature: new Uint8Array(65) }] },
+      fault: 'bad-signature',
+    },
+  ]
+
+  for (const { name, proof, fault } of invalidProofs) {
+    it(`rejects ${name}: ${fault}`, () => {
+      assert.equal(validateEquivocation(testCurve, proof)?.error, fault)
+    })
+  }
+})

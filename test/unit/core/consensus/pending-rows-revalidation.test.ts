@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { revalidatePendingRow } from '../../../../src/core/consensus/pending-rows.ts'
+import { type NetworkConstants, createFixedConstants } from '../../../../src/protocol/network.ts'
+import type { Attestation } from '../../../../src/protocol/statement.ts'
+import { attest, constants } from '../../../helpers/core/test-driver.ts'
+import { alice, bob, carol, dave, price, round, statement } from '../../../helpers/protocol/statements.ts'
+
+const quorum = attest(statement(), bob, alice, carol)
+
+function pendingRow(attestation: Attestation, changed: Partial<NetworkConstants> = {}) {
+  const today = { ...constants([alice, bob, carol, dave]), ...changed }
+  return revalidatePendingRow({ attestation, lastSignedAtMs: 7 }, createFixedConstants(today))
+}
+
+describe('revalidatePendingRow', () => {
+  it('keeps a pending row unchanged if the configuration has not changed', () => {
+    assert.deepEqual(pendingRow(quorum), { attestation: quorum, lastSignedAtMs: 7 })
+  })
+
+  it('removes signers that are no longer allowed if a quorum remains', () => {
+    const row = pendingRow(attest(statement(), alice, bob, carol, dave), {
+      signers: constants([alice, bob, dave]).signers,
+    })
+    assert.ok(typeof row === 'object')
+    assert.deepEqual(row.attestation, attest(statement(), alice, bob, dave))
+  })
+
+  it("puts the proposer's signature first, so that a lower maximum cannot remove it", () => {
+    const row = pendingRow(quorum)
+    assert.ok(typeof row === 'object')
+    assert.equal([...row.attestation.signatures.keys()][0], alice.address)
+  })
+
+  const { signers } = constants([alice, bob])
+  const named = {
+    network: /GP_NETWORK/,
+    pair: /GP_PAIRS/,
+    source: /GP_SOURCE/,
+    round: /GP_FETCHPRICEINTERVAL/,
+    content: /differ from what was signed/,
+    quorum: /no quorum/,
+  }
+  const changes: [keyof typeof named, Attestation, Partial<NetworkConstants>][] = [
+    ['network', quorum, { network: 'another' }],
+    ['pair', quorum, { pairs: ['BTC-USD'] }],
+    ['source', quorum, { source: 'elsewhere' }],
+    ['round', quorum, { intervalMs: 60_000 }],
+    ['round', attest(statement({ round: round(1) }), alice, bob, carol), {}],
+    ['content', { ...quorum, statement: statement({ price: price('3021.456') }) }, {}],
+    ['quorum', quorum, { signers }],
+    ['quorum', quorum, { minimumSigners: 4 }],
+    ['quorum', quorum, { signers: constants([bob, carol, dave]).signers }],
+  ]
+  for (const [fault, attestation, changed] of changes) {
+    it(`rejects a row whose ${fault} does not match the current configuration: ${Object.keys(changed).join()}`, () => {
+      const reason = pendingRow(attestation, changed)
+      assert.ok(typeof reason === 'string')
+      assert.match(reason, named[fault])
+    })
+  }
+})

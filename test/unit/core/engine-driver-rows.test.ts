@@ -1,0 +1,204 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { NetworkConstants } from '../../../src/protocol/network.ts'
+import { RELEASE_DELAY_MS } from '../../../src/core/consensus/pending-rows.ts'
+import { attest, constants, createDriver } from '../../helpers/core/test-driver.ts'
+import { RULES } from '../../helpers/core/test-engine.ts'
+import { PendingRowsInMemory } from '../../helpers/core/pending-rows-in-memory.ts'
+import { INTERVAL_MS, alice, bob, carol, dave, price, statement } from '../../helpers/protocol/statements.ts'
+
+const QUIET_MS = RULES.quietPeriodMs
+const proposed = statement({ proposer: bob.address })
+const quorum = attest(proposed, bob, carol, dave)
+const SIGNERS = constants([alice, bob, carol, dave])
+
+/** Creates a driver that holds a second proposal, which puts `proposed` within the honest range and is not co-signed itself. */
+function createSupportedDriver() {
+  const node = createDriver(SIGNERS)
+  const attestation = attest(statement({ proposer: carol.address }), carol)
+  node.engine.handle({ kind: 'received', attestation, reemit: false }, node.clock.now())
+  return node
+}
+
+/** Creates a driver whose store already contains `quorum`, as after a restart. */
+function restart({ rules = SIGNERS, late = 0 }: { readonly rules?: NetworkConstants; readonly late?: number } = {}) {
+  const store = new PendingRowsInMemory()
+  store.write({ keep: [{ attestation: quorum, lastSignedAtMs: 1 }], release: [], park: new Map() })
+  const node = createDriver(rules, { store: store })
+  node.clock.jumpWall(late)
+  node.restore()
+  return node
+}
+
+describe('a statement with a quorum', () => {
+  it('is stored on disk before this node publishes the signature that completes the quorum and before its row is committed', async () => {
+    const { receive, clock, published, sent, onDisk, rows } = createSupportedDriver()
+    await receive(attest(proposed, bob, carol))
+    assert.deepEqual(published, [quorum.id])
+    assert.equal(sent[0]?.signatures.size, 3)
+    await receive(attest(proposed, bob, dave))
+    await clock.advance(QUIET_MS)
+    assert.equal(rows.length, 1)
+    assert.deepEqual(onDisk, [3, 4])
+  })
+
+  it('is stored on disk before its row is committed when the quiet period is 0', () => {
+    const { driver, onDisk, rows } = createDriver({ ...constants([bob, carol, dave]), quietPeriodMs: 0 })
+    driver.handle({ kind: 'received', attestation: quorum, reemit: false })
+    driver.handle({ kind: 'tick' })
+    assert.equal(rows.length, 1)
+    assert.deepEqual(onDisk, [3])
+  })
+
+  it('is stored on disk in the same event-loop turn, in one write with other statements', async () => {
+    const { driver, clock, store } = createDriver(constants([bob, carol, dave]))
+    for (const proposer of [bob, carol, dave]) {
+      const attestation = attest(statement({ proposer: proposer.address }), bob, carol, dave)
+      driver.handle({ kind: 'received', attestation, reemit: false })
+    }
+    await clock.advance(0)
+    assert.equal(store.loadWaiting().length, 3)
+    assert.equal(store.writes.length, 1)
+  })
+
+  for (const kind of ['written', 'present', 'slot-taken'] as const) {
+    it(`is removed from the disk after the write outcome ${kind}`, async () => {
+      const { receive, settle, clock, store } = createDriver(constants([bob, carol, dave]))
+      await receive(quorum)
+      await clock.advance(QUIET_MS)
+      assert.equal(store.loadWaiting().length, 1)
+      settle(quorum.id, { kind })
+      await clock.advance(RELEASE_DELAY_MS)
+      assert.deepEqual(store.loadWaiting(), [])
+    })
+  }
+
+  it('is parked on disk when the database permanently rejects it, and is not written after a restart', async () => {
+    const first = createDriver(constants([bob, carol, dave]))
+    await first.receive(quorum)
+    await first.clock.advance(QUIET_MS)
+    first.settle(quorum.id, { kind: 'refused', reason: 'price_range' })
+    await first.clock.advance(0)
+    const second = createDriver(constants([bob, carol, dave]), { store: first.store })
+    second.restore()
+    await second.clock.advance(QUIET_MS)
+    assert.deepEqual(second.rows, [])
+    assert.deepEqual(
+      second.logger.lines.map(({ level, facts }) => [level, facts]),
+      [['warn', { rows: 1 }]],
+    )
+  })
+
+  it('is removed from the disk when the write outcome arrives after the driver has stopped', async () => {
+    const { driver, receive, settle, clock, pendingRows, store } = createDriver(constants([bob, carol, dave]))
+    await receive(quorum)
+    await clock.advance(QUIET_MS)
+    await driver.stop()
+    settle(quorum.id, { kind: 'written' })
+    pendingRows.stop()
+    assert.deepEqual(store.loadWaiting(), [])
+  })
+
+  it('is published and committed when writing to the disk fails, and the error is logged', async () => {
+    const { receive, clock, store, logger, published, rows } = createSupportedDriver()
+    store.refuses = new Error('database or disk is full')
+    await receive(attest(proposed, bob, carol))
+    await clock.advance(QUIET_MS)
+    assert.deepEqual([published.length, rows.length], [1, 1])
+    assert.match(logger.at('error').join('\n'), /GP_DATADIR/)
+  })
+})
+
+describe('a restarted driver', () => {
+  for (const late of [0, 100 * INTERVAL_MS]) {
+    it(`commits rows from the disk after one quiet period when restarted ${late / INTERVAL_MS} rounds later`, async () => {
+      const { clock, rows, store, settle, published, counters } = restart({ late })
+      await clock.advance(QUIET_MS - 1)
+      assert.deepEqual(rows, [])
+      await clock.advance(1)
+      assert.deepEqual(rows, [{ attestation: quorum, lastSignedAtMs: 1 }])
+      assert.equal(store.loadWaiting().length, 1)
+      settle(quorum.id, { kind: 'written' })
+      await clock.advance(RELEASE_DELAY_MS)
+      assert.deepEqual(store.loadWaiting(), [])
+      assert.deepEqual(published, [])
+      assert.equal(counters.count('gp_outbox_restored_total'), 1)
+    })
+  }
+
+  it('reports no missing quorum if the table already contains the statement that it signed earlier', async () => {
+    const first = createSupportedDriver()
+    await first.receive(attest(proposed, bob))
+    for (const isInTable of [false, true]) {
+      const second = createDriver(SIGNERS)
+      for (const write of first.memory.writes) second.memory.record(write)
+      second.republish()
+      if (isInTable)
+        second.driver.handleTableEvent({ kind: 'committed', rows: [{ id: quorum.id, attestation: undefined }] })
+      await second.clock.advance(2 * INTERVAL_MS)
+      assert.equal(second.logger.at('warn').length, isInTable ? 0 : 1)
+    }
+  })
+
+  it('reports no missing quorum for a statement that arrives with too few signatures after its row has been seen', async () => {
+    const { receive, inTable, engine, clock, logger } = createDriver(SIGNERS)
+    inTable.add(quorum.id)
+    await receive(attest(proposed, bob, carol))
+    assert.equal(engine.pool.get(quorum.id)?.phase, 'committed')
+    await clock.advance(2 * INTERVAL_MS)
+    assert.deepEqual(logger.at('warn'), [])
+  })
+
+  it('omits signatures of signers that are no longer allowed', async () => {
+    const store = new PendingRowsInMemory()
+    const attestation = attest(proposed, alice, bob, carol, dave)
+    store.write({ keep: [{ attestation, lastSignedAtMs: 1 }], release: [], park: new Map() })
+    const { clock, rows, restore } = createDriver(constants([bob, carol, dave]), { store: store })
+    restore()
+    await clock.advance(QUIET_MS)
+    assert.deepEqual(
+      rows.map((row) => row.attestation),
+      [quorum],
+    )
+  })
+
+  const changes: [string, Partial<NetworkConstants>, variable: string][] = [
+    ['network', { network: 'another' }, 'GP_NETWORK'],
+    ['pairs', { pairs: ['BTC-USD'] }, 'GP_PAIRS'],
+    ['source', { source: 'elsewhere' }, 'GP_SOURCE'],
+    ['interval', { intervalMs: 60_000 }, 'GP_FETCHPRICEINTERVAL'],
+    ['signers', { signers: constants([alice, bob]).signers }, 'GP_SIGNERS'],
+  ]
+  for (const [what, changed, variable] of changes) {
+    it(`keeps the row on disk and logs a warning when the configured ${what} changed`, async () => {
+      const { clock, rows, store, logger } = restart({ rules: { ...SIGNERS, ...changed } })
+      await clock.advance(QUIET_MS)
+      assert.deepEqual(rows, [])
+      assert.equal(store.loadWaiting().length, 1)
+      const [warning, ...more] = logger.at('warn')
+      assert.deepEqual(more, [])
+      assert.ok(warning?.includes(variable), warning)
+    })
+  }
+
+  it('logs nothing when no rows are pending', () => {
+    const { logger, restore } = createDriver()
+    restore()
+    assert.deepEqual(logger.lines, [])
+  })
+
+  it('does not sign a conflicting statement, and republishes its signed statement with all signatures', async () => {
+    const first = createSupportedDriver()
+    await first.receive(attest(proposed, bob, carol))
+    await first.receive(attest(proposed, bob, dave))
+    first.pendingRows.flush()
+    const second = createDriver(SIGNERS, { store: first.store })
+    for (const write of first.memory.writes) second.memory.record(write)
+    second.restore()
+    second.republish()
+    await second.receive(attest(statement({ proposer: bob.address, price: price('3021.456') }), bob))
+    assert.deepEqual(second.published, [quorum.id])
+    assert.equal(second.sent[0]?.signatures.size, 4)
+    assert.equal(second.memory.writes.length, 1)
+  })
+})

@@ -1,0 +1,497 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { MAX_QUEUED_MESSAGES } from '../../../../src/core/gossip/inbox.ts'
+import {
+  IGNORE_CODES,
+  type IgnoreCode,
+  REJECT_CODES,
+  type RejectCode,
+  type ValidationResult,
+  ignore,
+  wasDroppedUnvalidated,
+  reject,
+} from '../../../../src/core/gossip/validation-result.ts'
+import {
+  MAX_ATTESTATIONS_PER_MESSAGE,
+  MAX_PRICE_MESSAGE_BYTES,
+  type WireAttestation,
+  toWireAttestation,
+} from '../../../../src/core/gossip/price-message.ts'
+import { MAX_SIGNATURES } from '../../../../src/protocol/network.ts'
+import { fromHex } from '../../../../src/protocol/hex.ts'
+import type { Attestation, PriceStatement } from '../../../../src/protocol/statement.ts'
+import { attestFake as attest } from '../../../helpers/core/test-engine.ts'
+import {
+  ALLOWED,
+  type TestInbox,
+  type InboxOptions,
+  UNLISTED_SIGNER,
+  createTestInbox,
+  message,
+} from '../../../helpers/core/test-inbox.ts'
+import { UNRECOVERABLE } from '../../../helpers/keys/keyed-hash-curve.ts'
+import { NOTICE_CASES, VALID_REFUSALS, VALID_STATUS } from '../../../helpers/p2p/notice-cases.ts'
+import { REFUSED, createTestNotices } from '../../../helpers/p2p/test-notices.ts'
+import { useUpTimeBudget } from '../../../helpers/core/test-scores.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  alice,
+  bob,
+  carol,
+  dave,
+  digest,
+  price,
+  statement,
+} from '../../../helpers/protocol/statements.ts'
+
+interface Case {
+  readonly name: string
+  readonly bytes: Uint8Array | ((node: TestInbox) => Uint8Array)
+  readonly options?: InboxOptions
+  /** The sender; a known peer of a signer if undefined. */
+  readonly from?: string
+  /** Runs before the message is received. */
+  readonly before?: (node: TestInbox) => Promise<unknown> | void
+  /** How many signatures may be recovered for the message: 0 when a cheaper check rejects it. */
+  readonly recoveries?: number
+  /** Whether valid parts of the message are delivered. */
+  readonly delivers?: boolean
+}
+
+const valid = attest(statement(), alice, bob)
+
+/** Encodes one attestation with changed wire fields. */
+function altered(changes: Partial<WireAttestation>): Uint8Array {
+  return message([{ ...toWireAttestation(valid), ...changes }])
+}
+
+/** Encodes the valid attestation with an additional signature, in which the given bytes are changed. */
+function withSignature(changes: Readonly<Record<number, number>>): Uint8Array {
+  const { signatures } = toWireAttestation(attest(statement(), carol))
+  const signature = Uint8Array.from(signatures[0] ?? [])
+  for (const [index, byte] of Object.entries(changes)) signature[Number(index)] = byte
+  return altered({ signatures: [...toWireAttestation(valid).signatures, signature] })
+}
+
+function signatureWith(part: 'r' | 's', hex: `0x${string}`): Uint8Array {
+  const bytes = fromHex(hex)
+  return withSignature(Object.fromEntries([...bytes].map((byte, index) => [index + (part === 'r' ? 0 : 32), byte])))
+}
+
+function signatureAgain({ curve }: TestInbox, signed: PriceStatement, { privateKey }: typeof alice): Uint8Array {
+  return curve.signAgain(fromHex(digest(signed)), privateKey.reveal())
+}
+
+const quorum = attest(statement(), alice, bob, carol)
+const withDave = message([attest(statement(), alice, dave)])
+
+const ZERO = `0x${'00'.repeat(32)}` as const
+const ORDER = '0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141'
+const HALF_ORDER_AND_ONE = '0x7fffffffffffffffffffffffffffffff5d576e7357a4501ddfe92f46681b20a1'
+
+/** Cases for the prices topic. */
+const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>> = {
+  known: [
+    { name: 'the same message again', before: (node) => node.receive(valid), bytes: message([valid]) },
+    {
+      name: 'a known attestation with another attempt number',
+      before: (node) => node.receive(valid),
+      bytes: message([valid], { attempt: 1 }),
+    },
+    {
+      name: 'a subset of the known signatures',
+      before: (node) => node.receive(quorum),
+      bytes: message([valid]),
+    },
+    {
+      name: 'known signatures in another order, with the proposer first',
+      before: (node) => node.receive(quorum),
+      bytes: message([{ ...toWireAttestation(quorum), signatures: shuffled(quorum) }]),
+    },
+    {
+      name: 'a statement that is already written',
+      async before(node) {
+        await node.receive(quorum)
+        node.engine.handle({ kind: 'outcome', id: quorum.id, outcome: { kind: 'written' } }, node.clock.now())
+      },
+      bytes: message([quorum]),
+    },
+  ],
+  version: [
+    { name: 'a newer version', bytes: message([valid], { version: 2 }) },
+    { name: 'version 0', bytes: message([valid], { version: 0 }) },
+    {
+      name: 'a newer version with more attestations than version 1 allows',
+      bytes: message(
+        Array.from({ length: MAX_ATTESTATIONS_PER_MESSAGE + 1 }, () => valid),
+        { version: 2 },
+      ),
+    },
+    { name: 'a newer version and another network', bytes: message([valid], { version: 2, network: 'another' }) },
+  ],
+  encoding: [
+    {
+      name: 'a protobuf group as unknown field',
+      bytes: Uint8Array.from([...message([valid]), 0x7b, 0x7c]),
+      recoveries: 2,
+      delivers: true,
+    },
+    {
+      name: 'a varint of 6 bytes where 5 are sufficient',
+      bytes: Uint8Array.from([...message([valid]), 0x18, 0x80, 0x80, 0x80, 0x80, 0x80, 0x00]),
+      recoveries: 2,
+      delivers: true,
+    },
+    {
+      name: 'a protobuf group and no new signature',
+      before: (node) => node.receive(valid),
+      bytes: Uint8Array.from([...message([valid]), 0x7b, 0x7c]),
+    },
+  ],
+  'unknown-pair': [
+    { name: 'a pair that is not configured', bytes: message([attest(statement({ pair: 'LTC-USD' }), alice)]) },
+  ],
+  'unknown-source': [
+    { name: 'a source that is not configured', bytes: message([attest(statement({ source: 'kraken' }), alice)]) },
+  ],
+  stale: [
+    {
+      name: 'a round whose collect window has ended',
+      before: ({ clock }) => clock.advance(2 * INTERVAL_MS),
+      bytes: message([valid]),
+    },
+    { name: 'an observation time in 1970', bytes: message([attest(statement({ observedAt: 0 }), alice)]) },
+  ],
+  early: [
+    {
+      name: 'an observation time 10.001 s in the future',
+      bytes: message([attest(statement({ observedAt: OBSERVED_AT + 10_001 }), alice)]),
+    },
+    {
+      name: 'the largest possible observation time',
+      bytes: message([attest(statement({ observedAt: Number.MAX_SAFE_INTEGER }), alice)]),
+    },
+  ],
+  settled: [
+    {
+      name: 'an additional signature for a statement that is already written',
+      async before(node) {
+        await node.receive(quorum)
+        node.engine.handle({ kind: 'outcome', id: quorum.id, outcome: { kind: 'written' } }, node.clock.now())
+      },
+      bytes: withDave,
+    },
+  ],
+  late: [
+    {
+      name: 'an additional signature for a closed statement',
+      async before(node) {
+        await node.receive(quorum)
+        await node.clock.advance(30_000)
+        node.engine.handle({ kind: 'tick' }, node.clock.now())
+      },
+      bytes: withDave,
+    },
+  ],
+  'slot-full': [
+    {
+      name: 'the third statement of a slot',
+      async before(node) {
+        await node.receive(valid, attest(statement({ price: price('1') }), alice))
+      },
+      bytes: message([attest(statement({ price: price('2') }), alice)]),
+    },
+  ],
+  'round-full': [
+    {
+      name: 'more signers than an open network accepts in a round',
+      options: { open: true, rules: { signersPerRound: 2 } },
+      before: (node) => node.receive(valid),
+      bytes: message([attest(statement(), alice, carol)]),
+      recoveries: 1,
+    },
+  ],
+  flood: [
+    {
+      name: 'more messages from one peer than the limit allows',
+      options: { limits: { messages: { capacity: 1, refillPerSecond: 0.001 } } },
+      before: (node) => node.receive(attest(statement({ pair: 'BTC-USD' }), alice)),
+      bytes: message([valid]),
+    },
+  ],
+  budget: [
+    {
+      name: 'an unknown peer after the time budget for unknown peers is used up',
+      from: 'unknown peer',
+      before: (node) => useUpTimeBudget(node),
+      bytes: message([valid]),
+    },
+  ],
+  'signer-not-allowed': [
+    {
+      name: 'a proposer that is not allowed',
+      bytes: message([attest(statement({ proposer: UNLISTED_SIGNER.address }), UNLISTED_SIGNER, alice)]),
+    },
+    {
+      name: 'a signer that is not allowed',
+      bytes: message([attest(statement(), alice, UNLISTED_SIGNER)]),
+      recoveries: 2,
+      delivers: true,
+    },
+    {
+      name: 'a forged signature, from which an unknown address is recovered',
+      bytes: withSignature({ 40: 0 }),
+      recoveries: 3,
+      delivers: true,
+    },
+  ],
+  'second-signature': [
+    {
+      name: 'a different signature by the proposer',
+      before: (node) => node.receive(valid),
+      bytes: (node) => altered({ signatures: [signatureAgain(node, statement(), alice)] }),
+      recoveries: 1,
+    },
+    {
+      name: 'a different signature by a co-signer',
+      before: (node) => node.receive(valid),
+      bytes: (node) => {
+        const [first = new Uint8Array()] = toWireAttestation(valid).signatures
+        return altered({ signatures: [first, signatureAgain(node, statement(), bob)] })
+      },
+      recoveries: 1,
+    },
+  ],
+  overload: [
+    {
+      name: 'more messages than the queue can hold',
+      before({ inbox }) {
+        for (let i = 0; i <= MAX_QUEUED_MESSAGES; i++) void inbox.receive(message([], { attempt: i }))
+      },
+      bytes: message([valid]),
+    },
+  ],
+  'internal-error': [
+    {
+      name: 'an exception in this node',
+      before({ engine }) {
+        engine.pool.get = () => {
+          throw new TypeError('x is not a function')
+        }
+      },
+      bytes: message([valid]),
+    },
+  ],
+
+  oversize: [{ name: 'one byte more than the limit', bytes: new Uint8Array(MAX_PRICE_MESSAGE_BYTES + 1) }],
+  malformed: [
+    { name: 'random bytes', bytes: fromHex('0x8f3b02c7ffffffffffffffffff01') },
+    { name: 'a truncated message', bytes: message([valid]).slice(0, -1) },
+    { name: 'a varint of 6 bytes where 5 are sufficient', bytes: fromHex('0x0801188080808080000801') },
+    { name: 'a length of 6 bytes', bytes: fromHex('0x08011286808080800061626364656565656565') },
+    {
+      name: 'a length of 6 bytes in an unknown field',
+      bytes: fromHex('0x0801fa0186808080800061626364656565656565'),
+    },
+    { name: 'more signatures than the wire format allows', bytes: altered({ signatures: many(MAX_SIGNATURES + 1) }) },
+  ],
+  'wrong-network': [{ name: 'the name of another network', bytes: message([valid], { network: 'another' }) }],
+  empty: [{ name: 'no attestations', bytes: message([]) }],
+  'bad-pair': [
+    { name: 'an empty pair', bytes: altered({ pair: '' }) },
+    { name: 'a pair in lower case', bytes: altered({ pair: 'eth-usd' }) },
+    { name: 'a pair with a trailing line break', bytes: altered({ pair: 'ETH-USD\n' }) },
+  ],
+  'bad-price': [
+    { name: 'an empty price', bytes: altered({ price: new Uint8Array() }) },
+    { name: 'a price of 0', bytes: altered({ price: Uint8Array.of(0) }) },
+    { name: 'a price with a leading zero byte', bytes: altered({ price: Uint8Array.of(0, 1) }) },
+    { name: 'a price of 10^18', bytes: altered({ price: fromHex(`0x${(10n ** 36n).toString(16)}`) }) },
+    { name: 'a price of 32 bytes', bytes: altered({ price: new Uint8Array(32).fill(0xff) }) },
+  ],
+  'bad-round': [
+    { name: 'the round after that of the observation time', bytes: altered({ round: BigInt(statement().round) + 1n }) },
+    { name: 'the largest possible round', bytes: altered({ round: 2n ** 64n - 1n }) },
+  ],
+  'bad-time': [{ name: 'an observation time of 2^53 ms', bytes: altered({ observedAt: 2n ** 53n }) }],
+  'bad-source': [
+    { name: 'an empty source', bytes: altered({ source: '' }) },
+    { name: 'a source of 65 characters', bytes: altered({ source: 'x'.repeat(65) }) },
+  ],
+  'bad-proposer': [
+    { name: 'an empty proposer', bytes: altered({ proposer: new Uint8Array() }) },
+    { name: 'a proposer of 21 bytes', bytes: altered({ proposer: new Uint8Array(21) }) },
+  ],
+  'too-many-signatures': [{ name: '17 signatures where 16 are allowed', bytes: altered({ signatures: many(17) }) }],
+  'signature-length': [
+    { name: 'a signature of 64 bytes', bytes: altered({ signatures: [new Uint8Array(64).fill(1)] }) },
+    { name: 'a signature of 66 bytes', bytes: altered({ signatures: [new Uint8Array(66).fill(1)] }) },
+    { name: 'an empty signature', bytes: altered({ signatures: [new Uint8Array()] }) },
+  ],
+  'signature-v': [0, 1, 26, 29].map((v) => ({ name: `v ${v}`, bytes: withSignature({ 64: v }) })),
+  'signature-range': [
+    { name: 'r = 0', bytes: signatureWith('r', ZERO) },
+    { name: 'r = n', bytes: signatureWith('r', ORDER) },
+    { name: 's = 0', bytes: signatureWith('s', ZERO) },
+    { name: 's = n', bytes: signatureWith('s', ORDER) },
+  ],
+  'high-s': [{ name: 's = floor(n / 2) + 1', bytes: signatureWith('s', HALF_ORDER_AND_ONE) }],
+  unrecoverable: [
+    {
+      name: 'an r that is not on the curve',
+      bytes: altered({ signatures: [...toWireAttestation(valid).signatures, UNRECOVERABLE] }),
+      recoveries: 3,
+    },
+  ],
+  'proposer-signature': [
+    { name: 'no signatures', bytes: altered({ signatures: [] }) },
+    { name: 'no signature of the proposer', bytes: message([attest(statement(), bob, carol)]), recoveries: 1 },
+    {
+      name: 'the signature of the proposer is not the first',
+      bytes: altered({ signatures: toWireAttestation(valid).signatures.toReversed() }),
+      recoveries: 1,
+    },
+    {
+      name: 'no signature of the proposer, which is already known',
+      before: (node) => node.receive(valid),
+      bytes: message([attest(statement(), carol)]),
+      recoveries: 1,
+    },
+    {
+      name: 'another known signature instead of that of the proposer',
+      before: (node) => node.receive(quorum),
+      bytes: message([attest(statement(), bob, dave)]),
+    },
+    {
+      name: 'a proposer that differs from the signer',
+      bytes: altered({ proposer: fromHex(carol.address) }),
+      recoveries: 1,
+    },
+    { name: 'a price that differs from the signed one', bytes: altered({ price: Uint8Array.of(1) }), recoveries: 1 },
+  ],
+  'duplicate-statement': [
+    {
+      name: 'the same statement in two attestations',
+      bytes: message([valid, attest(statement(), alice, carol)]),
+      recoveries: 2,
+    },
+  ],
+  'duplicate-signer': [
+    { name: 'the same signature twice', bytes: altered({ signatures: twice(toWireAttestation(valid).signatures) }) },
+    {
+      name: 'two different signatures by one signer',
+      bytes: (node) => {
+        const again = signatureAgain(node, statement(), bob)
+        return altered({ signatures: [...toWireAttestation(valid).signatures, again] })
+      },
+      recoveries: 3,
+    },
+    {
+      name: 'two different signatures by one signer, one of them known, and a new signature',
+      before: (node) => node.receive(valid),
+      bytes: (node) => {
+        const { signatures } = toWireAttestation(attest(statement(), alice, bob, carol))
+        return altered({ signatures: [...signatures, signatureAgain(node, statement(), bob)] })
+      },
+      recoveries: 2,
+    },
+  ],
+}
+
+/** Creates the given number of distinct, well-formed signatures that belong to no known signer. */
+function many(count: number): Uint8Array[] {
+  return Array.from({ length: count }, (_, index) => {
+    const signature = new Uint8Array(65).fill(1)
+    signature[5] = index
+    signature[64] = 27
+    return signature
+  })
+}
+
+function twice<T>(items: readonly T[]): T[] {
+  return [...items, ...items]
+}
+
+function shuffled(attestation: Attestation): Uint8Array[] {
+  const [first, ...others] = toWireAttestation(attestation).signatures
+  return first === undefined ? [] : [first, ...others.toReversed()]
+}
+
+const CODES = [...IGNORE_CODES, ...REJECT_CODES]
+
+const kindOf = (code: IgnoreCode | RejectCode): 'ignore' | 'reject' =>
+  REJECT_CODES.some((each) => each === code) ? 'reject' : 'ignore'
+
+/** Returns a validation result without its severity. */
+function plain(result: ValidationResult): unknown {
+  return result.kind === 'accept' ? result : { kind: result.kind, code: result.code }
+}
+
+describe('validation result codes', () => {
+  it('are all covered by the cases in this file', () => {
+    const tested = new Set<string>(NOTICE_CASES.map(({ code }) => code))
+    for (const [code, cases] of Object.entries(CASES)) if (cases.length > 0) tested.add(code)
+    assert.deepEqual([...tested].toSorted(), CODES.toSorted())
+  })
+
+  for (const code of CODES) {
+    describe(code, () => {
+      const kind = kindOf(code)
+
+      for (const { name, bytes, before, options, from, recoveries = 0, delivers = false } of CASES[code] ?? []) {
+        it(`returns ${kind} on the prices topic: ${name}`, async () => {
+          const node = createTestInbox({}, options)
+          await before?.(node)
+          const recoveriesBefore = node.curve.recoveries
+          const deliveriesBefore = node.deliveries.length
+          const data = typeof bytes === 'function' ? bytes(node) : bytes
+          assert.deepEqual(plain(await node.inbox.receive(data, from)), { kind, code })
+          assert.equal(node.curve.recoveries - recoveriesBefore, recoveries, 'recoveries')
+          assert.equal(node.deliveries.length > deliveriesBefore, delivers, 'whether valid parts were delivered')
+          const labels = { topic: 'prices', verdict: kind, code }
+          assert.ok(node.counters.count('gp_messages_received_total', labels) >= 1)
+        })
+      }
+
+      for (const { topic, name, bytes, from, before, recoveries = 0 } of NOTICE_CASES.filter(
+        (each) => each.code === code,
+      )) {
+        it(`returns ${kind} on the ${topic} topic: ${name}`, async () => {
+          const node = createTestNotices()
+          await before?.(node)
+          const recoveriesBefore = node.curve.recoveries
+          const refusedBefore = node.refused.length
+          const result = topic === 'status' ? node.receiveStatus(bytes, from) : node.receiveRefusals(bytes, from)
+          assert.deepEqual(plain(await result), { kind, code })
+          assert.equal(node.curve.recoveries - recoveriesBefore, recoveries, 'recoveries')
+          assert.equal(node.refused.length, refusedBefore)
+          assert.ok(node.counters.count('gp_messages_received_total', { topic, verdict: kind, code }) >= 1)
+        })
+      }
+    })
+  }
+})
+
+describe('wasDroppedUnvalidated', () => {
+  it('returns true only for messages that were dropped before validation and should be validated when another peer sends them', () => {
+    const notValidated = [...IGNORE_CODES.map(ignore), ...REJECT_CODES.map(reject)].filter(wasDroppedUnvalidated)
+    assert.deepEqual(notValidated.map(plain), [ignore('flood'), ignore('overload'), ignore('budget')])
+    assert.equal(wasDroppedUnvalidated({ kind: 'accept' }), false)
+  })
+})
+
+describe('the valid message used in these cases', () => {
+  it('is accepted on the prices topic', async () => {
+    const node = createTestInbox()
+    assert.deepEqual(await node.receive(valid), { kind: 'accept' })
+    assert.equal(ALLOWED.includes(UNLISTED_SIGNER), false)
+  })
+
+  it('is accepted on the status and refusals topics', async () => {
+    const node = createTestNotices()
+    await node.receive(REFUSED)
+    assert.deepEqual(await node.receiveStatus(VALID_STATUS), { kind: 'accept' })
+    assert.deepEqual(await node.receiveRefusals(VALID_REFUSALS), { kind: 'accept' })
+  })
+})

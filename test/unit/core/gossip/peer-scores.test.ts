@@ -1,0 +1,166 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { createTestScores } from '../../../helpers/core/test-scores.ts'
+
+const MINUTE_MS = 60_000
+const SCARCE = { capacity: 10, refillPerSecond: 0.001 }
+const SMALL = { bytes: 100, isShared: true }
+const GRAVE = { code: 'high-s', severity: 'grave' } as const
+const MILD = { code: 'bad-round', severity: 'mild' } as const
+
+const times = (count: number, act: (index: number) => void): void => {
+  for (let index = 0; index < count; index++) act(index)
+}
+
+describe('PeerScores: flooding peers', () => {
+  it('bans only the peer that exceeds the message limit', () => {
+    const { scores, hungUp, signerPeers, counters, logger } = createTestScores({}, { messages: SCARCE })
+    for (const peer of ['honest', 'flooder']) signerPeers.add(peer)
+    times(10, () => assert.equal(scores.admitsMessage('flooder', SMALL), true))
+    assert.equal(scores.admitsMessage('flooder', SMALL), false)
+    assert.deepEqual([scores.isBanned('flooder'), scores.admitsConnection('flooder')], [true, false])
+    assert.ok(scores.getScore('flooder') < -80)
+    assert.deepEqual(hungUp, ['flooder'])
+    assert.equal(counters.count('gp_peers_expelled_total', { reason: 'flood' }), 1)
+    assert.match(logger.at('warn').join('\n'), /^.* flooder .*10 min\b.*$/)
+    assert.equal(scores.admitsMessage('honest', SMALL), true)
+  })
+
+  it('counts a long message once for each 8 KiB', () => {
+    const { scores } = createTestScores({}, { messages: SCARCE })
+    assert.equal(scores.admitsMessage('flooder', { bytes: 65_536, isShared: true }), true)
+    assert.equal(scores.admitsMessage('flooder', { bytes: 16_385, isShared: true }), false)
+    assert.equal(scores.isBanned('flooder'), true)
+  })
+
+  it('bans a peer for too many refused requests or too many wasted signatures', () => {
+    const { scores, counters } = createTestScores({}, { wastedSignatures: SCARCE })
+    times(128, () => scores.penalizeRequest('curious'))
+    times(10, () => scores.createSender('wasteful').recordWastedSignature())
+    assert.deepEqual([scores.isBanned('curious'), scores.isBanned('wasteful')], [false, false])
+    scores.penalizeRequest('curious')
+    scores.createSender('wasteful').recordWastedSignature()
+    assert.equal(counters.count('gp_peers_expelled_total', { reason: 'flood' }), 1)
+    assert.equal(counters.count('gp_peers_expelled_total', { reason: 'waste' }), 1)
+  })
+})
+
+describe('PeerScores: invalid messages', () => {
+  it('bans a peer on the fifth grave or eleventh mild violation within a few minutes', async () => {
+    const { scores, hungUp, clock } = createTestScores()
+    times(4, () => scores.penalize('faulty', GRAVE))
+    times(10, () => scores.penalize('outdated', MILD))
+    times(4, () => scores.penalize('careless', GRAVE))
+    assert.deepEqual(hungUp, [])
+    scores.penalize('faulty', GRAVE)
+    scores.penalize('outdated', MILD)
+    assert.deepEqual(hungUp, ['faulty', 'outdated'])
+    await clock.advance(10 * MINUTE_MS)
+    times(4, () => scores.penalize('careless', GRAVE))
+    assert.equal(scores.isBanned('careless'), false)
+  })
+
+  it('doubles the ban duration each time, up to four hours', () => {
+    const { scores, clock } = createTestScores()
+    const minutes: number[] = []
+    times(7, () => {
+      times(5, () => scores.penalize('faulty', GRAVE))
+      let minute = 0
+      for (; scores.isBanned('faulty'); minute++) clock.compute(MINUTE_MS)
+      minutes.push(minute)
+    })
+    assert.deepEqual(minutes, [10, 20, 40, 80, 160, 240, 240])
+  })
+
+  it('limits log messages when many new peer IDs are banned', async () => {
+    const { scores, clock, logger } = createTestScores()
+    times(50, (index) => times(5, () => scores.penalize(`peer ${index}`, GRAVE)))
+    await clock.advance(10_000)
+    times(5, () => scores.penalize('last', GRAVE))
+    const [first = '', last = '', ...others] = logger.at('warn')
+    assert.match(first, /peer 0 .* high-s$/)
+    assert.match(last, / last .* high-s; 49 /)
+    assert.deepEqual(others, [])
+  })
+})
+
+describe('PeerScores: unknown peers', () => {
+  it('share the message limit of a single peer, except for messages that are not shared', () => {
+    const { scores, signerPeers, hungUp } = createTestScores({}, { messages: SCARCE })
+    signerPeers.add('honest')
+    let admitted = 0
+    times(100, (peer) => (admitted += Number(scores.admitsMessage(`peer ${peer}`, SMALL))))
+    assert.equal(admitted, 10)
+    assert.deepEqual(hungUp, [])
+    assert.equal(scores.admitsMessage('honest', SMALL), true)
+    assert.equal(scores.admitsMessage('newcomer', { ...SMALL, isShared: false }), true)
+  })
+
+  it("share 20% of a CPU core for signature verification, while signers' peers have no limit", async () => {
+    const { scores, signerPeers, clock } = createTestScores()
+    signerPeers.add('honest')
+    const start = clock.now().monoMs
+    let spentMs = 0
+    for (let peer = 0; clock.now().monoMs - start < 2 * MINUTE_MS; peer++) {
+      const { budget } = scores.createSender(`peer ${peer}`)
+      if (budget?.hasTime() === true) {
+        budget.spend(() => clock.compute(3))
+        spentMs += 3
+      } else await clock.advance(10)
+    }
+    const share = spentMs / (clock.now().monoMs - start)
+    assert.ok(share > 0.18 && share < 0.21, String(share))
+    assert.equal(scores.createSender('honest').budget, undefined)
+  })
+
+  it('are admitted immediately at network start, and at a limited rate while peers are being banned', async () => {
+    const { scores, clock, signerPeers } = createTestScores()
+    signerPeers.add('honest')
+    times(60, (peer) => assert.equal(scores.admitsConnection(`node ${peer}`), true))
+    await clock.advance(MINUTE_MS)
+    let admitted = 0
+    for (let second = 0; second < 600; second++) {
+      for (let peer = 0; peer < 10; peer++) {
+        const id = `peer ${second} ${peer}`
+        if (!scores.admitsConnection(id)) continue
+        admitted += 1
+        times(5, () => scores.penalize(id, GRAVE))
+      }
+      assert.equal(scores.admitsConnection('honest'), true)
+      await clock.advance(1_000)
+    }
+    assert.ok(admitted > 50 && admitted < 160, `${admitted} were admitted`)
+  })
+
+  it('cannot use the connection slots reserved for current and former signer peers', () => {
+    const { scores, connected, signerPeers, formerPeers } = createTestScores()
+    times(200, (peer) => connected.push(`peer ${peer}`))
+    signerPeers.add('honest')
+    formerPeers.add('back again')
+    const admits = (peer: string): boolean => scores.admitsConnection(peer)
+    assert.deepEqual([admits('one more'), admits('honest'), admits('back again')], [false, true, true])
+    connected.splice(0, 1, 'honest')
+    assert.equal(admits('one more'), true)
+  })
+})
+
+describe('PeerScores: signers', () => {
+  it('accumulates penalties across all peer IDs of one signer', () => {
+    let current = ''
+    const { scores, hungUp } = createTestScores({ getPeerSigners: (peerId) => (peerId === current ? ['signer'] : []) })
+    times(5, (index) => {
+      current = `peer ${index}`
+      scores.penalize(current, GRAVE)
+    })
+    assert.deepEqual(hungUp, ['peer 4'])
+  })
+
+  it('does not ban a peer for the penalties of another signer that claims the same peer ID', () => {
+    const { scores, hungUp } = createTestScores({
+      getPeerSigners: (peerId) => (peerId === 'faulty' ? ['faulty signer'] : ['faulty signer', 'honest signer']),
+    })
+    times(5, () => scores.penalize('faulty', GRAVE))
+    times(4, () => scores.penalize('honest', MILD))
+    assert.deepEqual(hungUp, ['faulty'])
+  })
+})

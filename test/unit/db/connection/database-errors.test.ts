@@ -1,0 +1,134 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { DatabaseError } from 'pg'
+import { toUnavailableError } from '../../../../src/db/connection/database-errors.ts'
+import { describeDatabase } from '../../../../src/db/connection/database-target.ts'
+import { isRowError } from '../../../../src/db/write/row-errors.ts'
+
+const DATABASE = 'postgres://postgres:s3cret@db.example/prices'
+
+function databaseError(code: string, message = 'an error message'): DatabaseError {
+  const error = new DatabaseError(message, message.length, 'error')
+  error.code = code
+  return error
+}
+
+function systemError(code: string, message = `connect ${code} 127.0.0.1:5432`): Error {
+  return Object.assign(new Error(message), { code })
+}
+
+describe('a database or connection error', () => {
+  const CASES: readonly (readonly [what: string, error: unknown, code: string, message: RegExp])[] = [
+    ['a wrong password', databaseError('28P01'), 'wrong-password', /correct GP_DATABASEURL/],
+    ['no entry in pg_hba.conf', databaseError('28000'), 'wrong-password', /correct GP_DATABASEURL/],
+    ['a missing password', new Error('SASL: SCRAM-SERVER-FIRST-MESSAGE: …'), 'wrong-password', /GP_DATABASEURL/],
+    [
+      'a pooler that refuses a password',
+      databaseError('08P01', 'SASL authentication failed'),
+      'wrong-password',
+      /correct/,
+    ],
+    [
+      'a pooler without the database',
+      databaseError('08P01', 'database "x" does not exist'),
+      'no-database',
+      /create it/,
+    ],
+    [
+      'a pooler without free connections',
+      databaseError('08P01', 'no more connections allowed (max_client_conn)'),
+      'other',
+      /\(no more .*max_client_conn/,
+    ],
+    [
+      'the connection limit of a role',
+      databaseError('53300', 'too many connections for role "writer"'),
+      'other',
+      /role "writer".* CONNECTION LIMIT of the role/,
+    ],
+    [
+      'the connection limit of a database',
+      databaseError('53300', 'too many connections for database "prices"'),
+      'other',
+      /database "prices".* CONNECTION LIMIT/,
+    ],
+    [
+      'a parameter that a pooler does not support',
+      databaseError('08P01', 'unsupported startup parameter: options'),
+      'other',
+      /\(unsupported startup parameter: options\): remove it from GP_DATABASEURL/,
+    ],
+    ['a server that requires TLS', databaseError('28000', 'connection is insecure'), 'other', /set sslmode=require/],
+    [
+      'a server without a matching pg_hba.conf rule',
+      databaseError('28000', 'no pg_hba.conf entry for x'),
+      'wrong-password',
+      /pg_hba\.conf/,
+    ],
+    [
+      'a missing database',
+      databaseError('3D000'),
+      'no-database',
+      /There is no database postgres@db\.example:5432\/prices: create it/,
+    ],
+    ['a missing permission', databaseError('42501'), 'no-permission', /grant it SELECT and INSERT/],
+    ['a missing table', databaseError('42P01'), 'not-migrated', /`gossip-price migrate`/],
+    ['a table of another program', databaseError('42P07'), 'foreign-table', /CREATE DATABASE/],
+    ['a missing column', databaseError('42703'), 'not-migrated', /`npm run migrate`/],
+    [
+      'a refused connection',
+      systemError('ECONNREFUSED'),
+      'unreachable',
+      /\(connect ECONNREFUSED 127\.0\.0\.1:5432\): start Postgres/,
+    ],
+    ['refused connections to several addresses', systemError('ECONNREFUSED', ''), 'unreachable', /\(ECONNREFUSED\)/],
+    ['a host name without an address', systemError('ENOTFOUND'), 'unreachable', /cannot be reached/],
+    [
+      'a connection timeout',
+      new Error('Connection terminated due to connection timeout'),
+      'unreachable',
+      /^(?!.*start Postgres).*does not answer in time/,
+    ],
+    ['a broken connection', new Error('Connection terminated unexpectedly'), 'unreachable', /cannot be reached/],
+    ['a query timeout', new Error('Query read timeout'), 'unreachable', /does not answer in time/],
+    ['a server that is shutting down', databaseError('57P01'), 'unreachable', /cannot be reached/],
+    ['a server that is starting', databaseError('57P03'), 'unreachable', /cannot be reached/],
+    ['a standby', databaseError('25006'), 'other', /read-only: let GP_DATABASEURL name the primary/],
+    ['a full disk', databaseError('53100'), 'other', /make room/],
+    ['too many clients', databaseError('53300', 'sorry, too many clients already'), 'other', /max_connections/],
+    ['any other database error', databaseError('XX000'), 'other', /look into the log of Postgres/],
+    ['a thrown value that is not an Error', 'a text', 'other', /look into the log of Postgres/],
+  ]
+  for (const [what, error, code, message] of CASES) {
+    it(`is reported with its remedy: ${what}`, () => {
+      const unavailable = toUnavailableError(error, DATABASE)
+      assert.equal(unavailable.code, code)
+      assert.match(unavailable.message, message)
+      assert.equal(unavailable.cause, error)
+    })
+  }
+
+  it('is not wrapped twice', () => {
+    const once = toUnavailableError(databaseError('3D000'), DATABASE)
+    assert.equal(toUnavailableError(once, DATABASE), once)
+  })
+
+  it('is attributed to a row only for SQLSTATE classes 22 and 23, unless a trigger raised it', () => {
+    for (const code of ['22001', '22P02', '23505', '23514']) assert.ok(isRowError(databaseError(code)), code)
+    for (const code of ['40P01', '42P01', '53100', '08006', '02200']) assert.ok(!isRowError(databaseError(code)), code)
+    assert.ok(!isRowError(systemError('23505')))
+  })
+})
+
+describe('the description of a database', () => {
+  it('contains user, host, port and database, but never the password', () => {
+    assert.equal(describeDatabase('postgres://postgres:s3cret@db.example/prices'), 'postgres@db.example:5432/prices')
+    assert.equal(describeDatabase('postgresql://a%20b:s3cret@127.0.0.1:5431/x?sslmode=disable'), 'a b@127.0.0.1:5431/x')
+    assert.equal(describeDatabase('postgres://db.example/prices?user=a&password=s3cret'), 'a@db.example:5432/prices')
+  })
+
+  it('is generic when the URL cannot be parsed, since it might contain a password', () => {
+    assert.equal(describeDatabase('postgres://u:s3cret@[/prices'), 'the database of GP_DATABASEURL')
+    assert.equal(describeDatabase('postgres://u:s3/cret@host/prices'), 'the database of GP_DATABASEURL')
+  })
+})

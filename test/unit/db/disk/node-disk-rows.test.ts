@@ -1,0 +1,283 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, it } from 'node:test'
+import type { PendingRowChanges } from '../../../../src/core/consensus/pending-rows.ts'
+import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
+import { Signer, type SignResult } from '../../../../src/core/consensus/signer.ts'
+import { SqliteDatabase } from '../../../../src/db/disk/sqlite.ts'
+import { createLocalSigner } from '../../../../src/keys/typed-data-signer.ts'
+import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
+import { createPendingRowStore, createSigningHistory } from '../../../../src/db/disk/sqlite-attestations.ts'
+import type { Price } from '../../../../src/protocol/price.ts'
+import type { StatementId } from '../../../../src/protocol/statement.ts'
+import { createKeyedHashCurve } from '../../../helpers/keys/keyed-hash-curve.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  alice,
+  attest,
+  bob,
+  carol,
+  dave,
+  round,
+} from '../../../helpers/protocol/statements.ts'
+
+let directory: string
+let disk: NodeDisk
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'node-disk-rows-'))
+  disk = openDisk()
+})
+
+afterEach(() => {
+  disk.close()
+  rmSync(directory, { recursive: true })
+})
+
+function openDisk(): NodeDisk {
+  return new NodeDisk({ clock: new ManualClock(), logger: new RecordingLogger() }, { directory })
+}
+
+function reopen(): NodeDisk {
+  disk.close()
+  disk = openDisk()
+  return disk
+}
+
+function write(changes: Partial<PendingRowChanges>): void {
+  disk.pendingRows.write({ keep: [], release: [], park: new Map(), ...changes })
+}
+
+const later = (rounds: number): PriceRow => priceRow({ observedAt: OBSERVED_AT + rounds * INTERVAL_MS })
+const [first, second, third] = [later(0), later(1), later(2)]
+
+describe('pending rows on disk', () => {
+  it('restores complete rows after a restart, ordered by observation time', () => {
+    const extreme = priceRow({ observedAt: Number.MAX_SAFE_INTEGER, price: (10n ** 36n - 1n) as Price, network: 'b' })
+    write({ keep: [extreme, second, first] })
+    assert.deepEqual(reopen().pendingRows.loadWaiting(), [first, second, extreme])
+  })
+
+  it('updates the signatures and last signature time of a row', () => {
+    write({ keep: [first] })
+    const extended = {
+      attestation: attest(first.attestation.statement, alice, bob, carol, dave),
+      lastSignedAtMs: first.lastSignedAtMs + 5,
+    }
+    write({ keep: [extended] })
+    assert.deepEqual(reopen().pendingRows.loadWaiting(), [extended])
+  })
+
+  it('stores two statements of one slot', () => {
+    const conflicting = priceRow({ price: 1n as Price })
+    write({ keep: [first, conflicting] })
+    assert.equal(disk.pendingRows.loadWaiting().length, 2)
+  })
+
+  it('removes only the released rows', () => {
+    write({ keep: [first, second] })
+    write({ release: [first, third] })
+    assert.deepEqual(reopen().pendingRows.loadWaiting(), [second])
+  })
+
+  it('keeps rejected rows and their reasons separate from waiting rows across a restart', () => {
+    write({ keep: [first, second] })
+    write({ park: new Map([[first.attestation.id, 'price_range']]) })
+    assert.deepEqual(disk.pendingRows.loadWaiting(), [second])
+    assert.equal(reopen().pendingRows.countParked(), 1)
+    disk.close()
+    const database = new SqliteDatabase(join(directory, 'node.sqlite'))
+    const found = { ...database.prepare('SELECT id, parked FROM outbox WHERE parked IS NOT NULL').get() }
+    database.close()
+    assert.deepEqual(found, { id: first.attestation.id, parked: 'price_range' })
+  })
+
+  it('returns rows that release 0.5 parked after a database error, until they are parked again', () => {
+    const reason = 'no partition of relation "price_copies" found for row (SQLSTATE 23514)'
+    write({ keep: [first], park: new Map([[first.attestation.id, reason]]) })
+    assert.deepEqual([reopen().pendingRows.loadWaiting(), disk.pendingRows.countParked()], [[first], 0])
+    write({ park: new Map([[first.attestation.id, 'SQLSTATE 23514: new row violates "price_range"']]) })
+    assert.deepEqual([reopen().pendingRows.loadWaiting(), disk.pendingRows.countParked()], [[], 1])
+  })
+
+  it('parks a row that is stored in the same write', () => {
+    write({ keep: [first], park: new Map([[first.attestation.id, 'price_range']]) })
+    assert.deepEqual([disk.pendingRows.loadWaiting(), disk.pendingRows.countParked()], [[], 1])
+  })
+
+  for (const column of ['signatures', 'price']) {
+    it(`parks a row with an unreadable column and returns the others: ${column}`, () => {
+      write({ keep: [first, second] })
+      disk.close()
+      const database = new SqliteDatabase(join(directory, 'node.sqlite'))
+      database.prepare(`UPDATE outbox SET ${column} = '[["0x1","damage"]]' WHERE id = ?`).run(first.attestation.id)
+      database.close()
+      assert.deepEqual(reopen().pendingRows.loadWaiting(), [second])
+      assert.equal(reopen().pendingRows.countParked(), 1)
+    })
+  }
+
+  it('applies a write completely or not at all', () => {
+    write({ keep: [first] })
+    const impossible = { ...second, lastSignedAtMs: Number.NaN }
+    assert.throws(() => write({ release: [first], keep: [third, impossible] }))
+    assert.deepEqual(disk.pendingRows.loadWaiting(), [first])
+    write({ keep: [second] })
+    assert.deepEqual(reopen().pendingRows.loadWaiting(), [first, second])
+  })
+})
+
+const ids = (rows: readonly PriceRow[]): StatementId[] => rows.map(({ attestation }) => attestation.id)
+
+describe('rows that were written to the database', () => {
+  const all = { network: 'test-network', fromMs: 0, untilMs: Number.MAX_SAFE_INTEGER }
+
+  it('are kept across a restart, in case the database loses them', () => {
+    write({ keep: [second, first, third] })
+    write({ release: [first, second, third] })
+    const { pendingRows } = reopen()
+    assert.deepEqual(pendingRows.loadWaiting(), [])
+    assert.deepEqual(pendingRows.findLost(all, new Set(), 10), [first, second, third])
+    assert.deepEqual(pendingRows.findLost(all, new Set(ids([first])), 1), [second])
+    const time = { ...all, fromMs: OBSERVED_AT + 1, untilMs: OBSERVED_AT + 2 * INTERVAL_MS }
+    assert.deepEqual(pendingRows.findLost(time, new Set(), 10), [second])
+    assert.deepEqual(pendingRows.findLost({ ...all, network: 'other' }, new Set(), 10), [])
+  })
+
+  it('are deleted once a row that was observed two weeks later is stored', () => {
+    const later14 = later((14 * 86_400_000) / INTERVAL_MS + 1)
+    write({ keep: [first, second], release: [first, second] })
+    write({ keep: [later14], release: [later14] })
+    assert.deepEqual(disk.pendingRows.findLost(all, new Set(), 10), [second, later14])
+  })
+
+  it('are skipped if they are corrupt on disk', () => {
+    write({ keep: [first, second], release: [first, second] })
+    disk.close()
+    const database = new SqliteDatabase(join(directory, 'node.sqlite'))
+    database.prepare(`UPDATE written SET signatures = 'damage' WHERE id = ?`).run(first.attestation.id)
+    database.close()
+    assert.deepEqual(reopen().pendingRows.findLost(all, new Set(), 10), [second])
+  })
+
+  it('can be stored in a file created by release 0.3, which that release can still open', () => {
+    write({ keep: [first, second] })
+    disk.close()
+    const database = new SqliteDatabase(join(directory, 'node.sqlite'))
+    database.exec('DROP TABLE written')
+    assert.deepEqual({ ...database.prepare('PRAGMA user_version').get() }, { user_version: 3 })
+    database.close()
+    reopen()
+    write({ release: [first] })
+    assert.deepEqual(disk.pendingRows.loadWaiting(), [second])
+    assert.deepEqual(disk.pendingRows.findLost(all, new Set(), 10), [first])
+  })
+})
+
+const VERSION_1 = `
+  CREATE TABLE memory (signer TEXT PRIMARY KEY, complete_from_ms INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+  CREATE TABLE signed (signer TEXT NOT NULL, network TEXT NOT NULL, pair TEXT NOT NULL, proposer TEXT NOT NULL,
+    round INTEGER NOT NULL, id TEXT NOT NULL, price TEXT NOT NULL, observed_at INTEGER NOT NULL, source TEXT NOT NULL,
+    signatures TEXT NOT NULL, PRIMARY KEY (signer, network, pair, proposer, round)) STRICT, WITHOUT ROWID;
+  CREATE TABLE low_water (signer TEXT NOT NULL, network TEXT NOT NULL, pair TEXT NOT NULL, proposer TEXT NOT NULL,
+    round INTEGER NOT NULL, PRIMARY KEY (signer, network, pair, proposer)) STRICT, WITHOUT ROWID;
+  CREATE TABLE peers (peer_id TEXT PRIMARY KEY, addresses TEXT NOT NULL) STRICT, WITHOUT ROWID;
+  PRAGMA application_id = 0x47506e64; PRAGMA user_version = 1; PRAGMA journal_mode = WAL;`
+
+describe('a database file from a release without pending rows', () => {
+  it('is migrated with all its data', () => {
+    disk.close()
+    rmSync(directory, { recursive: true })
+    directory = mkdtempSync(join(tmpdir(), 'node-disk-rows-'))
+    const old = new SqliteDatabase(join(directory, 'node.sqlite'))
+    const { id, statement: signed } = first.attestation
+    old.exec(VERSION_1)
+    old.exec(`
+      INSERT INTO memory VALUES ('${bob.address}', 77);
+      INSERT INTO signed VALUES ('${bob.address}', '${signed.network}', '${signed.pair}', '${signed.proposer}',
+        ${signed.round}, '${id}', '${signed.price}', ${signed.observedAt}, '${signed.source}', '[]');
+      INSERT INTO low_water VALUES ('${bob.address}', '${signed.network}', '${signed.pair}', '${carol.address}', 5);
+      INSERT INTO peers VALUES ('12D3KooWA', '["/ip4/10.0.0.1/tcp/8000"]');`)
+    old.close()
+
+    for (let start = 1; start <= 2; start++) {
+      disk = openDisk()
+      const history = disk.openSigningHistory(bob.address, { isNew: true })
+      assert.equal(history.completeFromMs, 77)
+      assert.equal(history.findSignedInSlot(signed), id)
+      assert.deepEqual(history.loadSince(signed.network, round(0)), [{ ...first.attestation, signatures: new Map() }])
+      assert.equal(history.getLowWaterMark({ ...signed, proposer: carol.address }), 5)
+      assert.deepEqual(disk.peers.load(), [{ peerId: '12D3KooWA', addresses: ['/ip4/10.0.0.1/tcp/8000'] }])
+      write({ keep: [later(start)] })
+      disk.close()
+    }
+    assert.deepEqual(reopen().pendingRows.loadWaiting(), [second, third])
+  })
+})
+
+/** Returns the database of the node, limited to three additional pages. */
+function nearlyFull(): SqliteDatabase {
+  disk.openSigningHistory(bob.address, { isNew: true })
+  disk.close()
+  const database = new SqliteDatabase(join(directory, 'node.sqlite'))
+  const { page_count: pages } = database.prepare('PRAGMA page_count').get() as { page_count: number }
+  database.exec(`PRAGMA max_page_count = ${pages + 3}`)
+  return database
+}
+
+describe('a full disk', () => {
+  it('rejects further rows, keeps stored ones, and accepts rows again when there is space', () => {
+    const database = nearlyFull()
+    const store = createPendingRowStore(database)
+    const keep = (rounds: number): void => store.write({ keep: [later(rounds)], release: [], park: new Map() })
+    let kept = 0
+    assert.throws(
+      () => {
+        for (; kept < 1_000; kept++) keep(kept)
+      },
+      { code: 'full', message: / \/.* is full, .*GP_DATADIR.*: free some space / },
+    )
+    assert.ok(kept > 0)
+    assert.equal(store.loadWaiting().length, kept)
+    database.exec('PRAGMA max_page_count = 1000000')
+    keep(kept)
+    database.close()
+    assert.deepEqual(
+      reopen().pendingRows.loadWaiting(),
+      Array.from({ length: kept + 1 }, (_, rounds) => later(rounds)),
+    )
+  })
+
+  it('prevents signing, logs an error, and leaves no unsigned statements in the signing history', async () => {
+    const database = nearlyFull()
+    const history = createSigningHistory(database, bob.address)
+    const clock = new ManualClock()
+    const logger = new RecordingLogger()
+    const signer = new Signer(
+      { history, clock, logger },
+      { key: createLocalSigner(createKeyedHashCurve(), bob), intervalMs: INTERVAL_MS },
+    )
+    const sign = async (rounds: number): Promise<SignResult> => {
+      const { attestation } = later(rounds)
+      const answer = signer.sign({ ...attestation, held: attestation.signatures })
+      await clock.advance(0)
+      return answer
+    }
+    let signed = 0
+    let answer = await sign(signed)
+    while ('signature' in answer) answer = await sign(++signed)
+    assert.equal(answer.objection.code, 'disk')
+    assert.match(logger.at('error').join(), /^cannot sign: .*GP_DATADIR/)
+    assert.ok(signed > 0)
+    assert.equal(history.loadSince('test-network', round(0)).length, signed)
+    database.exec('PRAGMA max_page_count = 1000000')
+    assert.ok('signature' in (await sign(signed)))
+    database.close()
+  })
+})

@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
+import { type QuorumChange, getQuorumAt, addQuorumChange } from '../../../../src/db/disk/sqlite-quorums.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
+
+const intervalMs = 600_000
+const ROUND_100 = 100 * intervalMs
+
+function starts(...all: readonly (readonly [minimumSigners: number, round: number])[]): readonly QuorumChange[] {
+  return all.reduce<readonly QuorumChange[]>(
+    (history, [minimumSigners, round]) =>
+      addQuorumChange(history, { minimumSigners, nowMs: round * intervalMs, intervalMs }),
+    [],
+  )
+}
+
+describe('the quorum history', () => {
+  it('applies the first configured quorum to all earlier rounds', () => {
+    assert.equal(getQuorumAt(starts([3, 100], [3, 200]), 0), 3)
+    assert.equal(getQuorumAt([], ROUND_100), 1)
+  })
+
+  it('applies a higher quorum only from the second round after the change', () => {
+    const history = starts([3, 50], [4, 100])
+    const at = (round: number): number => getQuorumAt(history, round * intervalMs)
+    assert.deepEqual([0, 99, 100, 101, 102, 500].map(at), [3, 3, 3, 3, 4, 4])
+  })
+
+  it('applies a lower quorum from two rounds before the change', () => {
+    const history = starts([4, 50], [3, 100])
+    const at = (round: number): number => getQuorumAt(history, round * intervalMs)
+    assert.deepEqual([0, 97, 98, 100, 500].map(at), [4, 4, 3, 3, 3])
+  })
+
+  it('discards a change that was reverted before it took effect', () => {
+    assert.deepEqual(starts([3, 50], [4, 100], [3, 101]), [{ fromMs: 0, minimumSigners: 3 }])
+    assert.deepEqual(
+      starts([3, 50], [4, 100], [5, 200]).map(({ minimumSigners }) => minimumSigners),
+      [3, 4, 5],
+    )
+  })
+
+  it('is stored on disk separately for each network', async (t) => {
+    const directory = await temporaryDirectory(t)
+    const open = (): NodeDisk =>
+      new NodeDisk({ clock: new ManualClock(), logger: new RecordingLogger() }, { directory })
+    const disk = open()
+    assert.deepEqual(disk.quorums.load('a'), [])
+    disk.quorums.replace('a', starts([3, 50]))
+    disk.quorums.replace('b', starts([2, 50]))
+    disk.quorums.replace('a', starts([3, 50], [4, 100]))
+    disk.close()
+    const again = open()
+    assert.deepEqual(again.quorums.load('a'), starts([3, 50], [4, 100]))
+    assert.deepEqual(again.quorums.load('b'), starts([2, 50]))
+    again.close()
+  })
+})

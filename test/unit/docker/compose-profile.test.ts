@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict'
+import { type ChildProcessByStdio, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import type { Readable } from 'node:stream'
+import { describe, it, type TestContext } from 'node:test'
+import { defer } from '../../helpers/defer.ts'
+import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
+
+const SCRIPT = new URL('../../../docker/compose.sh', import.meta.url)
+
+/** Replaces the program: prints its command and variables; all commands but `keys` then run until they are stopped. */
+const PROGRAM = `#!/bin/sh
+echo "$1 \${GP_NETWORK:-} \${GP_SOURCE:-} \${GP_PRICEURL:-}"
+[ "$1" = keys ] || exec sleep 60
+`
+const SIMULATED = 'simulated http://simulated-prices:8080/v2/exchange-rates'
+
+interface Container {
+  /** The first line that the program prints. */
+  readonly line: Promise<string>
+  readonly ended: Promise<number | NodeJS.Signals | null>
+}
+
+/** Runs docker/compose.sh as containers of one cluster do, with volume and program in a directory of the test. */
+async function cluster(t: TestContext): Promise<(command: string, env?: NodeJS.ProcessEnv) => Container> {
+  const directory = await temporaryDirectory(t)
+  const [script, program, volume] = [join(directory, 'run'), join(directory, 'program'), join(directory, 'signers')]
+  await mkdir(volume)
+  await writeFile(program, PROGRAM, { mode: 0o755 })
+  const text = (await readFile(SCRIPT, 'utf8'))
+    .replaceAll('/signers/', `${volume}/`)
+    .replaceAll('/app/entrypoint.sh', program)
+    .replaceAll(/sleep \d+/g, 'sleep 0.1')
+  await writeFile(script, text)
+  return (command, env) => {
+    const options = { env: { PATH: process.env['PATH'], ...env }, detached: true }
+    const child = spawn('/bin/sh', [script, command], { ...options, stdio: ['ignore', 'pipe', 'inherit'] })
+    defer(t, () => endGroup(child))
+    const line = once(createInterface(child.stdout), 'line').then(([first]) => String(first))
+    const ended = once(child, 'exit').then(() => child.exitCode ?? child.signalCode)
+    return { line, ended }
+  }
+}
+
+/** Ends the whole process group, as a container does when its first process exits. */
+function endGroup({ pid = 0 }: ChildProcessByStdio<null, Readable, null>): void {
+  try {
+    process.kill(-pid, 'SIGKILL')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
+  }
+}
+
+describe('the simulate profile of Docker Compose', () => {
+  it('applies to all nodes, including running ones, until Compose is started without it', async (t) => {
+    const run = await cluster(t)
+    const own = { GP_NETWORK: 'mine', GP_PRICEURL: 'http://127.0.0.1:1' }
+    assert.equal(await run('keys').ended, 0)
+    const real = run('node', own)
+    assert.equal(await real.line, 'node mine  http://127.0.0.1:1')
+
+    assert.equal(await run('ask-to-simulate').ended, 0)
+    assert.equal(await run('keys').ended, 0)
+    assert.equal(await real.ended, 'SIGTERM')
+    const simulated = run('node', own)
+    assert.equal(await simulated.line, 'node mine-simulated simulated http://127.0.0.1:1')
+    assert.equal(await run('node', { GP_NETWORK: 'mine-simulated' }).line, `node mine-simulated ${SIMULATED}`)
+
+    assert.equal(await run('keys').ended, 0)
+    assert.equal(await simulated.ended, 'SIGTERM')
+    assert.equal(await run('node').line, 'node   ')
+  })
+
+  it('starts the simulated price server, which stops when Compose is started without the profile', async (t) => {
+    const run = await cluster(t)
+    const events: string[] = []
+    const server = run('simulate-prices')
+    const served = server.line.then(() => events.push('served'))
+    await run('keys').ended
+    await run('ask-to-simulate').ended
+    events.push('asked')
+    await run('keys').ended
+    await served
+    assert.deepEqual(events, ['asked', 'served'])
+    await run('keys').ended
+    assert.equal(await server.ended, 'SIGTERM')
+  })
+})

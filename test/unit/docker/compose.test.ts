@@ -1,0 +1,123 @@
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { describe, it } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { parse } from 'yaml'
+import { VARIABLE_NAMES } from '../../../src/config/variables.ts'
+import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
+
+const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
+
+interface Service {
+  readonly image: string
+  readonly build?: string
+  readonly pull_policy?: string
+  readonly environment?: Readonly<Record<string, string | null>>
+  readonly env_file?: readonly string[]
+  readonly volumes?: readonly string[]
+  readonly healthcheck?: { readonly test?: string | readonly string[] }
+  readonly depends_on?: Readonly<Record<string, { readonly condition: string; readonly required?: boolean }>>
+}
+
+const textOf = (path: string): string => readFileSync(`${ROOT}${path}`, 'utf8')
+const { services } = parse(textOf('docker-compose.yaml'), { merge: true }) as {
+  readonly services: Readonly<Record<string, Service>>
+}
+const serviceOf = (name: string): Service => services[name] ?? assert.fail(`there is no service ${name}`)
+const ownImage = Object.keys(services).filter((name) => serviceOf(name).image.startsWith('gossip-price'))
+const SIGNERS = ['node1', 'node2', 'node3', 'node4']
+
+/** Variables that must differ between nodes, or whose value the health checks depend on. */
+const NOT_FOR_ALL = new Set([
+  'GP_JOIN',
+  'GP_PRIVATEKEY',
+  'GP_KEYFILE',
+  'GP_KEYPASSWORDFILE',
+  'GP_REMOTESIGNER',
+  'GP_REMOTESIGNERADDRESS',
+  'GP_REMOTESIGNERCERTFILE',
+  'GP_HTTPADDR',
+  'GP_ANNOUNCEADDR',
+])
+
+/** The services that always run before this one. */
+function requiredBy(name: string): readonly string[] {
+  const dependencies = Object.entries(serviceOf(name).depends_on ?? {})
+  const required = dependencies.filter(([, { required: isRequired }]) => isRequired !== false).map(([other]) => other)
+  return [...required, ...required.flatMap(requiredBy)]
+}
+
+describe('docker-compose.yaml', () => {
+  it('forwards or sets every variable for the signing nodes', () => {
+    const expected = VARIABLE_NAMES.filter((name) => !NOT_FOR_ALL.has(name) && name !== 'GP_BOOTSTRAP')
+    for (const node of SIGNERS) {
+      const { environment = {} } = serviceOf(node)
+      assert.deepEqual(
+        expected.filter((name) => !(name in environment)),
+        [],
+        node,
+      )
+    }
+  })
+
+  it('passes the generated signer set to the bootstrap node', () => {
+    const { environment, volumes, depends_on: dependsOn } = serviceOf('bootstrap')
+    assert.equal(environment?.['GP_SIGNERS'], '${GP_SIGNERS:-@/signers/signers.txt}')
+    assert.ok(volumes?.includes('signers:/signers:ro'))
+    assert.equal(dependsOn?.['keys']?.condition, 'service_completed_successfully')
+  })
+
+  it('uses no unknown variable', () => {
+    const named = Object.values(services).flatMap(({ environment = {} }) => Object.keys(environment))
+    const unknown = named.filter((name) => name.startsWith('GP_') && !VARIABLE_NAMES.includes(name))
+    assert.deepEqual(unknown, [])
+  })
+
+  it('builds the image in one service, which the other services use without pulling', () => {
+    const builders = Object.keys(services).filter((name) => serviceOf(name).build !== undefined)
+    assert.deepEqual(builders, ['keys'])
+    for (const name of ownImage) {
+      const { image, pull_policy: pullPolicy } = serviceOf(name)
+      assert.deepEqual([image, pullPolicy], [serviceOf('keys').image, 'never'], name)
+      // The services that run before `keys` cannot depend on it.
+      if (name !== 'keys' && name !== 'simulate') assert.ok(requiredBy(name).includes('keys'), name)
+    }
+  })
+
+  it('keeps the bundled Postgres password out of the URL, and does not use it for a database set by GP_DATABASEURL', () => {
+    const clients = ownImage.filter((name) => 'GP_DATABASEURL' in (serviceOf(name).environment ?? {}))
+    assert.deepEqual(clients, ['migrate', ...SIGNERS])
+    for (const name of clients) {
+      const { environment, env_file: files } = serviceOf(name)
+      const url = '${GP_DATABASEURL:-postgres://postgres@postgres:5432/prices}'
+      assert.equal(environment?.['GP_DATABASEURL'], url, name)
+      assert.deepEqual(files, ['docker/${GP_DATABASEURL:+other-}database.env'], name)
+    }
+    assert.match(textOf('docker/database.env'), /^PGPASSWORD=\$\{POSTGRES_PASSWORD:-prices\}$/m)
+    assert.doesNotMatch(textOf('docker/other-database.env'), /POSTGRES_PASSWORD/)
+  })
+
+  it('does not pass COMPOSE_PROFILES to services, since --profile does not set it', () => {
+    for (const { environment = {} } of Object.values(services)) assert.ok(!('COMPOSE_PROFILES' in environment))
+  })
+
+  it('reports the simulated price server as healthy while simulation is off', async (t) => {
+    const volume = await temporaryDirectory(t)
+    const command = String(serviceOf('simulated-prices').healthcheck?.test)
+    // The server is not running, so its health check is replaced by a failing one.
+    const check = command.replace('/signers', volume).replace('/app/health.sh', 'false')
+    assert.equal(spawnSync('/bin/sh', ['-c', check]).status, 0)
+    await writeFile(`${volume}/simulated`, '')
+    assert.equal(spawnSync('/bin/sh', ['-c', check]).status, 1)
+  })
+
+  const hasCompose = spawnSync('docker', ['compose', 'version']).status === 0
+  it('is accepted by Docker Compose', { skip: !hasCompose && 'docker compose is not installed' }, () => {
+    for (const profiles of [[], ['--profile', 'simulate'], ['--profile', '*']]) {
+      const { status, stderr } = spawnSync('docker', ['compose', ...profiles, 'config', '--quiet'], { cwd: ROOT })
+      assert.equal(status, 0, String(stderr))
+    }
+  })
+})

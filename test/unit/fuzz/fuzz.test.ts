@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { fuzz } from '../../../fuzz/run.ts'
+import { type Target, bytesOf, rule } from '../../../fuzz/target.ts'
+import { TARGETS } from '../../../fuzz/targets.ts'
+
+describe('decoders do not throw, violate a rule or exceed the time limit', () => {
+  for (const target of TARGETS) {
+    it(target.name, async () => {
+      const { outcomes, failure } = await fuzz(target, { seed: 1, numRuns: 200 })
+      assert.equal(failure, undefined)
+      assert.ok(outcomes.size > 1, 'all inputs had the same outcome')
+    })
+  }
+})
+
+describe('fuzzing finds', () => {
+  it('a violated rule, and reproduces it', async () => {
+    const target = flawed(() => (input) => {
+      rule(!input.includes(0x2e) || input.length % 7 !== 0, 'a planted rule')
+      return 'read'
+    })
+    const { failure = '' } = await fuzz(target, { seed: 7, numRuns: 10_000 })
+    const path = /path: "([\d:]+)"/.exec(failure)?.[1]
+    assert.ok(path, failure)
+    const again = await fuzz(target, { seed: 7, path, numRuns: 1 })
+    assert.match(again.failure ?? '', /failed after 1 tests[^]*a planted rule/)
+  })
+
+  it('a slow input', async () => {
+    const target = flawed(() => () => {
+      const untilMs = performance.now() + 5
+      while (performance.now() < untilMs);
+      return 'read'
+    })
+    assert.match((await fuzz(target, { seed: 7, numRuns: 1, longestMs: 2 })).failure ?? '', /it took \d+ ms/)
+  })
+})
+
+function flawed(open: Target['open']): Target {
+  return { name: 'flawed', about: 'a decoder with a bug', form: 'text', seeds: () => [bytesOf('3021.455')], open }
+}

@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { noopMetrics } from '../../../src/lib/measurements.ts'
+import { createSync } from '../../../src/node/sync.ts'
+import { NodeDirectory } from '../../../src/p2p/notices/node-directory.ts'
+import { IncompatiblePeers } from '../../../src/core/gossip/incompatible-peers.ts'
+import { SignatureVerifier } from '../../../src/core/gossip/signature-verifier.ts'
+import { CONNECT_JITTER_MS } from '../../../src/p2p/sync/peer-sync.ts'
+import type { RequestHandler } from '../../../src/p2p/sync/request-streams.ts'
+import { encodeSyncRequest } from '../../../src/p2p/sync/sync-messages.ts'
+import type { UtcDay } from '../../../src/protocol/history.ts'
+import { createFixedConstants } from '../../../src/protocol/network.ts'
+import { createSignerSet } from '../../../src/protocol/signer-set.ts'
+import { createKeyedHashCurve } from '../../helpers/keys/keyed-hash-curve.ts'
+import { CONSTANTS, answerIn, createTestSync } from '../../helpers/p2p/test-sync.ts'
+
+const DAYS = encodeSyncRequest({ kind: 'days', range: { fromDay: 0 as UtcDay, untilMs: 1 } }, CONSTANTS)
+
+/** Creates a node with one peer and returns how it responds to a history request and whether it sends one. */
+async function nodeOf({ open, historyMs }: { readonly open: boolean; readonly historyMs: number }) {
+  const { engine, clock, counters, logger, scores, inbox, streams, table } = createTestSync()
+  const constants = open ? { ...CONSTANTS, signers: createSignerSet([]) } : CONSTANTS
+  const serving: RequestHandler[] = []
+  const components = { ...noopMetrics, clock, random: () => 0, counters, logger, onFatal: assert.fail }
+  const verifier = new SignatureVerifier({ curve: createKeyedHashCurve(), yieldToEventLoop: () => Promise.resolve() })
+  const syncer = createSync(
+    { ...components, verifier, constants: createFixedConstants(constants) },
+    {
+      writer: table,
+      table: { name: 'a database', history: table },
+      streams: Object.assign(streams, {
+        serve: (answer: RequestHandler) => serving.push(answer),
+      }),
+      pool: engine.pool,
+      network: {
+        scores,
+        incompatiblePeers: new IncompatiblePeers({ clock, logger, peers: () => [], scores }, constants),
+        directory: new NodeDirectory({ clock }, { open }),
+      },
+      inbox,
+    },
+    { syncIntervalMs: 20_000, historyMs },
+  )
+  const bytes = await serving[0]?.(DAYS, 'peer')
+  streams.connectLiar('peer', () => undefined)
+  syncer.start()
+  await clock.advance(CONNECT_JITTER_MS)
+  await syncer.stop()
+  const [first] = streams.asked
+  return {
+    answered: bytes && answerIn(bytes).kind,
+    asksForHistory: first?.question.kind === 'summary' && first.question.range !== undefined,
+    logLines: logger.at('info').filter((line) => line.includes('GP_HISTORY')).length,
+  }
+}
+
+describe('history sync of a node', () => {
+  it('serves and requests history by default', async () => {
+    assert.deepEqual(await nodeOf({ open: false, historyMs: Infinity }), {
+      answered: 'days',
+      asksForHistory: true,
+      logLines: 0,
+    })
+  })
+
+  it('neither serves nor requests history if it is disabled', async () => {
+    assert.deepEqual(await nodeOf({ open: false, historyMs: 0 }), {
+      answered: 'refused',
+      asksForHistory: false,
+      logLines: 0,
+    })
+  })
+
+  it('neither serves nor requests history in an open network, and logs this if GP_HISTORY is set', async () => {
+    const disabled = { answered: 'refused', asksForHistory: false, logLines: 0 }
+    assert.deepEqual(await nodeOf({ open: true, historyMs: Infinity }), disabled)
+    assert.deepEqual(await nodeOf({ open: true, historyMs: 86_400_000 }), { ...disabled, logLines: 1 })
+  })
+})

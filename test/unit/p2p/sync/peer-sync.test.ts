@@ -1,0 +1,227 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import {
+  CONNECT_JITTER_MS,
+  PeerSync,
+  type PeerSyncComponents,
+  MAX_CONCURRENT_SESSIONS,
+} from '../../../../src/p2p/sync/peer-sync.ts'
+import type { Hex } from '../../../../src/protocol/hex.ts'
+import { RULES, attestFake } from '../../../helpers/core/test-engine.ts'
+import { ALLOWED } from '../../../helpers/core/test-inbox.ts'
+import { statement } from '../../../helpers/protocol/statements.ts'
+import { type TestSync, committed, createTestSync } from '../../../helpers/p2p/test-sync.ts'
+
+const INTERVAL_MS = 20_000
+const [ONE] = ALLOWED as [(typeof ALLOWED)[number]]
+
+function createPeerSync(
+  here: TestSync,
+  overrides: Partial<PeerSyncComponents> = {},
+  intervalMs = INTERVAL_MS,
+): PeerSync {
+  return new PeerSync(
+    {
+      ...here.pending,
+      streams: here.streams,
+      history: here.history,
+      isBanned: (peerId) => here.scores.isBanned(peerId),
+      clock: here.clock,
+      random: () => 0.5,
+      counters: here.counters,
+      logger: here.logger,
+      ...overrides,
+    },
+    { intervalMs },
+  )
+}
+
+/** Connects peers without any statements. */
+function connectPeers(here: TestSync, ...names: readonly string[]): void {
+  for (const name of names) {
+    const there = createTestSync()
+    here.streams.connect(name, (question) => there.respond(question))
+  }
+}
+
+const askedPeers = ({ streams }: TestSync): string[] => streams.asked.map(({ peerId }) => peerId)
+
+describe('PeerSync', () => {
+  it('sends one request to every peer, whether it connected before or after the start', async () => {
+    const here = createTestSync()
+    connectPeers(here, 'early')
+    const syncer = createPeerSync(here)
+    syncer.start()
+    syncer.start()
+    connectPeers(here, 'late')
+    assert.deepEqual(askedPeers(here), [])
+    await here.clock.advance(CONNECT_JITTER_MS)
+    assert.deepEqual(askedPeers(here), ['early', 'late'])
+    await syncer.stop()
+  })
+
+  it('requests only a summary from a random peer in every interval when nothing is missing', async () => {
+    const here = createTestSync()
+    connectPeers(here, 'one', 'two')
+    let draws = 0
+    const syncer = createPeerSync(here, { random: () => (draws++ % 2 === 0 ? 0.1 : 0.9) })
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS + 3 * RULES.quietPeriodMs)
+    here.streams.asked.splice(0)
+    await here.clock.advance(10 * INTERVAL_MS)
+    assert.ok(here.streams.asked.length >= 9 && here.streams.asked.length <= 11, `${here.streams.asked.length}`)
+    assert.deepEqual(new Set(here.streams.kinds), new Set(['summary']))
+    await syncer.stop()
+  })
+
+  it('randomizes the interval so that nodes started together do not sync at the same time', async () => {
+    const times = [0, 0.999].map((fixed) => {
+      const here = createTestSync()
+      createPeerSync(here, { random: () => fixed }).start()
+      return here.clock.nextInMs
+    })
+    assert.deepEqual(
+      times.map((ms) => Math.round(ms ?? 0)),
+      [18_000, 21_996],
+    )
+  })
+
+  it('syncs pending statements first, then history', async () => {
+    const here = createTestSync()
+    const there = createTestSync()
+    const attestation = attestFake(statement({ proposer: ONE.address }), ...ALLOWED.slice(0, 2))
+    there.engine.handle({ kind: 'received', attestation, reemit: false }, there.clock.now())
+    await there.table.write([{ attestation: committed(10), lastSignedAtMs: 0 }])
+    here.streams.connect('there', (question) => there.respond(question))
+    const syncer = createPeerSync(here)
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS)
+    assert.deepEqual(here.streams.kinds, ['summary', 'pending', 'content', 'days', 'leaves', 'attestations'])
+    assert.equal(here.engine.pool.get(attestation.id)?.toAttestation().signatures.size, 2)
+    assert.deepEqual(here.table.ids, [committed(10).id])
+    assert.equal(here.counters.count('gp_sync_sessions_total', { outcome: 'taken' }), 1)
+    await syncer.stop()
+  })
+
+  it('syncs with a peer again once the round that had just ended when it connected is part of history', async () => {
+    const here = createTestSync()
+    const there = createTestSync()
+    await there.table.write([{ attestation: committed(2), lastSignedAtMs: 0 }])
+    here.streams.connect('there', (question) => there.respond(question))
+    const syncer = createPeerSync(here, {}, Infinity)
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS)
+    assert.deepEqual([askedPeers(here), here.table.ids], [['there'], []])
+    await there.clock.advance(3 * RULES.quietPeriodMs)
+    await here.clock.advance(3 * RULES.quietPeriodMs)
+    assert.deepEqual(here.table.ids, [committed(2).id])
+    await syncer.stop()
+  })
+
+  it('limits the number of concurrent sessions and queues the other peers', async () => {
+    const here = createTestSync()
+    const waiting = Array.from({ length: MAX_CONCURRENT_SESSIONS + 2 }, (_, index) => {
+      const asked = Promise.withResolvers<undefined>()
+      here.streams.connect(`peer ${index}`, () => asked.promise)
+      return asked
+    })
+    const syncer = createPeerSync(here)
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS)
+    assert.equal(here.streams.asked.length, MAX_CONCURRENT_SESSIONS)
+    waiting[0]?.resolve(undefined)
+    await here.clock.settle()
+    assert.equal(here.streams.asked.length, MAX_CONCURRENT_SESSIONS + 1)
+    for (const asked of waiting) asked.resolve(undefined)
+    await here.clock.settle()
+    assert.equal(here.streams.asked.length, waiting.length)
+    await syncer.stop()
+  })
+
+  it('syncs history with three peers at a time, and pending statements with others meanwhile', async () => {
+    const here = createTestSync()
+    for (const name of ['one', 'two', 'three', 'four']) here.streams.connect(name, () => new Promise(() => undefined))
+    const syncer = createPeerSync(here)
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS)
+    const ranges = here.streams.asked.flatMap(({ question }) => (question.kind === 'summary' ? [question.range] : []))
+    assert.deepEqual(
+      ranges.map((range) => range !== undefined),
+      [true, true, true, false],
+    )
+    await syncer.stop()
+  })
+
+  it('does not compare history with a peer that shares its database', async () => {
+    const server: Hex = `0x${'ab'.repeat(16)}`
+    const [here, there] = [createTestSync({ server }), createTestSync({ server })]
+    await there.table.write([{ attestation: committed(10), lastSignedAtMs: 0 }])
+    here.streams.connect('there', (question) => there.respond(question))
+    const syncer = createPeerSync(here)
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS + 3 * INTERVAL_MS)
+    assert.deepEqual(new Set(here.streams.kinds), new Set(['summary']))
+    assert.ok(here.counters.count('gp_sync_history_total', { outcome: 'shared', reason: '' }) > 2)
+    await syncer.stop()
+  })
+
+  it('sends no requests to banned peers, and none to a peer of another network until it reconnects', async () => {
+    const here = createTestSync()
+    connectPeers(here, 'banned')
+    for (let time = 0; time < 5; time++) here.scores.penalize('banned', { code: 'x', severity: 'grave' })
+    here.streams.connectLiar('foreign', () => Uint8Array.of(8, 1, 18, 1, 0x78, 0x1a, 1, 0x78))
+    const syncer = createPeerSync(here)
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS + 5 * INTERVAL_MS)
+    assert.deepEqual(askedPeers(here), ['foreign'])
+    connectPeers(here, 'foreign')
+    await here.clock.advance(CONNECT_JITTER_MS)
+    assert.deepEqual(askedPeers(here), ['foreign', 'foreign'])
+    await syncer.stop()
+  })
+
+  it('logs one warning about received history without a quorum', async () => {
+    const here = createTestSync()
+    for (const [index, name] of ['one', 'two'].entries()) {
+      const there = createTestSync()
+      await there.table.write([{ attestation: committed(10 + index, { signers: 2 }), lastSignedAtMs: 0 }])
+      here.streams.connect(name, (question) => there.respond(question))
+    }
+    let draws = 0
+    const syncer = createPeerSync(here, { random: () => (draws++ % 2 === 0 ? 0.1 : 0.9) })
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS + 10 * INTERVAL_MS)
+    assert.equal(here.logger.at('warn').length, 1)
+    assert.equal(here.streams.kinds.filter((kind) => kind === 'leaves').length, 2)
+    await syncer.stop()
+  })
+
+  it('logs the number of history rows received', async () => {
+    const [here, there] = [createTestSync(), createTestSync()]
+    const rows = Array.from({ length: 600 }, (_, index) => ({ attestation: committed(10 + index), lastSignedAtMs: 0 }))
+    await there.table.write(rows)
+    here.streams.connect('there', (question) => there.respond(question))
+    const syncer = createPeerSync(here)
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS + 50_000)
+    assert.match(here.logger.at('info').join('\n'), /^.* 600 rows .*$/)
+    await syncer.stop()
+  })
+
+  it('releases all timers and sessions on stop, even during a request', async () => {
+    const here = createTestSync()
+    here.streams.connect('silent', () => new Promise(() => undefined))
+    const syncer = createPeerSync(here)
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS)
+    assert.equal(here.streams.asked.length, 1)
+    await syncer.stop()
+    await syncer.stop()
+    syncer.start()
+    assert.equal(here.clock.pending, 0)
+    connectPeers(here, 'late')
+    await here.clock.advance(10 * INTERVAL_MS)
+    assert.equal(here.streams.asked.length, 1)
+    assert.deepEqual(here.logger.at('error'), [])
+  })
+})

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { keccak256 as otherKeccak256 } from 'viem'
+import type * as Keccak from '../../../src/protocol/keccak.ts'
+import * as fc from '../../helpers/fast-check.ts'
+
+const { instantiate } = WebAssembly
+
+/** A module of its own for each name. */
+async function load(name: string): Promise<typeof Keccak.keccak256> {
+  const { keccak256 } = (await import(`../../src/protocol/keccak.ts?${name}`)) as typeof Keccak
+  return keccak256
+}
+
+function compare(keccak256: typeof Keccak.keccak256): void {
+  const data = Uint8Array.from({ length: 410 }, (_, index) => index % 251)
+  for (let length = 0; length <= data.length; length++) {
+    const part = data.subarray(0, length)
+    assert.deepEqual(keccak256(part), otherKeccak256(part, 'bytes'), `${length} bytes`)
+  }
+  const anyBytes = fc.uint8Array({ maxLength: 600, size: 'max' })
+  fc.assert(fc.property(anyBytes, (bytes) => assert.deepEqual(keccak256(bytes), otherKeccak256(bytes, 'bytes'))))
+}
+
+it('keccak256 uses WebAssembly once it is ready', async (t) => {
+  const finish = t.mock.fn<(padding: number) => void>()
+  t.mock.method(WebAssembly, 'instantiate', async (module: WebAssembly.Module) => {
+    const { exports } = await instantiate(module)
+    finish.mock.mockImplementation(exports['Hash_Final'] as (padding: number) => void)
+    return { exports: { ...exports, Hash_Final: finish } }
+  })
+  const keccak256 = await load('allowed')
+  for (; finish.mock.callCount() === 0; await nextTurn()) compare(keccak256)
+  compare(keccak256)
+})
+
+it('keccak256 works where WebAssembly is blocked', async (t) => {
+  const refused = t.mock.method(WebAssembly, 'instantiate', () => Promise.reject(new Error('refused')))
+  const keccak256 = await load('refused')
+  while (refused.mock.callCount() === 0) await nextTurn()
+  compare(keccak256)
+})

@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { DayNumber, DayRules } from '../../../../src/protocol/days/day-record.ts'
+import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import {
+  type TimestampVerifierOptions,
+  verifyRecordTimestamps,
+} from '../../../../src/protocol/timestamps/verify-timestamps.ts'
+import { type Round, listSignatures } from '../../../../src/protocol/statement.ts'
+import { signDay } from '../../../helpers/protocol/signed-days.ts'
+import {
+  INTERVAL_MS,
+  type TestSigner,
+  alice,
+  bob,
+  carol,
+  dave,
+  testCurve,
+} from '../../../helpers/protocol/statements.ts'
+import { WITHOUT_OPENSSL, createAuthority } from '../../../helpers/protocol/timestamp-authority.ts'
+
+function rulesOf(...trusted: readonly TestSigner[]): DayRules {
+  const signers = createSignerSet(trusted.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })))
+  return { network: 'test-network', intervalMs: INTERVAL_MS, at: () => ({ signers, minimumSigners: 3 }) }
+}
+
+describe('verifying timestamps', { skip: WITHOUT_OPENSSL }, () => {
+  it('recovers their signers only once, applies the rules of each call, and yields to the event loop', async (t) => {
+    const authority = await createAuthority(t, { curve: 'P-256' })
+    const records = ([20_000, 20_001] as DayNumber[]).map((day) => {
+      const { id, record, signatures } = signDay(day, [{ pair: 'ETH-USD', round: 1 as Round, ids: [] }])
+      const stamp = authority.stampText(JSON.stringify({ record, signatures: listSignatures(signatures) }))
+      return { day, id, stamp: { ...stamp, historyPath: [] } }
+    })
+    const curve = { ...testCurve }
+    const recover = t.mock.method(curve, 'recover')
+    const takeTurn = t.mock.fn(() => Promise.resolve())
+    const reader: TimestampVerifierOptions = {
+      subtle: crypto.subtle,
+      roots: [authority.root],
+      curve,
+      yieldToEventLoop: takeTurn,
+    }
+    const counting = async (rules: DayRules): Promise<number> =>
+      (await verifyRecordTimestamps(records, rules, reader)).filter(({ stamp }) => stamp !== undefined).length
+
+    assert.equal(await counting(rulesOf(alice, bob, carol)), 2)
+    assert.equal(await counting(rulesOf(alice, bob, dave)), 0)
+    assert.deepEqual([recover.mock.callCount(), takeTurn.mock.callCount()], [6, 4])
+    assert.equal(await counting({ ...rulesOf(alice, bob, carol), network: 'another' }), 0)
+  })
+})

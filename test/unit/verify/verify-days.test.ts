@@ -1,0 +1,22 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { DayNumber } from '../../../src/protocol/days/day-record.ts'
+import type { SignedRecords } from '../../../src/verify/signed-records.ts'
+import { verifyDays } from '../../../src/verify/verify-days.ts'
+
+it('days on which no round starts are not reported as unsigned', async () => {
+  const records: Partial<SignedRecords> = {
+    network: 'test-network',
+    days: [4, 8] as DayNumber[],
+    problems: [],
+    rules: { network: 'test-network', intervalMs: 2 * 86_400_000, at: () => assert.fail('it needs no signers') },
+    readRounds: async () => [],
+  }
+  const days = await verifyDays(records as SignedRecords, {
+    source: { list: async () => [], record: async () => ({}), rows: async () => [] },
+    range: {},
+    changedRows: new Set(),
+    onProblem: () => assert.fail('there are no faults'),
+  })
+  assert.deepEqual(days.unsigned, [6])
+})
