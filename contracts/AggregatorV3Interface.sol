@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.0;
 
-/// @notice The interface of Chainlink's price feeds, which many contracts read.
+/// @notice The interface of Chainlink's price feeds. Many existing contracts read prices through it.
 interface AggregatorV3Interface {
     function decimals() external view returns (uint8);
 

@@ -3,23 +3,23 @@ pragma solidity ^0.8.0;
 
 import {AggregatorV3Interface} from "./AggregatorV3Interface.sol";
 
-/// @title A price feed with the number of decimals that its consumers expect
-/// @notice Has no owner and no storage. Chainlink's feeds in USD have 8 decimals, and some consumers rely on it.
+/// @title Converts a feed's prices to the number of decimals that its consumers expect
+/// @notice Chainlink's USD feeds have 8 decimals, and some consumers rely on that. The adapter has no owner and no storage.
 contract ChainlinkAdapter is AggregatorV3Interface {
     error InvalidDecimals();
     error TooOld(uint256 updatedAt);
-    /// The price has no digit within the decimals of this adapter.
+    /// The price would be rounded down to zero with this adapter's number of decimals.
     error TooSmall();
 
     AggregatorV3Interface public immutable feed;
     uint8 public immutable decimals;
-    /// How old a price can be for functions that do not return its time, in seconds.
+    /// The maximum age of a price, in seconds. It applies only to the functions that don't return a timestamp.
     uint256 public immutable maxAge;
 
     int256 private immutable factor;
     int256 private immutable divisor;
 
-    /// @param decimals_ of the prices of this adapter, at most 36
+    /// @param decimals_ The number of decimals in the prices that this adapter returns, at most 36.
     constructor(AggregatorV3Interface feed_, uint8 decimals_, uint32 maxAgeSeconds) {
         uint8 feedDecimals = feed_.decimals();
         if (decimals_ > 36 || feedDecimals > 36) revert InvalidDecimals();
@@ -54,28 +54,28 @@ contract ChainlinkAdapter is AggregatorV3Interface {
         answer = _scale(answer);
     }
 
-    /// @notice Reverts if the price is older than `maxAge`: it returns no time that consumers could check.
+    /// @notice Reverts if the price is older than `maxAge`, because the caller gets no timestamp to check.
     function latestAnswer() external view returns (int256 answer) {
-        (, answer) = _recent();
+        (, answer) = _freshRound();
         answer = _scale(answer);
     }
 
     /// @notice Reverts if the price is older than `maxAge`, as {latestAnswer} does.
     function latestRound() external view returns (uint256 id) {
-        (id,) = _recent();
+        (id,) = _freshRound();
     }
 
     function latestTimestamp() external view returns (uint256 updatedAt) {
         (,,, updatedAt,) = feed.latestRoundData();
     }
 
-    function _recent() private view returns (uint80 id, int256 answer) {
+    function _freshRound() private view returns (uint80 id, int256 answer) {
         uint256 updatedAt;
         (id, answer,, updatedAt,) = feed.latestRoundData();
         if (updatedAt + maxAge < block.timestamp) revert TooOld(updatedAt);
     }
 
-    /// Further decimals are cut off. An answer of 0 would be a false price.
+    /// Truncates any extra decimals. It reverts if nothing is left, because consumers would mistake 0 for the price.
     function _scale(int256 answer) private view returns (int256 scaled) {
         scaled = answer * factor / divisor;
         if (scaled == 0) revert TooSmall();

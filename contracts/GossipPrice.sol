@@ -2,62 +2,64 @@
 pragma solidity ^0.8.24;
 
 /// @title Verifies prices that a gossip-price network has signed
-/// @notice Needs no storage: any price, new or old, can be verified against any set of signers.
+/// @notice The library is stateless, so it can verify any price, new or old, against any set of signers.
 library GossipPrice {
-    /// A signature in the compact form of ERC-2098: the highest bit of `vs` is v - 27, the others are s.
+    /// A signature in the compact form of ERC-2098: the highest bit of `vs` is v - 27, and the other bits are s.
     struct Signature {
         bytes32 r;
         bytes32 vs;
     }
 
-    /// A price, and why it was that of its round: the signed record of its day contains it. docs/protocol.md describes records.
+    /// A price together with the proof that it was the price of its round. The proof links the price to the record of its day,
+    /// and that record to a signed record, which may belong to a later day. docs/protocol.md describes the records.
     struct PastPrice {
         uint256 price;
         uint256 round;
         uint256 observedAt;
         bytes32 source;
         address proposer;
-        /// All proposals of the round, and the hashes that lead from them to the `prices` of the record.
+        /// The ids of all of the round's signed proposals, ordered by price.
         bytes32[] ids;
+        /// The Merkle path from the round to the `prices` root in the day's record.
         bytes32[] path;
-        /// The rest of the record. Lists are hashed.
+        /// The other fields of the day's record. `closes` is the hash of the record's list.
         uint256 day;
         bytes32 closes;
         bytes32 history;
-        /// The hashes that lead from the record to the `history` of the signed one.
+        /// The Merkle path from the day's record to the `history` root in the signed record.
         bytes32[] historyPath;
-        /// The rest of the signed record. Only its day is read if it is the same one.
+        /// The other fields of the signed record. If `signedDay` equals `day`, the two hashes are ignored.
         uint256 signedDay;
         bytes32 signedPrices;
         bytes32 signedCloses;
         Signature[] signatures;
     }
 
-    /// So many more signers would have to sign the price, or the record of its day.
+    /// The price, or the record of its day, needs `missing` more signatures.
     error TooFewSigners(uint256 missing);
     error InvalidSigners();
-    /// The price is another proposal of its round.
+    /// The price is not the median of its round's proposals.
     error NotPriceOfRound();
 
     bytes32 private constant DOMAIN_TYPE = keccak256("EIP712Domain(string name,string version,bytes32 salt)");
     bytes32 private constant PRICE_TYPE =
         keccak256("Price(string pair,uint256 price,uint64 round,uint64 observedAt,string source,address proposer)");
     bytes32 private constant DAY_TYPE = keccak256("Day(uint64 day,bytes32 prices,bytes32[] closes,bytes32 history)");
-    /// Half the order of the curve secp256k1.
+    /// Half the order of the secp256k1 curve.
     uint256 private constant MAX_S = 0x7fffffffffffffffffffffffffffffff5d576e7357a4501ddfe92f46681b20a0;
 
-    /// @return The EIP-712 domain of a network. It has no chain id: a signed price is valid on every chain.
+    /// @return The EIP-712 domain separator of a network. It has no chain id, so a signed price is valid on every chain.
     function domainOf(string memory network) internal pure returns (bytes32) {
         return keccak256(abi.encode(DOMAIN_TYPE, keccak256("gossip-price"), keccak256("1"), keccak256(bytes(network))));
     }
 
-    /// @param domain of the network, see {domainOf}
-    /// @param pair keccak256 of the pair, as "ETH-USD"
-    /// @param price count of 10^-18 quote units
-    /// @param round `observedAt` divided by the length of a round in milliseconds
-    /// @param observedAt milliseconds since the Unix epoch
-    /// @param source keccak256 of the source, as "coinbase"
-    /// @return id of the price: the EIP-712 digest that its signers signed
+    /// @param domain The network's domain separator, from {domainOf}.
+    /// @param pair The keccak256 hash of the pair, for example of "ETH-USD".
+    /// @param price The price in the quote currency, with 18 decimals.
+    /// @param round `observedAt` divided by the round length in milliseconds, rounded down.
+    /// @param observedAt When the price was observed, in milliseconds since the Unix epoch.
+    /// @param source The keccak256 hash of the source, for example of "coinbase".
+    /// @return id The price's id, which is the EIP-712 digest that the signers sign.
     function idOf(
         bytes32 domain,
         bytes32 pair,
@@ -68,7 +70,7 @@ library GossipPrice {
         address proposer
     ) internal pure returns (bytes32 id) {
         bytes32 priceType = PRICE_TYPE;
-        // Does the same as keccak256(abi.encode(…)) and keccak256(abi.encodePacked(…)), for 150 gas less.
+        // This is equivalent to keccak256(abi.encode(…)) followed by keccak256(abi.encodePacked(…)), and saves 150 gas.
         assembly ("memory-safe") {
             let free := mload(0x40)
             mstore(free, priceType)
@@ -86,16 +88,17 @@ library GossipPrice {
         }
     }
 
-    /// @notice Reverts unless at least `minimum` of the signers signed the price. Other signatures, also invalid ones, are ignored.
-    /// @param id see {idOf}
-    /// @param signatures in ascending order of signer
-    /// @param signers who may sign: a list that passes {checkSigners}
+    /// @notice Reverts unless at least `minimum` of the signers signed the price. Invalid signatures, and signatures from
+    /// other addresses, are ignored.
+    /// @param id The price's id, from {idOf}.
+    /// @param signatures The signatures, sorted by signer address in ascending order.
+    /// @param signers The addresses whose signatures count. The list must pass {checkSigners}.
     function verify(bytes32 id, Signature[] calldata signatures, address[] memory signers, uint256 minimum)
         internal
         pure
     {
-        uint256 next; // where the next signer of the list is in memory
-        uint256 end; // where the list ends
+        uint256 next; // The memory address of the first signer that can still be matched.
+        uint256 end; // The memory address at which the list ends.
         assembly ("memory-safe") {
             next := add(signers, 32)
             end := add(next, mul(32, mload(signers)))
@@ -105,35 +108,36 @@ library GossipPrice {
                 Signature calldata signature = signatures[i];
                 uint256 vs = uint256(signature.vs);
                 uint256 s = vs & (type(uint256).max >> 1);
-                // Every signature has a twin with a high s. Nodes reject it, and so does this.
+                // Anyone can turn a signature into a second valid one with a high s. Like the nodes, accept only the low s.
                 if (s > MAX_S) continue;
-                // The zero address, if the signature is invalid. It is never in the list.
+                // ecrecover returns the zero address for a malformed signature, and that address is never in the list.
                 address signer = ecrecover(id, uint8(27 + (vs >> 255)), signature.r, bytes32(s));
-                // Both lists are in ascending order. So one pass finds every signer, and none of them twice. It continues after
-                // the last one that was found: an invalid signature can be of any address.
+                // Both lists are sorted, so a single pass finds every signer, and none of them twice. The search only advances
+                // after a match, because an invalid signature can recover to any address and must not skip listed signers.
                 bool isListed;
                 assembly ("memory-safe") {
-                    let place := next
-                    for {} and(lt(place, end), lt(mload(place), signer)) {} { place := add(place, 32) }
-                    isListed := and(lt(place, end), eq(mload(place), signer))
-                    if isListed { next := add(place, 32) }
+                    let cursor := next
+                    for {} and(lt(cursor, end), lt(mload(cursor), signer)) {} { cursor := add(cursor, 32) }
+                    isListed := and(lt(cursor, end), eq(mload(cursor), signer))
+                    if isListed { next := add(cursor, 32) }
                 }
-                // A minimum of 0 is never reached.
+                // A minimum of 0 wraps around here, so it is never reached and the function reverts.
                 if (isListed && --minimum == 0) return;
             }
         }
         revert TooFewSigners(minimum);
     }
 
-    /// @notice Reverts unless this was the price of its round, as more than two thirds of the signers have signed, and at least
-    /// `minimum`. Those who signed the price itself may have left since.
-    /// @param proof a {PastPrice}, as `gossip-price prove ID --past` prints it
-    /// @param domain of the network, see {domainOf}
-    /// @param pair keccak256 of the pair, as "ETH-USD"
-    /// @param signers the present ones: a list that passes {checkSigners}
-    /// @param minimum of the network, GP_MINIMUMSIGNERCOUNT
-    /// @return price count of 10^-18 quote units
-    /// @return observedAt milliseconds since the Unix epoch
+    /// @notice Reverts unless the proof shows that a price was the price of its round. The record in the proof must be signed by
+    /// more than two thirds of the signers, and by at least `minimum` of them. The signers of the price itself may have left the
+    /// network since then.
+    /// @param proof An encoded {PastPrice}, as printed by `gossip-price prove ID --past`.
+    /// @param domain The network's domain separator, from {domainOf}.
+    /// @param pair The keccak256 hash of the pair, for example of "ETH-USD".
+    /// @param signers The network's current signers. The list must pass {checkSigners}.
+    /// @param minimum The network's quorum (GP_MINIMUMSIGNERCOUNT).
+    /// @return price The price in the quote currency, with 18 decimals.
+    /// @return observedAt When the price was observed, in milliseconds since the Unix epoch.
     function pastPrice(bytes calldata proof, bytes32 domain, bytes32 pair, address[] memory signers, uint256 minimum)
         internal
         pure
@@ -145,14 +149,17 @@ library GossipPrice {
         }
         (price, observedAt) = (past.price, past.observedAt);
         bytes32 id = idOf(domain, pair, price, past.round, observedAt, past.source, past.proposer);
+
+        // The price of a round is the median of its proposals, or the lower of the middle two.
         uint256 count = past.ids.length;
         if (count == 0 || past.ids[(count - 1) / 2] != id) revert NotPriceOfRound();
+
         uint256 needed = signers.length * 2 / 3 + 1;
         verify(_signedRecord(past, domain, pair), past.signatures, signers, needed > minimum ? needed : minimum);
     }
 
-    /// @notice The same for networks whose minimum is not larger than two thirds of the signers. With others, it accepts records
-    /// that too few have signed.
+    /// @notice Verifies a past price without a `minimum`. Use it only if the network's quorum is at most two thirds of the signers.
+    /// With a higher quorum, it would accept records that have too few signatures.
     function pastPrice(bytes calldata proof, bytes32 domain, bytes32 pair, address[] memory signers)
         internal
         pure
@@ -161,7 +168,7 @@ library GossipPrice {
         return pastPrice(proof, domain, pair, signers, 0);
     }
 
-    /// @return id of the signed record that contains a price. If anything is wrong, nobody has signed it.
+    /// @return id The id of the signed record that the proof leads to. A wrong proof leads to an id that nobody has signed.
     function _signedRecord(PastPrice calldata past, bytes32 domain, bytes32 pair) private pure returns (bytes32 id) {
         bytes32 prices = _root(abi.encode(pair, past.round, keccak256(abi.encodePacked(past.ids))), past.path);
         id = idOfDay(domain, past.day, prices, past.closes, past.history);
@@ -171,8 +178,8 @@ library GossipPrice {
         }
     }
 
-    /// @param closes keccak256 of the ids, joined
-    /// @return id of the record of a day: the EIP-712 digest that its signers signed
+    /// @param closes The keccak256 hash of the concatenated ids of the day's closing prices.
+    /// @return id The id of a day's record, which is the EIP-712 digest that the signers sign.
     function idOfDay(bytes32 domain, uint256 day, bytes32 prices, bytes32 closes, bytes32 history)
         internal
         pure
@@ -182,12 +189,12 @@ library GossipPrice {
         return keccak256(abi.encodePacked(hex"1901", domain, message));
     }
 
-    /// The root of a Merkle tree with this leaf.
+    /// Computes the root of a Merkle tree from a leaf and its path.
     function _root(bytes memory leaf, bytes32[] calldata path) private pure returns (bytes32 root) {
         root = keccak256(abi.encode(keccak256(leaf)));
         for (uint256 i = 0; i < path.length; ++i) {
             (bytes32 lower, bytes32 upper) = root < path[i] ? (root, path[i]) : (path[i], root);
-            // Does the same as keccak256(abi.encode(lower, upper)), without new memory.
+            // This is equivalent to keccak256(abi.encode(lower, upper)), but allocates no memory.
             assembly ("memory-safe") {
                 mstore(0, lower)
                 mstore(32, upper)
@@ -196,8 +203,8 @@ library GossipPrice {
         }
     }
 
-    /// @notice Reverts unless the addresses are in ascending order, without the zero address and without repetitions,
-    /// and `minimum` of them can sign.
+    /// @notice Reverts unless the addresses are unique, nonzero and sorted in ascending order, and `minimum` is between 1 and the
+    /// number of signers.
     function checkSigners(address[] memory signers, uint256 minimum) internal pure {
         if (minimum == 0 || minimum > signers.length) revert InvalidSigners();
         address previous = address(0);

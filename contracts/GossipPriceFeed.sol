@@ -5,7 +5,7 @@ import {AggregatorV3Interface} from "./AggregatorV3Interface.sol";
 import {GossipPrice} from "./GossipPrice.sol";
 import {SignerList} from "./SignerList.sol";
 
-/// @title The newest price of a pair, signed by a gossip-price network
+/// @title Stores the newest price of a pair that a gossip-price network has signed
 /// @notice Anyone can submit a price. The owner chooses the signers, and can do nothing else.
 contract GossipPriceFeed is AggregatorV3Interface {
     error InvalidInterval();
@@ -16,7 +16,7 @@ contract GossipPriceFeed is AggregatorV3Interface {
     error NoData();
     error NotOwner();
 
-    /// As in Chainlink's feeds. `updatedAt` is when the price was observed, in seconds.
+    /// The same event as in Chainlink's feeds. `updatedAt` is when the price was observed, in seconds.
     event AnswerUpdated(int256 indexed current, uint256 indexed roundId, uint256 updatedAt);
     event SignersChanged(address[] signers, uint256 minimum);
     event OwnershipOffered(address indexed owner, address indexed newOwner);
@@ -24,24 +24,29 @@ contract GossipPriceFeed is AggregatorV3Interface {
 
     uint8 public constant decimals = 18;
     uint256 public constant version = 1;
+    /// The protocol allows only prices below this limit, so every price fits into 120 bits.
     uint256 private constant PRICE_LIMIT = 10 ** 36;
+    /// How far a price's time may be ahead of the block's time, in milliseconds.
     uint256 private constant MAX_AHEAD = 60_000;
 
     string public network;
-    /// The pair, as "ETH-USD".
+    /// The pair, for example "ETH-USD".
     string public description;
     string public source;
     /// The length of a round, in milliseconds.
     uint256 public immutable interval;
-    /// How old a price can be when it is submitted, in milliseconds.
+    /// The submission window: the maximum age of a price when it is submitted, in milliseconds.
     uint256 public immutable maxAge;
 
     bytes32 private immutable domain;
     bytes32 private immutable pairHash;
     bytes32 private immutable sourceHash;
 
-    /// All that {submit} reads and writes, in one word. From the lowest bit: the price, 120 bits; when it was observed in
-    /// milliseconds, 48; how many signers a price needs, 8; the number of the current {SignerList}, 8.
+    /// Everything that {submit} reads and writes, packed into one storage slot to save gas:
+    /// - bits 0 to 119: the price
+    /// - bits 120 to 167: when the price was observed, in milliseconds since the Unix epoch
+    /// - bits 168 to 175: the number of signatures that a price needs
+    /// - bits 176 to 183: the sequence number of the current {SignerList}
     uint256 private state;
 
     address public owner;
@@ -52,10 +57,10 @@ contract GossipPriceFeed is AggregatorV3Interface {
         _;
     }
 
-    /// @param intervalSeconds the length of a round of the network, GP_FETCHPRICEINTERVAL
-    /// @param maxAgeSeconds how old a price can be when it is submitted
-    /// @param signers_ in ascending order
-    /// @param minimum_ how many of them have to sign a price: more than half
+    /// @param intervalSeconds The network's round length (GP_FETCHPRICEINTERVAL).
+    /// @param maxAgeSeconds The submission window: the maximum age of a price when it is submitted.
+    /// @param signers_ The addresses whose signatures count, in ascending order.
+    /// @param minimum_ The number of signatures that a price needs. It must be more than half of the signers.
     constructor(
         string memory network_,
         string memory pair,
@@ -77,10 +82,10 @@ contract GossipPriceFeed is AggregatorV3Interface {
         _setSigners(signers_, minimum_);
     }
 
-    /// @notice Stores a price of a newer round. Anyone can call this.
-    /// @param price count of 10^-18 quote units
-    /// @param observedAt milliseconds since the Unix epoch
-    /// @param signatures in ascending order of signer
+    /// @notice Stores a signed price, which must be from a later round than the stored price. Anyone can call this function.
+    /// @param price The price in the quote currency, with 18 decimals.
+    /// @param observedAt When the price was observed, in milliseconds since the Unix epoch.
+    /// @param signatures The signatures, sorted by signer address in ascending order.
     function submit(
         uint256 price,
         uint256 observedAt,
@@ -90,23 +95,27 @@ contract GossipPriceFeed is AggregatorV3Interface {
         uint256 current = state;
         uint256 round = observedAt / interval;
         uint256 latestRound = _observedAt(current) / interval;
-        // Nothing overflows: times after the first check are small.
+
+        // Nothing here can overflow, because the first check limits `observedAt` to about the current time.
         unchecked {
             uint256 time = block.timestamp * 1000;
-            // A price from the far future would block the feed until then.
+            // A price from the far future would block the feed until that time.
             if (observedAt > time + MAX_AHEAD) revert InFuture(observedAt);
-            // Otherwise anybody could choose among old prices while the feed has no newer one.
+            // Without this limit, a submitter could choose among all the prices since the feed's last update.
             if (observedAt + maxAge < time) revert TooOld(observedAt);
         }
-        // The first price of a round remains. This also excludes the same price again.
+
+        // Only the first price of each round is accepted. This also prevents replays.
         if (round <= latestRound) revert NotNewer(round, latestRound);
         _verify(current, price, round, observedAt, proposer, signatures);
+
+        // Replace the price and its time, and keep the bits that describe the signers.
         state = (current >> 168 << 168) | (observedAt << 120) | price;
         emit AnswerUpdated(int256(price), round, observedAt / 1000);
     }
 
-    /// @notice Reverts unless the current signers signed this price. It can be of any time.
-    /// @return id of the price
+    /// @notice Reverts unless the current signers signed this price. The price can be of any age.
+    /// @return id The price's id.
     function verify(
         uint256 price,
         uint256 observedAt,
@@ -124,18 +133,17 @@ contract GossipPriceFeed is AggregatorV3Interface {
         address proposer,
         GossipPrice.Signature[] calldata signatures
     ) private view returns (bytes32 id) {
-        // The range of the protocol, which fits into 120 bits.
         if (price == 0 || price >= PRICE_LIMIT) revert InvalidPrice();
         id = GossipPrice.idOf(domain, pairHash, price, round, observedAt, sourceHash, proposer);
         GossipPrice.verify(id, signatures, _signers(current), _minimum(current));
     }
 
-    /// @notice The newest price, if it is not older than `maxAgeSeconds`.
-    /// @return price count of 10^-18 quote units
+    /// @notice Returns the newest price, and reverts if it is older than `maxAgeSeconds`.
+    /// @return price The price in the quote currency, with 18 decimals.
     function latestPrice(uint256 maxAgeSeconds) external view returns (uint256 price) {
         uint256 updatedAt;
         (, price, updatedAt) = _latest();
-        // It is never after the block.
+        // The subtraction can't underflow, because `_latest` caps `updatedAt` at the block's time.
         unchecked {
             if (block.timestamp - updatedAt > maxAgeSeconds) revert TooOld(_observedAt(state));
         }
@@ -146,16 +154,15 @@ contract GossipPriceFeed is AggregatorV3Interface {
         return (round, int256(price), updatedAt, updatedAt, round);
     }
 
-    /// @notice Reverts for all rounds but the newest, the only one that is stored. {verify} takes prices of any round.
+    /// @notice Only the newest round is stored, so this function reverts for any other. Use {verify} for older prices.
     function getRoundData(uint80 roundId) external view returns (uint80, int256, uint256, uint256, uint80) {
         (uint80 round, uint256 price, uint256 updatedAt) = _latest();
         if (roundId != round) revert NoData();
         return (round, int256(price), updatedAt, updatedAt, round);
     }
 
-    /// @return round
-    /// @return price
-    /// @return updatedAt in seconds, and never after the current block, since consumers compute the age from it
+    /// Unpacks the stored price. `updatedAt` is in seconds, and is capped at the block's time because consumers subtract it
+    /// from that time to compute the price's age.
     function _latest() private view returns (uint80 round, uint256 price, uint256 updatedAt) {
         price = uint120(state);
         if (price == 0) revert NoData();
@@ -169,28 +176,29 @@ contract GossipPriceFeed is AggregatorV3Interface {
         return _signers(state);
     }
 
-    /// @notice How many signers have to sign a price.
+    /// @notice Returns the number of signatures that a price needs.
     function minimum() external view returns (uint256) {
         return _minimum(state);
     }
 
-    /// @notice Replaces the signers, at most 126 times. The stored price remains.
-    /// @param newSigners in ascending order
-    /// @param newMinimum how many of them have to sign a price: more than half
+    /// @notice Replaces the signers, and keeps the stored price. A feed's signers can be replaced at most 126 times.
+    /// @param newSigners The addresses whose signatures count, in ascending order.
+    /// @param newMinimum The number of signatures that a price needs. It must be more than half of the signers.
     function setSigners(address[] calldata newSigners, uint8 newMinimum) external onlyOwner {
         _setSigners(newSigners, newMinimum);
     }
 
     function _setSigners(address[] memory newSigners, uint8 newMinimum) private {
         GossipPrice.checkSigners(newSigners, newMinimum);
-        // With half or less, two groups of signers could each sign a price without the other.
+        // Without a majority, two disjoint groups of signers could each sign a different price.
         if (newMinimum <= newSigners.length / 2) revert GossipPrice.InvalidSigners();
+
         uint256 current = state;
         uint256 number;
         unchecked {
             number = (current >> 176) + 1;
         }
-        // Fails after 127 lists, and on a chain that computes addresses in another way.
+        // The addresses differ after 127 lists, and on a chain that doesn't derive contract addresses as Ethereum does.
         if (address(new SignerList(newSigners)) != _listAddress(number)) revert GossipPrice.InvalidSigners();
         state = (number << 176) | (uint256(newMinimum) << 168) | uint168(current);
         emit SignersChanged(newSigners, newMinimum);
@@ -204,7 +212,7 @@ contract GossipPriceFeed is AggregatorV3Interface {
         return uint8(current >> 168);
     }
 
-    /// Reads the code of the current {SignerList}.
+    /// Reads the signers from the code of the current {SignerList}.
     function _signers(uint256 current) private view returns (address[] memory list) {
         address holder = _listAddress(current >> 176);
         assembly ("memory-safe") {
@@ -212,14 +220,15 @@ contract GossipPriceFeed is AggregatorV3Interface {
             let size := extcodesize(holder)
             extcodecopy(holder, free, 0, size)
             mstore(0x40, add(free, size))
-            // An ABI-encoded list is a word with its offset, and then what Solidity has in memory for a list.
+            // An ABI-encoded array starts with an offset word. The rest matches Solidity's memory layout for an array.
             list := add(free, 32)
         }
     }
 
-    /// The address of the n-th contract that this one created, 1 to 127: the hash of the RLP encoding of [this, n].
-    /// It is computed because reading a stored address costs 2,100 gas.
+    /// Computes the address of the n-th contract that this feed created, for n from 1 to 127. CREATE derives that address from
+    /// the hash of the RLP encoding of [this, n]. Reading a stored address instead would cost 2,100 gas.
     function _listAddress(uint256 number) private view returns (address list) {
+        // 0xd6 starts an RLP list of 22 bytes, and 0x94 starts a string of 20 bytes. A number below 128 encodes as itself.
         uint256 rlp = (0xd694 << 168) | (uint256(uint160(address(this))) << 8) | number;
         assembly ("memory-safe") {
             mstore(0, rlp)

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.24;
 
-/// @notice A list of addresses that is stored as the code of a contract. Reading it costs as much as reading one or two
-/// words of storage, whatever its length.
+/// @notice Stores a list of addresses as the code of a contract. Regardless of the list's length, reading it costs about as
+/// much gas as reading one or two storage slots.
 contract SignerList {
-    /// The code is the ABI encoding of the list. It cannot be run: it begins with a zero byte, STOP.
+    /// The deployed code is the ABI encoding of the list. Calling it does nothing, because its first byte is zero (STOP).
     constructor(address[] memory signers) {
         bytes memory code = abi.encode(signers);
         assembly ("memory-safe") {

@@ -4,7 +4,7 @@ pragma solidity ^0.8.24;
 import {GossipPrice} from "./GossipPrice.sol";
 import {GossipPriceFeed} from "./GossipPriceFeed.sol";
 
-/// The cheat codes of Foundry that {TestPrices} uses, so that it does not depend on forge-std.
+/// The Foundry cheat codes that {TestPrices} uses. They are declared here to avoid a dependency on forge-std.
 interface TestPricesVm {
     function addr(uint256 key) external pure returns (address);
     function sign(uint256 key, bytes32 digest) external pure returns (uint8 v, bytes32 r, bytes32 s);
@@ -12,9 +12,9 @@ interface TestPricesVm {
     function warp(uint256 timestamp) external;
 }
 
-/// @title Signs any price in tests with Foundry
-/// @notice It plays a network with the default settings and four signers, whose private keys are 1 to 4. Everybody knows them:
-/// never give these signers to a contract on a real chain.
+/// @title Signs arbitrary prices in Foundry tests
+/// @notice The library simulates a network with the default settings and four signers, whose private keys are 1 to 4. Those keys
+/// are public, so never use these signers in a contract on a real chain.
 library TestPrices {
     string internal constant NETWORK = "gossip-price";
     string internal constant SOURCE = "coinbase";
@@ -24,32 +24,34 @@ library TestPrices {
 
     TestPricesVm private constant VM = TestPricesVm(0x7109709ECfa91a80626fF3989D68f67F5b1DD12D);
 
-    /// @notice Deploys a real feed, without a price. The caller owns it.
-    /// @param pair as "ETH-USD"
+    /// @notice Deploys a real feed that has no price yet. The caller becomes its owner.
+    /// @param pair The pair, for example "ETH-USD".
     function deployFeed(string memory pair) internal returns (GossipPriceFeed) {
         return new GossipPriceFeed(NETWORK, pair, SOURCE, INTERVAL, 1 hours, signers(), MINIMUM);
     }
 
-    /// @notice Gives a feed a price that is observed now. A feed takes one price in each round, so the time advances to the next
-    /// round if it has one of this round.
-    /// @param feed one that has the {signers}
-    /// @param price count of 10^-18 quote units, as 3000e18
+    /// @notice Submits a price with the current time to a feed. A feed accepts only one price per round, so if it already has a
+    /// price from the current round, the block time is first advanced to the next round.
+    /// @param feed A feed that trusts the test {signers}.
+    /// @param price The price in the quote currency with 18 decimals, for example 3000e18.
     function setPrice(GossipPriceFeed feed, uint256 price) internal {
         uint256 latestRound;
         try feed.latestRoundData() returns (uint80 round, int256, uint256, uint256, uint80) {
             latestRound = round;
         } catch {
-            // It has no price yet.
+            // The feed has no price yet.
         }
+
         uint256 earliest = (latestRound + 1) * feed.interval() / 1000;
         if (VM.getBlockTimestamp() < earliest) VM.warp(earliest);
+
         uint256 observedAt = VM.getBlockTimestamp() * 1000;
         (address proposer, GossipPrice.Signature[] memory signatures) = signPrice(feed, price, observedAt);
         feed.submit(price, observedAt, proposer, signatures);
     }
 
-    /// @notice The other arguments of `submit` and `verify` of a feed.
-    /// @param observedAt milliseconds since the Unix epoch
+    /// @notice Signs a price, and returns the remaining arguments for a feed's `submit` and `verify` functions.
+    /// @param observedAt When the price was observed, in milliseconds since the Unix epoch.
     function signPrice(GossipPriceFeed feed, uint256 price, uint256 observedAt)
         internal
         view
@@ -63,7 +65,7 @@ library TestPrices {
         signatures = sign(GossipPrice.idOf(domain, pair, price, round, observedAt, source, proposer));
     }
 
-    /// @notice The signatures of all signers, as {GossipPrice.verify} takes them.
+    /// @notice Returns the signatures of all four signers, in the order that {GossipPrice.verify} expects.
     function sign(bytes32 id) internal pure returns (GossipPrice.Signature[] memory signatures) {
         uint8[4] memory keys = _keys();
         signatures = new GossipPrice.Signature[](keys.length);
@@ -73,7 +75,7 @@ library TestPrices {
         }
     }
 
-    /// @return list in ascending order
+    /// @return list The addresses of the test signers, in ascending order.
     function signers() internal pure returns (address[] memory list) {
         uint8[4] memory keys = _keys();
         list = new address[](keys.length);
@@ -82,7 +84,7 @@ library TestPrices {
         }
     }
 
-    /// In ascending order of their addresses.
+    /// Returns the private keys, sorted by their addresses in ascending order.
     function _keys() private pure returns (uint8[4] memory) {
         return [4, 2, 3, 1];
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.24;
 
-// A contract that reads a feed, and its test. In a project of Foundry, save this file in test/, and run:
+// A contract that reads a feed, and its test. Save this file in the test/ folder of a Foundry project, and run:
 //   curl -O $NODES/gossip-price.tgz && npm install ./gossip-price.tgz
 //   forge test --remappings gossip-price/=node_modules/gossip-price/
 
@@ -9,7 +9,7 @@ import {GossipPriceFeed} from "gossip-price/contracts/GossipPriceFeed.sol";
 import {TestPrices} from "gossip-price/contracts/TestPrices.sol";
 
 contract Shop {
-    /// The `--heartbeat` of `gossip-price push`, and 10 minutes.
+    /// The `--heartbeat` of `gossip-price push` (one hour), plus a margin of 10 minutes.
     uint256 private constant MAX_AGE = 70 minutes;
     GossipPriceFeed public immutable feed;
 
@@ -17,6 +17,7 @@ contract Shop {
         feed = feed_;
     }
 
+    /// Converts whole dollars to wei. Both the price and ether have 18 decimals, hence the factor of 1e36.
     function weiFor(uint256 dollars) external view returns (uint256) {
         return dollars * 1e36 / feed.latestPrice(MAX_AGE);
     }

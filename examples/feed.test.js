@@ -1,11 +1,14 @@
-// Tests a smart contract with the newest price of your network, in an EVM in this process. With Node.js 20 or newer:
+// Submits your network's newest price to a feed contract in an in-process EVM. Requires Node.js 20 or newer:
 //   curl -O $NODES/gossip-price.tgz && npm install ./gossip-price.tgz @ethereumjs/vm viem
 //   node --test feed.test.js
 const { NODES = 'http://127.0.0.1:8080', SIGNERS = '', NETWORK = 'gossip-price' } = process.env
 const { PAIR = 'ETH-USD', INTERVAL = 600, MINIMUM = 3 } = process.env
+const SUBMISSION_WINDOW_SECONDS = 3600
+// The contract expects the addresses in ascending order.
 const signers = SIGNERS.toLowerCase().split(',').sort()
 
-async function acceptsNewestPrice() {
+async function testNewestPrice() {
+  // Dynamic imports work whether your project uses CommonJS or ES modules.
   const { latestPrice } = await import('gossip-price/client')
   const json = { with: { type: 'json' } }
   const { default: contract } = await import('gossip-price/contracts/GossipPriceFeed.json', json)
@@ -16,23 +19,31 @@ async function acceptsNewestPrice() {
   const newest = await latestPrice(PAIR, { nodes: NODES.split(','), signers, network: NETWORK, minimum })
   const { evm } = await createVM()
   const block = { header: { timestamp: BigInt(Math.ceil(newest.time / 1000)) } }
-  const run = async (data, to) => {
+
+  // Executes a transaction. Without `to`, it deploys a contract.
+  async function execute(data, to) {
     const { createdAddress, execResult } = await evm.runCall({ data: viem.hexToBytes(data), to, block })
     const { exceptionError, returnValue: result } = execResult
     if (exceptionError === undefined) return { createdAddress, result }
-    const { errorName } = viem.decodeErrorResult({ abi: contract.abi, data: viem.bytesToHex(result) })
-    throw new Error(`the contract refuses it: ${errorName}`)
-  }
-  const settings = [NETWORK, PAIR, newest.source, INTERVAL, 3600, signers, minimum]
-  const { createdAddress: feed } = await run(viem.encodeDeployData({ ...contract, args: settings }))
-  const call = (functionName, ...args) => run(viem.encodeFunctionData({ ...contract, functionName, args }), feed)
 
-  const parsed = newest.signatures.map(({ signature }) => viem.parseSignature(signature))
-  const compact = parsed.map(viem.signatureToCompactSignature)
-  const signatures = compact.map(({ r, yParityAndS: vs }) => ({ r, vs }))
+    const { errorName } = viem.decodeErrorResult({ abi: contract.abi, data: viem.bytesToHex(result) })
+    throw new Error(`the contract reverted with ${errorName}`)
+  }
+
+  const constructorArgs = [NETWORK, PAIR, newest.source, INTERVAL, SUBMISSION_WINDOW_SECONDS, signers, minimum]
+  const { createdAddress: feed } = await execute(viem.encodeDeployData({ ...contract, args: constructorArgs }))
+  const call = (functionName, ...args) => execute(viem.encodeFunctionData({ ...contract, functionName, args }), feed)
+
+  // The contract expects signatures in the compact form of ERC-2098.
+  const signatures = newest.signatures.map(({ signature }) => {
+    const { r, yParityAndS } = viem.signatureToCompactSignature(viem.parseSignature(signature))
+    return { r, vs: yParityAndS }
+  })
   await call('submit', newest.value, BigInt(newest.time), newest.proposer, signatures)
+
   const { result } = await call('latestPrice', 60n)
-  if (viem.bytesToBigInt(result) !== newest.value) throw new Error('the contract has another price')
+  const stored = viem.bytesToBigInt(result)
+  if (stored !== newest.value) throw new Error(`expected the contract to return ${newest.value}, got ${stored}`)
 }
 
-import('node:test').then(({ test }) => test('the feed accepts the newest price', acceptsNewestPrice))
+import('node:test').then(({ test }) => test('the feed accepts the newest price', testNewestPrice))

@@ -1,37 +1,50 @@
-// Prints each price that is written to the database, also after connections that were lost:
+// Prints each price as it is written to the database, and catches up after a lost connection:
 //   npm install pg
 //   GP_DATABASEURL=postgres://… node follow.js
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
 
-const ROWS = 'SELECT id, pair, price, round FROM public.undisputed_prices'
-const printed = new Set()
-function print({ rows }) {
+const SELECT_PRICES = 'SELECT id, pair, price, round FROM public.undisputed_prices'
+const printedIds = new Set()
+let lastQueryTime = new Date()
+
+function printNewRows({ rows }) {
   for (const { id, pair, price, round } of rows) {
-    if (!printed.has(id)) console.log(pair, price, round)
-    printed.add(id)
+    if (!printedIds.has(id)) console.log(pair, price, round)
+    printedIds.add(id)
   }
 }
 
-for (let since = new Date(); ; await sleep(1_000)) {
+// Prints prices until the connection fails.
+async function follow(client) {
+  const notifiedIds = []
+  client.on('notification', ({ payload }) => notifiedIds.push(...JSON.parse(payload).ids))
+  await client.connect()
+  await client.query('LISTEN price_committed')
+
+  // Notifications are lost while the client is disconnected, so query the recent rows, with some overlap.
+  const recentRows = `${SELECT_PRICES} WHERE created_time > $1::timestamptz - interval '2 minutes'`
+  printNewRows(await client.query(recentRows, [lastQueryTime]))
+
+  while (true) {
+    // Query regularly even without a notification, to detect a connection that has failed silently.
+    const timeout = { signal: AbortSignal.timeout(30_000) }
+    if (notifiedIds.length === 0) await once(client, 'notification', timeout).catch(() => {})
+    printNewRows(await client.query(`${SELECT_PRICES} WHERE id = ANY ($1)`, [notifiedIds.splice(0)]))
+    lastQueryTime = new Date()
+  }
+}
+
+while (true) {
   const client = new pg.Client({ connectionString: process.env.GP_DATABASEURL, query_timeout: 10_000 })
-  const ids = []
+  // Without a listener, a connection error would end the process. The next query reports the failure instead.
   client.on('error', () => {})
-  client.on('notification', ({ payload }) => ids.push(...JSON.parse(payload).ids))
   try {
-    await client.connect()
-    await client.query('LISTEN price_committed')
-    print(await client.query(`${ROWS} WHERE created_time > $1::timestamptz - interval '2 minutes'`, [since]))
-    for (;;) {
-      // Query regularly, to detect a connection that has failed silently.
-      const timeout = { signal: AbortSignal.timeout(30_000) }
-      if (ids.length === 0) await once(client, 'notification', timeout).catch(() => {})
-      print(await client.query(`${ROWS} WHERE id = ANY ($1)`, [ids.splice(0)]))
-      since = new Date()
-    }
+    await follow(client)
   } catch (error) {
     console.error(error.message)
     client.end()
   }
+  await sleep(1_000)
 }

@@ -1,12 +1,13 @@
-// What an amount in US dollars is in ETH, at a price that is verified here. With Node.js 20 or newer:
+// Converts an amount in US dollars to ETH, at a price whose signatures are verified locally. Requires Node.js 20 or newer:
 //   curl -O $NODES/gossip-price.tgz && npm install ./gossip-price.tgz
 //   node invoice.js 12.50
 const { NODES = 'http://127.0.0.1:8080', SIGNERS = '', NETWORK = 'gossip-price', MINIMUM = 3 } = process.env
 const [, , amount = '100'] = process.argv
 
 async function main() {
-  const [, dollars, cents = ''] = /^(\d+)(?:\.(\d\d?))?$/.exec(amount) ?? []
+  const { dollars, cents = '' } = /^(?<dollars>\d+)(?:\.(?<cents>\d\d?))?$/.exec(amount)?.groups ?? {}
   if (dollars === undefined) throw new Error(`${amount} is not an amount in US dollars, such as 12.50`)
+
   const { latestPrice } = await import('gossip-price/client')
   const { price, value, time, id } = await latestPrice('ETH-USD', {
     nodes: NODES.split(','),
@@ -15,8 +16,10 @@ async function main() {
     minimum: Number(MINIMUM),
   })
 
-  // `value` is the price times 10^18, and 1 ETH is 10^18 wei: nothing is rounded but the last wei.
-  const wei = (BigInt(dollars + cents.padEnd(2, '0')) * 10n ** 34n) / value
+  // `value` is the price times 10^18, 1 ETH is 10^18 wei, and a dollar is 10^2 cents, so the factor is 10^(18 + 18 - 2).
+  // Integer arithmetic keeps the result exact to the last wei.
+  const totalCents = BigInt(dollars + cents.padEnd(2, '0'))
+  const wei = (totalCents * 10n ** 34n) / value
   console.log(`$${amount} = ${wei} wei, at $${price} for 1 ETH (${time.toISOString()})`)
   console.log(`proof: ${id}`)
 }

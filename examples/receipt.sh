@@ -1,11 +1,11 @@
 #!/bin/sh
-# Saves a receipt of the price now, for the books, once it is verified that signers that you trust have signed it.
-# With Node.js 24 or newer:
+# Downloads a receipt for the current price, and saves it for your records if the signers that you trust have signed it.
+# Requires Node.js 24 or newer:
 #   curl -O $NODES/gossip-price.tgz && npm install ./gossip-price.tgz
 #   sh receipt.sh ETH-USD
 set -eu
 
-signers=${SIGNERS:?should list the signers that you trust, as 0x…,0x…,0x…}
+signers=${SIGNERS:?must list the signers that you trust, for example 0x…,0x…,0x…}
 pair=${1:-${PAIR:-ETH-USD}}
 name=$pair-$(date -u +%F)
 file=$name.unverified.html
@@ -17,15 +17,16 @@ fail() {
   exit 1
 }
 
-# It is installed here or elsewhere, or this is a checkout of gossip-price.
+# Look for gossip-price in this directory's node_modules, then on the PATH, and then in a checkout's dist folder.
 PATH=$PWD/node_modules/.bin:$PATH
 command=$(command -v gossip-price || command -v ./dist/main.js) || fail "gossip-price is not installed: see the top of $0"
 
-# The columns are time, pair, price, round, id, and others.
+# The id is the fifth column, after the time, pair, price and round.
 id=$(curl -fsS "$prices/latest?format=csv&pair=$pair" | sed 1d | cut -d , -f 5)
-[ -n "$id" ] || fail "$node has no price of $pair"
+[ -n "$id" ] || fail "$node has no price for $pair"
+
 trap 'rm -f "$file"' EXIT
-curl -fsS -o "$file" "$prices/$id/receipt" || fail 'there is no receipt'
+curl -fsS -o "$file" "$prices/$id/receipt" || fail "failed to download the receipt from $prices/$id/receipt"
 "$command" verify "$file" --signers "$signers" --threshold "${MINIMUM:-3}" --network "${NETWORK:-gossip-price}" ||
   fail 'the receipt was not verified, so it is not saved'
 mv "$file" "$name.html"

@@ -1,4 +1,4 @@
-// Verifies a proof without code of gossip-price:
+// Verifies a proof without using any code from gossip-price:
 //   npm install viem
 //   gossip-price prove latest > proof.json
 //   node verify-proof.js
@@ -10,5 +10,6 @@ import { hashTypedData, recoverTypedDataAddress } from 'viem'
 const { id, typedData, signatures } = JSON.parse(readFileSync('proof.json', 'utf8'))
 console.log(hashTypedData(typedData) === id)
 for (const { signer, signature } of signatures) {
-  console.log((await recoverTypedDataAddress({ ...typedData, signature })).toLowerCase() === signer)
+  const recovered = await recoverTypedDataAddress({ ...typedData, signature })
+  console.log(recovered.toLowerCase() === signer)
 }

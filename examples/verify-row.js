@@ -1,4 +1,4 @@
-// Verifies the newest row of the table `prices` without code of gossip-price:
+// Verifies the newest row of the `prices` table without using any code from gossip-price:
 //   npm install pg viem
 //   GP_DATABASEURL=postgres://… node verify-row.js
 // Compare the signers with a list that you trust.
@@ -7,11 +7,12 @@ import { hashTypedData, keccak256, parseAbiParameters, parseUnits, recoverAddres
 
 const client = new pg.Client(process.env.GP_DATABASEURL)
 await client.connect()
-const {
-  rows: [row],
-} = await client.query(
-  'SELECT *, extract(epoch FROM observed_time) * 1000 AS ms FROM prices ORDER BY created_time DESC LIMIT 1',
+const { rows } = await client.query(
+  'SELECT *, extract(epoch FROM observed_time) * 1000 AS observed_ms FROM prices ORDER BY created_time DESC LIMIT 1',
 )
+const [row] = rows
+
+// A row's id is the EIP-712 hash of its statement, so recomputing it detects any change to the signed columns.
 const id = hashTypedData({
   domain: { name: 'gossip-price', version: '1', salt: keccak256(toHex(row.network)) },
   types: {
@@ -24,15 +25,14 @@ const id = hashTypedData({
     ...row,
     price: parseUnits(row.price, 18),
     round: BigInt(row.round),
-    observedAt: BigInt(parseInt(row.ms)),
+    observedAt: BigInt(parseInt(row.observed_ms)),
     proposer: row.first_signer,
   },
 })
 console.log(`${row.pair} ${row.price}`, id === row.id ? 'is what was signed' : 'IS FALSE')
+
 for (const { signer, signature } of row.sign_data) {
-  console.log(
-    signer,
-    (await recoverAddress({ hash: id, signature })).toLowerCase() === signer ? 'signed it' : 'DID NOT SIGN IT',
-  )
+  const recovered = await recoverAddress({ hash: id, signature })
+  console.log(signer, recovered.toLowerCase() === signer ? 'signed it' : 'DID NOT SIGN IT')
 }
 await client.end()
