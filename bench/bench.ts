@@ -1,5 +1,6 @@
 import process from 'node:process'
 import { parseArgs } from 'node:util'
+import { getErrorMessage } from '../src/lib/errors.ts'
 import { measureCatchUp } from './catch-up.ts'
 import { measureFlood } from './flood.ts'
 import { measureColdStart, measureNodeCost } from './many-signers.ts'
@@ -12,110 +13,124 @@ import { type Measurement, type SectionResult, describeMachine, formatHeader, fo
 import { measureSimulatedTraffic } from './simulated-traffic.ts'
 import { measureIdle, measureStart } from './start-and-idle.ts'
 import { measureVerify } from './verify.ts'
-import { measureCache, measureYear } from './year.ts'
+import { measureCache, measureYear } from './signed-days.ts'
 import { Workbench } from './workbench.ts'
 
+/** A group of measurements that `--only` selects by name. */
 interface Section {
   readonly description: string
-  /** Measured only when it is named. */
+  /** An optional section runs only if `--only` lists it. */
   readonly optional?: boolean
-  /** @param others - measures the other sections, for one that has to wait for minutes */
-  readonly measure: (workbench: Workbench, others: () => Promise<void>) => Promise<readonly Measurement[]>
+  /**
+   * @param measureOthers - runs the remaining sections. A section that has to wait for minutes calls it to use that time.
+   */
+  readonly measure: (workbench: Workbench, measureOthers: () => Promise<void>) => Promise<readonly Measurement[]>
+}
+
+const COST_NETWORK_SIZES = [4, 13, 19, 31]
+
+function createCostSection(signers: number): Section {
+  // Two cores can't run more than 19 nodes with 10-second rounds.
+  const intervalSeconds = signers > 19 ? 60 : 10
+  return {
+    description: `CPU time, traffic and disk usage of one node among ${signers} connected signers`,
+    optional: true,
+    measure: (workbench) => measureNodeCost(workbench, { signers, intervalSeconds }),
+  }
 }
 
 const SECTIONS: Readonly<Record<string, Section>> = {
   idle: {
-    description: 'CPU time and memory of nodes between rounds, five minutes after the start',
+    description: 'CPU time and memory of nodes between rounds, five minutes after startup',
     measure: measureIdle,
   },
   start: { description: 'CPU time to start a signing node', measure: measureStart },
   'prices-4': {
-    description: 'cost and duration of a price with 4 signers',
+    description: 'cost and latency of a price with 4 signers',
     measure: (workbench) => measurePrices(workbench, { signers: 4, targetCpuMs: 80, targetMs: 150 }),
   },
   'prices-9': {
-    description: 'the same with 9 signers',
+    description: 'cost and latency of a price with 9 signers',
     measure: (workbench) => measurePrices(workbench, { signers: 9, targetCpuMs: 250, targetMs: 150 }),
   },
   'pairs-50': {
-    description: 'the same with 4 signers and 50 pairs; only with --only pairs-50',
+    description: 'cost and latency of a price with 4 signers and 50 pairs',
     optional: true,
     measure: (workbench) => measurePrices(workbench, { signers: 4, pairs: 50, targetCpuMs: 10, targetMs: 1_000 }),
   },
-  ...Object.fromEntries(
-    [4, 13, 19, 31].map((signers): [string, Section] => [
-      `cost-${signers}`,
-      {
-        description: `CPU time, traffic and disk of one node among ${signers} connected signers; only with --only`,
-        optional: true,
-        measure: (workbench) => measureNodeCost(workbench, { signers, intervalSeconds: signers > 19 ? 60 : 10 }),
-      },
-    ]),
-  ),
+  ...Object.fromEntries(COST_NETWORK_SIZES.map((signers) => [`cost-${signers}`, createCostSection(signers)])),
   'together-19': {
-    description: 'rows in the second minute after 19 signers start together, with rounds of 10 s; only with --only',
+    description: 'rows written in the second minute after 19 signers start together, with 10-second rounds',
     optional: true,
     measure: (workbench) =>
       measureColdStart(workbench, { signers: 19, intervalSeconds: 10, settleSeconds: 60, rounds: 6 }),
   },
   'together-31': {
-    description: 'the same from the third minute, with 31 signers and rounds of 60 s; only with --only',
+    description: 'rows written from the third minute after 31 signers start together, with 60-second rounds',
     optional: true,
     measure: (workbench) =>
       measureColdStart(workbench, { signers: 31, intervalSeconds: 60, settleSeconds: 120, rounds: 3 }),
   },
   'messages-31': {
-    description: 'messages of 31 signers in the simulator, for this version only; only with --only',
+    description: 'messages of 31 signers in the simulator (ignores --compare)',
     optional: true,
     measure: () => measureSimulatedTraffic(31),
   },
   year: {
-    description: 'CPU time in which the JavaScript client reads a year, and in which a node returns a signed day',
+    description: 'CPU time for the JavaScript client to read a year, and for a node to serve a signed day',
     measure: measureYear,
   },
   payments: {
-    description: 'CPU time and memory in which gossip-price value values 10,000 payments',
+    description: 'CPU time and memory of "gossip-price value" for 10,000 payments',
     measure: measurePayments,
   },
   cache: {
-    description: 'requests to a node behind nginx as a cache; only with --only cache, needs nginx',
+    description: 'requests that reach a node behind an nginx cache (requires nginx)',
     optional: true,
     measure: measureCache,
   },
-  verify: { description: 'rows that gossip-price verify checks', measure: measureVerify },
-  'catch-up': { description: 'how fast a new node copies the history of others', measure: measureCatchUp },
+  verify: { description: 'throughput of "gossip-price verify"', measure: measureVerify },
+  'catch-up': { description: 'how fast a new node copies the history from its peers', measure: measureCatchUp },
   'rows-200k': {
-    description: 'duration of queries in a table of 200,000 rows, about one year',
+    description: 'query times on a table of 200,000 rows (about one year)',
     measure: (workbench) => measureLargeTable(workbench, 200_000),
   },
   'rows-2m': {
-    description: 'the same with 2,000,000 rows; only with --only rows-2m, takes some minutes',
+    description: 'query times on a table of 2,000,000 rows (takes several minutes)',
     optional: true,
     measure: (workbench) => measureLargeTable(workbench, 2_000_000),
   },
   flood: {
-    description: 'memory before and after many invalid messages; only with --only flood',
+    description: 'memory before and after a flood of invalid messages',
     optional: true,
     measure: measureFlood,
   },
 }
 
+function formatSectionList({ optional }: { readonly optional: boolean }): string {
+  return Object.entries(SECTIONS)
+    .filter(([, section]) => (section.optional ?? false) === optional)
+    .map(([name, { description }]) => `  ${name.padEnd(19)}  ${description}`)
+    .join('\n')
+}
+
 const HELP = `Usage: npm run bench -- [options]
 
-Measures the resource use of nodes on this machine, each a process of its own, and queries in large tables. Takes about
-eight minutes, and twenty with --compare. Needs Linux, and no internet.
+Measures the resource usage of real node processes on this machine, and query times on large tables. It takes about eight
+minutes, or twenty with --compare. It requires Linux, and doesn't use the internet.
 
 Options:
   --only NAME[,NAME]   measure only these sections
-  --compare DIRECTORY  measure another version of gossip-price too, in turn with this one, and print the ratio of this
-                       one to the other; the directory is a checkout with its node_modules
+  --compare DIRECTORY  also measure the checkout in DIRECTORY, which needs its node_modules, and print the ratio of this
+                       version's results to that version's
   --json               print JSON
   --help               print this help
 
 Sections:
-${Object.entries(SECTIONS)
-  .map(([name, { description }]) => `  ${name.padEnd(19)}  ${description}`)
-  .join('\n')}
+${formatSectionList({ optional: false })}
+
+Sections that run only with --only:
+${formatSectionList({ optional: true })}
 `
 
 const OPTIONS = {
@@ -131,13 +146,11 @@ async function run(): Promise<void> {
     process.stdout.write(HELP)
     return
   }
-  if (process.platform !== 'linux') throw new Error('the benchmark reads /proc, which only Linux has')
-  const names = options.only?.split(',') ?? Object.keys(SECTIONS).filter((name) => SECTIONS[name]?.optional !== true)
-  const unknown = names.find((name) => !Object.hasOwn(SECTIONS, name))
-  if (unknown !== undefined) {
-    throw new Error(`unknown section ${unknown}: the sections are ${Object.keys(SECTIONS).join(', ')}`)
-  }
-  const directories = [`${import.meta.dirname}/..`, ...(options.compare === undefined ? [] : [options.compare])]
+  if (process.platform !== 'linux') throw new Error('the benchmark requires Linux, because it reads /proc')
+
+  const names = selectSections(options.only)
+  const directories = [`${import.meta.dirname}/..`]
+  if (options.compare !== undefined) directories.push(options.compare)
   const versions = await Promise.all(directories.map(prepareVersion))
 
   const stopping = new AbortController()
@@ -146,6 +159,7 @@ async function run(): Promise<void> {
   const machine = describeMachine()
   const results: SectionResult[] = []
   if (!options.json) process.stdout.write(`${machine}\n\n${formatHeader(versions.length > 1)}`)
+
   const remaining = new Set(names)
   const measureRemaining = async (): Promise<void> => {
     for (const section of remaining) {
@@ -156,32 +170,48 @@ async function run(): Promise<void> {
       if (!options.json) process.stdout.write(formatSection(result))
     }
   }
+
   try {
-    // Fills the compile caches, without which nodes need more time and memory.
+    // Warm up the compile caches. Without them, nodes use more CPU time and memory.
     await withNetworks(workbench, { signers: 1, intervalSeconds: 86_400 }, async () => undefined)
     await measureRemaining()
   } finally {
     await workbench.close()
   }
+
   if (options.json) process.stdout.write(`${JSON.stringify({ machine, results }, undefined, 2)}\n`)
-  if (stopping.signal.aborted || results.some(({ error }) => error !== undefined)) process.exitCode = 1
+  const hasFailed = results.some(({ error }) => error !== undefined)
+  if (stopping.signal.aborted || hasFailed) process.exitCode = 1
 }
 
+/** @param only - the value of `--only` */
+function selectSections(only: string | undefined): readonly string[] {
+  const allNames = Object.keys(SECTIONS)
+  if (only === undefined) return allNames.filter((name) => SECTIONS[name]?.optional !== true)
+
+  const names = only.split(',')
+  const unknown = names.find((name) => !allNames.includes(name))
+  if (unknown !== undefined) throw new Error(`unknown section ${unknown}: expected one of ${allNames.join(', ')}`)
+  return names
+}
+
+/** A failure is part of the result, so that the other sections still run. */
 async function measureSection(
   workbench: Workbench,
   section: string,
-  others: () => Promise<void>,
+  measureOthers: () => Promise<void>,
 ): Promise<SectionResult> {
   try {
-    return { section, measurements: (await SECTIONS[section]?.measure(workbench, others)) ?? [] }
+    const measurements = await SECTIONS[section]?.measure(workbench, measureOthers)
+    return { section, measurements: measurements ?? [] }
   } catch (error) {
-    return { section, measurements: [], error: error instanceof Error ? error.message : String(error) }
+    return { section, measurements: [], error: getErrorMessage(error) }
   }
 }
 
 try {
   await run()
 } catch (error) {
-  process.stderr.write(`bench: ${error instanceof Error ? error.message : String(error)}\n`)
+  process.stderr.write(`bench: ${getErrorMessage(error)}\n`)
   process.exitCode = 1
 }

@@ -1,95 +1,124 @@
 import { join } from 'node:path'
 import { toHex } from '../src/protocol/hex.ts'
 import { INTERVAL_MS, statement, testSigners } from '../test/helpers/protocol/statements.ts'
-import { NodeProcess, type Version } from './node-process.ts'
+import { HOST } from './local-server.ts'
+import { NodeProcess, type Settings, type Version } from './node-process.ts'
 import type { Measurement } from './report.ts'
 import { insertSignedRows } from './signed-rows.ts'
 import { type Workbench, query } from './workbench.ts'
 
-const HOST = '127.0.0.1'
 const SIGNERS = testSigners(4)
 const DAYS = 14
 const ROUNDS = (DAYS * 86_400_000) / INTERVAL_MS
 const TIMEOUT_MS = 300_000
 const POLL_MS = 100
 
-interface Result {
-  /** From the start of the new node until it has the newest round that others share. */
-  readonly newestMs: number
+interface CatchUpResult {
+  /** The time from the new node's start until its table contains the newest row of its peers. */
+  readonly newestRowMs: number
   readonly rowsPerSecond: number
-  /** CPU time of the new node for a row. */
-  readonly cpuMs: number
+  readonly cpuMsPerRow: number
 }
 
-/** Measures how fast a new node copies the history of three others, which share a database. */
+interface Progress {
+  readonly rows: number
+  /** The observation time of the newest row, or null if the table is empty. */
+  readonly newest: string | null
+}
+
+/** Measures how fast a new node copies two weeks of history from three peers that share a database. */
 export async function measureCatchUp(workbench: Workbench): Promise<Measurement[]> {
-  const results: Result[] = []
-  for (const version of workbench.versions) results.push(await catchUp(workbench, version))
+  const results: CatchUpResult[] = []
+  for (const version of workbench.versions) results.push(await runCatchUp(workbench, version))
+
+  const collect = (key: keyof CatchUpResult): number[] => results.map((result) => result[key])
   const note = `${ROUNDS * SIGNERS.length} rows with ${SIGNERS.length} signatures each, from 3 nodes`
   return [
-    { name: 'new node, until it has the newest price', unit: 'ms', values: results.map(({ newestMs }) => newestMs) },
-    { name: 'rows copied', unit: 'per s', values: results.map(({ rowsPerSecond }) => rowsPerSecond), note },
-    { name: 'CPU time of the new node per row', unit: 'ms', values: results.map(({ cpuMs }) => cpuMs) },
+    { name: 'time until a new node has the newest price', unit: 'ms', values: collect('newestRowMs') },
+    { name: 'rows copied', unit: 'per s', values: collect('rowsPerSecond'), note },
+    { name: 'CPU time of the new node per row', unit: 'ms', values: collect('cpuMsPerRow') },
   ]
 }
 
-async function catchUp(workbench: Workbench, version: Version): Promise<Result> {
-  const [full, empty] = [await workbench.createDatabase(version), await workbench.createDatabase(version)]
-  await insertSignedRows(full, { signers: SIGNERS, rounds: ROUNDS, untilMs: Date.now() - 5 * INTERVAL_MS })
+async function runCatchUp(workbench: Workbench, version: Version): Promise<CatchUpResult> {
+  const fullDatabaseUrl = await workbench.createDatabase(version)
+  const emptyDatabaseUrl = await workbench.createDatabase(version)
+  await insertSignedRows(fullDatabaseUrl, { signers: SIGNERS, rounds: ROUNDS, untilMs: Date.now() - 5 * INTERVAL_MS })
+
   const firstPort = await workbench.findPorts(SIGNERS.length + 2)
-  const directory = workbench.newDirectory()
+  const unusedPort = firstPort + SIGNERS.length + 1
+  const directory = workbench.createDirectoryPath()
   const nodes: NodeProcess[] = []
-  const start = async (index: number, own: Readonly<Record<string, string>>): Promise<NodeProcess> => {
+
+  const startNode = async (index: number, settings: Settings): Promise<NodeProcess> => {
     const node = new NodeProcess(version, join(directory, `${index}`), {
       GP_NETWORK: statement().network,
       GP_SIGNERS: SIGNERS.map(({ address }) => address).join(','),
       GP_FETCHPRICEINTERVAL: `${INTERVAL_MS / 1_000}`,
-      // Nobody listens there: no new prices.
-      GP_PRICEURL: `http://${HOST}:${firstPort + SIGNERS.length + 1}/`,
+      // The price source is unreachable, so the nodes sign no new prices.
+      GP_PRICEURL: `http://${HOST}:${unusedPort}/`,
       GP_CONNECTIONADDR: `/ip4/${HOST}/tcp/${firstPort + index}`,
       GP_HTTPADDR: '',
-      ...own,
+      ...settings,
     })
     nodes.push(node)
     await node.started
     return node
   }
-  const startSigner = (index: number, url: string): Promise<NodeProcess> =>
-    start(index + 1, {
+  const startSigner = (index: number, databaseUrl: string): Promise<NodeProcess> =>
+    startNode(index + 1, {
       GP_BOOTSTRAPADDR: `/ip4/${HOST}/tcp/${firstPort}`,
-      GP_DATABASEURL: url,
+      GP_DATABASEURL: databaseUrl,
       GP_PRIVATEKEY: toHex(SIGNERS[index]?.privateKey.reveal() ?? new Uint8Array()),
     })
+
   try {
-    await start(0, { GP_BOOTSTRAP: 'true' })
-    for (let index = 1; index < SIGNERS.length; index++) await startSigner(index, full)
-    const startedAt = performance.now()
-    const node = await startSigner(0, empty)
-    const [expected] = await readProgress(full)
-    let first: { readonly atMs: number; readonly rows: number; readonly cpuMs: number } | undefined
-    let newestMs: number | undefined
-    for (;;) {
-      const [progress] = await readProgress(empty)
-      const atMs = performance.now() - startedAt
-      const { rows = 0 } = progress ?? {}
-      if (rows > 0) first ??= { atMs, rows, cpuMs: node.cpuMs() }
-      if (progress?.newest === expected?.newest) newestMs ??= atMs
-      if (first !== undefined && newestMs !== undefined && rows === expected?.rows) {
-        const copied = rows - first.rows
-        return {
-          newestMs,
-          rowsPerSecond: (copied * 1_000) / (atMs - first.atMs),
-          cpuMs: (node.cpuMs() - first.cpuMs) / copied,
-        }
-      }
-      if (atMs > TIMEOUT_MS) throw new Error(`only ${rows} rows were copied`)
-      await workbench.sleep(POLL_MS)
-    }
+    await startNode(0, { GP_BOOTSTRAP: 'true' })
+    for (let index = 1; index < SIGNERS.length; index++) await startSigner(index, fullDatabaseUrl)
+
+    const expected = await readProgress(fullDatabaseUrl)
+    const startedAtMs = performance.now()
+    const node = await startSigner(0, emptyDatabaseUrl)
+    return await watchCatchUp(workbench, { node, databaseUrl: emptyDatabaseUrl, expected, startedAtMs })
   } finally {
     await Promise.all(nodes.map((node) => node.stop()))
   }
 }
 
-function readProgress(url: string): Promise<{ readonly rows: number; readonly newest: string | null }[]> {
-  return query(url, 'SELECT count(*)::integer AS rows, max(observed_time)::text AS newest FROM prices')
+interface NewNode {
+  readonly node: NodeProcess
+  readonly databaseUrl: string
+  readonly expected: Progress
+  readonly startedAtMs: number
+}
+
+/** Polls the new node's table until it is complete. Rates count from the first copied row, to exclude connecting. */
+async function watchCatchUp(workbench: Workbench, newNode: NewNode): Promise<CatchUpResult> {
+  const { node, databaseUrl, expected, startedAtMs } = newNode
+  let baseline: { readonly elapsedMs: number; readonly rows: number; readonly cpuMs: number } | undefined
+  let newestRowMs: number | undefined
+
+  for (;;) {
+    const { rows, newest } = await readProgress(databaseUrl)
+    const elapsedMs = performance.now() - startedAtMs
+    if (rows > 0) baseline ??= { elapsedMs, rows, cpuMs: node.readCpuMs() }
+    if (newest === expected.newest) newestRowMs ??= elapsedMs
+
+    if (baseline !== undefined && newestRowMs !== undefined && rows === expected.rows) {
+      const copiedRows = rows - baseline.rows
+      return {
+        newestRowMs,
+        rowsPerSecond: (copiedRows * 1_000) / (elapsedMs - baseline.elapsedMs),
+        cpuMsPerRow: (node.readCpuMs() - baseline.cpuMs) / copiedRows,
+      }
+    }
+    if (elapsedMs > TIMEOUT_MS) throw new Error(`timed out after copying ${rows} of ${expected.rows} rows`)
+    await workbench.sleep(POLL_MS)
+  }
+}
+
+async function readProgress(databaseUrl: string): Promise<Progress> {
+  const sql = 'SELECT count(*)::integer AS rows, max(observed_time)::text AS newest FROM prices'
+  const [progress] = await query<Progress>(databaseUrl, sql)
+  return progress ?? { rows: 0, newest: null }
 }

@@ -12,104 +12,156 @@ import type * as RowReader from '../src/verify/row-reader.ts'
 import { textOf } from '../test/helpers/documents.ts'
 import { INTERVAL_MS, testSigner } from '../test/helpers/protocol/statements.ts'
 import type { Version } from './node-process.ts'
-import { type Measurement, median } from './report.ts'
+import { type Measurement, computeMedian } from './report.ts'
 import { fillLargeTable } from './unsigned-rows.ts'
 import { type Workbench, logger } from './workbench.ts'
 
-/** Of the examples in the documentation. */
+/** The network name that the documented queries use. */
 const NETWORK = 'gossip-price'
-/** A query is repeated at least so often, and for so long. */
-const LEAST = { runs: 21, ms: 5_000 }
 
-type Query = readonly [name: string, run: () => Promise<unknown>, targetMs?: number]
+/** Each query is repeated until both minimums are reached. */
+const MIN_RUNS = 21
+const MIN_DURATION_MS = 5_000
 
-/** Measures the main queries of nodes, the HTTP API and the documentation in a table of so many rows. */
+/** The names that the measured methods had in releases up to 0.5, so that `--compare` works with those releases. */
+const FORMER_METHOD_NAMES = {
+  findChanges: 'changes',
+  readDays: 'days',
+  getLatestRounds: 'latest',
+  listPrices: 'prices',
+  getPriceAt: 'priceAt',
+  listDailyPrices: 'days',
+  listRounds: 'rounds',
+}
+
+interface Query {
+  readonly name: string
+  readonly run: () => Promise<unknown>
+  readonly targetMs?: number
+}
+
+/** Measures the main queries of the node, the HTTP API and the documentation on a table with the given number of rows. */
 export async function measureLargeTable(workbench: Workbench, rows: number): Promise<Measurement[]> {
   await using connections = new AsyncDisposableStack()
-  const ofVersions: (readonly Query[])[] = []
+  const queriesByVersion: (readonly Query[])[] = []
   for (const version of workbench.versions) {
     const url = await workbench.createDatabase(version)
-    const queries = await queriesOf(version, url, connections)
+    const queries = await createQueries(version, url, connections)
     await fillLargeTable(url, { network: NETWORK, rows })
-    ofVersions.push(queries)
+    queriesByVersion.push(queries)
   }
+
   const measurements: Measurement[] = []
-  for (const [index, [name, , target]] of (ofVersions[0] ?? []).entries()) {
-    const values = await timeInTurn(ofVersions.map((queries) => queries[index] as Query))
-    measurements.push({ name, unit: 'ms', values, ...(target !== undefined && { target }) })
+  for (const [index, { name, targetMs }] of (queriesByVersion[0] ?? []).entries()) {
+    const values = await timeAlternately(queriesByVersion.map((queries) => queries[index] as Query))
+    measurements.push({ name, unit: 'ms', values, target: targetMs })
   }
   return measurements
 }
 
-/** @returns the median duration of each query, in milliseconds */
-async function timeInTurn(queries: readonly Query[]): Promise<readonly number[]> {
-  const timed = queries.map(([, run]) => ({ run, times: [] as number[] }))
-  const endMs = performance.now() + LEAST.ms
-  for (let count = 0; count < LEAST.runs || performance.now() < endMs; count++) {
-    for (const { run, times } of timed) {
-      const startedAt = performance.now()
+/**
+ * Alternates between the queries, so that other load on the machine affects them equally.
+ *
+ * @returns the median duration of each query, in milliseconds
+ */
+async function timeAlternately(queries: readonly Query[]): Promise<readonly number[]> {
+  const timings = queries.map(({ run }) => ({ run, durationsMs: [] as number[] }))
+  const endMs = performance.now() + MIN_DURATION_MS
+  for (let count = 0; count < MIN_RUNS || performance.now() < endMs; count++) {
+    for (const { run, durationsMs } of timings) {
+      const startedAtMs = performance.now()
       await run()
-      times.push(performance.now() - startedAt)
+      durationsMs.push(performance.now() - startedAtMs)
     }
   }
-  return timed.map(({ times }) => median(times))
+  return timings.map(({ durationsMs }) => computeMedian(durationsMs))
 }
 
-/** With the code of a version. @param connections - gets those that are opened */
-async function queriesOf(version: Version, url: string, connections: AsyncDisposableStack): Promise<readonly Query[]> {
-  const { createRowReader } = await load<typeof RowReader>(version, 'verify/row-reader.ts')
-  const { createPostgresPriceReader } = await load<typeof PriceReader>(version, 'db/read/postgres-price-reader.ts')
-  const { PostgresPriceHistory } = await load<typeof PriceHistory>(version, 'db/read/price-history.ts')
-  const components = { logger, counters: noopMetrics.counters, clock: systemClock }
-  const audit = connections.adopt(createRowReader(components, { url }), (opened) => opened.close())
-  const reader = connections.adopt(createPostgresPriceReader(components, { url, network: NETWORK }), (opened) =>
-    opened.close(),
+/**
+ * Creates the queries from the source code of the given version.
+ *
+ * @param connections - takes ownership of the database connections that this opens
+ */
+async function createQueries(
+  version: Version,
+  url: string,
+  connections: AsyncDisposableStack,
+): Promise<readonly Query[]> {
+  const { createRowReader } = await importSource<typeof RowReader>(version, 'verify/row-reader.ts')
+  const { createPostgresPriceReader } = await importSource<typeof PriceReader>(
+    version,
+    'db/read/postgres-price-reader.ts',
   )
-  const client = connections.adopt(new Client({ connectionString: url }), (opened) => opened.end())
+  const { PostgresPriceHistory } = await importSource<typeof PriceHistory>(version, 'db/read/price-history.ts')
+  const components = { logger, counters: noopMetrics.counters, clock: systemClock }
+
+  const audit = addCurrentMethodNames(createRowReader(components, { url }))
+  connections.defer(() => audit.close())
+  const reader = addCurrentMethodNames(createPostgresPriceReader(components, { url, network: NETWORK }))
+  connections.defer(() => reader.close())
+  const client = new Client({ connectionString: url })
+  connections.defer(() => client.end())
   await client.connect()
+
+  // The history caches what it has read, so each run needs a new one.
   const readHistory = async (): Promise<void> => {
-    const history = new PostgresPriceHistory(components, { url, network: NETWORK, intervalMs: INTERVAL_MS })
+    const options = { url, network: NETWORK, intervalMs: INTERVAL_MS }
+    const history = addCurrentMethodNames(new PostgresPriceHistory(components, options))
     await history.readDays({ fromDay: 0 as UtcDay, untilMs: Date.now() })
     await history.close()
   }
+
   return [
-    [
-      'node: first check of the audit',
-      () => audit.findChanges({ from: { prices: 0, equivocations: 0 }, limit: 500 }),
-      50,
-    ],
-    ['node: history root after the start', readHistory],
-    ['API: latest prices', () => reader.getLatestRounds({}), 50],
-    ['API: 100 prices', () => reader.listPrices({ limit: 100 }), 50],
-    [
-      'API: prices of an unknown proposer',
-      () => reader.listPrices({ proposer: testSigner(1).address, limit: 100 }),
-      50,
-    ],
-    ['API: price at a moment', () => reader.getPriceAt({ pair: 'ETH-USD', timeMs: Date.now() - 30 * DAY_MS }), 50],
-    [
-      'API: a year of daily prices',
-      () => reader.listDailyPrices({ timezone: 'Asia/Tokyo', from: dayBefore(365) }),
-      500,
-    ],
-    ['API: 100 rounds', () => reader.listRounds({ limit: 100 }), 50],
-    ...documentedQueries().map(({ name, sql }): Query => [`docs: ${name}`, () => client.query(sql)]),
+    {
+      name: 'node: first check of the audit',
+      run: () => audit.findChanges({ from: { prices: 0, equivocations: 0 }, limit: 500 }),
+      targetMs: 50,
+    },
+    { name: 'node: history root at startup', run: readHistory },
+    { name: 'API: latest prices', run: () => reader.getLatestRounds({}), targetMs: 50 },
+    { name: 'API: 100 prices', run: () => reader.listPrices({ limit: 100 }), targetMs: 50 },
+    {
+      name: 'API: prices of an unknown proposer',
+      run: () => reader.listPrices({ proposer: testSigner(1).address, limit: 100 }),
+      targetMs: 50,
+    },
+    {
+      name: 'API: price at a given time',
+      run: () => reader.getPriceAt({ pair: 'ETH-USD', timeMs: Date.now() - 30 * DAY_MS }),
+      targetMs: 50,
+    },
+    {
+      name: 'API: a year of daily prices',
+      run: () => reader.listDailyPrices({ timezone: 'Asia/Tokyo', from: getDateDaysAgo(365) }),
+      targetMs: 500,
+    },
+    { name: 'API: 100 rounds', run: () => reader.listRounds({ limit: 100 }), targetMs: 50 },
+    ...readDocumentedQueries().map(({ name, sql }) => ({ name: `docs: ${name}`, run: () => client.query(sql) })),
   ]
 }
 
-/** Imports a file in `src` of a version. */
-async function load<Module>({ directory }: Version, file: string): Promise<Module> {
+async function importSource<Module>({ directory }: Version, file: string): Promise<Module> {
   const path = resolve(directory, 'src', file)
-  if (!existsSync(path)) throw new Error(`${path} does not exist: compare queries with the checkout of a later version`)
+  if (!existsSync(path)) throw new Error(`${path} does not exist: compare queries with a checkout of a later version`)
   return (await import(pathToFileURL(path).href)) as Module
 }
 
-function dayBefore(days: number): string | undefined {
-  return findDayStartingAt((Math.floor(Date.now() / DAY_MS) - days) * DAY_MS)
+/** Makes the methods of an older release's object available under today's names. */
+function addCurrentMethodNames<T extends object>(instance: T): T {
+  const methods = instance as Record<string, unknown>
+  for (const [currentName, formerName] of Object.entries(FORMER_METHOD_NAMES)) {
+    methods[currentName] ??= methods[formerName]
+  }
+  return instance
 }
 
-/** The queries in sql/queries.sql, by the beginning of the comment before each. */
-function documentedQueries(): readonly { readonly name: string; readonly sql: string }[] {
-  const queries = textOf('sql/queries.sql').matchAll(/^-- ([^,:\n]*).*\n([^;\n][^;]*);/gm)
-  return Array.from(queries, ([, name = '', sql = '']) => ({ name, sql }))
+function getDateDaysAgo(days: number): string | undefined {
+  const today = Math.floor(Date.now() / DAY_MS)
+  return findDayStartingAt((today - days) * DAY_MS)
+}
+
+/** Reads the queries in sql/queries.sql. Each is named after the first words of the comment above it. */
+function readDocumentedQueries(): readonly { readonly name: string; readonly sql: string }[] {
+  const matches = textOf('sql/queries.sql').matchAll(/^-- (?<name>[^,:\n]*).*\n(?<sql>[^;\n][^;]*);/gm)
+  return Array.from(matches, ({ groups }) => ({ name: groups?.['name'] ?? '', sql: groups?.['sql'] ?? '' }))
 }

@@ -12,7 +12,7 @@ const WARM_UP_MS = 30_000
 const PHASE_MS = 60_000
 /** Usage is read this long before a round starts, while the nodes are idle. */
 const BEFORE_ROUND_MS = 700
-/** The rows of the last round have been written this long after its end. */
+/** How long to wait after the last round for its rows to be written. */
 const LAST_ROWS_MS = 5_000
 const HOUR_MS = 3_600_000
 
@@ -27,18 +27,28 @@ interface ColdStartPlan extends NetworkSize {
   readonly rounds: number
 }
 
-/** What a signing node used in a period, on average. */
+/** What the average signing node used during one phase. */
 interface Usage {
   readonly cpuMs: number
   readonly sentBytes: number
   readonly priceMessages: number
 }
 
+interface ColdStartResult {
+  /** The percentage of rounds that have at least one row. */
+  readonly pricedPercent: number
+  /** The percentage of the expected rows (one per signer and round) that were written. */
+  readonly rowsPercent: number
+  readonly cpuMs: number
+  readonly warnings: number
+}
+
 /** Measures whether a network recovers from starting all of its nodes at the same time. */
 export async function measureColdStart(workbench: Workbench, plan: ColdStartPlan): Promise<Measurement[]> {
-  const results: Awaited<ReturnType<typeof runColdStart>>[] = []
+  const results: ColdStartResult[] = []
   for (const version of workbench.versions) results.push(await runColdStart(workbench, version, plan))
-  const collect = (key: keyof (typeof results)[number]): number[] => results.map((result) => result[key])
+
+  const collect = (key: keyof ColdStartResult): number[] => results.map((result) => result[key])
   return [
     { name: 'rounds with a price', unit: '%', values: collect('pricedPercent'), target: 100, atLeast: true },
     { name: 'rows written', unit: '%', values: collect('rowsPercent'), target: 100, atLeast: true },
@@ -47,11 +57,7 @@ export async function measureColdStart(workbench: Workbench, plan: ColdStartPlan
   ]
 }
 
-async function runColdStart(
-  workbench: Workbench,
-  version: Version,
-  plan: ColdStartPlan,
-): Promise<Record<'pricedPercent' | 'rowsPercent' | 'cpuMs' | 'warnings', number>> {
+async function runColdStart(workbench: Workbench, version: Version, plan: ColdStartPlan): Promise<ColdStartResult> {
   const { signers, rounds } = plan
   const intervalMs = plan.intervalSeconds * 1_000
   let launchedAtMs = Number.NaN
@@ -62,11 +68,13 @@ async function runColdStart(
     if (network === undefined) throw new Error('the network did not start')
     const fromMs = roundUp(launchedAtMs + plan.settleSeconds * 1_000, intervalMs)
     const untilMs = fromMs + rounds * intervalMs
+
     // Only /proc is read, because an overloaded node may take minutes to serve its metrics.
     await workbench.sleep(fromMs - BEFORE_ROUND_MS - Date.now())
     const cpuMsBefore = readAverageCpuMs(network)
     await workbench.sleep(untilMs - BEFORE_ROUND_MS - Date.now())
     const cpuMs = readAverageCpuMs(network) - cpuMsBefore
+
     await workbench.sleep(LAST_ROWS_MS)
     const written = await summarizeRows(network, fromMs, untilMs)
     return {
@@ -82,6 +90,7 @@ async function runColdStart(
 export async function measureNodeCost(workbench: Workbench, size: NetworkSize): Promise<Measurement[]> {
   const results: NodeCost[] = []
   for (const version of workbench.versions) results.push(await runConnected(workbench, version, size))
+
   const rounds = PHASE_MS / (size.intervalSeconds * 1_000)
   const perHour = (key: keyof Usage, divisor: number): number[] =>
     results.map(({ idle }) => (idle[key] * HOUR_MS) / PHASE_MS / divisor)
@@ -124,16 +133,19 @@ interface NodeCost {
 async function runConnected(workbench: Workbench, version: Version, size: NetworkSize): Promise<NodeCost> {
   const intervalMs = size.intervalSeconds * 1_000
   let pricesFromMs = Number.POSITIVE_INFINITY
-  const secondsWithoutPrices = (): number => {
+  const getOutageSeconds = (): number => {
     const nowMs = Date.now()
-    return nowMs >= pricesFromMs ? 0 : Math.ceil((roundUp(nowMs + 1, intervalMs) - nowMs) / 1_000)
+    if (nowMs >= pricesFromMs) return 0
+    const nextRoundMs = roundUp(nowMs + 1, intervalMs)
+    return Math.ceil((nextRoundMs - nowMs) / 1_000)
   }
-  return withNetworks(workbench, { ...planNetwork(version, size), secondsWithoutPrices }, async ([network]) => {
+  return withNetworks(workbench, { ...planNetwork(version, size), getOutageSeconds }, async ([network]) => {
     if (network === undefined) throw new Error('the network did not start')
     const idleFromMs = roundUp(Date.now() + WARM_UP_MS, intervalMs)
     pricesFromMs = idleFromMs + PHASE_MS
     const idle = await measurePhase(workbench, network, idleFromMs)
-    // The first round compiles the code that signs, and is not measured.
+
+    // The first round with prices is not measured, because V8 is still compiling the signing code.
     const busyFromMs = pricesFromMs + intervalMs
     const busy = await measurePhase(workbench, network, busyFromMs)
     await workbench.sleep(LAST_ROWS_MS)
@@ -155,7 +167,7 @@ async function measurePhase(workbench: Workbench, network: Network, fromMs: numb
     await workbench.sleep(atMs - BEFORE_ROUND_MS - Date.now())
     const cpuMs = readAverageCpuMs(network)
     const bytes = await readSocketCounters(network, 'bytes_sent')
-    // One node stands for all, because serving the metrics costs CPU time too.
+    // Only one node's metrics are read, because serving them costs CPU time too.
     const readMetric = await readMetrics(network.httpUrls.slice(0, 1))
     return { cpuMs, bytes, messages: readMetric('gp_messages_received_total', 'topic="prices"') }
   }
@@ -169,7 +181,7 @@ async function measurePhase(workbench: Workbench, network: Network, fromMs: numb
 }
 
 function readAverageCpuMs({ signers }: Network): number {
-  return signers.reduce((total, node) => total + node.cpuMs(), 0) / signers.length
+  return signers.reduce((total, node) => total + node.readCpuMs(), 0) / signers.length
 }
 
 interface WrittenRows {

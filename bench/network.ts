@@ -1,11 +1,9 @@
-import { once } from 'node:events'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { HOST, type LocalServer, serveLocally } from './local-server.ts'
 import { NodeProcess, type Settings, type Version, runCommand } from './node-process.ts'
 import type { Workbench } from './workbench.ts'
 
-const HOST = '127.0.0.1'
 const CONNECT_TIMEOUT_MS = 240_000
 const CONNECT_POLL_MS = 500
 
@@ -13,9 +11,12 @@ export interface NetworkPlan {
   readonly signers: number
   readonly intervalSeconds: number
   readonly pairs?: number
-  /** For how many seconds from now on the network with this index gets no prices. Nodes ask again after that. */
-  readonly secondsWithoutPrices?: (network: number) => number
-  /** Of the signing nodes. */
+  /**
+   * Lets a measurement switch prices off. While it returns more than 0, the price source of the network with this index
+   * responds with an error, and tells the nodes to retry after that many seconds.
+   */
+  readonly getOutageSeconds?: (networkIndex: number) => number
+  /** Additional variables for the signing nodes. */
   readonly settings?: Settings
   /** The versions to start. By default, all versions of the workbench. */
   readonly versions?: readonly Version[]
@@ -26,82 +27,104 @@ export interface NetworkPlan {
   readonly onLaunchedTogether?: () => void
 }
 
-/** A bootstrap node and signing nodes of one version, with a database and a price source of their own. */
+/** A bootstrap node and signing nodes that run one version, with their own database and price source. */
 export interface Network {
   readonly databaseUrl: string
   readonly bootstrap: NodeProcess
   readonly signers: readonly NodeProcess[]
   readonly httpUrls: readonly string[]
-  /** Ports on which the nodes accept connections of each other. */
+  /** The libp2p ports of all nodes. */
   readonly ports: ReadonlySet<number>
 }
 
+interface StartingNetwork extends Network {
+  readonly startSigner: (index: number) => Promise<void>
+}
+
+type Cleanup = () => Promise<unknown>
+
 /**
- * Starts a network of each version, one node after the other and the versions in turn. When all signing nodes are connected,
- * calls `measure`, and stops them afterwards.
+ * Starts one network per version, calls `measure` when all signing nodes are connected, and then stops the networks. Nodes are
+ * started alternately from each network, so that no version has run longer than another.
  */
 export async function withNetworks<T>(
   workbench: Workbench,
   plan: NetworkPlan,
   measure: (networks: readonly Network[]) => Promise<T>,
 ): Promise<T> {
-  const cleanUps: (() => Promise<unknown>)[] = []
+  const cleanups: Cleanup[] = []
   try {
-    const starting = []
+    const networks: StartingNetwork[] = []
+    const quotes = Array.from({ length: plan.pairs ?? 1 }, (_, index) => `Q${index + 1}`)
     for (const [index, version] of (plan.versions ?? workbench.versions).entries()) {
-      const quotes = Array.from({ length: plan.pairs ?? 1 }, (_, number) => `Q${number + 1}`)
-      const prices = await startPriceServer(quotes, () => plan.secondsWithoutPrices?.(index) ?? 0)
-      cleanUps.push(prices.close)
+      const priceServer = await startPriceServer(quotes, () => plan.getOutageSeconds?.(index) ?? 0)
+      cleanups.push(priceServer.close)
       const settings = {
         GP_FETCHPRICEINTERVAL: String(plan.intervalSeconds),
         GP_PAIRS: quotes.map((quote) => `ETH-${quote}`).join(','),
-        GP_PRICEURL: prices.url,
+        GP_PRICEURL: priceServer.url,
         ...plan.settings,
       }
-      starting.push(await createNetwork(workbench, version, { signers: plan.signers, settings }, cleanUps))
+      networks.push(await createNetwork(workbench, version, { signerCount: plan.signers, settings }, cleanups))
     }
-    const launches: Promise<void>[] = []
-    for (let index = 0; index < plan.signers; index++) {
-      for (const { startSigner } of starting) {
-        launches.push(startSigner(index))
-        if (plan.onLaunchedTogether === undefined) await Promise.all(launches)
-      }
-    }
-    plan.onLaunchedTogether?.()
-    await Promise.all(launches)
-    if (plan.onLaunchedTogether === undefined) {
-      for (const { httpUrls } of starting) await untilConnected(workbench, httpUrls)
-    }
-    return await measure(starting)
+
+    await startSigners(workbench, networks, plan)
+    return await measure(networks)
   } finally {
-    await Promise.all(cleanUps.map((cleanUp) => cleanUp()))
+    await Promise.all(cleanups.map((cleanup) => cleanup()))
   }
 }
 
+async function startSigners(
+  workbench: Workbench,
+  networks: readonly StartingNetwork[],
+  { signers, onLaunchedTogether }: NetworkPlan,
+): Promise<void> {
+  const launchers: (() => Promise<void>)[] = []
+  for (let index = 0; index < signers; index++) {
+    for (const network of networks) launchers.push(() => network.startSigner(index))
+  }
+
+  if (onLaunchedTogether !== undefined) {
+    const launches = launchers.map((launch) => launch())
+    onLaunchedTogether()
+    await Promise.all(launches)
+    return
+  }
+
+  for (const launch of launchers) await launch()
+  for (const { httpUrls } of networks) await waitUntilConnected(workbench, httpUrls)
+}
+
+/** Creates the database and the keys, and starts the bootstrap node. */
 async function createNetwork(
   workbench: Workbench,
   version: Version,
-  { signers: count, settings }: { readonly signers: number; readonly settings: Settings },
-  cleanUps: (() => Promise<unknown>)[],
-): Promise<Network & { readonly startSigner: (index: number) => Promise<void> }> {
+  { signerCount, settings }: { readonly signerCount: number; readonly settings: Settings },
+  cleanups: Cleanup[],
+): Promise<StartingNetwork> {
   const databaseUrl = await workbench.createDatabase(version)
-  const firstPort = await workbench.findPorts(2 * count + 1)
-  const addressOf = (index: number): string => `/ip4/${HOST}/tcp/${firstPort + index}`
-  const httpAddresses = Array.from({ length: count }, (_, index) => `${HOST}:${firstPort + count + 1 + index}`)
-  const directory = workbench.newDirectory()
-  const directories = httpAddresses.map((_, index) => join(directory, `node${index + 1}`))
-  const signersFile = join(directory, 'signers.txt')
-  await runCommand(version, ['keys', 'provision', '--signers', signersFile, ...directories])
 
-  const start = async (dataDirectory: string, own: Settings): Promise<NodeProcess> => {
-    const node = new NodeProcess(version, dataDirectory, { GP_NETWORK: 'bench', ...own })
-    cleanUps.push(() => node.stop())
+  // The ports are the bootstrap node's, then one libp2p port per signer, then one HTTP port per signer.
+  const firstPort = await workbench.findPorts(2 * signerCount + 1)
+  const firstHttpPort = firstPort + signerCount + 1
+  const getMultiaddr = (nodeIndex: number): string => `/ip4/${HOST}/tcp/${firstPort + nodeIndex}`
+  const httpAddresses = Array.from({ length: signerCount }, (_, index) => `${HOST}:${firstHttpPort + index}`)
+
+  const directory = workbench.createDirectoryPath()
+  const dataDirectories = httpAddresses.map((_, index) => join(directory, `node${index + 1}`))
+  const signersFile = join(directory, 'signers.txt')
+  await runCommand(version, ['keys', 'provision', '--signers', signersFile, ...dataDirectories])
+
+  const startNode = async (dataDirectory: string, nodeSettings: Settings): Promise<NodeProcess> => {
+    const node = new NodeProcess(version, dataDirectory, { GP_NETWORK: 'bench', ...nodeSettings })
+    cleanups.push(() => node.stop())
     await node.started
     return node
   }
-  const bootstrap = await start(join(directory, 'bootstrap'), {
+  const bootstrap = await startNode(join(directory, 'bootstrap'), {
     GP_BOOTSTRAP: 'true',
-    GP_CONNECTIONADDR: addressOf(0),
+    GP_CONNECTIONADDR: getMultiaddr(0),
     GP_HTTPADDR: '',
   })
   const signers: NodeProcess[] = []
@@ -111,14 +134,14 @@ async function createNetwork(
     bootstrap,
     signers,
     httpUrls: httpAddresses.map((address) => `http://${address}`),
-    ports: new Set(Array.from({ length: count + 1 }, (_, index) => firstPort + index)),
+    ports: new Set(Array.from({ length: signerCount + 1 }, (_, index) => firstPort + index)),
     async startSigner(index) {
-      const signer = await start(directories[index] ?? '', {
-        GP_BOOTSTRAPADDR: addressOf(0),
-        GP_CONNECTIONADDR: addressOf(index + 1),
+      const signer = await startNode(dataDirectories[index] ?? '', {
+        GP_BOOTSTRAPADDR: getMultiaddr(0),
+        GP_CONNECTIONADDR: getMultiaddr(index + 1),
         GP_DATABASEURL: databaseUrl,
         GP_HTTPADDR: httpAddresses[index] ?? '',
-        GP_MINIMUMSIGNERCOUNT: String(Math.min(3, count)),
+        GP_MINIMUMSIGNERCOUNT: String(Math.min(3, signerCount)),
         GP_QUIETPERIOD: '2',
         GP_SIGNERS: `@${signersFile}`,
         GP_SOURCE: 'bench',
@@ -129,12 +152,14 @@ async function createNetwork(
   }
 }
 
-/** Waits until each signing node can exchange messages with all others. */
-async function untilConnected(workbench: Workbench, httpUrls: readonly string[]): Promise<void> {
-  const deadline = performance.now() + CONNECT_TIMEOUT_MS
+/** Waits until each signing node can exchange messages with all the others. */
+async function waitUntilConnected(workbench: Workbench, httpUrls: readonly string[]): Promise<void> {
+  const deadlineMs = performance.now() + CONNECT_TIMEOUT_MS
   for (const url of httpUrls) {
-    while ((await readMetrics([url]))('gp_reachable_signers') < httpUrls.length) {
-      if (performance.now() > deadline) throw new Error('the nodes did not connect to each other')
+    for (;;) {
+      const sumMetric = await readMetrics([url])
+      if (sumMetric('gp_reachable_signers') >= httpUrls.length) break
+      if (performance.now() > deadlineMs) throw new Error('timed out waiting for the nodes to connect to each other')
       await workbench.sleep(CONNECT_POLL_MS)
     }
   }
@@ -146,34 +171,28 @@ async function untilConnected(workbench: Workbench, httpUrls: readonly string[])
  * @returns a function that sums a metric over all nodes, optionally only the samples with a label such as `topic="prices"`
  */
 export async function readMetrics(httpUrls: readonly string[]): Promise<(name: string, label?: string) => number> {
-  const metrics = await Promise.all(httpUrls.map(async (url) => (await fetch(`${url}/metrics`)).text()))
+  const responses = await Promise.all(httpUrls.map((url) => fetch(`${url}/metrics`)))
+  const bodies = await Promise.all(responses.map((response) => response.text()))
+  const metrics = bodies.join('\n')
+
   return (name, label = '') => {
-    const samples = [...metrics.join('\n').matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\d+)$`, 'gm'))]
-    return samples.filter(([line]) => line.includes(label)).reduce((sum, [, value]) => sum + Number(value), 0)
+    let total = 0
+    for (const [line, value] of metrics.matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\d+)$`, 'gm'))) {
+      if (line.includes(label)) total += Number(value)
+    }
+    return total
   }
 }
 
-/** Serves constant prices of ETH in the format of Coinbase. */
-async function startPriceServer(
-  quotes: readonly string[],
-  closedSeconds: () => number,
-): Promise<{ readonly url: string; readonly close: () => Promise<void> }> {
+/** Serves a constant ETH price for each quote currency, in Coinbase's format. */
+function startPriceServer(quotes: readonly string[], getOutageSeconds: () => number): Promise<LocalServer> {
   const rates = Object.fromEntries(quotes.map((quote) => [quote, '3000.25']))
   const body = JSON.stringify({ data: { currency: 'ETH', rates } })
   const server = createServer((_, response) => {
-    const seconds = closedSeconds()
-    response.writeHead(seconds > 0 ? 503 : 200, { 'content-type': 'application/json', 'retry-after': `${seconds}` })
+    const outageSeconds = getOutageSeconds()
+    const status = outageSeconds > 0 ? 503 : 200
+    response.writeHead(status, { 'content-type': 'application/json', 'retry-after': `${outageSeconds}` })
     response.end(body)
   })
-  server.listen(0, HOST)
-  await once(server, 'listening')
-  return {
-    url: `http://${HOST}:${(server.address() as AddressInfo).port}`,
-    async close() {
-      const closed = once(server, 'close')
-      server.close()
-      server.closeAllConnections()
-      await closed
-    },
-  }
+  return serveLocally(server)
 }

@@ -10,94 +10,112 @@ import { NODE_FLAGS } from '../src/cluster/node-process.ts'
 /** Matches a warning or an error, in text and in JSON logs. */
 const WARNING_LINE = /^\S+ +(?:warn|error)\b|"level":"(?:warn|error)"/gim
 
+/** The kernel reports CPU time in ticks of a hundredth of a second. */
+const TICK_MS = 10
+
 /** GP_* variables. */
 export type Settings = Readonly<Record<string, string>>
 
-/** A checkout or an installed version of gossip-price, with its node_modules. */
+/** A checkout or an installed copy of gossip-price, with its node_modules. */
 export interface Version {
   readonly directory: string
-  /** Arguments of Node that run its command line, as `npm run node` does. */
+  /** The arguments for `node` that run this version's command line, as in `npm run node`. The script comes last. */
   readonly command: readonly string[]
   readonly env: Settings
 }
 
-/** Builds a version if it is a checkout that has a build. @throws when there is no gossip-price in `directory` */
+/**
+ * Builds the checkout in `directory`, if it has a build script. Release 0.1 has none, and runs from its sources.
+ *
+ * @throws if `directory` doesn't contain gossip-price
+ */
 export async function prepareVersion(directory: string): Promise<Version> {
-  const build = resolve(directory, 'scripts/build.ts')
-  if (existsSync(build)) await promisify(execFile)(process.execPath, [build])
+  const buildScript = resolve(directory, 'scripts/build.ts')
+  if (existsSync(buildScript)) await promisify(execFile)(process.execPath, [buildScript])
+
   const bundle = resolve(directory, 'dist/main.js')
   if (existsSync(bundle)) return { directory, command: [...NODE_FLAGS, bundle], env: {} }
+
   const source = resolve(directory, 'src/main.ts')
-  if (!existsSync(source)) throw new Error(`${directory} has neither dist/main.js nor src/main.ts`)
+  if (!existsSync(source)) throw new Error(`${directory} contains neither dist/main.js nor src/main.ts`)
   const NODE_COMPILE_CACHE = resolve(directory, 'node_modules/.cache/gossip-price')
   return { directory, command: [...NODE_FLAGS, source], env: { NODE_COMPILE_CACHE } }
 }
 
-/** Runs a command of gossip-price, and returns the CPU time that it used, in milliseconds. @throws when it fails */
+/**
+ * Runs a gossip-price command.
+ *
+ * @returns the CPU time that it used, in milliseconds
+ * @throws if the command fails
+ */
 export async function runCommand(version: Version, args: readonly string[], settings: Settings = {}): Promise<number> {
-  return runNode(version, [...version.command, ...args], settings)
+  return runNodeJs(version, [...version.command, ...args], settings)
 }
 
-/** The same for any arguments of Node. */
-export async function runNode(version: Version, args: readonly string[], settings: Settings = {}): Promise<number> {
-  const before = readCpuMs('self').ofChildren
-  // No .env is read from there.
-  const options = { cwd: tmpdir(), env: environmentOf(version, settings) }
+/** Like {@link runCommand}, but the caller provides all arguments for `node`. */
+export async function runNodeJs(version: Version, args: readonly string[], settings: Settings = {}): Promise<number> {
+  const cpuMsBefore = readCpuTimes('self').childrenMs
+  // Run outside the checkout, so that the command doesn't read the developer's .env file.
+  const options = { cwd: tmpdir(), env: createEnvironment(version, settings) }
   await promisify(execFile)(process.execPath, args, options)
-  return readCpuMs('self').ofChildren - before
+  return readCpuTimes('self').childrenMs - cpuMsBefore
 }
 
-/** Variables of whoever runs the benchmark do not configure its nodes. */
-function environmentOf({ env }: Version, settings: Settings): NodeJS.ProcessEnv {
+/** Leaves out the developer's own GP_* variables, which would change the results. */
+function createEnvironment({ env }: Version, settings: Settings): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('GP_'))
   return { ...Object.fromEntries(inherited), ...env, ...settings }
 }
 
-/** A node in a process of its own, as people run it. */
+/** A node that runs as a separate process, as it does in production. */
 export class NodeProcess {
   readonly #child: ChildProcess
-  readonly #log: string
+  readonly #logPath: string
   readonly #started = Promise.withResolvers<number>()
 
-  /** @param directory - the data directory, which also gets the log */
+  /** @param directory - the node's data directory. Its log is written there too. */
   constructor(version: Version, directory: string, settings: Settings) {
     mkdirSync(directory, { recursive: true })
-    this.#log = join(directory, 'log')
-    const log = openSync(this.#log, 'a')
+    this.#logPath = join(directory, 'log')
+    const logFile = openSync(this.#logPath, 'a')
     this.#child = spawn(process.execPath, [...version.command, 'node'], {
-      // No .env is read from here.
+      // Run outside the checkout, so that the node doesn't read the developer's .env file.
       cwd: directory,
-      env: environmentOf(version, { ...settings, GP_DATADIR: directory }),
-      stdio: ['ignore', log, log, 'ipc'],
+      env: createEnvironment(version, { ...settings, GP_DATADIR: directory }),
+      stdio: ['ignore', logFile, logFile, 'ipc'],
     })
-    closeSync(log)
-    this.#child.once('message', () => this.#started.resolve(this.cpuMs()))
+    closeSync(logFile)
+
+    // A node that has an IPC channel sends a message when it has started.
+    this.#child.once('message', () => this.#started.resolve(this.readCpuMs()))
     this.#child.once('exit', (code, signal) => {
-      const end = readFileSync(this.#log, 'utf8').trimEnd().split('\n').slice(-5).join('\n')
-      this.#started.reject(new Error(`${basename(directory)} ended with ${signal ?? `exit code ${code}`}:\n${end}`))
+      const lastLines = readFileSync(this.#logPath, 'utf8').trimEnd().split('\n').slice(-5).join('\n')
+      const cause = signal ?? `exit code ${code}`
+      this.#started.reject(new Error(`${basename(directory)} exited with ${cause}:\n${lastLines}`))
     })
   }
 
-  /** Resolves when the node listens, with the CPU time that it has used until then, in milliseconds. */
+  /** Resolves when the node is listening, with the CPU time that its startup took, in milliseconds. */
   get started(): Promise<number> {
     return this.#started.promise
   }
 
-  /** CPU time of all threads since the start, in milliseconds. */
-  cpuMs(): number {
-    return readCpuMs(this.#child.pid).own
+  /** The CPU time that all of the process's threads have used so far. */
+  readCpuMs(): number {
+    return readCpuTimes(this.#child.pid).processMs
   }
 
-  /** Memory that only this process uses, in MB. */
-  privateMb(): number {
+  /** The memory that the process doesn't share with any other. */
+  readPrivateMb(): number {
     const rollup = readFileSync(`/proc/${this.#child.pid}/smaps_rollup`, 'utf8')
-    const kilobytes = [...rollup.matchAll(/^Private_(?:Clean|Dirty): +(\d+) kB$/gm)].map(([, value]) => Number(value))
-    return (kilobytes.reduce((sum, value) => sum + value, 0) * 1_024) / 1_000_000
+    let kibibytes = 0
+    for (const [, value] of rollup.matchAll(/^Private_(?:Clean|Dirty): +(\d+) kB$/gm)) kibibytes += Number(value)
+    return (kibibytes * 1_024) / 1_000_000
   }
 
   /** The number of warnings and errors that the node has logged. */
   countWarnings(): number {
-    return readFileSync(this.#log, 'utf8').match(WARNING_LINE)?.length ?? 0
+    return readFileSync(this.#logPath, 'utf8').match(WARNING_LINE)?.length ?? 0
   }
 
   async stop(): Promise<void> {
@@ -108,11 +126,16 @@ export class NodeProcess {
   }
 }
 
-/** @see https://man7.org/linux/man-pages/man5/proc_pid_stat.5.html */
-function readCpuMs(pid: number | 'self' | undefined): { readonly own: number; readonly ofChildren: number } {
+/**
+ * Reads the CPU time of a process, and of its child processes that have exited.
+ *
+ * @see https://man7.org/linux/man-pages/man5/proc_pid_stat.5.html
+ */
+function readCpuTimes(pid: number | 'self' | undefined): { readonly processMs: number; readonly childrenMs: number } {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-  // The name of the program, in parentheses, can contain spaces. Fields 14 to 17, in hundredths of a second.
+  // Field 2 is the program's name in parentheses. It can contain spaces, so split after it, starting with field 3.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  const [user = 0, system = 0, childrenUser = 0, childrenSystem = 0] = fields.slice(11, 15).map(Number)
-  return { own: 10 * (user + system), ofChildren: 10 * (childrenUser + childrenSystem) }
+  // Fields 14 to 17.
+  const [utime = 0, stime = 0, cutime = 0, cstime = 0] = fields.slice(11, 15).map(Number)
+  return { processMs: TICK_MS * (utime + stime), childrenMs: TICK_MS * (cutime + cstime) }
 }

@@ -3,87 +3,105 @@ import { join } from 'node:path'
 import { writeXlsx } from 'hucre/xlsx'
 import { DAY_MS } from '../src/lib/time.ts'
 import { statement, testSigners } from '../test/helpers/protocol/statements.ts'
-import { type Version, runNode } from './node-process.ts'
+import { serveSignedDays } from './days-server.ts'
+import { type Version, runNodeJs } from './node-process.ts'
 import type { Measurement } from './report.ts'
 import type { Workbench } from './workbench.ts'
-import { serveDays } from './year.ts'
 
 const PAYMENTS = 10_000
 const DAYS = 360
-/** The least of them counts. */
+/** The best of these runs is reported. */
 const RUNS = 4
 
-interface Use {
+type Cell = string | number | Date
+
+interface Usage {
   readonly cpuMs: number
-  readonly megabytes: number
+  readonly peakMemoryMb: number
 }
 
-/** Measures `gossip-price value` with the largest table that it reads. */
+/** Measures `gossip-price value` on about the largest table that it accepts, as a CSV file and as a workbook. */
 export async function measurePayments(workbench: Workbench): Promise<Measurement[]> {
-  const directory = workbench.newDirectory()
+  const directory = workbench.createDirectoryPath()
   mkdirSync(directory)
-  const rows = sampleRows()
-  const files = {
-    csv: rows
-      .map((row) => row.map((cell) => (cell instanceof Date ? cell.toISOString().slice(0, 19) : cell)).join())
-      .join('\n'),
+  const rows = createSampleRows()
+  const contentByExtension = {
+    csv: rows.map((row) => row.map(formatCsvCell).join()).join('\n'),
     xlsx: await writeXlsx({ sheets: [{ name: 'Payments', rows }] }),
   }
-  const days = await serveDays(DAYS + 2)
+
+  const server = await serveSignedDays(DAYS + 2)
   const measurements: Measurement[] = []
   try {
-    for (const [type, content] of Object.entries(files)) {
-      const file = join(directory, `payments.${type}`)
+    for (const [extension, content] of Object.entries(contentByExtension)) {
+      const file = join(directory, `payments.${extension}`)
       writeFileSync(file, content)
-      const uses = workbench.versions.map((): Use[] => [])
-      // In turn, so that other work on the machine concerns all of them.
-      for (let run = 0; run < RUNS; run++) {
-        for (const [index, version] of workbench.versions.entries())
-          uses[index]?.push(await value(version, file, days.url))
-      }
-      const least = (of: keyof Use): number[] => uses.map((runs) => Math.min(...runs.map((use) => use[of])))
-      const note = `${PAYMENTS.toLocaleString('en')} payments on ${DAYS} days`
+      const usages = await measureBestRuns(workbench.versions, file, server.url)
       measurements.push(
-        { name: `values of payments, ${type}`, unit: 'CPU s', values: least('cpuMs').map((ms) => ms / 1_000), note },
-        { name: `most memory for it`, unit: 'MB', values: least('megabytes') },
+        {
+          name: `CPU time, ${extension}`,
+          unit: 'CPU s',
+          values: usages.map(({ cpuMs }) => cpuMs / 1_000),
+          note: `${PAYMENTS.toLocaleString('en')} payments on ${DAYS} days`,
+        },
+        { name: `peak memory, ${extension}`, unit: 'MB', values: usages.map(({ peakMemoryMb }) => peakMemoryMb) },
       )
     }
   } finally {
-    await days.close()
+    await server.close()
   }
   return measurements
 }
 
-/** As shops export them, until the day before yesterday. */
-function sampleRows(): (string | number | Date)[][] {
+/** Returns each version's lowest usage. The versions alternate, so that other load on the machine affects them equally. */
+async function measureBestRuns(versions: readonly Version[], file: string, nodeUrl: string): Promise<readonly Usage[]> {
+  const results = versions.map((version) => ({ version, cpuMs: Infinity, peakMemoryMb: Infinity }))
+  for (let run = 0; run < RUNS; run++) {
+    for (const best of results) {
+      const usage = await runValueCommand(best.version, file, nodeUrl)
+      best.cpuMs = Math.min(best.cpuMs, usage.cpuMs)
+      best.peakMemoryMb = Math.min(best.peakMemoryMb, usage.peakMemoryMb)
+    }
+  }
+  return results
+}
+
+/** Creates a table like a shop's export, with payments spread evenly over the days up to the day before yesterday. */
+function createSampleRows(): Cell[][] {
   const startMs = (Math.floor(Date.now() / DAY_MS) - DAYS - 1) * DAY_MS
   const rows = Array.from({ length: PAYMENTS }, (_, index) => {
-    const time = new Date(startMs + 1_000 * Math.floor((index * DAYS * 86_400) / PAYMENTS) + 1_000)
-    return [
-      time,
-      `Customer ${index % 700}`,
-      `Invoice ${index}`,
-      (1 + ((index * 7_919) % 2_000_000)) / 1e6,
-      'ETH',
-      'Completed',
-    ]
+    const elapsedSeconds = Math.floor((index * DAYS * 86_400) / PAYMENTS) + 1
+    const time = new Date(startMs + 1_000 * elapsedSeconds)
+    // Multiplying by a prime scatters the amounts between 0 and 2 ETH.
+    const amount = (1 + ((index * 7_919) % 2_000_000)) / 1e6
+    return [time, `Customer ${index % 700}`, `Invoice ${index}`, amount, 'ETH', 'Completed']
   })
   return [['Date', 'Client', 'Note', 'Amount', 'Coin', 'Status'], ...rows]
 }
 
-async function value(version: Version, file: string, url: string): Promise<Use> {
-  const memory = `${file}.memory`
-  const onExit = `import { writeFileSync } from 'node:fs'
-process.on('exit', () => writeFileSync(${JSON.stringify(memory)}, String(process.resourceUsage().maxRSS)))`
+function formatCsvCell(cell: Cell): string {
+  if (cell instanceof Date) return cell.toISOString().slice(0, 'YYYY-MM-DDTHH:MM:SS'.length)
+  return String(cell)
+}
+
+async function runValueCommand(version: Version, file: string, nodeUrl: string): Promise<Usage> {
+  // /proc has no figures for a process that has exited, so the command records its own peak memory.
+  const memoryFile = `${file}.memory`
+  const recordPeakMemory = `import { writeFileSync } from 'node:fs'
+process.on('exit', () => writeFileSync(${JSON.stringify(memoryFile)}, String(process.resourceUsage().maxRSS)))`
+
+  // Only the script is used, because commands run without the V8 flags that nodes have.
+  const script = version.command.at(-1) ?? ''
   const signers = testSigners(4).map(({ address }) => address)
-  const cpuMs = await runNode(version, [
-    `--import=data:text/javascript,${encodeURIComponent(onExit)}`,
-    // Commands run without the flags of nodes.
-    version.command.at(-1) ?? '',
-    ...`value --timezone Asia/Tokyo --url ${url} --network ${statement().network} --signers ${signers.join()}`.split(
-      ' ',
-    ),
+  const cpuMs = await runNodeJs(version, [
+    `--import=data:text/javascript,${encodeURIComponent(recordPeakMemory)}`,
+    script,
+    'value',
+    '--timezone=Asia/Tokyo',
+    `--url=${nodeUrl}`,
+    `--network=${statement().network}`,
+    `--signers=${signers.join()}`,
     file,
   ])
-  return { cpuMs, megabytes: Number(readFileSync(memory, 'utf8')) / 1_024 }
+  return { cpuMs, peakMemoryMb: Number(readFileSync(memoryFile, 'utf8')) / 1_024 }
 }

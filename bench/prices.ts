@@ -1,146 +1,217 @@
+// Measures what a price costs. Nodes also use resources while idle, so the price source is switched on and off in phases, and
+// the cost is the difference between the phases with and without prices.
+
 import { type Network, readMetrics, withNetworks } from './network.ts'
-import { type Measurement, median } from './report.ts'
-import { countIncrease, readSocketCounters } from './sockets.ts'
+import { type Measurement, computeMedian } from './report.ts'
+import { type SocketCounters, countIncrease, readSocketCounters } from './sockets.ts'
 import { type Workbench, query } from './workbench.ts'
 
 /**
- * In which phases there are prices, repeatedly. Nodes check connections every 10 s, and send status messages every 15 s: phases
- * with and without prices get equal shares of this, and of what the nodes use less and less of after the start.
+ * Whether each phase has prices. The pattern repeats. It gives both kinds of phase an equal share of the periodic work (connection
+ * checks every 10 s, and statuses every 15 s), and of the work that tapers off after startup.
  */
-const HAS_PRICES = [true, false, false, true, false, true, true, false]
+const PHASE_PATTERN = [true, false, false, true, false, true, true, false]
+const PHASE_MS = 15_000
+const PHASE_COUNT = PHASE_PATTERN.length
+/** A comparison needs more phases, because both of its figures are noisy. */
+const COMPARISON_PHASE_COUNT = 3 * PHASE_PATTERN.length
+
 const INTERVAL_SECONDS = 5
 const SETTINGS = { GP_SYNCINTERVAL: '15' }
-const PHASE_MS = 15_000
-/** How many are measured. A comparison needs more, since both of its figures are noisy. */
-const PHASES = { alone: HAS_PRICES.length, compared: 3 * HAS_PRICES.length }
-/** Phases begin with a round. Usage is read just before. */
-const BEFORE_MS = 700
-/** The last rows have been written by then. */
-const SETTLE_MS = 3_000
+/** Each phase starts with a round. Usage is read this long before that, while the nodes are idle. */
+const BEFORE_PHASE_MS = 700
+/** How long to wait after the last phase for its rows to be written. */
+const LAST_ROWS_MS = 3_000
 
 interface PricesPlan {
   readonly signers: number
   readonly pairs?: number
   readonly targetCpuMs: number
+  /** The target for the time from the fetch to the last signature. */
   readonly targetMs: number
 }
 
-/** What the nodes of a network used in a phase, all together. */
+/** What all nodes of a network used during one phase. */
 interface Phase {
   readonly hasPrices: boolean
   readonly cpuMs: number
-  readonly segments: number
+  readonly tcpSegments: number
   readonly sqlStatements: number
   readonly peerSearches: number
 }
 
-/** Measures what a price costs: the difference between phases with and without prices. Two versions have them in turn. */
-export async function measurePrices(workbench: Workbench, plan: PricesPlan): Promise<Measurement[]> {
-  const { length } = workbench.versions
-  let firstPhase = Number.POSITIVE_INFINITY
-  const hasPrices = (network: number, phase: number): boolean =>
-    // Before the first phase, the versions are warmed up in turn.
-    phase < firstPhase
-      ? firstPhase - phase === length - network
-      : HAS_PRICES[(phase - firstPhase) % HAS_PRICES.length] === (network === 0)
-  const secondsWithoutPrices = (network: number): number => {
-    const phase = Math.floor(Date.now() / PHASE_MS)
-    return hasPrices(network, phase) ? 0 : Math.ceil(((phase + 1) * PHASE_MS - Date.now()) / 1_000)
+/** What all nodes of a network have used since they started. */
+interface Counters extends Pick<Phase, 'cpuMs' | 'sqlStatements' | 'peerSearches'> {
+  readonly tcpSegments: SocketCounters
+}
+
+interface PriceCost {
+  readonly prices: number
+  readonly fullySignedPrices: number
+  readonly medianLatencyMs: number
+  /** This and the following values are per price. */
+  readonly cpuMs: number
+  readonly sqlStatements: number
+  readonly tcpSegments: number
+}
+
+/** Decides which network gets prices when. Phases are numbered from the Unix epoch, so that they start with a round. */
+class PhaseSchedule {
+  /** The first measured phase. Until it is set, no network gets prices. */
+  firstPhase = Number.POSITIVE_INFINITY
+  readonly #networkCount: number
+
+  constructor(networkCount: number) {
+    this.#networkCount = networkCount
   }
-  const networkPlan = { ...plan, intervalSeconds: INTERVAL_SECONDS, settings: SETTINGS, secondsWithoutPrices }
+
+  hasPrices(networkIndex: number, phase: number): boolean {
+    if (phase < this.firstPhase) {
+      // Each network gets one phase with prices to warm up, just before the measurement.
+      return phase === this.firstPhase - this.#networkCount + networkIndex
+    }
+    // The second network follows the inverse pattern, so that the two never compete for the CPU.
+    const firstNetworkHasPrices = PHASE_PATTERN[(phase - this.firstPhase) % PHASE_PATTERN.length] === true
+    return networkIndex === 0 ? firstNetworkHasPrices : !firstNetworkHasPrices
+  }
+
+  getOutageSeconds(networkIndex: number): number {
+    const phase = Math.floor(Date.now() / PHASE_MS)
+    if (this.hasPrices(networkIndex, phase)) return 0
+    const phaseEndMs = (phase + 1) * PHASE_MS
+    return Math.ceil((phaseEndMs - Date.now()) / 1_000)
+  }
+}
+
+export async function measurePrices(workbench: Workbench, plan: PricesPlan): Promise<Measurement[]> {
+  const networkCount = workbench.versions.length
+  const schedule = new PhaseSchedule(networkCount)
+  const networkPlan = {
+    ...plan,
+    intervalSeconds: INTERVAL_SECONDS,
+    settings: SETTINGS,
+    getOutageSeconds: (networkIndex: number) => schedule.getOutageSeconds(networkIndex),
+  }
+
   return withNetworks(workbench, networkPlan, async (networks) => {
-    firstPhase = Math.ceil(Date.now() / PHASE_MS) + length
-    const readUsageBefore = async (phase: number): Promise<Usage[]> => {
-      await workbench.sleep(phase * PHASE_MS - BEFORE_MS - Date.now())
-      return Promise.all(networks.map(readUsage))
+    schedule.firstPhase = Math.ceil(Date.now() / PHASE_MS) + networkCount
+    const endPhase = schedule.firstPhase + (networkCount === 1 ? PHASE_COUNT : COMPARISON_PHASE_COUNT)
+    const phasesByNetwork = await measurePhases(workbench, networks, schedule, endPhase)
+    await workbench.sleep(LAST_ROWS_MS)
+
+    const costs: PriceCost[] = []
+    for (const [index, { databaseUrl }] of networks.entries()) {
+      const rows = await readRows(databaseUrl, schedule.firstPhase * PHASE_MS, endPhase * PHASE_MS)
+      costs.push(computePriceCost(phasesByNetwork[index] ?? [], rows, plan.signers))
     }
-    const measured = networks.map(({ databaseUrl }) => ({ databaseUrl, phases: [] as Phase[] }))
-    const endPhase = firstPhase + (length === 1 ? PHASES.alone : PHASES.compared)
-    let before = await readUsageBefore(firstPhase)
-    for (let number = firstPhase; number < endPhase; number++) {
-      const after = await readUsageBefore(number + 1)
-      for (const [index, { phases }] of measured.entries()) {
-        const used = usedBetween(before[index] as Usage, after[index] as Usage)
-        phases.push({ hasPrices: hasPrices(index, number), ...used })
-      }
-      before = after
-    }
-    await workbench.sleep(SETTLE_MS)
-    const results = await Promise.all(
-      measured.map(async ({ databaseUrl, phases }) => {
-        const rows = await readRows(databaseUrl, firstPhase * PHASE_MS, endPhase * PHASE_MS)
-        return {
-          prices: rows.length,
-          complete: rows.filter(({ signatures }) => signatures === plan.signers).length,
-          cpuMs: usedForPrices(phases, 'cpuMs') / rows.length,
-          signedMs: median(rows.map(({ signedMs }) => signedMs)),
-          sqlStatements: sum(phases.map(({ sqlStatements }) => sqlStatements)) / rows.length,
-          segments: usedForPrices(phases, 'segments') / rows.length,
-        }
-      }),
-    )
-    const valuesOf = (key: keyof (typeof results)[number]): number[] => results.map((result) => result[key])
-    return [
-      {
-        name: 'CPU time of all nodes per price',
-        unit: 'ms',
-        values: valuesOf('cpuMs'),
-        target: plan.targetCpuMs,
-        note: `${valuesOf('prices').join(' and ')} prices; without what the nodes use when idle`,
-      },
-      {
-        name: 'from the fetch to the last signature',
-        unit: 'ms',
-        values: valuesOf('signedMs'),
-        target: plan.targetMs,
-        note: `median; ${valuesOf('complete').join(' and ')} prices with all signatures`,
-      },
-      { name: 'SQL statements per price', unit: '', values: valuesOf('sqlStatements') },
-      { name: 'TCP segments between nodes per price', unit: '', values: valuesOf('segments') },
-    ]
+    return toMeasurements(costs, plan)
   })
 }
 
-/**
- * How much more the phases with prices used than as many without.
- *
- * Nodes search for further peers at random times, most often after the start, and a search takes as many segments as four
- * prices. What a search costs is therefore estimated by least squares, from phases of the same kind, and subtracted.
- */
-function usedForPrices(phases: readonly Phase[], key: 'cpuMs' | 'segments'): number {
-  const deviationOf = (phase: Phase): number => {
-    const alike = phases.filter(({ hasPrices }) => hasPrices === phase.hasPrices)
-    return phase.peerSearches - sum(alike.map(({ peerSearches }) => peerSearches)) / alike.length
+/** @returns the phases of each network */
+async function measurePhases(
+  workbench: Workbench,
+  networks: readonly Network[],
+  schedule: PhaseSchedule,
+  endPhase: number,
+): Promise<readonly Phase[][]> {
+  const readCountersBefore = async (phase: number): Promise<Counters[]> => {
+    await workbench.sleep(phase * PHASE_MS - BEFORE_PHASE_MS - Date.now())
+    return Promise.all(networks.map(readCounters))
   }
-  const squares = sum(phases.map((phase) => deviationOf(phase) ** 2))
-  const perSearch = squares === 0 ? 0 : sum(phases.map((phase) => deviationOf(phase) * phase[key])) / squares
-  return sum(phases.map((phase) => (phase.hasPrices ? 1 : -1) * (phase[key] - perSearch * phase.peerSearches)))
+
+  const phasesByNetwork = networks.map((): Phase[] => [])
+  let before = await readCountersBefore(schedule.firstPhase)
+  for (let phase = schedule.firstPhase; phase < endPhase; phase++) {
+    const after = await readCountersBefore(phase + 1)
+    for (const [index, phases] of phasesByNetwork.entries()) {
+      const usage = subtractCounters(after[index] as Counters, before[index] as Counters)
+      phases.push({ hasPrices: schedule.hasPrices(index, phase), ...usage })
+    }
+    before = after
+  }
+  return phasesByNetwork
+}
+
+function computePriceCost(phases: readonly Phase[], rows: readonly Row[], signerCount: number): PriceCost {
+  return {
+    prices: rows.length,
+    fullySignedPrices: rows.filter(({ signatures }) => signatures === signerCount).length,
+    medianLatencyMs: computeMedian(rows.map(({ latencyMs }) => latencyMs)),
+    cpuMs: computeExtraUsage(phases, 'cpuMs') / rows.length,
+    sqlStatements: sum(phases.map(({ sqlStatements }) => sqlStatements)) / rows.length,
+    tcpSegments: computeExtraUsage(phases, 'tcpSegments') / rows.length,
+  }
+}
+
+function toMeasurements(costs: readonly PriceCost[], plan: PricesPlan): Measurement[] {
+  const collect = (key: keyof PriceCost): number[] => costs.map((cost) => cost[key])
+  return [
+    {
+      name: 'CPU time of all nodes per price',
+      unit: 'ms',
+      values: collect('cpuMs'),
+      target: plan.targetCpuMs,
+      note: `${collect('prices').join(' and ')} prices; excludes idle usage`,
+    },
+    {
+      name: 'from the fetch to the last signature',
+      unit: 'ms',
+      values: collect('medianLatencyMs'),
+      target: plan.targetMs,
+      note: `median; ${collect('fullySignedPrices').join(' and ')} prices with all signatures`,
+    },
+    { name: 'SQL statements per price', unit: '', values: collect('sqlStatements') },
+    { name: 'TCP segments between nodes per price', unit: '', values: collect('tcpSegments') },
+  ]
+}
+
+/** Computes how much more the phases with prices used than the phases without, of which there are equally many. */
+function computeExtraUsage(phases: readonly Phase[], key: 'cpuMs' | 'tcpSegments'): number {
+  const costPerSearch = estimateSearchCost(phases, key)
+  let extraUsage = 0
+  for (const phase of phases) {
+    const usage = phase[key] - costPerSearch * phase.peerSearches
+    extraUsage += phase.hasPrices ? usage : -usage
+  }
+  return extraUsage
+}
+
+/**
+ * Estimates the cost of one DHT search by least squares, comparing only phases of the same kind. Nodes search for peers at
+ * random times, and one search takes as many TCP segments as four prices, so searches would otherwise distort the result.
+ */
+function estimateSearchCost(phases: readonly Phase[], key: 'cpuMs' | 'tcpSegments'): number {
+  let covariance = 0
+  let variance = 0
+  for (const phase of phases) {
+    const sameKind = phases.filter(({ hasPrices }) => hasPrices === phase.hasPrices)
+    const meanSearches = sum(sameKind.map(({ peerSearches }) => peerSearches)) / sameKind.length
+    const deviation = phase.peerSearches - meanSearches
+    covariance += deviation * phase[key]
+    variance += deviation ** 2
+  }
+  return variance === 0 ? 0 : covariance / variance
 }
 
 function sum(values: readonly number[]): number {
   return values.reduce((total, value) => total + value, 0)
 }
 
-/** What the nodes of a network have used so far, all together. */
-interface Usage extends Pick<Phase, 'cpuMs' | 'sqlStatements' | 'peerSearches'> {
-  /** TCP segments that they sent to each other, by socket. */
-  readonly segments: ReadonlyMap<string, number>
-}
-
-async function readUsage(network: Network): Promise<Usage> {
-  const metric = await readMetrics(network.httpUrls)
+async function readCounters(network: Network): Promise<Counters> {
+  const sumMetric = await readMetrics(network.httpUrls)
   return {
-    cpuMs: sum([network.bootstrap, ...network.signers].map((node) => node.cpuMs())),
-    segments: await readSocketCounters(network, 'segs_out'),
-    sqlStatements: metric('gp_sql_statements_total'),
-    peerSearches: metric('gp_peer_searches_total'),
+    cpuMs: sum([network.bootstrap, ...network.signers].map((node) => node.readCpuMs())),
+    tcpSegments: await readSocketCounters(network, 'segs_out'),
+    sqlStatements: sumMetric('gp_sql_statements_total'),
+    peerSearches: sumMetric('gp_peer_searches_total'),
   }
 }
 
-function usedBetween(before: Usage, after: Usage): Omit<Phase, 'hasPrices'> {
+function subtractCounters(after: Counters, before: Counters): Omit<Phase, 'hasPrices'> {
   return {
     cpuMs: after.cpuMs - before.cpuMs,
-    segments: countIncrease(before.segments, after.segments),
+    tcpSegments: countIncrease(before.tcpSegments, after.tcpSegments),
     sqlStatements: after.sqlStatements - before.sqlStatements,
     peerSearches: after.peerSearches - before.peerSearches,
   }
@@ -148,13 +219,13 @@ function usedBetween(before: Usage, after: Usage): Omit<Phase, 'hasPrices'> {
 
 interface Row {
   readonly signatures: number
-  /** From the fetch to the last signature, as the node saw it that wrote the row. */
-  readonly signedMs: number
+  /** The time from the fetch to the last signature, as seen by the node that wrote the row. */
+  readonly latencyMs: number
 }
 
 async function readRows(databaseUrl: string, fromMs: number, toMs: number): Promise<Row[]> {
   const sql = `SELECT signer_count AS signatures,
-    extract(epoch FROM lastsigned_time - observed_time)::float * 1000 AS "signedMs" FROM prices
+    extract(epoch FROM lastsigned_time - observed_time)::float * 1000 AS "latencyMs" FROM prices
     WHERE observed_time >= $1 AND observed_time < $2`
   return query<Row>(databaseUrl, sql, [new Date(fromMs), new Date(toMs)])
 }

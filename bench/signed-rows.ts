@@ -1,33 +1,36 @@
 import type { PriceRow } from '../src/core/consensus/price-rows.ts'
 import { PostgresPriceTable } from '../src/db/write/price-table.ts'
 import { loadSecp256k1 } from '../src/keys/native-secp256k1.ts'
+import { splitIntoChunks } from '../src/lib/lists.ts'
 import { noopMetrics } from '../src/lib/measurements.ts'
 import { INTERVAL_MS, type TestSigner, attestBy, statement } from '../test/helpers/protocol/statements.ts'
 import { logger } from './workbench.ts'
 
-const ROUNDS_AT_ONCE = 500
+const ROUNDS_PER_BATCH = 500
 
-/** Adds valid rows: in each round one of every signer, signed by all. The last round is the one before `untilMs`. */
-export async function insertSignedRows(
-  url: string,
-  {
-    signers,
-    rounds,
-    untilMs,
-  }: { readonly signers: readonly TestSigner[]; readonly rounds: number; readonly untilMs: number },
-): Promise<void> {
+interface SignedRowsOptions {
+  readonly signers: readonly TestSigner[]
+  readonly rounds: number
+  /** The newest round is the last one that ends by this time. */
+  readonly untilMs: number
+}
+
+/** Inserts valid rows. In each round, every signer proposes one statement, and all signers sign it. */
+export async function insertSignedRows(url: string, { signers, rounds, untilMs }: SignedRowsOptions): Promise<void> {
   const attest = attestBy(loadSecp256k1().curve)
-  const lastRound = Math.floor(untilMs / INTERVAL_MS) - 1
-  const rowsOf = (round: number): PriceRow[] =>
+  const createRoundRows = (round: number): PriceRow[] =>
     signers.map(({ address: proposer }, index) => {
       const observedAt = round * INTERVAL_MS + index
-      return { attestation: attest(statement({ proposer, observedAt }), ...signers), lastSignedAtMs: observedAt + 100 }
+      const attestation = attest(statement({ proposer, observedAt }), ...signers)
+      return { attestation, lastSignedAtMs: observedAt + 100 }
     })
+
+  const lastRound = Math.floor(untilMs / INTERVAL_MS) - 1
+  const roundNumbers = Array.from({ length: rounds }, (_, age) => lastRound - age)
   const options = { url, network: statement().network, intervalMs: INTERVAL_MS }
   const table = new PostgresPriceTable({ logger, counters: noopMetrics.counters }, options)
-  for (let count = 0; count < rounds; count += ROUNDS_AT_ONCE) {
-    const length = Math.min(ROUNDS_AT_ONCE, rounds - count)
-    await table.write(Array.from({ length }, (_, index) => rowsOf(lastRound - count - index)).flat())
+  for (const batch of splitIntoChunks(roundNumbers, ROUNDS_PER_BATCH)) {
+    await table.write(batch.flatMap(createRoundRows))
   }
   await table.close()
 }

@@ -17,20 +17,26 @@ export async function measureSimulatedTraffic(signers: number): Promise<Measurem
     faults: [],
     tables: 'shared',
   } as const
-  const short = await simulate({ ...options, rounds: WARM_UP_ROUNDS })
-  const long = await simulate({ ...options, rounds: WARM_UP_ROUNDS + MEASURED_ROUNDS })
-  const violation = short.violation ?? long.violation
+  const warmUpRun = await simulate({ ...options, rounds: WARM_UP_ROUNDS })
+  const fullRun = await simulate({ ...options, rounds: WARM_UP_ROUNDS + MEASURED_ROUNDS })
+  const violation = warmUpRun.violation ?? fullRun.violation
   if (violation !== undefined) throw violation
 
-  const { network, intervalMs } = long.scenario.constants
+  const { network, intervalMs } = fullRun.scenario.constants
   const { prices, status } = getTopicNames(network)
-  const countPerRound = (topic: string, key: 'messages' | 'bytes'): number =>
-    ((long.traffic.get(topic)?.[key] ?? 0) - (short.traffic.get(topic)?.[key] ?? 0)) / MEASURED_ROUNDS
+  const countPerRound = (topic: string, key: 'messages' | 'bytes'): number => {
+    const total = fullRun.traffic.get(topic)?.[key] ?? 0
+    const duringWarmUp = warmUpRun.traffic.get(topic)?.[key] ?? 0
+    return (total - duringWarmUp) / MEASURED_ROUNDS
+  }
   const roundsPerMinute = 60_000 / intervalMs
+  const countPerMinute = (topic: string, key: 'messages' | 'bytes'): number =>
+    countPerRound(topic, key) * roundsPerMinute
+
   return [
     { name: 'price messages per round', unit: '', values: [countPerRound(prices, 'messages')], target: 3_000 },
-    { name: 'their size', unit: 'MB', values: [countPerRound(prices, 'bytes') / 1_000_000], target: 8 },
-    { name: 'status messages per minute', unit: '', values: [countPerRound(status, 'messages') * roundsPerMinute] },
-    { name: 'their size', unit: 'MB', values: [(countPerRound(status, 'bytes') * roundsPerMinute) / 1_000_000] },
+    { name: 'price traffic per round', unit: 'MB', values: [countPerRound(prices, 'bytes') / 1_000_000], target: 8 },
+    { name: 'status messages per minute', unit: '', values: [countPerMinute(status, 'messages')] },
+    { name: 'status traffic per minute', unit: 'MB', values: [countPerMinute(status, 'bytes') / 1_000_000] },
   ]
 }

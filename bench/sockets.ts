@@ -13,13 +13,22 @@ export async function readSocketCounters(
   { ports }: Network,
   counter: 'segs_out' | 'bytes_sent',
 ): Promise<SocketCounters> {
-  const { stdout } = await promisify(execFile)('ss', ['-tinH'], { maxBuffer: MAX_OUTPUT_BYTES }).catch(() => ({
-    stdout: undefined,
-  }))
-  if (stdout === undefined) return new Map([['', Number.NaN]])
-  const sockets = [...stdout.matchAll(new RegExp(`:(\\d+) +\\S+:(\\d+) *\\n.* ${counter}:(\\d+)`, 'g'))]
-  const betweenNodes = sockets.filter(([, local, remote]) => ports.has(Number(local)) || ports.has(Number(remote)))
-  return new Map(betweenNodes.map(([, local, remote, value]) => [`${local} ${remote}`, Number(value)]))
+  let output: string
+  try {
+    const result = await promisify(execFile)('ss', ['-tinH'], { maxBuffer: MAX_OUTPUT_BYTES })
+    output = result.stdout
+  } catch {
+    return new Map([['', Number.NaN]])
+  }
+
+  // Each socket has one line that ends with its local and remote address, and one line of counters.
+  const socketPattern = new RegExp(`:(\\d+) +\\S+:(\\d+) *\\n.* ${counter}:(\\d+)`, 'g')
+  const counters = new Map<string, number>()
+  for (const [, localPort, remotePort, value] of output.matchAll(socketPattern)) {
+    const isBetweenNodes = ports.has(Number(localPort)) || ports.has(Number(remotePort))
+    if (isBetweenNodes) counters.set(`${localPort} ${remotePort}`, Number(value))
+  }
+  return counters
 }
 
 /** The total increase of a counter over all sockets that are still open. */

@@ -1,64 +1,77 @@
 import { withNetworks } from './network.ts'
 import type { NodeProcess } from './node-process.ts'
-import { type Measurement, median } from './report.ts'
+import { type Measurement, computeMedian } from './report.ts'
 import type { Workbench } from './workbench.ts'
 
 const SIGNERS = 4
-/** A day, so that no round begins meanwhile, but for the first one. */
+/** Rounds last a day, so that no second round starts during the measurement. */
 const INTERVAL_SECONDS = 86_400
 /**
- * A node runs for months: what it compiles and searches for in its first minutes does not count. By then, V8 has compiled
- * what recurs and no longer collects garbage to shrink the heap, and the DHT is searched minutes apart.
+ * A node runs for months, so its first minutes are not representative. After this time, V8 has compiled the recurring code and
+ * has stopped shrinking the heap, and DHT searches are minutes apart.
  */
-const SETTLE_MS = 270_000
-/** A multiple of the intervals of status messages and of sync. */
+const WARM_UP_MS = 270_000
+/** The length of the idle measurement: a multiple of the status and sync intervals. */
 const IDLE_MS = 60_000
 const HOUR_MS = 3_600_000
 
-/** What it takes to start a signing node. */
+/** Measures the CPU time that a signing node needs to start. */
 export async function measureStart(workbench: Workbench): Promise<Measurement[]> {
   return withNetworks(workbench, { signers: SIGNERS, intervalSeconds: INTERVAL_SECONDS }, async (networks) => {
-    const started = networks.map(({ signers }) => Promise.all(signers.map((node) => node.started)))
-    const values = (await Promise.all(started)).map((cpuMs) => median(cpuMs) / 1_000)
+    const values: number[] = []
+    for (const { signers } of networks) {
+      const startupCpuMs = await Promise.all(signers.map((node) => node.started))
+      values.push(computeMedian(startupCpuMs) / 1_000)
+    }
     return [
       { name: 'signing node, until it listens', unit: 'CPU s', values, target: 0.8, note: `median of ${SIGNERS}` },
     ]
   })
 }
 
-/** What nodes use between two rounds. @param others - measures other sections, while the nodes use next to nothing */
-export async function measureIdle(workbench: Workbench, others: () => Promise<void>): Promise<Measurement[]> {
+/**
+ * Measures the CPU time and memory of nodes between rounds.
+ *
+ * @param measureOthers - runs the other sections during the warm-up, when these nodes use almost no CPU time
+ */
+export async function measureIdle(workbench: Workbench, measureOthers: () => Promise<void>): Promise<Measurement[]> {
   return withNetworks(workbench, { signers: SIGNERS, intervalSeconds: INTERVAL_SECONDS }, async (networks) => {
+    const warmUpEndMs = performance.now() + WARM_UP_MS
+    await measureOthers()
+    await workbench.sleep(warmUpEndMs - performance.now())
+
     const nodes = networks.flatMap(({ signers, bootstrap }) => [...signers, bootstrap])
-    const settledMs = performance.now() + SETTLE_MS
-    await others()
-    await workbench.sleep(settledMs - performance.now())
-    const before = new Map(nodes.map((node) => [node, node.cpuMs()]))
-    const from = performance.now()
+    const cpuMsBefore = new Map(nodes.map((node) => [node, node.readCpuMs()]))
+    const startedAtMs = performance.now()
     await workbench.sleep(IDLE_MS)
-    const hours = (performance.now() - from) / HOUR_MS
-    const cpuOf = (node: NodeProcess): number => (node.cpuMs() - (before.get(node) ?? 0)) / 1_000 / hours
-    const signing = (measure: (node: NodeProcess) => number): number[] =>
-      networks.map(({ signers }) => signers.map(measure).reduce((sum, value) => sum + value) / SIGNERS)
+    const elapsedHours = (performance.now() - startedAtMs) / HOUR_MS
+
+    const readCpuSecondsPerHour = (node: NodeProcess): number => {
+      const cpuMs = node.readCpuMs() - (cpuMsBefore.get(node) ?? 0)
+      return cpuMs / 1_000 / elapsedHours
+    }
+    const averageOverSigners = (measure: (node: NodeProcess) => number): number[] =>
+      networks.map(({ signers }) => signers.reduce((total, node) => total + measure(node), 0) / SIGNERS)
+
     return [
-      { name: 'signing node, per hour', unit: 'CPU s', values: signing(cpuOf), target: 12 },
+      { name: 'signing node, per hour', unit: 'CPU s', values: averageOverSigners(readCpuSecondsPerHour), target: 12 },
       {
         name: 'bootstrap node, per hour',
         unit: 'CPU s',
-        values: networks.map(({ bootstrap }) => cpuOf(bootstrap)),
+        values: networks.map(({ bootstrap }) => readCpuSecondsPerHour(bootstrap)),
         target: 12,
       },
       {
         name: 'signing node, private memory',
         unit: 'MB',
-        values: signing((node) => node.privateMb()),
+        values: averageOverSigners((node) => node.readPrivateMb()),
         target: 55,
         note: `mean of ${SIGNERS}`,
       },
       {
         name: 'bootstrap node, private memory',
         unit: 'MB',
-        values: networks.map(({ bootstrap }) => bootstrap.privateMb()),
+        values: networks.map(({ bootstrap }) => bootstrap.readPrivateMb()),
         target: 55,
       },
     ]

@@ -1,35 +1,40 @@
 import { Client } from 'pg'
 
-export interface LargeTable {
+/** The number of rows per round. {@link INSERT_ROWS} contains this number too. */
+const PROPOSERS = 5
+
+export interface LargeTableOptions {
   /** @default 'large' */
   readonly network?: string
   /** @default 'ETH-USD' */
   readonly pair?: string
-  /** Of five proposers, so a fifth as many rounds; the newest round is the current one. */
+  /** Each round gets five rows, and the newest round is the current one. */
   readonly rows: number
   /** @default 600 */
   readonly intervalSeconds?: number
 }
 
 /**
- * Adds rows with the shape of real ones to a migrated database, 4 signatures each, in seconds: ids and signatures are
- * hashes, which only an audit notices. The role must own the tables.
+ * Quickly fills a migrated database with rows that look like real ones, with four signatures each. The ids and signatures are
+ * just hashes, which only an audit would notice. The database role must own the tables.
  */
 export async function fillLargeTable(
   url: string,
-  { network = 'large', pair = 'ETH-USD', rows, intervalSeconds = 600 }: LargeTable,
+  { network = 'large', pair = 'ETH-USD', rows, intervalSeconds = 600 }: LargeTableOptions,
 ): Promise<void> {
   const client = new Client({ connectionString: url })
   await client.connect()
   try {
     await client.query('BEGIN')
-    const { rows: constraints } = await client.query<{ name: string; definition: string }>(CONSTRAINTS)
+    // Checking the constraints row by row, and inserting random ids into an index, would take longer than everything else.
+    // So the constraints are dropped, and added again afterwards.
+    const { rows: constraints } = await client.query<{ name: string; definition: string }>(SELECT_CONSTRAINTS)
     await client.query(
       `ALTER TABLE public.prices DISABLE TRIGGER USER,
         ${constraints.map(({ name }) => `DROP CONSTRAINT ${name}`).join(', ')}`,
     )
     await client.query('INSERT INTO public.networks VALUES ($1, $2) ON CONFLICT DO NOTHING', [network, intervalSeconds])
-    await client.query(INSERT_ROWS, [network, pair, Math.ceil(rows / 5), intervalSeconds])
+    await client.query(INSERT_ROWS, [network, pair, Math.ceil(rows / PROPOSERS), intervalSeconds])
     await client.query(
       `ALTER TABLE public.prices ENABLE TRIGGER USER,
         ${constraints.map(({ name, definition }) => `ADD CONSTRAINT ${name} ${definition}`).join(', ')}`,
@@ -41,8 +46,8 @@ export async function fillLargeTable(
   }
 }
 
-/** Checking each row, and inserting ids into their index in no order, takes longer than all the rest. */
-const CONSTRAINTS = `
+/** Lists the table's constraints. Checks and foreign keys get NOT VALID, so that adding them again skips the existing rows. */
+const SELECT_CONSTRAINTS = `
 SELECT
   quote_ident(conname) AS name,
   replace(pg_get_constraintdef(oid), ' NOT VALID', '') || CASE WHEN contype IN ('c', 'f') THEN ' NOT VALID' ELSE '' END
@@ -50,12 +55,12 @@ SELECT
 FROM pg_constraint
 WHERE conrelid = 'public.prices'::regclass AND contype IN ('c', 'f', 'p', 'u')`
 
-/** $1 network, $2 pair, $3 rounds, $4 seconds. */
+/** Parameters: $1 is the network, $2 the pair, $3 the number of rounds, and $4 the round interval in seconds. */
 const INSERT_ROWS = `
 WITH signers AS MATERIALIZED (
   SELECT '0x' || repeat(to_hex(number), 40) AS signer, number FROM generate_series(1, 5) AS number
 ),
--- Everybody but the next one signs.
+-- Each statement is signed by all signers except the one after its proposer.
 proposers AS MATERIALIZED (
   SELECT proposers.signer, proposers.number, (
     SELECT jsonb_agg(jsonb_build_object('signer', signers.signer, 'signature', 'SIGNATURE') ORDER BY signers.signer)::text

@@ -6,6 +6,7 @@ import type { Workbench } from './workbench.ts'
 
 const ROUNDS = 5_000
 const SIGNERS = testSigners(3)
+const ROWS = ROUNDS * SIGNERS.length
 
 /** Measures how fast `gossip-price verify` checks rows. */
 export async function measureVerify(workbench: Workbench): Promise<Measurement[]> {
@@ -13,11 +14,12 @@ export async function measureVerify(workbench: Workbench): Promise<Measurement[]
   for (const version of workbench.versions) {
     const url = await workbench.createDatabase(version)
     await insertSignedRows(url, { signers: SIGNERS, rounds: ROUNDS, untilMs: OBSERVED_AT })
-    const verify = ['verify', '--database', url]
-    const startMs = await runCommand(version, [...verify, '--from', '2100-01-01'])
-    const totalMs = await runCommand(version, verify)
-    values.push((ROUNDS * SIGNERS.length * 1_000) / (totalMs - startMs))
+    const args = ['verify', '--database', url]
+    // A range without any rows gives the cost of starting the command.
+    const startupCpuMs = await runCommand(version, [...args, '--from', '2100-01-01'])
+    const totalCpuMs = await runCommand(version, args)
+    values.push((ROWS * 1_000) / (totalCpuMs - startupCpuMs))
   }
-  const note = `${ROUNDS * SIGNERS.length} rows with ${SIGNERS.length} signatures each; without the start of the command`
-  return [{ name: 'rows verified in a CPU second', unit: '', values, target: 2_500, atLeast: true, note }]
+  const note = `${ROWS} rows with ${SIGNERS.length} signatures each; excludes startup`
+  return [{ name: 'rows verified per CPU second', unit: '', values, target: 2_500, atLeast: true, note }]
 }

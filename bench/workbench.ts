@@ -13,13 +13,14 @@ import { type Version, runCommand } from './node-process.ts'
 
 /** What all sections share: the versions to measure, one Postgres, and a temporary directory. */
 export class Workbench {
-  /** This version, and the one to compare it with, if there is one. */
+  /** This version, followed by the other version with `--compare`. */
   readonly versions: readonly Version[]
   readonly #stopping: AbortSignal
   readonly #directory = mkdtempSync(join(tmpdir(), 'gossip-price-bench-'))
   #postgres: ReturnType<typeof startEmbeddedPostgres> | undefined
-  #created = 0
-  /** Below the ports that the system assigns, and away from those that nodes use by default. */
+  /** Numbers the directories and databases. */
+  #lastId = 0
+  /** Starts below the system's ephemeral ports, and away from the nodes' default ports. */
   #nextPort = 18_000
 
   constructor(versions: readonly Version[], stopping: AbortSignal) {
@@ -27,29 +28,33 @@ export class Workbench {
     this.#stopping = stopping
   }
 
-  /** @throws when the benchmark is stopped */
+  /** @throws if the benchmark is interrupted */
   async sleep(ms: number): Promise<void> {
     await sleep(Math.max(0, ms), undefined, { signal: this.#stopping })
   }
 
-  /** A path that does not exist yet. */
-  newDirectory(): string {
-    return join(this.#directory, `${++this.#created}`)
+  /** Returns a new path inside the temporary directory. The caller creates the directory. */
+  createDirectoryPath(): string {
+    this.#lastId++
+    return join(this.#directory, `${this.#lastId}`)
   }
 
-  /** The first of `count` free ports in a row, which nobody else gets. */
+  /** Returns the first of `count` consecutive free ports. No later call returns any of them. */
   async findPorts(count: number): Promise<number> {
     const first = await findFreePortRange(count, this.#nextPort)
     this.#nextPort = first + count
     return first
   }
 
-  /** Creates a database with the tables of a version, and returns its URL. */
+  /** Creates a database, runs the version's migrations on it, and returns its URL. */
   async createDatabase(version: Version): Promise<string> {
     const directory = join(this.#directory, 'postgres')
     this.#postgres ??= startEmbeddedPostgres({ clock: systemClock, logger }, { directory, database: 'bench' })
-    const url = new URL((await this.#postgres).url)
-    const name = `bench${++this.#created}`
+    const postgres = await this.#postgres
+
+    this.#lastId++
+    const name = `bench${this.#lastId}`
+    const url = new URL(postgres.url)
     await query(url.href, `CREATE DATABASE ${name}`)
     url.pathname = name
     await runCommand(version, ['migrate'], { GP_DATABASEURL: url.href })
@@ -57,23 +62,29 @@ export class Workbench {
   }
 
   async close(): Promise<void> {
-    await (await this.#postgres)?.stop()
+    const postgres = await this.#postgres
+    await postgres?.stop()
     await rm(this.#directory, { recursive: true, force: true })
   }
 }
 
+/** Runs one SQL statement on a new connection. */
 export async function query<Row>(url: string, sql: string, values: readonly unknown[] = []): Promise<Row[]> {
   const client = new Client({ connectionString: url })
   await client.connect()
   try {
-    return (await client.query(sql, [...values])).rows as Row[]
+    const result = await client.query(sql, [...values])
+    return result.rows as Row[]
   } finally {
     await client.end()
   }
 }
 
-const print = (message: string): void => void process.stderr.write(`${message}\n`)
-/** Prints warnings and errors. */
+function print(message: string): void {
+  process.stderr.write(`${message}\n`)
+}
+
+/** A logger that prints only warnings and errors. */
 export const logger: Logger = {
   debug: () => undefined,
   info: () => undefined,

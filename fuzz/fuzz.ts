@@ -1,26 +1,37 @@
 import { randomInt } from 'node:crypto'
 import process from 'node:process'
 import { parseArgs } from 'node:util'
-import { fuzz } from './run.ts'
-import { TARGETS } from './targets.ts'
+import { type FuzzOptions, type FuzzResult, fuzz } from './run.ts'
+import { TARGETS } from './all-targets.ts'
 
 const HELP = `Usage: npm run fuzz -- [options]
 
-Passes mutated valid inputs and random bytes to every decoder. Ends with status 1 at the first input that makes one throw,
-break a rule or take longer than 5 s.
+Feeds mutated valid inputs and random bytes to every decoder. Exits with status 1 as soon as an input makes a decoder throw,
+violate a rule or take longer than 5 seconds.
 
 Options:
-  --target NAME   only this one
-  --inputs N      for each target (default 100000)
-  --time SECONDS  at most, for each target
-  --seed S        of the inputs (default: random)
-  --path P        only the input that a failure printed; needs --target and --seed
+  --target NAME   fuzz only this target
+  --inputs N      number of inputs per target (default: 100000)
+  --time SECONDS  time limit per target
+  --seed S        seed for generating the inputs (default: random)
+  --path P        replay the input with this path, as printed by a failure (requires --target and --seed)
 
 Targets:
-${TARGETS.map(({ name, about }) => `  ${name.padEnd(18)}  ${about}`).join('\n')}
+${TARGETS.map(({ name, description }) => `  ${name.padEnd(18)}  ${description}`).join('\n')}
 `
 
-const { values } = parseArgs({
+const MAX_LISTED_OUTCOMES = 8
+
+/** Formats the number of inputs, their rate, and the most frequent outcomes. */
+function formatSummary({ outcomes }: FuzzResult, elapsedMs: number): string {
+  const byFrequency = [...outcomes].toSorted(([, countA], [, countB]) => countB - countA)
+  const inputCount = byFrequency.reduce((total, [, count]) => total + count, 0)
+  const inputsPerSecond = Math.round((1_000 * inputCount) / elapsedMs)
+  const listed = byFrequency.slice(0, MAX_LISTED_OUTCOMES).map(([outcome, count]) => `${outcome} ${count}`)
+  return `${inputCount} inputs, ${inputsPerSecond}/s: ${listed.join(', ')}`
+}
+
+const { values: flags } = parseArgs({
   options: {
     target: { type: 'string' },
     inputs: { type: 'string', default: '100000' },
@@ -30,24 +41,27 @@ const { values } = parseArgs({
     help: { type: 'boolean', short: 'h', default: false },
   },
 })
-const targets = TARGETS.filter(({ name }) => values.target === undefined || name === values.target)
-const [seed = 0, numRuns = 0, seconds = 0] = [values.seed, values.inputs, values.time].map(Number)
+const targets = TARGETS.filter(({ name }) => flags.target === undefined || name === flags.target)
+const seed = Number(flags.seed)
+const numRuns = Number(flags.inputs)
+const timeLimitMs = 1_000 * Number(flags.time)
 
-if (values.help || targets.length === 0 || ![seed, numRuns, seconds].every((number) => number >= 0)) {
+const areFlagsValid = targets.length > 0 && seed >= 0 && numRuns >= 0 && timeLimitMs >= 0
+if (flags.help || !areFlagsValid) {
   process.stdout.write(HELP)
-  process.exit(values.help ? 0 : 1)
+  process.exit(flags.help ? 0 : 1)
 }
+
+const options: FuzzOptions = { seed, numRuns, interruptAfterTimeLimit: timeLimitMs }
+if (flags.path !== undefined) options.path = flags.path
+
 for (const target of targets) {
-  const startMs = performance.now()
-  const path = values.path === undefined ? {} : { path: values.path }
-  const { outcomes, failure } = await fuzz(target, { seed, numRuns, interruptAfterTimeLimit: 1_000 * seconds, ...path })
-  if (failure !== undefined) {
-    process.stdout.write(`${target.name}: ${failure}\nAgain: npm run fuzz -- --target ${target.name} --seed ${seed}\n`)
+  const startedAtMs = performance.now()
+  const result = await fuzz(target, options)
+  if (result.failure !== undefined) {
+    process.stdout.write(`${target.name}: ${result.failure}\n`)
+    process.stdout.write(`To reproduce: npm run fuzz -- --target ${target.name} --seed ${seed}\n`)
     process.exit(1)
   }
-  const counts = [...outcomes].toSorted(([, a], [, b]) => b - a)
-  const inputs = counts.reduce((sum, [, count]) => sum + count, 0)
-  const rate = Math.round((1_000 * inputs) / (performance.now() - startMs))
-  const most = counts.slice(0, 8).map(([outcome, count]) => `${outcome} ${count}`)
-  process.stdout.write(`${target.name}: ${inputs} inputs, ${rate}/s: ${most.join(', ')}\n`)
+  process.stdout.write(`${target.name}: ${formatSummary(result, performance.now() - startedAtMs)}\n`)
 }

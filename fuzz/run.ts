@@ -1,33 +1,35 @@
 import * as fc from 'fast-check'
-import { inputsOf } from './mutate.ts'
+import { generateInputs } from './mutations/generate-inputs.ts'
 import type { Outcome, Target } from './target.ts'
 
-/** Generous, since other processes may use the machine, milliseconds. */
-const LONGEST_MS = 5_000
+/** This limit is generous, because other processes may be using the machine. */
+const DEFAULT_MAX_DECODE_MS = 5_000
 
 export interface FuzzOptions extends Pick<fc.Parameters, 'seed' | 'path' | 'numRuns' | 'interruptAfterTimeLimit'> {
-  /** The time limit of an input, milliseconds. @default 5,000 */
-  readonly longestMs?: number
+  /** The time limit for one input. */
+  readonly maxDecodeMs?: number
 }
 
 export interface FuzzResult {
   /** The number of inputs with each outcome. */
   readonly outcomes: ReadonlyMap<Outcome, number>
-  /** The input that made the decoder throw, break a rule or exceed the time limit, and how to repeat it. */
+  /** A report on the input that made the decoder throw, violate a rule or exceed the time limit, with a path to replay it. */
   readonly failure: string | undefined
 }
 
-/** Passes generated inputs to the decoder of a target, until one fails. */
-export async function fuzz(target: Target, { longestMs = LONGEST_MS, ...options }: FuzzOptions): Promise<FuzzResult> {
+/** Feeds generated inputs to a target's decoder, and stops at the first failure. */
+export async function fuzz(target: Target, options: FuzzOptions): Promise<FuzzResult> {
+  const { maxDecodeMs = DEFAULT_MAX_DECODE_MS, ...fastCheckOptions } = options
   const outcomes = new Map<Outcome, number>()
-  const decode = target.open()
-  const property = fc.asyncProperty(inputsOf(target), async (input) => {
-    const startMs = performance.now()
+  const decode = target.createDecoder()
+
+  const property = fc.asyncProperty(generateInputs(target), async (input) => {
+    const startedAtMs = performance.now()
     const outcome = await decode(input)
-    const tookMs = performance.now() - startMs
-    if (tookMs > longestMs) throw new RangeError(`it took ${Math.round(tookMs)} ms`)
+    const elapsedMs = performance.now() - startedAtMs
+    if (elapsedMs > maxDecodeMs) throw new Error(`decoding took ${Math.round(elapsedMs)} ms`)
     outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)
   })
-  const details = await fc.check(property, { ...options, includeErrorInReport: true })
+  const details = await fc.check(property, { ...fastCheckOptions, includeErrorInReport: true })
   return { outcomes, failure: fc.defaultReportMessage(details) }
 }

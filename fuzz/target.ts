@@ -1,42 +1,42 @@
-/** A short category of the result of an input, such as an error code, for the summary. */
+/** A short label for what the decoder did with an input, such as an error code. The summary counts the inputs by outcome. */
 export type Outcome = string
 
-/** Decodes one input; any thrown error is a finding. */
+/** Decodes one input. If it throws, the fuzzer has found a bug. */
 export type Decode = (input: Uint8Array) => Outcome | Promise<Outcome>
 
-/** A decoder of untrusted or manual input, and the rules that it must follow for any input. */
+/** A decoder for input from peers or users, together with the rules that it must follow for every input. */
 export interface Target {
+  /** The value for `--target`. */
   readonly name: string
-  readonly about: string
+  readonly description: string
   /** The format of valid inputs, which determines how they are mutated. */
-  readonly form: 'protobuf' | 'bytes' | 'text' | 'json'
-  /** Valid inputs to mutate. Diverse ones reach more code. */
+  readonly format: 'protobuf' | 'bytes' | 'text' | 'json'
+  /** Valid inputs to mutate. The more diverse they are, the more code the fuzzer reaches. */
   readonly seeds: () => readonly Uint8Array[]
-  /** Tokens that the decoder recognises, for text inputs. */
+  /** A dictionary of tokens that the decoder recognizes. Mutations of text and JSON insert them. */
   readonly words?: readonly string[]
-  /** The maximum length of inputs, bytes. @default 70,000 */
-  readonly longest?: number
-  /** Creates a decoder without state from earlier inputs. */
-  readonly open: () => Decode
+  /**
+   * Longer inputs are truncated.
+   *
+   * @default 70,000
+   */
+  readonly maxBytes?: number
+  /** Creates a decoder that has no state from earlier runs. */
+  readonly createDecoder: () => Decode
 }
 
-/** A violated rule; any other error means that the decoder threw. */
-export class BrokenRule extends Error {
-  override readonly name = 'BrokenRule'
+/** Fails the current input unless the rule holds. */
+export function assertRule(holds: boolean, rule: string): asserts holds {
+  if (!holds) throw new Error(`violated rule: ${rule}`)
 }
 
-/** @throws {BrokenRule} when `holds` is false */
-export function rule(holds: boolean, sentence: string): asserts holds {
-  if (!holds) throw new BrokenRule(sentence)
-}
-
-export function bytesOf(text: string): Uint8Array {
+export function encodeUtf8(text: string): Uint8Array {
   return new TextEncoder().encode(text)
 }
 
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
-/** Decodes UTF-8 like a file: invalid bytes become U+FFFD. */
-export function textOf(input: Uint8Array): string {
+/** Invalid bytes become U+FFFD, as they do when a file is read. */
+export function decodeUtf8(input: Uint8Array): string {
   return utf8.decode(input)
 }

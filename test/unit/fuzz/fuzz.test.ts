@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { fuzz } from '../../../fuzz/run.ts'
-import { type Target, bytesOf, rule } from '../../../fuzz/target.ts'
-import { TARGETS } from '../../../fuzz/targets.ts'
+import { type Target, encodeUtf8, assertRule } from '../../../fuzz/target.ts'
+import { TARGETS } from '../../../fuzz/all-targets.ts'
 
 describe('decoders do not throw, violate a rule or exceed the time limit', () => {
   for (const target of TARGETS) {
@@ -17,7 +17,7 @@ describe('decoders do not throw, violate a rule or exceed the time limit', () =>
 describe('fuzzing finds', () => {
   it('a violated rule, and reproduces it', async () => {
     const target = flawed(() => (input) => {
-      rule(!input.includes(0x2e) || input.length % 7 !== 0, 'a planted rule')
+      assertRule(!input.includes(0x2e) || input.length % 7 !== 0, 'a planted rule')
       return 'read'
     })
     const { failure = '' } = await fuzz(target, { seed: 7, numRuns: 10_000 })
@@ -33,10 +33,16 @@ describe('fuzzing finds', () => {
       while (performance.now() < untilMs);
       return 'read'
     })
-    assert.match((await fuzz(target, { seed: 7, numRuns: 1, longestMs: 2 })).failure ?? '', /it took \d+ ms/)
+    assert.match((await fuzz(target, { seed: 7, numRuns: 1, maxDecodeMs: 2 })).failure ?? '', /decoding took \d+ ms/)
   })
 })
 
-function flawed(open: Target['open']): Target {
-  return { name: 'flawed', about: 'a decoder with a bug', form: 'text', seeds: () => [bytesOf('3021.455')], open }
+function flawed(createDecoder: Target['createDecoder']): Target {
+  return {
+    name: 'flawed',
+    description: 'a decoder with a bug',
+    format: 'text',
+    seeds: () => [encodeUtf8('3021.455')],
+    createDecoder,
+  }
 }

@@ -1,9 +1,9 @@
-import { isInvalidData } from '../src/lib/errors.ts'
-import { verifyTimestampResponse } from '../src/protocol/timestamps/timestamp.ts'
-import { type Target, bytesOf, rule } from './target.ts'
+import { isInvalidData } from '../../src/lib/errors.ts'
+import { verifyTimestampResponse } from '../../src/protocol/timestamps/timestamp.ts'
+import { type Target, encodeUtf8, assertRule } from '../target.ts'
 
-const DATA = bytesOf('the record of a day')
-const ROOT = bytesIn(
+const TIMESTAMPED_DATA = encodeUtf8('the record of a day')
+const ROOT_CERTIFICATE = decodeBase64(
   `
 MIIBlzCCAT6gAwIBAgIUA2VSjIb1wZbK3FtB3UHD9aaAb2QwCgYIKoZIzj0EAwIwKjEZMBcGA1UECgwQTG9jYWwgVHJ1c3QgR21iSDENMAsGA1UEAwwE
 Um9vdDAeFw0yNjEyMjIwNTQxMjhaFw0zNjEyMTkwNTQxMjhaMCoxGTAXBgNVBAoMEExvY2FsIFRydXN0IEdtYkgxDTALBgNVBAMMBFJvb3QwWTATBgcq
@@ -11,8 +11,8 @@ hkjOPQIBBggqhkjOPQMBBwNCAATywHeeecD4P/sBfBX9brPSHbTeJB2ijERhr1xSwG1VXrI7bT2jtHPx
 QDAPBgNVHRMBAf8EBTADAQH/MA4GA1UdDwEB/wQEAwIBBjAdBgNVHQ4EFgQUhLiQ0QsdugzAtEpeVdjZ+KIZeGkwCgYIKoZIzj0EAwIDRwAwRAIgatO7
 WOoaWrGNM+Yq6c5gIrhk85n3DeJjbDh5vsYKXjkCIFlKAbmF85Mk1yQuuOgp9q4gB7ZvrmMWoTvtKRzLd/he`,
 )
-/** What `openssl ts -reply` has answered. */
-const ANSWER = bytesIn(
+/** A valid response for that data, created with `openssl ts -reply`. */
+const RESPONSE = decodeBase64(
   `
 MIIFSzADAgEAMIIFQgYJKoZIhvcNAQcCoIIFMzCCBS8CAQMxDzANBglghkgBZQMEAgEFADByBgsqhkiG9w0BCRABBKBjBGEwXwIBAQYEKgMEATAxMA0G
 CWCGSAFlAwQCAQUABCDSxVBKdNg3bUgiQJru9C1MdLukEtF/ETSLymVjHFARJQIBAhgPMjAyNjEyMjIwNTQxMjlaMAMCAQECCAEjRWeJq83voIIDXTCC
@@ -31,18 +31,21 @@ hvcNAQkQAQQwHAYJKoZIhvcNAQkFMQ8XDTI2MTIyMjA1NDEyOVowLwYJKoZIhvcNAQkEMSIEICoqSmPI
 MDcGCyqGSIb3DQEJEAIvMSgwJjAkMCIEIFMFkhe2+xcSAqEauE0vdH/M99ysKqEoI8jkc/MQuQfTMAoGCCqGSM49BAMCBEYwRAIgNv2ag/33SFRbaLO0
 rlj3AVN/DO4lq3gXOpa35TJNBnYCIBnbQQfKtm6HL2RvNff8IvRzA95R97ElWxf+jK/CX2M6`,
 )
-const TIME = verifyTimestampResponse(ANSWER, DATA, { subtle: crypto.subtle, roots: [ROOT] })
+const TRUST = { subtle: crypto.subtle, roots: [ROOT_CERTIFICATE] }
+const originalTimestamp = verifyTimestampResponse(RESPONSE, TIMESTAMPED_DATA, TRUST)
 
-export const timeStamp: Target = {
+/** RFC 3161 timestamp responses. A mutated response may still be valid, but never for a different time. */
+export const timestamp: Target = {
   name: 'time-stamp',
-  about: 'responses of timestamp servers',
-  form: 'bytes',
-  seeds: () => [ANSWER],
-  open: () => async (input) => {
+  description: 'responses from timestamp authorities',
+  format: 'bytes',
+  seeds: () => [RESPONSE],
+  createDecoder: () => async (input) => {
     try {
-      const found = await verifyTimestampResponse(input, DATA, { subtle: crypto.subtle, roots: [ROOT] })
-      rule(found.timeMs === (await TIME).timeMs, 'an authority has signed the time')
-      return 'a time'
+      const verified = await verifyTimestampResponse(input, TIMESTAMPED_DATA, TRUST)
+      const original = await originalTimestamp
+      assertRule(verified.timeMs === original.timeMs, 'the time is the one that the authority signed')
+      return 'valid'
     } catch (error) {
       if (isInvalidData(error)) return removeDetails(error.message)
       throw error
@@ -55,6 +58,6 @@ function removeDetails(message: string): string {
   return message.replace(/^.* is not a trusted/, 'it is not a trusted').replace(/: .*| \d+\.[\d.]+/, '')
 }
 
-function bytesIn(base64: string): Uint8Array {
+function decodeBase64(base64: string): Uint8Array {
   return new Uint8Array(Buffer.from(base64, 'base64'))
 }

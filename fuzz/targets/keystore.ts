@@ -1,12 +1,12 @@
-import { KeyError } from '../src/keys/key-error.ts'
-import { decryptKeystore } from '../src/keys/keystore.ts'
-import { SecretValue } from '../src/lib/secret-value.ts'
-import { nobleSecp256k1 } from '../src/protocol/noble-secp256k1.ts'
-import { type Target, bytesOf, rule, textOf } from './target.ts'
+import { KeyError } from '../../src/keys/key-error.ts'
+import { decryptKeystore } from '../../src/keys/keystore.ts'
+import { SecretValue } from '../../src/lib/secret-value.ts'
+import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
+import { type Target, encodeUtf8, assertRule, decodeUtf8 } from '../target.ts'
 
 const PASSWORD = 'correct horse battery staple'
 
-/** One key in keystores with minimum cost, so that many can be decrypted. */
+/** The same key in two keystores. Their key derivation has the minimum cost, so that each input is decrypted quickly. */
 const KEYSTORES = [
   {
     version: 3,
@@ -47,15 +47,15 @@ const KEYSTORES = [
   },
 ]
 
-/** Key derivation is slow above the first cost, and must be refused immediately above the second. */
-const FAST_COST = 64
-const COST_LIMIT = 2 ** 22
+/** Inputs with a key derivation cost between these two values are skipped: they are valid, but too slow to fuzz. */
+const MAX_FAST_COST = 64
+const MAX_ALLOWED_COST = 2 ** 22
 
-/** Keystores: Web3 Secret Storage, version 3. */
+/** Keystore files in the Web3 Secret Storage format, version 3. A cost above the allowed maximum must be rejected quickly. */
 export const keystore: Target = {
   name: 'keystore',
-  about: 'keystores, including some that require too much memory',
-  form: 'json',
+  description: 'keystores, including some that would require too much memory',
+  format: 'json',
   words: [
     '"scrypt"',
     '"pbkdf2"',
@@ -81,31 +81,31 @@ export const keystore: Target = {
     '[[2]]',
     '{"n":2}',
   ],
-  seeds: () => KEYSTORES.map((one) => bytesOf(JSON.stringify(one))),
-  open: () => async (input) => {
-    const text = textOf(input)
-    if (isSlow(text)) return 'skipped: slow'
+  seeds: () => KEYSTORES.map((json) => encodeUtf8(JSON.stringify(json))),
+  createDecoder: () => async (input) => {
+    const text = decodeUtf8(input)
+    if (mayBeSlow(text)) return 'skipped: slow'
     try {
       const { address, privateKey } = await decryptKeystore(text, new SecretValue(PASSWORD), 'key.json')
-      rule(nobleSecp256k1.getAddress(privateKey.reveal()) === address, 'the address belongs to the key')
-      return 'a key'
+      assertRule(nobleSecp256k1.getAddress(privateKey.reveal()) === address, 'the address belongs to the key')
+      return 'decrypted'
     } catch (error) {
       if (!(error instanceof KeyError)) throw error
-      rule(!error.message.includes(PASSWORD), 'no message contains the password')
+      assertRule(!error.message.includes(PASSWORD), 'no message contains the password')
       return error.code
     }
   },
 }
 
-/** Whether a number in the text could be an allowed but slow cost. */
-function isSlow(text: string): boolean {
-  let isSlowNumber = false
+/** Whether any number in the JSON text could be a cost that is allowed but slow. */
+function mayBeSlow(text: string): boolean {
+  let hasSlowCost = false
   try {
     JSON.parse(text, (_, value: unknown) => {
-      if (typeof value === 'number' && value > FAST_COST && value <= COST_LIMIT) isSlowNumber = true
+      if (typeof value === 'number' && value > MAX_FAST_COST && value <= MAX_ALLOWED_COST) hasSlowCost = true
     })
   } catch {
     // Invalid JSON is rejected before any key derivation.
   }
-  return isSlowNumber
+  return hasSlowCost
 }

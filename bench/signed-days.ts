@@ -1,0 +1,227 @@
+// Measures what it costs to read past prices: in the JavaScript client, on a node, and behind a cache.
+
+import { execFile } from 'node:child_process'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
+import { promisify } from 'node:util'
+import { PostgresPriceTable } from '../src/db/write/price-table.ts'
+import { splitIntoChunks } from '../src/lib/lists.ts'
+import { noopMetrics } from '../src/lib/measurements.ts'
+import { DAY_MS } from '../src/lib/time.ts'
+import { DAY_INDEX_PATH } from '../src/protocol/days/day-files.ts'
+import { getFirstRoundOfDay } from '../src/protocol/days/day-record.ts'
+import { INTERVAL_MS } from '../test/helpers/protocol/statements.ts'
+import { CONSTANTS, PAIR, SIGNERS, type SampleDays, attest, createRecentDays, serveSignedDays } from './days-server.ts'
+import { HOST } from './local-server.ts'
+import { NodeProcess, type Version } from './node-process.ts'
+import type { Measurement } from './report.ts'
+import { type Workbench, logger } from './workbench.ts'
+
+/** The real node gets only a few days, because each of its rows needs real signatures. */
+const NODE_DAYS = 3
+const ROWS_PER_BATCH = 2_000
+/** A pass requests each of the node's days once. The warm-up passes let V8 compile the code. */
+const WARM_UP_PASSES = 100
+const MEASURED_PASSES = 200
+/** Keeps the requests below the node's rate limit. */
+const PAUSE_BETWEEN_PASSES_MS = 75
+/** How often each version's client reads the year. The mean is reported. */
+const CLIENT_RUNS = 8
+const CACHED_DAYS = 60
+const CACHE_CLIENTS = 2
+
+interface DaysNode {
+  readonly node: NodeProcess
+  readonly url: string
+}
+
+/** Measures the CPU time for the client to read a year of prices, and for a node to serve one signed day. */
+export async function measureYear(workbench: Workbench): Promise<Measurement[]> {
+  const sample = createRecentDays(NODE_DAYS)
+  const nodes: DaysNode[] = []
+  try {
+    for (const version of workbench.versions) nodes.push(await startNodeWithDays(workbench, version, sample))
+    const clientCpuMs = await measureClients(workbench.versions)
+    const nodeCpuMs = await measureNodes(nodes, sample)
+    return [
+      {
+        name: 'JavaScript client: a year of prices',
+        unit: 'CPU s',
+        values: clientCpuMs.map((cpuMs) => cpuMs / 1_000),
+        note: '52,560 rounds with 4 proposals',
+      },
+      { name: 'node: a signed day', unit: 'CPU ms', values: nodeCpuMs, target: 20 },
+    ]
+  } finally {
+    await Promise.all(nodes.map(({ node }) => node.stop()))
+  }
+}
+
+/** @returns the CPU time that each version's client needs to read a year, in milliseconds */
+async function measureClients(versions: readonly Version[]): Promise<readonly number[]> {
+  const server = await serveSignedDays(365)
+  let totalsMs = versions.map(() => 0)
+  try {
+    for (let run = 0; run < CLIENT_RUNS; run++) {
+      // The versions run at the same time, because other load on the machine changes consecutive results by up to 20%.
+      const cpuMs = await Promise.all(versions.map((version) => runClient(version, server.url)))
+      totalsMs = totalsMs.map((totalMs, index) => totalMs + (cpuMs[index] as number))
+    }
+  } finally {
+    await server.close()
+  }
+  return totalsMs.map((totalMs) => totalMs / CLIENT_RUNS)
+}
+
+/** Counts how often each day's file is requested from the node when two clients read it through nginx. */
+export async function measureCache(workbench: Workbench): Promise<Measurement[]> {
+  const [version] = workbench.versions
+  if (version === undefined) return []
+
+  const server = await serveSignedDays(CACHED_DAYS)
+  const directory = workbench.createDirectoryPath()
+  mkdirSync(directory)
+  const port = await workbench.findPorts(1)
+  const configFile = join(directory, 'nginx.conf')
+  writeFileSync(configFile, renderNginxConfig(directory, port, server.url))
+  const runNginx = (...args: readonly string[]): Promise<unknown> =>
+    promisify(execFile)('nginx', ['-c', configFile, ...args])
+
+  await runNginx()
+  try {
+    for (let client = 0; client < CACHE_CLIENTS; client++) await runClient(version, `http://${HOST}:${port}`)
+    const dayRequests = server.requestedPaths.filter((path) => path.startsWith(`/v1/days/${PAIR}/`))
+    const values = [dayRequests.length / CACHED_DAYS]
+    return [
+      { name: 'requests to the node for each day', unit: '', values, target: 1, note: `${CACHE_CLIENTS} clients` },
+    ]
+  } finally {
+    await runNginx('-s', 'stop')
+    await server.close()
+  }
+}
+
+/** The configuration from docs/operations.md, with all of nginx's files in `directory`. */
+function renderNginxConfig(directory: string, port: number, nodeUrl: string): string {
+  return `
+${process.getuid?.() === 0 ? 'user root;' : ''}
+pid ${directory}/pid;
+error_log ${directory}/error.log;
+events {}
+http {
+  access_log off;
+  client_body_temp_path ${directory}/body;
+  proxy_temp_path ${directory}/proxy;
+  proxy_cache_path ${directory}/cache keys_zone=prices:1m;
+  server {
+    listen ${HOST}:${port};
+    location / { proxy_pass ${nodeUrl}; }
+    location /v1/days/ {
+      proxy_pass ${nodeUrl};
+      proxy_set_header Accept-Encoding "";
+      proxy_cache prices;
+      proxy_cache_lock on;
+    }
+  }
+}`
+}
+
+/**
+ * Runs a version's client in a new process, where it reads all the days that `url` serves.
+ *
+ * @returns the CPU time of that process, in milliseconds
+ */
+async function runClient({ directory }: Version, url: string): Promise<number> {
+  const client = pathToFileURL(join(directory, 'dist/client/index.js')).href
+  const options = { nodes: [url], network: CONSTANTS.network, signers: SIGNERS.map(({ address }) => address) }
+  const program = `
+import { prices } from ${JSON.stringify(client)}
+const end = Math.floor(Date.now() / ${DAY_MS}) * ${DAY_MS}
+const { days } = await (await fetch('${url}/${DAY_INDEX_PATH}')).json()
+const start = Number(Object.keys(days)[0]) * ${DAY_MS}
+const found = await prices('${PAIR}', new Date(start), new Date(end), ${JSON.stringify(options)})
+if (found.length !== (end - start) / ${INTERVAL_MS}) throw new Error('unexpected number of prices: ' + found.length)
+const { user, system } = process.cpuUsage()
+console.log((user + system) / 1_000)`
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program])
+  return Number.parseFloat(stdout)
+}
+
+/** Starts a real node whose database contains the sample's rows and signed days. */
+async function startNodeWithDays(workbench: Workbench, version: Version, sample: SampleDays): Promise<DaysNode> {
+  const databaseUrl = await workbench.createDatabase(version)
+  await insertSample(databaseUrl, sample)
+
+  const peerPort = await workbench.findPorts(3)
+  const httpPort = peerPort + 1
+  const unusedPort = peerPort + 2
+  const node = new NodeProcess(version, workbench.createDirectoryPath(), {
+    GP_NETWORK: CONSTANTS.network,
+    GP_SIGNERS: SIGNERS.map(({ address }) => address).join(','),
+    GP_FETCHPRICEINTERVAL: `${INTERVAL_MS / 1_000}`,
+    // The price source and the bootstrap node are unreachable, so the node has nothing else to do.
+    GP_PRICEURL: `http://${HOST}:${unusedPort}/`,
+    GP_BOOTSTRAPADDR: `/ip4/${HOST}/tcp/${unusedPort}`,
+    GP_CONNECTIONADDR: `/ip4/${HOST}/tcp/${peerPort}`,
+    GP_HTTPADDR: `${HOST}:${httpPort}`,
+    GP_DATABASEURL: databaseUrl,
+  })
+  await node.started
+  return { node, url: `http://${HOST}:${httpPort}` }
+}
+
+async function insertSample(url: string, { days, statements }: SampleDays): Promise<void> {
+  const table = new PostgresPriceTable({ logger, counters: noopMetrics.counters }, { url, ...CONSTANTS })
+  const rows = Array.from(statements.values(), (statement) => ({
+    attestation: attest(statement, ...SIGNERS),
+    lastSignedAtMs: statement.observedAt + 100,
+  }))
+  for (const batch of splitIntoChunks(rows, ROWS_PER_BATCH)) await table.write(batch)
+
+  for (const signedDay of days) {
+    const from = getFirstRoundOfDay(signedDay.record.day, CONSTANTS)
+    const before = getFirstRoundOfDay(signedDay.record.day + 1, CONSTANTS)
+    await table.saveDay(signedDay, { from, before })
+  }
+  await table.close()
+}
+
+/** @returns the CPU time that each node needs to serve one signed day, in milliseconds */
+async function measureNodes(nodes: readonly DaysNode[], { days, statements }: SampleDays): Promise<readonly number[]> {
+  // After startup, a node audits all rows in the background. Wait for that, or it would count as the cost of the requests.
+  for (const { url } of nodes) {
+    while ((await readAuditedRowCount(url)) < statements.size) await sleep(1_000)
+  }
+
+  const runPasses = async (passes: number): Promise<void> => {
+    for (let pass = 0; pass < passes; pass++) {
+      for (const { url } of nodes) {
+        for (const { record } of days) await requestDay(url, record.day)
+      }
+      await sleep(PAUSE_BETWEEN_PASSES_MS)
+    }
+  }
+  await runPasses(WARM_UP_PASSES)
+  const baselines = nodes.map(({ node }) => ({ node, cpuMs: node.readCpuMs() }))
+  await runPasses(MEASURED_PASSES)
+
+  const requestCount = MEASURED_PASSES * days.length
+  return baselines.map(({ node, cpuMs }) => (node.readCpuMs() - cpuMs) / requestCount)
+}
+
+async function readAuditedRowCount(url: string): Promise<number> {
+  const response = await fetch(`${url}/metrics`)
+  const count = /^gp_audited_rows (?<count>\d+)$/m.exec(await response.text())?.groups?.['count']
+  if (count === undefined) throw new Error('the node does not report the metric gp_audited_rows')
+  return Number(count)
+}
+
+async function requestDay(url: string, day: number): Promise<void> {
+  const from = new Date(day * DAY_MS).toISOString()
+  const to = new Date((day + 1) * DAY_MS).toISOString()
+  const response = await fetch(`${url}/v1/rounds/signed?${new URLSearchParams({ pair: PAIR, from, to, limit: '1' })}`)
+  const { days } = (await response.json()) as { readonly days?: readonly unknown[] }
+  if (days?.length !== 1) throw new Error(`the node did not return the day (HTTP status ${response.status})`)
+}

@@ -1,0 +1,46 @@
+import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
+import { isErr } from '../../src/lib/result.ts'
+import { fromHex, toHex } from '../../src/protocol/hex.ts'
+import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
+import { SIGNATURE_BYTES, recoverSigner, validateSignatureFormat } from '../../src/protocol/signature.ts'
+import { attest, statement, testSigners } from '../../test/helpers/protocol/statements.ts'
+import { type Target, assertRule } from '../target.ts'
+
+const DIGEST_BYTES = 32
+/** Only one input in this many goes to the JavaScript implementation, because it takes 2 ms to recover a signer. */
+const JAVASCRIPT_SAMPLE_INTERVAL = 64
+
+const { curve, fallback } = loadSecp256k1()
+const hasNativeCurve = fallback === undefined
+
+/** Each input is a 32-byte digest followed by a signature. The native and the JavaScript implementation must agree on it. */
+export const signature: Target = {
+  name: 'signature',
+  description: `signature recovery with ${hasNativeCurve ? 'libsecp256k1 and ' : ''}@noble/secp256k1`,
+  format: 'bytes',
+  seeds: () =>
+    testSigners(6).map((signer, index) => {
+      const { id, signatures } = attest(statement({ observedAt: 1_000 * index }), signer)
+      return Uint8Array.of(...fromHex(id), ...(signatures.get(signer.address) ?? []))
+    }),
+  createDecoder: () => (input) => {
+    const digest = new Uint8Array(DIGEST_BYTES)
+    digest.set(input.subarray(0, DIGEST_BYTES))
+    const signatureBytes = input.slice(DIGEST_BYTES)
+    const invalid = validateSignatureFormat(signatureBytes)
+    if (invalid !== undefined) return invalid.error
+    assertRule(signatureBytes.length === SIGNATURE_BYTES, 'a signature has 65 bytes')
+
+    // The sample depends only on the input, so that a failure can be replayed.
+    const isSampled = digest.reduce((total, byte) => total + byte, 0) % JAVASCRIPT_SAMPLE_INTERVAL === 0
+    if (!hasNativeCurve && !isSampled) return 'well-formed'
+
+    const signed = { id: toHex(digest), signature: signatureBytes }
+    const recovered = recoverSigner(curve, signed)
+    if (isSampled) {
+      const recoveredByNoble = recoverSigner(nobleSecp256k1, signed)
+      assertRule(JSON.stringify(recovered) === JSON.stringify(recoveredByNoble), 'both implementations agree')
+    }
+    return isErr(recovered) ? recovered.error : 'recovered'
+  },
+}
