@@ -174,7 +174,7 @@ function createCluster({
 /** Nodes skip the range check when the network has no signer to spare, so this world makes them believe that. */
 function withoutRangeCheck(world: World): World {
   const { constants } = world.scenario
-  const signers = { ...constants.signers, sizeAt: () => constants.minimumSigners }
+  const signers = { ...constants.signers, getSizeAt: () => constants.minimumSigners }
   return { ...world, constants: createFixedConstants({ ...constants, signers }) }
 }
 

@@ -21,7 +21,7 @@ const LOADER = new URL('../../../src/keys/native-secp256k1.ts', import.meta.url)
 
 interface Loaded {
   readonly implementation: string
-  readonly fault?: Secp256k1Fallback
+  readonly fallback?: Secp256k1Fallback
 }
 
 /** Whether the package contains a binary for this platform. */
@@ -69,23 +69,23 @@ function recoverOr(refuse: () => Uint8Array): Libsecp256k1['ecdsaRecover'] {
 
 describe('loadSecp256k1', () => {
   it('returns libsecp256k1 on platforms with a binary', { skip: !isBuiltForThis }, () => {
-    const { curve, fallback: fault } = loadSecp256k1()
-    assert.equal(fault, undefined)
+    const { curve, fallback } = loadSecp256k1()
+    assert.equal(fallback, undefined)
     assert.equal(curve.implementation, 'libsecp256k1')
   })
 
   it('returns @noble/secp256k1, not the JavaScript fallback of the package, if the binary is missing', async (t) => {
     const program = `
       import { loadSecp256k1 } from ${JSON.stringify(LOADER)}
-      const { curve, fault } = loadSecp256k1()
-      console.log(JSON.stringify({ implementation: curve.implementation, fault }))`
+      const { curve, fallback } = loadSecp256k1()
+      console.log(JSON.stringify({ implementation: curve.implementation, fallback }))`
     const { stdout } = await run(process.execPath, ['--input-type=module', '--eval', program], {
       env: { ...process.env, SECP256K1_PREBUILD: await temporaryDirectory(t) },
     })
-    const { implementation, fault } = JSON.parse(stdout) as Loaded
+    const { implementation, fallback } = JSON.parse(stdout) as Loaded
     assert.equal(implementation, '@noble/secp256k1')
-    assert.equal(fault?.code, 'not-loaded')
-    assert.match(fault.reason, /^No native build [^\n]+$/)
+    assert.equal(fallback?.code, 'not-loaded')
+    assert.match(fallback.reason, /^No native build [^\n]+$/)
   })
 
   it('returns @noble/secp256k1 and the first line of the error if no binary can be loaded', () => {
@@ -93,22 +93,22 @@ describe('loadSecp256k1', () => {
     const load = fails(`${reason}\n    loaded from: somewhere\n`)
     assert.deepEqual(loadSecp256k1({ load }), {
       curve: nobleSecp256k1,
-      fault: { code: 'not-loaded', reason },
+      fallback: { code: 'not-loaded', reason },
     })
   })
 
   for (const thing of [undefined, null, 'text', {}, { ecdsaSign: 1, ecdsaRecover: 2, publicKeyCreate: 3 }]) {
     it(`returns @noble/secp256k1 if the loaded module is ${JSON.stringify(thing)}`, () => {
-      const { curve, fallback: fault } = loadSecp256k1({ load: () => thing })
+      const { curve, fallback } = loadSecp256k1({ load: () => thing })
       assert.equal(curve, nobleSecp256k1)
-      assert.equal(fault?.code, 'wrong-answers')
-      assert.match(fault.reason, /publicKeyCreate/)
+      assert.equal(fallback?.code, 'wrong-answers')
+      assert.match(fallback.reason, /publicKeyCreate/)
     })
   }
 
   it('returns the loaded library if it passes the self-test', () => {
-    const { curve, fallback: fault } = loadSecp256k1({ load: () => mockLibrary })
-    assert.equal(fault, undefined)
+    const { curve, fallback } = loadSecp256k1({ load: () => mockLibrary })
+    assert.equal(fallback, undefined)
     assert.equal(curve.implementation, 'libsecp256k1')
   })
 })
@@ -150,10 +150,10 @@ describe('loadSecp256k1 returns @noble/secp256k1 if the library', () => {
   ]
   for (const { name, overrides, reason } of faultyLibraries) {
     it(name, () => {
-      const { curve, fallback: fault } = loadSecp256k1({ load: () => ({ ...mockLibrary, ...overrides }) })
+      const { curve, fallback } = loadSecp256k1({ load: () => ({ ...mockLibrary, ...overrides }) })
       assert.equal(curve, nobleSecp256k1)
-      assert.equal(fault?.code, 'wrong-answers')
-      assert.match(fault.reason, reason)
+      assert.equal(fallback?.code, 'wrong-answers')
+      assert.match(fallback.reason, reason)
     })
   }
 })

@@ -51,7 +51,7 @@ describe('text decoding', () => {
   }
 
   it('provides the partially decoded text if the file is not valid UTF-8', () => {
-    assert.throws(() => decodeText(Buffer.from(TEXT, 'latin1'), 'x'), { partly: TEXT.replace('ü', '\uFFFD') })
+    assert.throws(() => decodeText(Buffer.from(TEXT, 'latin1'), 'x'), { partialText: TEXT.replace('ü', '\uFFFD') })
   })
 
   it('rejects devices and files larger than 16 MB', async (test) => {

@@ -26,8 +26,8 @@ function createRoot({ isInMemory = false }: { isInMemory?: boolean } = {}) {
   }
   const table = {
     history: Object.assign(history, {
-      days,
-      knownDays: (range: never) => (state.isInMemory ? known(range) : undefined),
+      readDays: days,
+      getCachedDays: (range: never) => (state.isInMemory ? known(range) : undefined),
     }),
   }
   const root = createHistoryRoot({ ...table, clock, logger }, WHOLE)

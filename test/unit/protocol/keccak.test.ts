@@ -9,7 +9,7 @@ const { instantiate } = WebAssembly
 
 /** A module of its own for each name. */
 async function load(name: string): Promise<typeof Keccak.keccak256> {
-  const { keccak256 } = (await import(`../../src/protocol/keccak.ts?${name}`)) as typeof Keccak
+  const { keccak256 } = (await import(`../../../src/protocol/keccak.ts?${name}`)) as typeof Keccak
   return keccak256
 }
 

@@ -49,7 +49,7 @@ describe('the package with the embedded Postgres binaries', () => {
     if ('uid' in user) await chown(dirname(directory), NOBODY, NOBODY)
     else for (const name of ['bin', 'lib']) await chmod(join(native, name), 0o555)
     const paths = [native, directory].map((path) => JSON.stringify(path)).join()
-    const program = `console.log((await (await import(${JSON.stringify(MODULE)})).completeBinaries(${paths})).postgres)`
+    const program = `console.log((await (await import(${JSON.stringify(MODULE)})).prepareBinaries(${paths})).postgres)`
     for (const _ of [1, 2]) {
       const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], user)
       assert.equal(stdout.trim(), join(directory, 'bin', 'postgres'))

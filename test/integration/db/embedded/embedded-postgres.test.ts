@@ -438,8 +438,8 @@ it(
     const module = new URL('../../../../src/db/embedded/data-directory.ts', import.meta.url).href
     // No disk refuses root, so another user asks for what only root may do.
     const program = `
-    import { requirePermissions } from '${module}'
-    await requirePermissions({ directory: ${JSON.stringify(directory)} }, { owner: { uid: 0, gid: 0 } }).catch(({ code }) => console.log(code))`
+    import { requirePermissionSupport } from '${module}'
+    await requirePermissionSupport({ directory: ${JSON.stringify(directory)} }, { owner: { uid: 0, gid: 0 } }).catch(({ code }) => console.log(code))`
     const child = spawn(process.execPath, ['--input-type=module', '-e', program], { uid: NOBODY, gid: NOBODY })
     assert.equal(await text(child.stdout), 'cannot-run\n')
     assert.deepEqual(await readdir(directory), [])

@@ -51,7 +51,7 @@ async function createValidator({ isFull = false } = {}): Promise<TestValidator> 
     },
   )
   let wasted = 0
-  const sender = { ...scores.createSender(SIGNER_PEER), wasted: () => void (wasted += 1) }
+  const sender = { ...scores.createSender(SIGNER_PEER), recordWastedSignature: () => void (wasted += 1) }
   return { validate: async (data) => validator.validate(data, sender, clock.now()), wasted: () => wasted }
 }
 

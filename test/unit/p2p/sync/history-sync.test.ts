@@ -529,7 +529,7 @@ describe('SyncServer: history', () => {
     )
     const farDay = 4_294_967_295 as UtcDay
     // The database must not be queried for a day outside its date range.
-    Object.assign(there.table, { leaves: () => assert.fail('the database was queried') })
+    Object.assign(there.table, { readLeaves: () => assert.fail('the database was queried') })
     assert.deepEqual(await answer({ kind: 'leaves', range, day: farDay, after: undefined }), {
       kind: 'leaves',
       leaves: [],

@@ -61,7 +61,7 @@ describe('SyncServer', () => {
   })
 
   it('does not query the database for a summary if it is shared, unavailable or not requested', async () => {
-    const history = Object.assign(createTestSync().table, { days: () => assert.fail('the database was queried') })
+    const history = Object.assign(createTestSync().table, { readDays: () => assert.fail('the database was queried') })
     const mark: Hex = `0x${'ab'.repeat(16)}`
     const serving = { history }
     const asking = { kind: 'summary', range: RANGE, mark } as const
@@ -134,7 +134,7 @@ describe('SyncServer: rate limits', () => {
     const leaves = Array.from({ length: 2_048 }, (_, index) => {
       return { id: `0x${String(index).padStart(64, '0')}` as StatementId, disputed: false }
     })
-    const history = Object.assign(createTestSync().table, { leaves: async () => leaves })
+    const history = Object.assign(createTestSync().table, { readLeaves: async () => leaves })
     const node = signerPeer(createTestSync({ serving: { history } }), 'peer')
     const question: SyncRequest = { kind: 'leaves', range: RANGE, day: RANGE.fromDay, after: undefined }
     const bytes = (await node.respond(encodeSyncRequest(question, CONSTANTS)))?.length ?? assert.fail('an answer')
@@ -172,7 +172,7 @@ describe('SyncServer: rate limits', () => {
 
   it('does not keep a peer waiting when the history is slow to read', async () => {
     const days = Promise.withResolvers<readonly []>()
-    const history = Object.assign(createTestSync().table, { days: () => days.promise })
+    const history = Object.assign(createTestSync().table, { readDays: () => days.promise })
     const node = createTestSync({ serving: { history } })
     const summary = ask(node, { kind: 'summary', range: RANGE, mark: undefined })
     const page = codeOf(ask(node, DAYS))
@@ -188,7 +188,7 @@ describe('SyncServer: rate limits', () => {
 
   it('limits the number of concurrent database queries', async () => {
     const waiting = Promise.withResolvers<readonly []>()
-    const history = Object.assign(createTestSync().table, { days: () => waiting.promise })
+    const history = Object.assign(createTestSync().table, { readDays: () => waiting.promise })
     const node = createTestSync({ serving: { history } })
     const answers = Array.from({ length: MAX_CONCURRENT_HISTORY_QUERIES + 1 }, () => codeOf(ask(node, DAYS)))
     assert.equal(await answers.at(-1), 'overload')

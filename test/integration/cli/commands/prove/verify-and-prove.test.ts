@@ -343,7 +343,7 @@ describe("signed by former signers are proven by the current signers' record, no
     const named = ['2025-03-10', '2025-03-11', '2025-03-14']
     // Files written by releases 0.3 and 0.4. They are named after the commits of those releases.
     for (const version of ['80a74b8d', 'd2fea960']) {
-      const file = new URL(`../vectors/files/${version}-closes-unsigned.html.gz`, import.meta.url)
+      const file = new URL(`../../../../vectors/files/${version}-closes-unsigned.html.gz`, import.meta.url)
       const html = gunzipSync(await readFile(file)).toString('utf8')
       assert.deepEqual(await judge(html), { exitCode: 0, valid: true, closes: 3, named }, version)
       // A signed day with a price is shown without one.

@@ -132,7 +132,7 @@ describe("the chart's time range", () => {
   })
 
   it('needs older rounds until both the range and the last 24 hours are covered, up to a limit', () => {
-    const state = { ...EMPTY_STATE, range: 'all' as const, rounds, isWhole: false, nowMs }
+    const state = { ...EMPTY_STATE, range: 'all' as const, rounds, hasOldestRound: false, nowMs }
     const oldestMs = Date.parse(rounds.at(-1)?.startTime ?? '')
     assert.deepEqual(
       [findUnloadedBeforeMs({ ...state, range: '1h' }), findUnloadedBeforeMs(state)],

@@ -407,7 +407,7 @@ function windowOf(from: number, to: number): TimeWindow {
 
 describe('a page that is zoomed in on a past time window', () => {
   const loaded = { ...withRounds(known(sample), [0, 1, 2, 3, 4, 5].map(unchanged)), isLoaded: true }
-  const state = { ...loaded, isWhole: false }
+  const state = { ...loaded, hasOldestRound: false }
   const nowMs = 1_800_000_000_000
 
   it('shows the prices that are already loaded, and reports whether more are needed', () => {
