@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { mkdir, readFile, readdir, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
@@ -6,8 +7,8 @@ import { parseArgs } from 'node:util'
 import type { Abi } from 'viem'
 import compiler from '../contracts/compiler.json' with { type: 'json' }
 
-const CONTRACTS = join(import.meta.dirname, '../contracts')
-const CACHE = join(import.meta.dirname, '../node_modules/.cache/gossip-price-contracts')
+const CONTRACTS_DIRECTORY = join(import.meta.dirname, '../contracts')
+const CACHE_DIRECTORY = join(import.meta.dirname, '../node_modules/.cache/gossip-price-contracts')
 
 /** What is needed to deploy and call a contract. */
 export interface CompiledContract {
@@ -15,106 +16,120 @@ export interface CompiledContract {
   readonly bytecode: `0x${string}`
 }
 
+/** Compiled contracts by name. */
 export type CompiledContracts = Readonly<Record<string, CompiledContract>>
 
-/**
- * Compiles the contracts in `contracts/`.
- *
- * @param evmVersion - older chains lack instructions of newer versions
- * @returns all contracts, by name
- * @throws with the messages of the compiler, also for warnings
- */
-export async function compileContracts(evmVersion?: string): Promise<CompiledContracts> {
-  return compileSources(await readContracts(), evmVersion)
-}
-
-/** The "standard JSON input" from which the compiled contracts are made, as explorers take it. */
-export async function compilerInput(): Promise<object> {
-  return inputOf(await readContracts())
-}
-
-/** Those that are deployed. */
-async function readContracts(): Promise<Readonly<Record<string, string>>> {
-  const names = await readdir(CONTRACTS)
-  const files = names.filter((name) => name.endsWith('.sol') && name !== 'TestPrices.sol').toSorted()
-  const entries = files.map(async (file) => [file, await readFile(join(CONTRACTS, file), 'utf8')] as const)
-  return Object.fromEntries(await Promise.all(entries))
-}
-
-/** What bytecode of the contracts in `contracts/` is made from, by name: a hash of the metadata is in it. Takes no second. */
-export async function describeContracts(): Promise<Readonly<Record<string, ContractDescription>>> {
-  return runCompiler<ContractDescription>(inputOf(await readContracts(), { outputs: ['abi', 'metadata'] }))
-}
+/** Solidity source code by file name. */
+type Sources = Readonly<Record<string, string>>
 
 export interface ContractDescription {
   readonly abi: Abi
+  /** Describes the sources and the compiler settings. The bytecode ends with a hash of it. */
   readonly metadata: string
 }
 
 /**
- * Like {@link compileContracts}, for the texts of any files. The compiler takes several seconds, so the result for the same
- * sources comes from a cache.
+ * Compiles the contracts in `contracts/`.
+ *
+ * @param evmVersion - the hard fork to compile for, because some chains don't support the newest instructions
+ * @throws with the compiler's messages if there are errors or warnings
  */
-export async function compileSources(
-  texts: Readonly<Record<string, string>>,
-  evmVersion?: string,
-): Promise<CompiledContracts> {
-  const input = inputOf(texts, { evmVersion })
-  const solc = await readFile(join(import.meta.dirname, '../node_modules/solc/package.json'), 'utf8')
-  const key = createHash('sha256').update(solc).update(JSON.stringify(input)).digest('hex')
-  const cached = join(CACHE, `${key}.json`)
-  try {
-    return JSON.parse(await readFile(cached, 'utf8')) as CompiledContracts
-  } catch {
-    const compiled = await compile(input)
-    await mkdir(CACHE, { recursive: true })
-    await writeFile(`${cached}.${process.pid}`, JSON.stringify(compiled))
-    await rename(`${cached}.${process.pid}`, cached)
-    return compiled
+export async function compileContracts(evmVersion?: string): Promise<CompiledContracts> {
+  return compileSources(await readContractSources(), evmVersion)
+}
+
+/** Creates solc's "standard JSON input" for the contracts. Block explorers need it to verify a deployed contract. */
+export async function createCompilerInput(): Promise<object> {
+  return toStandardJsonInput(await readContractSources())
+}
+
+/** Returns the ABI and the metadata of each contract. This takes less than a second, because it generates no bytecode. */
+export async function describeContracts(): Promise<Readonly<Record<string, ContractDescription>>> {
+  const input = toStandardJsonInput(await readContractSources(), { outputs: ['abi', 'metadata'] })
+  return runCompiler<ContractDescription>(input)
+}
+
+/** Like {@link compileContracts}, but for any source files. Compiling takes several seconds, so the results are cached. */
+export async function compileSources(sources: Sources, evmVersion?: string): Promise<CompiledContracts> {
+  const input = toStandardJsonInput(sources, { evmVersion })
+  const solcManifest = await readFile(join(import.meta.dirname, '../node_modules/solc/package.json'), 'utf8')
+  const cacheKey = createHash('sha256').update(solcManifest).update(JSON.stringify(input)).digest('hex')
+  const cacheFile = join(CACHE_DIRECTORY, `${cacheKey}.json`)
+  if (existsSync(cacheFile)) return JSON.parse(await readFile(cacheFile, 'utf8')) as CompiledContracts
+
+  const compiled = await compileToBytecode(input)
+  // Test processes share the cache, so the file must appear atomically.
+  const temporaryFile = `${cacheFile}.${process.pid}`
+  await mkdir(CACHE_DIRECTORY, { recursive: true })
+  await writeFile(temporaryFile, JSON.stringify(compiled))
+  await rename(temporaryFile, cacheFile)
+  return compiled
+}
+
+/** Leaves out TestPrices.sol, which is a helper for users' tests and is never deployed. */
+async function readContractSources(): Promise<Sources> {
+  const names = await readdir(CONTRACTS_DIRECTORY)
+  const files = names.filter((name) => name.endsWith('.sol') && name !== 'TestPrices.sol').toSorted()
+
+  const sources: Record<string, string> = {}
+  for (const file of files) sources[file] = await readFile(join(CONTRACTS_DIRECTORY, file), 'utf8')
+  return sources
+}
+
+interface InputOptions {
+  readonly evmVersion?: string | undefined
+  /** What the compiler should produce for each contract. */
+  readonly outputs?: readonly string[]
+}
+
+function toStandardJsonInput(sources: Sources, options: InputOptions = {}): object {
+  const { evmVersion = compiler.settings.evmVersion, outputs = ['abi', 'evm.bytecode.object'] } = options
+  const sourceEntries = Object.entries(sources).map(([file, content]) => [file, { content }])
+  return {
+    language: 'Solidity',
+    sources: Object.fromEntries(sourceEntries),
+    settings: { ...compiler.settings, evmVersion, outputSelection: { '*': { '*': outputs } } },
   }
 }
 
-function inputOf(
-  texts: Readonly<Record<string, string>>,
-  {
-    evmVersion = compiler.settings.evmVersion,
-    outputs = ['abi', 'evm.bytecode.object'],
-  }: { readonly evmVersion?: string | undefined; readonly outputs?: readonly string[] } = {},
-): object {
-  const sources = Object.fromEntries(Object.entries(texts).map(([file, content]) => [file, { content }]))
-  const settings = { ...compiler.settings, evmVersion, outputSelection: { '*': { '*': outputs } } }
-  return { language: 'Solidity', sources, settings }
-}
-
 interface CompilerOutput<Contract> {
+  /** Includes warnings. */
   readonly errors?: readonly { readonly formattedMessage: string }[]
+  /** Contracts by file name, and then by contract name. */
   readonly contracts: Readonly<Record<string, Readonly<Record<string, Contract>>>>
 }
 
-interface CompilerContract {
+interface BytecodeOutput {
   readonly abi: Abi
   readonly evm: { readonly bytecode: { readonly object: string } }
 }
 
-async function compile(input: object): Promise<CompiledContracts> {
-  const contracts = Object.entries(await runCompiler<CompilerContract>(input))
-  return Object.fromEntries(
-    contracts.map(([name, { abi, evm }]) => [name, { abi, bytecode: `0x${evm.bytecode.object}` }] as const),
-  )
+async function compileToBytecode(input: object): Promise<CompiledContracts> {
+  const outputs = await runCompiler<BytecodeOutput>(input)
+  const contracts: Record<string, CompiledContract> = {}
+  for (const [name, { abi, evm }] of Object.entries(outputs)) {
+    contracts[name] = { abi, bytecode: `0x${evm.bytecode.object}` }
+  }
+  return contracts
 }
 
+/** @returns the compiler's output for each contract, by name */
 async function runCompiler<Contract>(input: object): Promise<Readonly<Record<string, Contract>>> {
+  // solc is a development dependency, and the build imports this module without it.
   const { default: solc } = await import('solc')
   const output = JSON.parse(solc.compile(JSON.stringify(input)) as string) as CompilerOutput<Contract>
   if (output.errors !== undefined) throw new Error(output.errors.map((error) => error.formattedMessage).join('\n'))
   return Object.fromEntries(Object.values(output.contracts).flatMap((file) => Object.entries(file)))
 }
 
+// `npm run contracts -- NAME` prints the contents of contracts/NAME.json.
 if (import.meta.main) {
   const { values, positionals } = parseArgs({ allowPositionals: true, options: { 'evm-version': { type: 'string' } } })
   const [name = 'GossipPriceFeed'] = positionals
   const contracts = await compileContracts(values['evm-version'])
   const contract = contracts[name]
-  if (contract === undefined) throw new Error(`there is no contract ${name}: ${Object.keys(contracts).join(', ')}`)
+  if (contract === undefined) {
+    throw new Error(`unknown contract ${name}: expected one of ${Object.keys(contracts).join(', ')}`)
+  }
   process.stdout.write(`${JSON.stringify(contract)}\n`)
 }

@@ -11,34 +11,34 @@ export async function renderMetricsPage(): Promise<string> {
   try {
     // Some metrics are not registered until the first scrape.
     await metrics.text()
-    const others = rowsOf(metrics.registry).filter(({ name }) => !Object.hasOwn(METRICS, name))
-    const own = Object.entries(METRICS).map(([name, { kind, help, labels }]) => ({ name, kind, help, labels }))
-    const startingWith = (prefix: RegExp): readonly Row[] => others.filter(({ name }) => prefix.test(name))
-    const ofProcess = startingWith(/^(?:process|nodejs)_/)
-    const gossipsub = startingWith(/^(?:gossipsub|gossisub|gossip)_/)
-    const libp2p = others.filter((row) => !ofProcess.includes(row) && !gossipsub.includes(row))
+    const others = listMetrics(metrics.registry).filter(({ name }) => !Object.hasOwn(METRICS, name))
+    const ours = Object.entries(METRICS).map(([name, { kind, help, labels }]) => ({ name, kind, help, labels }))
+    const selectByPrefix = (prefix: RegExp): readonly Row[] => others.filter(({ name }) => prefix.test(name))
+    const processMetrics = selectByPrefix(/^(?:process|nodejs)_/)
+    const gossipsub = selectByPrefix(/^(?:gossipsub|gossisub|gossip)_/)
+    const libp2p = others.filter((row) => !processMetrics.includes(row) && !gossipsub.includes(row))
     return [
-      HEAD,
-      table(own),
+      INTRODUCTION,
+      renderTable(ours),
       '## gossip-price push\n',
       '`gossip-price push`, which [keeps a price feed up to date](contracts.md#keep-a-feed-up-to-date), serves these metrics\nat its own `/metrics` endpoint.\n',
-      table(rowsOf(createPushRegistry([]))),
+      renderTable(listMetrics(createPushRegistry([]))),
       '## gossipsub\n',
       'These metrics and their descriptions come from the gossipsub library.\n',
-      table(gossipsub),
+      renderTable(gossipsub),
       '## libp2p\n',
       'These metrics and their descriptions come from libp2p.\n',
-      table(libp2p),
+      renderTable(libp2p),
       '## Node.js process\n',
       'These are the standard process metrics of `prom-client`, as they appear on Linux.\n',
-      table(ofProcess),
+      renderTable(processMetrics),
     ].join('\n')
   } finally {
     await host.stop()
   }
 }
 
-interface Registered {
+interface RegisteredMetric {
   readonly name: string
   readonly help: string
   readonly type: string
@@ -52,7 +52,7 @@ interface Row {
   readonly labels: readonly string[]
 }
 
-const HEAD = `# Metrics
+const INTRODUCTION = `# Metrics
 
 This page lists the metrics that a node serves at \`GET /metrics\`, in the Prometheus text format.
 [Alerts](operations.md#alerts) explains how to scrape them and load the ready-made alert rules and Grafana dashboard.
@@ -74,24 +74,24 @@ Don't edit this page by hand: \`npm run docs:metrics\` generates it from the sou
 ## gossip-price
 `
 
-function rowsOf(registry: Registry): readonly Row[] {
-  const found = registry.getMetricsAsArray() as unknown as readonly Registered[]
-  return found.map(({ name, help, type: kind, labelNames: labels = [] }) => ({ name, help, kind, labels }))
+function listMetrics(registry: Registry): readonly Row[] {
+  const metrics = registry.getMetricsAsArray() as unknown as readonly RegisteredMetric[]
+  return metrics.map(({ name, help, type: kind, labelNames: labels = [] }) => ({ name, help, kind, labels }))
 }
 
-function table(rows: readonly Row[]): string {
+function renderTable(rows: readonly Row[]): string {
   const unique = new Map(rows.map((row) => [row.name, row]))
   const lines = [...unique.values()]
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, kind, help, labels }) => {
-      const listed = labels.map((label) => `\`${label}\``).join(', ')
-      return `| \`${name}\` | ${kind} | ${listed} | ${help === name ? '' : plain(help)} |`
+      const labelList = labels.map((label) => `\`${label}\``).join(', ')
+      return `| \`${name}\` | ${kind} | ${labelList} | ${help === name ? '' : formatDescription(help)} |`
     })
   return ['| Name | Type | Labels | Description |', '| --- | --- | --- | --- |', ...lines, ''].join('\n')
 }
 
 /** Makes a description fit in a table cell. Some of libp2p's descriptions use underscores instead of spaces. */
-function plain(help: string): string {
+function formatDescription(help: string): string {
   const words = /\s/.test(help) ? help : help.replaceAll('_', ' ')
   return words.replaceAll('|', '/').replaceAll(/\s+/g, ' ').trim()
 }

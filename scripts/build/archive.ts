@@ -1,0 +1,53 @@
+// gossip-price.tgz, which every node offers for download. Both npm and pip can install it. It contains the commands, the clients
+// and the contracts, and has no dependencies, because everything in it is bundled.
+
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { ROOT, listFiles, readManifest } from './files.ts'
+
+/** A fixed modification time makes the archive reproducible. pip requires a time after 1980. */
+const MODIFICATION_TIME = new Date('2001-09-09T00:00:00Z')
+
+/** Lists the source files that go into the archive unchanged. */
+export function listPackagedSources(): readonly string[] {
+  return [...listFiles('contracts'), 'clients/python/pyproject.toml', ...listFiles('clients/python/gossip_price')]
+}
+
+function listArchiveFiles(): readonly string[] {
+  const programs = listFiles('dist').filter((file) => file.endsWith('.js'))
+  const checkPage = [...listFiles('dist/check'), 'dist/dashboard/favicon.svg']
+  // The archive leaves out Swagger UI, so /docs only shows an explanation. That page needs these files.
+  const docsPage = ['docs.js', 'docs-style.css', 'early.js'].map((file) => `dist/dashboard/${file}`)
+  return [
+    ...programs,
+    ...checkPage,
+    ...docsPage,
+    'dist/solc-input.json',
+    'dist/licenses.txt',
+    'LICENSE',
+    ...listFiles('dist/client'),
+    ...listPackagedSources(),
+  ]
+}
+
+/** Packs the archive from the files that are already in `dist/`. */
+export async function createPackageArchive(): Promise<Buffer> {
+  // Imported here, so that checking whether `dist/` is up to date stays fast.
+  const tar = await import('tar')
+  const files = listArchiveFiles()
+  const { name, version, license, bin, type, exports, typesVersions } = readManifest()
+  const manifest = { name, version, license, bin, type, exports, typesVersions }
+
+  // The archive has its own package.json, so its files are assembled in a temporary directory.
+  const directory = mkdtempSync(join(tmpdir(), 'gossip-price-archive-'))
+  try {
+    writeFileSync(join(directory, 'package.json'), JSON.stringify(manifest))
+    for (const file of files) cpSync(join(ROOT, file), join(directory, file))
+
+    const options = { cwd: directory, prefix: 'package', gzip: true, portable: true, mtime: MODIFICATION_TIME }
+    return await tar.create(options, ['package.json', ...files]).concat()
+  } finally {
+    rmSync(directory, { recursive: true })
+  }
+}

@@ -1,0 +1,61 @@
+// The files for browsers that are copied to `dist/` rather than bundled.
+
+import { readFileSync, readdirSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { gzipSync } from 'node:zlib'
+import { insertSiteHeader } from '../../src/api/pages/site-header.ts'
+import { ROOT, writeDistFile } from './files.ts'
+
+const PAGE_DIRECTORY = join(ROOT, 'src/web/page')
+const EXAMPLES_DIRECTORY = join(ROOT, 'examples')
+
+/** The fields of a Jupyter notebook that contain its code. */
+interface Notebook {
+  readonly cells: readonly { readonly cell_type: string; readonly source: readonly string[] }[]
+}
+
+/** Copies the HTML pages and their assets, and inserts the shared header into each page. Stylesheets are bundled instead. */
+export function copyPages(): void {
+  const names = readdirSync(PAGE_DIRECTORY).filter((name) => !name.endsWith('.css'))
+  for (const name of names) copyPage(join(PAGE_DIRECTORY, name), `dashboard/${name}`)
+  copyPage(join(ROOT, 'src/web/peer/peer.html'), 'peer/peer.html')
+}
+
+function copyPage(source: string, target: string): void {
+  writeDistFile(target, insertSiteHeader(readFileSync(source, 'utf8')))
+}
+
+/** Collects the code of all examples in one JSON file, for the dashboard to display. */
+export function writeExamples(): void {
+  const entries = readdirSync(EXAMPLES_DIRECTORY).map((name) => [name, readExampleCode(name)])
+  writeDistFile('dashboard/examples.json', JSON.stringify(Object.fromEntries(entries)))
+}
+
+function readExampleCode(name: string): string {
+  const text = readFileSync(join(EXAMPLES_DIRECTORY, name), 'utf8')
+  if (!name.endsWith('.ipynb')) return text
+
+  const { cells } = JSON.parse(text) as Notebook
+  const codeCells = cells.filter((cell) => cell.cell_type === 'code')
+  return codeCells.map(({ source }) => source.join('')).join('\n\n')
+}
+
+/**
+ * Copies Swagger UI in compressed form, so that a node can send its files as they are, and needs no `node_modules` for them.
+ *
+ * @returns the licenses of Swagger UI and of the packages that it bundles
+ */
+export function copySwaggerUi(): string {
+  const directory = dirname(fileURLToPath(import.meta.resolve('swagger-ui-dist/package.json')))
+  const readText = (name: string): string => readFileSync(join(directory, name), 'utf8')
+
+  for (const name of ['swagger-ui-bundle.js', 'swagger-ui.css']) {
+    // Nodes don't serve the source maps, so remove the link to them.
+    const content = readText(name).replace(/\/\*# sourceMappingURL=\S+\*\/\s*$/, '')
+    writeDistFile(`swagger-ui/${name}.gz`, gzipSync(content))
+  }
+
+  const notices = ['NOTICE', 'LICENSE', 'swagger-ui-bundle.js.LICENSE.txt'].map(readText)
+  return ['swagger-ui-dist: Apache-2.0', ...notices].join('\n\n')
+}
