@@ -5,12 +5,12 @@ import { BROWSER_PEER_HEADERS } from '../api/server/access-control.ts'
 import { GZIP_HEADERS, type StaticFile, createStaticFile } from '../api/server/static-files.ts'
 import { PACKAGE_DIRECTORY } from '../version.ts'
 
-/** Made by scripts/build.ts from `page/`, `dashboard/` and `value/`. */
+/** `scripts/build.ts` builds this directory from `page/`, `dashboard/`, `docs/` and `value/`. */
 const DASHBOARD_DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/dashboard')
-/** Made by scripts/build.ts from `peer/`; the largest file is compressed. */
+/** `scripts/build.ts` builds this directory from `peer/`, and compresses its largest file. */
 const PEER_DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/peer')
 const SWAGGER_UI_DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/swagger-ui')
-/** What the programs under "Use this price" need. */
+/** The package that the example programs in the dashboard's "Use this price" dialog install. */
 const PACKAGE_ARCHIVE = 'gossip-price.tgz'
 
 const MEDIA_TYPES: Readonly<Record<string, string>> = {
@@ -24,14 +24,16 @@ const MEDIA_TYPES: Readonly<Record<string, string>> = {
 }
 
 /**
- * All files of the dashboard, in memory. They refer to each other by relative paths, so that a reverse proxy may serve them
- * below any path.
+ * Loads the dashboard's static files into memory, keyed by URL path. The files refer to each other with relative URLs, so a
+ * reverse proxy can serve them under any path prefix.
  */
 export async function loadAssets(): Promise<ReadonlyMap<string, StaticFile>> {
   const files = new Map<string, StaticFile>()
   for (const name of await readdir(DASHBOARD_DIRECTORY)) {
-    files.set(`/${name}`, createStaticFile(getMediaType(name), await readFile(join(DASHBOARD_DIRECTORY, name))))
+    const content = await readFile(join(DASHBOARD_DIRECTORY, name))
+    files.set(`/${name}`, createStaticFile(getMediaType(name), content))
   }
+
   const index = files.get('/index.html')
   if (index !== undefined) files.set('/', index)
   return files
@@ -53,21 +55,24 @@ export async function listLargeFiles(): Promise<ReadonlyMap<string, ReadFile>> {
   ])
 }
 
-/** Lists a directory's files by URL path, which has no `.gz` or `.html`. A directory that doesn't exist has no files. */
+/** Lists a directory's files by URL path, which is the file name without `.gz` and `.html`. */
 async function listFiles(directory: string, headers: StaticFile['headers'] = {}): Promise<[string, ReadFile][]> {
-  // The package archive includes neither the browser peer page nor Swagger UI.
+  // If the node was installed from the package archive, it has neither the browser peer page nor Swagger UI.
   if (!existsSync(directory)) return []
-  return (await readdir(directory)).map((file) => {
-    const name = file.replace('.gz', '')
-    const allHeaders = name === file ? headers : { ...headers, ...GZIP_HEADERS }
+
+  const fileNames = await readdir(directory)
+  return fileNames.map((fileName) => {
+    const name = fileName.replace('.gz', '')
+    const isCompressed = name !== fileName
+    const fileHeaders = isCompressed ? { ...headers, ...GZIP_HEADERS } : headers
     const read: ReadFile = async () =>
-      createStaticFile(getMediaType(name), await readFile(join(directory, file)), allHeaders)
+      createStaticFile(getMediaType(name), await readFile(join(directory, fileName)), fileHeaders)
     return [`/${name.replace('.html', '')}`, read]
   })
 }
 
 function getMediaType(name: string): string {
   const type = MEDIA_TYPES[extname(name)]
-  if (type === undefined) throw new Error(`the dashboard has no media type for ${name}`)
+  if (type === undefined) throw new Error(`unknown media type for the dashboard file ${name}`)
   return type
 }

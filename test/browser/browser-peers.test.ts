@@ -97,9 +97,9 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
 
     await t.test('show the same prices as the dashboard', async (step) => {
       const { page } = await watchDashboard(step, { browser, options: { url: node2.httpUrl ?? '' } })
-      await page.locator('#proof[data-check=true]').waitFor()
+      await page.locator('#proof[data-check=valid]').waitFor()
       await nextPrice(page)
-      assert.equal(await page.locator('#rounds tr[data-state=false]').count(), 0)
+      assert.equal(await page.locator('#rounds tr[data-state=invalid]').count(), 0)
     })
 
     await t.test('do not trust a node whose network does not match the fingerprint in the link', async () => {

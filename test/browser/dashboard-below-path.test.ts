@@ -34,7 +34,7 @@ describe('the dashboard behind a proxy', { skip: WITHOUT_BROWSER, timeout: 240_0
       assert.ok(answer.url().startsWith(url))
       assert.notEqual(answer.headers()['content-security-policy'], undefined, 'the node has answered')
     }
-    await page.locator('#statements tr[data-state=true] button').first().click()
+    await page.locator('#statements tr[data-state=valid] button').first().click()
     const [receipt] = await Promise.all([
       page.waitForEvent('download'),
       page.getByRole('link', { name: 'Save receipt' }).click(),

@@ -45,7 +45,7 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
 
     await t.test('marks offline signers, and says that the round is waiting for them', async () => {
       await page.locator('#round[data-phase=blocked]').waitFor()
-      await page.locator('#few-next').getByText('2 of 4').waitFor()
+      await page.locator('#placeholder-message').getByText('2 of 4').waitFor()
       await findSigner(third, 'offline').click()
       await page.locator('dialog[open]').getByText('Its last status message arrived at').waitFor()
       await page.keyboard.press('Escape')
@@ -80,22 +80,22 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
     })
 
     await t.test('adds verified prices without a reload', async () => {
-      await page.locator('#rounds tr[data-state=true]').nth(2).waitFor()
+      await page.locator('#rounds tr[data-state=valid]').nth(2).waitFor()
       world.commitNext('3123.455')
       await page.locator('#amount').getByText('3,123.46').waitFor()
-      await page.locator('#rounds tr[data-state=true]', { hasText: '3,123.46' }).waitFor()
-      await page.locator('#proof[data-check=true]', { hasText: '3 of 4' }).waitFor()
+      await page.locator('#rounds tr[data-state=valid]', { hasText: '3,123.46' }).waitFor()
+      await page.locator('#proof[data-check=valid]', { hasText: '3 of 4' }).waitFor()
       assert.equal(await page.title(), '$3,123.46 · ETH-USD')
       assert.match((await page.locator('#announcer').textContent()) ?? '', /ETH-USD \$3,123\.46/)
       assert.match((await page.locator('#chart .line').getAttribute('d')) ?? '', /^M[\d. ]+L/)
-      assert.equal(await page.locator('#rounds tr[data-state=false]').count(), 0)
+      assert.equal(await page.locator('#rounds tr[data-state=invalid]').count(), 0)
     })
 
     await t.test('keeps the focus on a table row when a new row is added above it', async () => {
       const line = page.locator('#rounds tr', { hasText: '3,123.46' })
       await line.locator('button').focus()
       world.commitNext('3153.455')
-      await page.locator('#rounds tr[data-state=true]', { hasText: '3,153.46' }).waitFor()
+      await page.locator('#rounds tr[data-state=valid]', { hasText: '3,153.46' }).waitFor()
       assert.equal(await line.locator('button:focus').count(), 1)
     })
 
@@ -123,11 +123,11 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
       // The page loads the table again.
       world.setHealth()
       await page.locator('#newest[data-state=invalid]').waitFor()
-      await page.locator('#rounds tr[data-state=false]').waitFor()
+      await page.locator('#rounds tr[data-state=invalid]').waitFor()
       await page.emulateMedia({ colorScheme: 'dark' })
       await page.locator('#summary').click()
       await page.locator('#statements [aria-expanded=true]', { hasText: '1 invalid' }).waitFor()
-      const row = page.locator('#statements tr[data-state=false] button')
+      const row = page.locator('#statements tr[data-state=invalid] button')
       await row.focus()
       await row.press('Enter')
       // With the reason.

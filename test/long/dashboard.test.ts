@@ -85,7 +85,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
   it('detects that the newest price was changed while the page is open', async (t) => {
     const world = new SampleNetwork()
     const { page } = await open(t, world)
-    await page.locator('#proof[data-check=true]').waitFor()
+    await page.locator('#proof[data-check=valid]').waitFor()
     world.falsify(0)
     await page.locator('#newest[data-state=invalid]').waitFor({ timeout: 60_000 })
   })
@@ -103,10 +103,10 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
   it('shows when the next price is expected instead of an empty chart', async (t) => {
     const { page } = await open(t, new SampleNetwork({ rounds: 1 }))
     await page
-      .locator('#few-next')
+      .locator('#placeholder-message')
       .getByText(/ \d+ (?:min|s)\.$/)
       .waitFor()
-    await page.locator('#few-slow').waitFor()
+    await page.locator('#placeholder-interval-tip').waitFor()
     assert.equal(await page.locator('#chart').isVisible(), false)
   })
 
@@ -115,13 +115,13 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     world.stop(world.members.slice(2), { rounds: 3 })
     const { page } = await open(t, world)
     await page
-      .locator('#few-next')
+      .locator('#placeholder-message')
       .getByText(/2 of 4 .* 0x/)
       .waitFor()
     await page.getByText('2 of 4 signers online').waitFor()
     await page.locator('#round').getByText('Waiting for signers').waitFor()
     await page.locator('#rounds').getByText('no price since').waitFor()
-    assert.equal(await page.locator('#few-slow').isVisible(), false)
+    assert.equal(await page.locator('#placeholder-interval-tip').isVisible(), false)
     assert.deepEqual(await accessibilityProblems(page), [])
     await page.locator('#rounds tbody button').first().click()
     await page.locator('dialog[open]').getByText('ETH-USD: too few signatures').waitFor()
@@ -132,9 +132,10 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     world.uptimeMs = 0
     for (const { peerId } of world.members.slice(2)) world.states.set(peerId, 'gone')
     const { page } = await open(t, world)
-    await page.locator('#few-next').getByText('starting').waitFor()
+    await page.locator('#placeholder-message').getByText('starting').waitFor()
     await page.getByText('No price yet').waitFor()
-    for (const id of ['few-help', 'spreadsheet']) assert.equal(await page.locator(`#${id}`).isVisible(), false, id)
+    for (const id of ['placeholder-help', 'spreadsheet'])
+      assert.equal(await page.locator(`#${id}`).isVisible(), false, id)
   })
 
   it('says that a price is too old, and why there is no newer one', async (t) => {
@@ -292,7 +293,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     assert.deepEqual(await accessibilityProblems(page), [])
     await page.keyboard.press('Escape')
     world.startDatabase()
-    await page.locator('#proof[data-check=true]').waitFor()
+    await page.locator('#proof[data-check=valid]').waitFor()
     assert.deepEqual(
       problems.splice(0).filter((problem) => !problem.includes('503')),
       [],
@@ -334,10 +335,10 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     world.setState(other, 'gone')
     await page.locator('.node.gone').waitFor()
     assert.ok(links > 0)
-    assert.equal(await page.locator('.pointed .link.near').count(), links)
-    assert.equal(await page.locator('.pointed .node.near').count(), links + 1)
+    assert.equal(await page.locator('.has-highlight .link.highlighted').count(), links)
+    assert.equal(await page.locator('.has-highlight .node.highlighted').count(), links + 1)
     await button.blur()
-    assert.equal(await page.locator('.pointed, .near').count(), 0)
+    assert.equal(await page.locator('.has-highlight, .highlighted').count(), 0)
   })
 
   it('shows operators why the node is not ready, and lists individual statements', async (t) => {
@@ -382,7 +383,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     world.setHealth(HOSTILE)
     await page.locator('#health').getByText(HOSTILE).waitFor()
     await page.locator('#statements').getByText(HOSTILE).first().waitFor()
-    await page.locator('#statements tr[data-state=false] button').click()
+    await page.locator('#statements tr[data-state=invalid] button').click()
     await page.locator('dialog[open] .verification.bad').waitFor()
     assert.equal(await page.locator('img:not(.brand > img)').count(), 0)
     assert.notEqual(await page.title(), 'taken')
@@ -400,7 +401,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('#signers').getByText('lagos').waitFor()
     await allChecked(page)
     assert.equal(
-      await page.locator('#rounds tr[data-state=true]').count(),
+      await page.locator('#rounds tr[data-state=valid]').count(),
       await page.locator('#rounds tbody tr').count(),
     )
     await page.locator('#proof').click()
@@ -419,7 +420,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     world.minimum = 6
     const { page } = await open(t, world)
     await allChecked(page)
-    assert.equal(await page.locator('#rounds tr[data-state=false]').count(), 0)
+    assert.equal(await page.locator('#rounds tr[data-state=invalid]').count(), 0)
   })
 
   it('zooms into the chart on drag, and opens a price on click', async (t) => {
@@ -443,7 +444,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
 
   it('switches to another pair', async (t) => {
     const { page } = await open(t, new SampleNetwork({ pairs: ['ETH-USD', 'BTC-USD'], rounds: 20 }))
-    await page.locator('#proof[data-check=true]').waitFor()
+    await page.locator('#proof[data-check=valid]').waitFor()
     await page.getByLabel('Pair').selectOption('BTC-USD')
     await page.locator('#amount').getByText(/^9\d,/).waitFor()
     await page.locator('#rounds tbody tr').first().getByText(/^9\d,/).waitFor()
@@ -495,7 +496,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     const read = await page.locator('#readout').textContent()
     await page.keyboard.press('+')
     await page.locator('#zoom-reset').waitFor()
-    await page.locator('#chart .hair').waitFor()
+    await page.locator('#chart .crosshair').waitFor()
     assert.equal(await page.locator('#readout').textContent(), read, 'zooming loses nothing of what is read')
     await page.keyboard.press('Escape')
     await page.locator('#zoom-reset').waitFor({ state: 'hidden' })
@@ -594,7 +595,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
       await page.getByRole('link', { name: 'Network', exact: true }).click()
       const oldestRound = page.locator('#statements > li').nth(2)
       await oldestRound.getByRole('button', { expanded: false }).click()
-      await oldestRound.locator('tr[data-state=true]').first().waitFor()
+      await oldestRound.locator('tr[data-state=valid]').first().waitFor()
       assert.deepEqual(await findCutOff('#network :is(th, td)'), [])
     })
 

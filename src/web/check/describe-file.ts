@@ -1,22 +1,22 @@
 /** Turns the findings about a file into the single verdict that the check page displays for it. */
-import { splitSignedSource } from '../../sources/exchanges.ts'
-import { toSentence, formatCount } from '../../lib/text.ts'
+import { formatCount, toSentence } from '../../lib/text.ts'
 import type { Address } from '../../protocol/address.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import { type FilePrices, getNetwork } from '../../protocol/proofs/file-prices.ts'
 import type { ListedResult } from '../../protocol/proofs/price-list.ts'
 import {
-  spellOutDates,
   formatReadableNumber,
-  formatSignerNames,
   formatReadableSource,
   formatReadableTime,
+  formatSignerNames,
+  spellOutDates,
 } from '../../protocol/proofs/readable-text.ts'
 import { describeTimestamps } from '../../protocol/timestamps/verify-timestamps.ts'
 import type { InvalidFile, SignedFile } from '../../receipts/check-file.ts'
 import { describeDifference, describeNames, describeUnsignedInputs } from '../../receipts/describe-findings.ts'
-import type { CheckedFile, CheckedProof } from './check-files.ts'
+import { splitSignedSource } from '../../sources/exchanges.ts'
+import { type CheckedFile, type CheckedProof, isCheckedProof } from './check-files.ts'
 import type { PageTrust } from './trust.ts'
 
 export interface Verdict {
@@ -28,10 +28,11 @@ export interface Verdict {
 }
 
 export interface FileDescription extends Verdict {
-  /** A sentence whose `amount` is emphasized. */
+  /** A sentence that states the price. It is split into three parts so that `amount` can be emphasized. */
   readonly price?: { readonly before: string; readonly amount: string; readonly after: string } | undefined
-  /** The signed prices of a file that has several. The first row is the header. */
+  /** A table of the signed prices, if the file has several. The first row is the header. */
   readonly rows?: readonly (readonly string[])[] | undefined
+  /** Who signed the prices, and for which network. */
   readonly evidence?: string
   readonly notes?: readonly string[]
 }
@@ -45,12 +46,14 @@ const RESULT_LABELS: Readonly<Record<ListedResult, string>> = {
   fault: '✕',
 }
 
-const STAMP_WORDS = { singular: 'the prices', plural: 'the prices', formatTime: formatReadableTime }
+/** How the notes about timestamps refer to the prices and format their times. */
+const TIMESTAMP_WORDING = { singular: 'the prices', plural: 'the prices', formatTime: formatReadableTime }
 
 export function describeFile(file: CheckedFile, trust: PageTrust): FileDescription {
-  if (!('result' in file)) return { state: 'unknown', title: 'Not checked', explanation: toSentence(file.reason) }
+  if (!isCheckedProof(file)) return { state: 'unknown', title: 'Not checked', explanation: toSentence(file.reason) }
   const { result } = file
   if (result.status === 'invalid') return describeInvalidFile(result, trust)
+
   const verdict = findProblem(file, result) ?? findCaveat(result, trust) ?? { state: 'good', title: 'Genuine' }
   const results = result.kind === 'price' ? undefined : result.verdict.results
   return {
@@ -64,7 +67,9 @@ export function describeFile(file: CheckedFile, trust: PageTrust): FileDescripti
 
 function describeInvalidFile({ code, message, prices }: InvalidFile, trust: PageTrust): FileDescription {
   const reason = toSentence(message)
-  if (code === 'no-price') return { state: 'unknown', title: 'No signed price', explanation: 'All its days are empty.' }
+  if (code === 'no-price') {
+    return { state: 'unknown', title: 'No signed price', explanation: 'None of the days in this file has a price.' }
+  }
   if (code === 'changed-fact') {
     return {
       state: 'bad',
@@ -78,18 +83,20 @@ function describeInvalidFile({ code, message, prices }: InvalidFile, trust: Page
     const explanation = `${reason} Don't rely on it, and ask for the original file.`
     return { state: 'bad', title: 'Invalid: this file was changed or is corrupt', explanation }
   }
+
   const price = describePrices(prices, 'Unconfirmed: ')
   if (code === 'other-network') {
     const explanation = `${reason} To check it here, paste that network's fingerprint or list of signers below.`
     return { state: 'unknown', title: 'Not checked: different network', explanation, price }
   }
+
   const advice = "Don't rely on this file. If the signers have changed since it was created, ask for a new one."
   const signers = trust.source === 'pasted' ? 'your signers' : `the signers of ${getNetwork(prices)}`
   const explanation = `${spellOutDates(reason)} ${advice}`
   return { state: 'bad', title: `Invalid: not signed by enough of ${signers}`, explanation, price }
 }
 
-/** Finds what makes a properly signed file unusable. */
+/** Finds a problem that makes a file unusable even though its signatures are valid. */
 function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Verdict | undefined {
   if (conflict !== undefined) {
     const explanation = `The signers signed two different records for ${spellOutDates(conflict.name)}. The other one is in ${conflict.place}. Don't rely on either file, keep both as evidence, and tell the members of the network.`
@@ -99,6 +106,7 @@ function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Ve
     const explanation = "The prices in this proof are signed, but the table differs from it. Don't rely on the table."
     return { state: 'bad', title: "Invalid: the table doesn't match its proof", explanation }
   }
+
   const { difference } = result
   if (difference !== undefined) {
     const finding = toSentence(describeDifference(difference))
@@ -109,6 +117,7 @@ function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Ve
     const explanation = `${finding} Mail gateways and other programs can cause this. Rely on the signed values below.`
     return { state: 'warn', title: 'Not proven: the page has other content', explanation }
   }
+
   if (result.kind === 'price' || result.verdict.unproven === undefined) return undefined
   const explanation = spellOutDates(toSentence(result.verdict.unproven))
   return { state: 'warn', title: 'Not proven: some days have no proof', explanation }
@@ -134,73 +143,105 @@ function findCaveat(result: SignedFile, trust: PageTrust): Verdict | undefined {
   return undefined
 }
 
-function describePrices(prices: FilePrices, label: string): FileDescription['price'] {
+/** Summarizes the prices in a file, for example as `1 ETH was 3,021.46 USD at Coinbase on …`, after the given prefix. */
+function describePrices(prices: FilePrices, prefix: string): FileDescription['price'] {
   const isSimulated = isSimulatedNetwork(getNetwork(prices))
   const { pair } = prices.kind === 'price' ? prices.price.statement : prices.list
   const [base = '', quote = ''] = pair.split('-')
-  const start = `${label}1 ${base}${isSimulated ? ' (simulated)' : ''}`
+  const subject = isSimulated ? `${prefix}1 ${base} (simulated)` : `${prefix}1 ${base}`
+
   if (prices.kind === 'price') {
     const { price, source, observedAt } = prices.price.statement
-    const place = isSimulated ? '' : `at ${formatReadableSource(splitSignedSource(source))} `
+    const atSource = isSimulated ? '' : `at ${formatReadableSource(splitSignedSource(source))} `
     const amount = `${formatReadableNumber(formatPrice(price))} ${quote}`
-    return { before: `${start} was`, amount, after: `${place}on ${formatReadableTime(observedAt)}` }
+    return { before: `${subject} was`, amount, after: `${atSource}on ${formatReadableTime(observedAt)}` }
   }
+
   const entries = prices.list.prices
-  const [first, last] = [entries[0], entries.at(-1)].map((entry) => spellOutDates(entry?.texts[0].slice(0, 10) ?? ''))
+  const firstDate = formatDatePart(entries[0]?.texts[0])
+  const lastDate = formatDatePart(entries.at(-1)?.texts[0])
   const count = entries.filter((entry) => entry.prices.length > 0).length
   return {
-    before: `${start} in ${quote}`,
+    before: `${subject} in ${quote}`,
     amount: formatCount(count, prices.kind === 'closes' ? 'closing price' : 'price'),
-    after: first === last ? `on ${first}` : `from ${first} to ${last}`,
+    after: firstDate === lastDate ? `on ${firstDate}` : `from ${firstDate} to ${lastDate}`,
   }
 }
 
-/** @param results - adds a column with the result of each row */
+function formatDatePart(time = ''): string {
+  return spellOutDates(time.slice(0, 'YYYY-MM-DD'.length))
+}
+
+/**
+ * Builds the table for a file with several prices.
+ *
+ * @param results - the verification result of each row. If they are given, the table gets a column for them.
+ */
 function listRows(prices: FilePrices, results?: readonly ListedResult[]): FileDescription['rows'] {
   if (prices.kind === 'price') return undefined
   const { pair, about, prices: entries } = prices.list
-  const quote = pair.split('-')[1] ?? ''
-  const header = prices.kind === 'closes' ? ['Day', quote, 'Time (UTC)'] : [`Time (${about[0]})`, quote, 'Observed']
-  const rows = entries.map(({ texts: [at, price, time = ''] }, index) => {
-    const cells = [at, formatReadableNumber(price), time]
-    return results === undefined ? cells : cells.concat(RESULT_LABELS[results[index] ?? 'fault'])
+  const [, quote = ''] = pair.split('-')
+  const [timeZone] = about
+
+  const header = prices.kind === 'closes' ? ['Day', quote, 'Time (UTC)'] : [`Time (${timeZone})`, quote, 'Observed']
+  if (results !== undefined) header.push('Proof')
+
+  const rows = entries.map(({ texts: [dayOrTime, price, observedTime = ''] }, index) => {
+    const cells = [dayOrTime, formatReadableNumber(price), observedTime]
+    if (results !== undefined) cells.push(RESULT_LABELS[results[index] ?? 'fault'])
+    return cells
   })
-  return [results === undefined ? header : [...header, 'Proof'], ...rows]
+  return [header, ...rows]
 }
 
+/**
+ * States who signed the prices. A price is called "the price of the network" only if a signed record confirms it. Otherwise,
+ * it was merely signed "in the network".
+ */
 function describeEvidence(result: SignedFile, trust: PageTrust): string {
   const network = getNetwork(result)
-  const signedBy = (signers: readonly Address[]): string => `Signed by ${describeSigners(signers, result, trust)}`
   if (result.kind !== 'price') {
     const { signers, results } = result.verdict
-    const claim = results.includes('signed') ? 'in' : 'as the prices of'
-    return `${signedBy(signers)} ${claim} the network ${network}.`
+    const hasProvisionalPrices = results.includes('signed')
+    const claim = hasProvisionalPrices ? 'in' : 'as the prices of'
+    return `Signed by ${describeSigners(signers, result, trust)} ${claim} the network ${network}.`
   }
+
   const { role, signers, recordSigners } = result.verdict
+  const relevantSigners = role === undefined ? signers : recordSigners
   const claim = role === 'price' ? 'as the price of' : 'in'
-  return `${signedBy(role === undefined ? signers : recordSigners)} ${claim} the network ${network}.`
+  return `Signed by ${describeSigners(relevantSigners, result, trust)} ${claim} the network ${network}.`
 }
 
-/** Names are used only if a fingerprint confirms them. */
+/** Lists signers by name if a trusted fingerprint confirms their names, and by address otherwise. */
 function describeSigners(signers: readonly Address[], result: SignedFile, trust: PageTrust): string {
   if (trust.source === 'nobody') return signers.join(', ')
   return formatSignerNames(signers, result.trustedVersions?.at(-1)?.version.members)
 }
 
+/** Lists the fine print, which says what the file does and doesn't prove. */
 function listNotes(result: SignedFile): readonly string[] {
+  const notes: string[] = []
+  const namesNote = describeNames(result.nameStatus)
+  if (namesNote !== undefined) notes.push(namesNote)
+
+  if (result.kind === 'price') {
+    const { note, role } = result.verdict
+    if (note !== undefined) notes.push(note)
+    if (role === undefined) {
+      notes.push('several proposals can be signed for the same time, and this file does not prove which one counts')
+    }
+  } else {
+    notes.push(...result.verdict.notes)
+  }
+
   const list = result.kind === 'price' ? undefined : result.list
-  const { texts, faults } = describeTimestamps(result.records, STAMP_WORDS)
-  const isOpenRound = result.kind === 'price' && result.verdict.role === undefined
-  const notes = [
-    describeNames(result.nameStatus) ?? [],
-    result.kind === 'price' ? (result.verdict.note ?? []) : result.verdict.notes,
-    isOpenRound
-      ? 'several proposals can be signed for the same time, and this file does not prove which one counts'
-      : [],
-    describeUnsignedInputs(result.info, list),
-    texts,
-    faults,
+  const timestamps = describeTimestamps(result.records, TIMESTAMP_WORDING)
+  notes.push(
+    ...describeUnsignedInputs(result.info, list),
+    ...timestamps.texts,
+    ...timestamps.faults,
     "signatures don't prove that a source reported the true market price",
-  ]
-  return notes.flat().map((note) => spellOutDates(toSentence(note)))
+  )
+  return notes.map((note) => spellOutDates(toSentence(note)))
 }

@@ -1,46 +1,59 @@
-/** The script of the page that checks proof files. */
+/** The entry point of the check page, which verifies receipts and other proof files in the browser. It also works offline. */
 import '../page/early.js'
 import type { CheckPageNetwork } from '../../api/pages/check-page.ts'
+import { isErr } from '../../lib/result.ts'
 import { formatCount } from '../../lib/text.ts'
 import { getTimestampRoots } from '../../protocol/timestamps/authorities.ts'
 import { getElement, setText, showText } from '../dashboard/ui/dom.ts'
 import { initDropZone } from '../site/drop-zone.ts'
 import { initThemeButton } from '../site/header.ts'
-import { type CheckedFile, CheckSession, getPaymentsList } from './check-files.ts'
+import { CheckSession, type CheckedFile, getPaymentsList, isCheckedProof } from './check-files.ts'
 import { describeFile } from './describe-file.ts'
 import { formatTitle, renderFile, summarizeVerdicts } from './result-view.ts'
 import { createBuiltInTrust, parsePastedTrust } from './trust.ts'
 
-const page = JSON.parse(getElement('network').textContent) as CheckPageNetwork
+/** The node embeds the description of its network in the page. */
+const pageNetwork = JSON.parse(getElement('network').textContent) as CheckPageNetwork
 const results = getElement('results')
 const summary = getElement('summary')
-const trustList = getElement('list', HTMLTextAreaElement)
-const trustMinimum = getElement('minimum', HTMLInputElement)
+const trustInput = getElement('list', HTMLTextAreaElement)
+const minimumInput = getElement('minimum', HTMLInputElement)
 
-/** Undefined while the pasted text has a mistake. Falling back to the page's own signers would mislead the reader. */
+/** Undefined while the pasted text is invalid, because falling back to the page's own signers would mislead the user. */
 let session: CheckSession | undefined
 /** The files that are being checked or displayed. */
 let currentFiles: readonly File[] = []
-/** The displayed proofs of payments, with which tables that are dropped later are compared. */
+/** The displayed proofs of payments. Tables that the user drops later are compared with them. */
 let paymentProofs: readonly File[] = []
-/** Identifies the latest check, so that an older one that is still running gives up. */
-let checkCount = 0
+/** Identifies the latest check, so that an older check that is still running can stop. */
+let latestCheckId = 0
 
+/** Starts a new session that trusts the pasted signers, or the page's own network if nothing has been pasted. */
 function applyTrust(): void {
-  const text = trustList.value.trim()
-  const trust = text === '' ? createBuiltInTrust(page) : parsePastedTrust(text, trustMinimum.valueAsNumber, page)
-  showText('trust-error', 'error' in trust ? trust.error : '')
-  session = 'error' in trust ? undefined : new CheckSession(trust, getTimestampRoots(page.stampRoots))
+  const text = trustInput.value.trim()
+  const trust =
+    text === '' ? createBuiltInTrust(pageNetwork) : parsePastedTrust(text, minimumInput.valueAsNumber, pageNetwork)
+  if (isErr(trust)) {
+    showText('trust-error', trust.error)
+    session = undefined
+    return
+  }
+  showText('trust-error', '')
+  session = new CheckSession(trust, getTimestampRoots(pageNetwork.stampRoots))
 }
 
-async function checkFiles(files: readonly File[], { isNew }: { readonly isNew: boolean }): Promise<void> {
-  const checkNumber = ++checkCount
+/** `isNewDrop` is false if the files are only being checked again because the trusted signers have changed. */
+async function checkFiles(files: readonly File[], { isNewDrop }: { readonly isNewDrop: boolean }): Promise<void> {
+  const checkId = ++latestCheckId
   const activeSession = session
   currentFiles = files
   results.replaceChildren()
   summary.className = ''
   if (files.length === 0) return
-  if (activeSession === undefined) return setText(summary, 'Correct the fingerprint or list of signers below.')
+  if (activeSession === undefined) {
+    setText(summary, 'Correct the fingerprint or list of signers below.')
+    return
+  }
 
   const checked: CheckedFile[] = []
   for (const [index, file] of files.entries()) {
@@ -48,20 +61,25 @@ async function checkFiles(files: readonly File[], { isNew }: { readonly isNew: b
     // This lets the browser paint the progress before the check keeps it busy.
     await new Promise((resolve) => setTimeout(resolve))
     checked.push(...(await activeSession.checkFile(file)))
-    if (checkNumber !== checkCount) return
+    if (checkId !== latestCheckId) return
   }
-  const hasProof = checked.some((file) => 'result' in file)
-  if (isNew && !hasProof && paymentProofs.length > 0) {
+
+  // If the user has dropped only tables, check them together with the proofs of payments that were already displayed.
+  if (isNewDrop && !checked.some(isCheckedProof) && paymentProofs.length > 0) {
     const earlierProofs = paymentProofs
     paymentProofs = []
-    return checkFiles([...earlierProofs, ...files], { isNew })
+    return checkFiles([...earlierProofs, ...files], { isNewDrop })
   }
-  const related = await activeSession.crossCheck(checked)
-  if (checkNumber !== checkCount) return
-  paymentProofs = related.flatMap((file) => ('result' in file && getPaymentsList(file) ? file.file : []))
-  showResults(related, activeSession)
-  // The focus stays in the field while the reader edits the signers.
-  if (isNew) summary.focus()
+
+  const crossChecked = await activeSession.crossCheck(checked)
+  if (checkId !== latestCheckId) return
+  paymentProofs = crossChecked
+    .filter(isCheckedProof)
+    .filter((proof) => getPaymentsList(proof) !== undefined)
+    .map(({ file }) => file)
+  showResults(crossChecked, activeSession)
+  // Don't take the focus away from the user while they are editing the signers.
+  if (isNewDrop) summary.focus()
 }
 
 function showResults(files: readonly CheckedFile[], { trust }: CheckSession): void {
@@ -69,7 +87,7 @@ function showResults(files: readonly CheckedFile[], { trust }: CheckSession): vo
   const overall = summarizeVerdicts(described)
   results.replaceChildren(...described.map(renderFile))
   setText(summary, formatTitle(overall))
-  // A single card is its own summary, but screen readers still need the announcement.
+  // A single result needs no visible summary, but screen readers still need the announcement.
   summary.className = described.length === 1 ? 'visually-hidden' : overall.state
 }
 
@@ -84,11 +102,13 @@ const dropZone = getElement('drop')
 const trustSection = getElement('trust')
 applyTrust()
 initThemeButton()
-initDropZone(dropZone, (files) => void checkFiles(files, { isNew: true }).catch(showFailure))
+initDropZone(dropZone, (files) => void checkFiles(files, { isNewDrop: true }).catch(showFailure))
 trustSection.addEventListener('input', () => {
   applyTrust()
-  void checkFiles(currentFiles, { isNew: false }).catch(showFailure)
+  void checkFiles(currentFiles, { isNewDrop: false }).catch(showFailure)
 })
+
+// The page starts out with a warning that its script didn't run, and with its controls hidden.
 dropZone.hidden = false
 trustSection.hidden = false
 getElement('broken').hidden = true

@@ -1,7 +1,10 @@
-/** Whose signatures the check page accepts: those of its own network, or those that the reader has pasted. Never a file's. */
+/**
+ * Decides whose signatures the check page accepts: those of the page's own network, or those of the signers that the user has
+ * pasted. A file is never trusted to name its own signers.
+ */
 import type { CheckPageNetwork } from '../../api/pages/check-page.ts'
-import { InvalidDataError } from '../../lib/errors.ts'
-import { isErr } from '../../lib/result.ts'
+import { CodedError, InvalidDataError } from '../../lib/errors.ts'
+import { type Result, isErr } from '../../lib/result.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
 import { buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
 import { type SignedVersion, type VersionChain, createRulesByRound } from '../../protocol/members/version-chain.ts'
@@ -11,28 +14,31 @@ import { type SignerEntry, createSignerSet, parseSignerEntry } from '../../proto
 import type { CheckOptions, Trust } from '../../receipts/check-file.ts'
 
 export interface PageTrust {
-  /** `nobody` means that any signature is accepted, so no file can be called genuine. */
+  /** Where the trusted signers come from. `nobody` means that any signature is accepted, so no file can be called genuine. */
   readonly source: 'page' | 'pasted' | 'nobody'
   readonly resolveTrust: CheckOptions['resolveTrust']
 }
 
-/** A file doesn't include the network versions that lead to the pasted fingerprint. */
-export class MissingVersionsError extends Error {
-  override readonly name = 'MissingVersionsError'
+/** Whether a check failed because the file includes no network versions to compare with the pasted fingerprint. */
+export function isMissingVersionsError(error: unknown): error is CodedError<'missing-versions'> {
+  return error instanceof CodedError && error.code === 'missing-versions'
 }
 
+/** Trusts the network that the node embedded in the page, which is identified by a fingerprint or by a list of signers. */
 export function createBuiltInTrust({ network, client, versions }: CheckPageNetwork): PageTrust {
   if (client === null) return { source: 'nobody', resolveTrust: () => trustSigners({}, network) }
+
   const { pin, signers = [], minimum = 1, intervalMs } = client
   if (pin === undefined) {
     const entries = signers.map(parseSignerEntry).filter((entry): entry is SignerEntry => !('expected' in entry))
     const trust = trustSigners({ signers: createSignerSet(entries), minimumSigners: minimum, intervalMs }, network)
     return { source: entries.length === 0 ? 'nobody' : 'page', resolveTrust: () => trust }
   }
+
   return {
     source: 'page',
     resolveTrust(fileVersions) {
-      // Newer versions in a file keep an old page usable. If they contradict the page's versions, they are left out.
+      // Accepting newer versions from a file keeps an old page usable. They are ignored if they conflict with the page's versions.
       const chain = findChain([...versions, ...fileVersions], pin) ?? findChain(versions, pin)
       if (chain === undefined) throw new Error("the page doesn't include the versions of its network")
       return trustChain(chain)
@@ -40,22 +46,23 @@ export function createBuiltInTrust({ network, client, versions }: CheckPageNetwo
   }
 }
 
+const FINGERPRINT_PATTERN = /0x[0-9a-f]{64}(?![0-9a-z])/
+/** Matches anything that is meant to be an address, including an optional range of rounds such as `@100-200`. */
+const SIGNER_PATTERN = /0x[\w@-]*/g
+
 /**
- * Parses a fingerprint, or a list of addresses in any layout.
+ * Parses the text that the user has pasted, which contains either a fingerprint or a list of addresses in any layout.
  *
- * @param minimumSigners - how many signers of a list must have signed
+ * @param minimumSigners - how many of the listed addresses must have signed
  */
-export function parsePastedTrust(
-  text: string,
-  minimumSigners: number,
-  page: CheckPageNetwork,
-): PageTrust | { readonly error: string } {
-  const [fingerprint] = /0x[0-9a-f]{64}(?![0-9a-z])/.exec(text.toLowerCase()) ?? []
+export function parsePastedTrust(text: string, minimumSigners: number, page: CheckPageNetwork): Result<PageTrust> {
+  const [fingerprint] = FINGERPRINT_PATTERN.exec(text.toLowerCase()) ?? []
   if (fingerprint !== undefined) {
     return { source: 'pasted', resolveTrust: (fileVersions) => trustFingerprint(fingerprint, fileVersions, page) }
   }
+
   const entries: SignerEntry[] = []
-  for (const word of text.match(/0x[\w@-]*/g) ?? []) {
+  for (const word of text.match(SIGNER_PATTERN) ?? []) {
     const entry = parseSignerEntry(word)
     if ('expected' in entry) return { error: `${word} should be a fingerprint or ${entry.expected}.` }
     entries.push(entry)
@@ -64,6 +71,7 @@ export function parsePastedTrust(
   if (!Number.isInteger(minimumSigners) || minimumSigners < 1) {
     return { error: 'The number of required signatures must be 1 or more.' }
   }
+
   const trust = trustSigners({ signers: createSignerSet(entries), minimumSigners }, undefined)
   return { source: 'pasted', resolveTrust: () => trust }
 }
@@ -71,8 +79,10 @@ export function parsePastedTrust(
 function trustFingerprint(fingerprint: string, fileVersions: readonly unknown[], page: CheckPageNetwork): Trust {
   const chain = findChain([...page.versions, ...fileVersions], fingerprint) ?? findChain(page.versions, fingerprint)
   if (chain !== undefined) return trustChain(chain)
+
   if (fileVersions.length === 0) {
-    throw new MissingVersionsError(
+    throw new CodedError(
+      'missing-versions',
       "it has no member list to compare with the fingerprint. Paste the signers' addresses instead",
     )
   }
@@ -81,6 +91,7 @@ function trustFingerprint(fingerprint: string, fileVersions: readonly unknown[],
   )
 }
 
+/** Finds the chain of signed network versions that contains the version with this fingerprint. */
 function findChain(versions: readonly unknown[], fingerprint: string): VersionChain | undefined {
   const chain = buildPinnedChain({ recover: recoverAddress }, versions, fingerprint as VersionId)
   return isErr(chain) ? undefined : chain
@@ -92,7 +103,13 @@ function trustChain(versions: VersionChain): Trust {
   return { network, versions, getRules: (price) => (price.network === network ? getRules(price.round) : undefined) }
 }
 
-/** @param network - undefined accepts any network */
+/** Applies the same rules to all rounds. If `network` is undefined, prices from any network are accepted. */
 function trustSigners(rules: PriceRules, network: string | undefined): Trust {
-  return { network, getRules: (price) => (network === undefined || price.network === network ? rules : undefined) }
+  return {
+    network,
+    getRules(price) {
+      const isAcceptedNetwork = network === undefined || price.network === network
+      return isAcceptedNetwork ? rules : undefined
+    },
+  }
 }

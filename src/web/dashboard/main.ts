@@ -1,49 +1,52 @@
+/**
+ * The dashboard's entry point. The dashboard has two views: the price page, and the network page for operators (`#network`).
+ *
+ * Data flows in one direction. Events from the node and responses to requests update the store, the store calls `render`, and
+ * `render` passes the state to the views. User actions either change the URL (`navigate`) or update the store directly.
+ */
+
 import { initThemeButton, markCurrentPage } from '../site/header.ts'
 import { renderChartPlaceholder } from './chart/chart-placeholder.ts'
 import { createChartView } from './chart/chart-view.ts'
-import { createDialog } from './ui/dialog.ts'
-import { announce, getElement, patchChildren, showText } from './ui/dom.ts'
-import { watchEvents } from './state/event-stream.ts'
-import { SECOND_MS, formatDateTime } from './ui/format.ts'
 import { renderHeader } from './network/header-status.ts'
-import { getLiveRound } from './round/live-round.ts'
 import { initNetworkPage, renderNetworkPage } from './network/network-page.ts'
-import { createStore } from './state/store.ts'
-import { type LinkChanges, pushLinkChanges, validatePageLink, buildPageUrl, parsePageLink } from './state/page-link.ts'
-import { type Page, getConstants } from './state/page-state.ts'
+import { renderPrice } from './price/latest-price.ts'
+import { renderIntro } from './price/network-intro.ts'
+import { getNotice } from './price/notice.ts'
 import { openPastPrices } from './price/past-prices.ts'
-import { drawRecentPrices, drawSourceTable } from './price/price-tables.ts'
-import { chooseDecimalsForRounds, formatPriceWithSymbol } from './ui/price-format.ts'
-import { getNotice, renderIntro, renderPrice } from './price/latest-price.ts'
 import { openPriceAtTime, openPriceDialog } from './price/price-dialog.ts'
+import { drawRecentPrices, drawSourceTable } from './price/price-tables.ts'
+import { loadUsageExamples } from './price/usage-dialog.ts'
+import { getLiveRound } from './round/live-round.ts'
 import { initRoundPanel, renderRoundPanel } from './round/round-panel.ts'
 import { drawSignerTable } from './signers/signer-table.ts'
+import { type StreamMessage, watchEvents } from './state/event-stream.ts'
+import { type LinkChanges, buildPageUrl, parsePageLink, pushLinkChanges, validatePageLink } from './state/page-link.ts'
+import { type Page, getConstants } from './state/page-state.ts'
+import { createStore } from './state/store.ts'
 import { withUnstoredRounds } from './state/unstored-rounds.ts'
-import { loadUsageExamples } from './price/usage-dialog.ts'
+import { createDialog } from './ui/dialog.ts'
+import { announce, getElement, patchChildren, showText } from './ui/dom.ts'
+import { chooseDecimalsForRounds, formatPriceWithSymbol } from './ui/price-format.ts'
+import { SECOND_MS, formatDateTime } from './ui/time-format.ts'
 
 const REFRESH_INTERVAL_MS = 30_000
-/** The page appears when all is loaded, so that nothing moves; or after this time. */
+/** To avoid layout shifts, the page stays hidden until its data has loaded, but no longer than this. */
 const MAX_LOADING_MS = 1_000
-/** Data is loaded when the event stream is open, so that no event is missed in between; or after this time. */
+/** To avoid missing events, data is loaded after the event stream has opened, but no later than this. */
 const MAX_STREAM_WAIT_MS = 300
 
 const store = createStore(parsePageLink(), render)
 const dialog = createDialog(getCurrentPage, () => history.replaceState(null, '', buildPageUrl({ at: null })))
 const chart = createChartView(getCurrentPage())
-/** The moment that the address names, until its price is shown. */
-let linkedMs = parsePageLink().atMs
-let announcedRound = 0
+/** The time in the initial URL's `at` parameter. It is cleared once the dialog with its price has opened. */
+let pendingLinkTimeMs = parsePageLink().atMs
+let lastAnnouncedRound = 0
 
 function getCurrentPage(): Page {
-  const { checker, update, reasonOf } = store
-  return {
-    ...withUnstoredRounds(store.current()),
-    checker,
-    update,
-    getFailureReason: reasonOf,
-    navigate: choose,
-    openDialog: dialog.show,
-  }
+  const { checker, update, getFailureReason } = store
+  const state = withUnstoredRounds(store.getState())
+  return { ...state, checker, update, getFailureReason, navigate, openDialog: dialog.show }
 }
 
 function render(): void {
@@ -52,19 +55,25 @@ function render(): void {
   renderHeader(page)
   dialog.update()
   if (network === null) return
-  const fault = validatePageLink(location.search, getConstants(page).pairs)
-  showText('link-fault', fault ?? '')
-  const isNetwork = network.role === 'bootstrap' || page.isNetworkPage
-  markCurrentPage(isNetwork ? 'network' : 'price')
+
+  const linkError = validatePageLink(location.search, getConstants(page).pairs)
+  showText('link-error', linkError?.error ?? '')
+
+  // A bootstrap node has no prices, so it always shows the network page.
+  const isNetworkPage = network.role === 'bootstrap' || page.isNetworkPage
+  markCurrentPage(isNetworkPage ? 'network' : 'price')
   getElement('loading').hidden = isShown
-  getElement('price').hidden = !isShown || isNetwork
-  getElement('network').hidden = !isShown || !isNetwork
-  if (isShown && pair !== null && linkedMs !== undefined) {
-    if (fault === undefined) openPriceAtTime(page, linkedMs)
-    linkedMs = undefined
+  getElement('price').hidden = !isShown || isNetworkPage
+  getElement('network').hidden = !isShown || !isNetworkPage
+
+  if (isShown && pair !== null && pendingLinkTimeMs !== undefined) {
+    if (linkError === undefined) openPriceAtTime(page, pendingLinkTimeMs)
+    pendingLinkTimeMs = undefined
   }
+
+  // This also sets the tab's title, so it runs on both pages.
   renderPrice(page)
-  if (isNetwork) renderNetworkPage(page, network)
+  if (isNetworkPage) renderNetworkPage(page, network)
   else renderPricePage(page)
 }
 
@@ -75,6 +84,7 @@ function renderPricePage(page: Page): void {
   renderRoundPanel(page, round)
   renderChartPlaceholder(page, round)
   chart.render(page)
+
   const notice = getNotice(page, round)
   showText('notice', notice)
   patchChildren(getElement('lists'), drawRecentPrices(page), drawSignerTable(page), drawSourceTable(page, notice))
@@ -83,69 +93,83 @@ function renderPricePage(page: Page): void {
 /** Renders just after each full second, so that countdowns neither skip a second nor show one twice. */
 function renderEverySecond(): void {
   store.update()
-  setTimeout(renderEverySecond, SECOND_MS - (store.current().nowMs % SECOND_MS))
+  setTimeout(renderEverySecond, SECOND_MS - (store.getState().nowMs % SECOND_MS))
 }
 
-function followHash(): void {
+/**
+ * Changes the URL and shows the view that it describes. The URL always includes the pair, so that a shared link keeps its
+ * meaning if the network adds pairs later.
+ */
+function navigate(changes: LinkChanges): void {
+  pushLinkChanges({ pair: store.getState().pair, at: null, ...changes })
+  applyUrlQuery()
+}
+
+function applyUrlQuery(): void {
+  const link = parsePageLink()
+  store.applyLink(link)
+  if (link.atMs === undefined) dialog.close()
+  else openPriceAtTime(getCurrentPage(), link.atMs)
+}
+
+function applyUrlHash(): void {
   store.update({ isNetworkPage: location.hash === '#network' })
 }
 
-/** Shows something else, which the address names from then on; always with the pair, since there can be others later. */
-function choose(choices: LinkChanges): void {
-  pushLinkChanges({ pair: store.current().pair, at: null, ...choices })
-  followLink()
+/** Switches between the price page and the network page. */
+function handleHashChange(): void {
+  applyUrlHash()
+  // The network page lists more rows than the price page keeps.
+  if (store.getState().isNetworkPage) store.refresh()
+  render()
+  scrollTo(0, 0)
+  const visiblePage = getElement(getElement('price').hidden ? 'network' : 'price')
+  visiblePage.focus({ preventScroll: true })
 }
 
-/** Shows what the address names. */
-function followLink(): void {
-  const link = parsePageLink()
-  store.select(link)
-  if (link.atMs === undefined) dialog.close()
-  else openPriceAtTime(getCurrentPage(), link.atMs)
+function openUsageDialog(): void {
+  const { network, pair } = store.getState()
+  if (network === null || pair === null) return
+  dialog.show(() => ({ title: 'Use this price', load: () => loadUsageExamples(network, pair) }))
+}
+
+/** For printing, redraws the chart at the width of the paper, and adds the date and the URL to the page. */
+function setPrintMode(isPrinting: boolean): void {
+  document.documentElement.classList.toggle('printing', isPrinting)
+  chart.resize()
+  showText('printed', isPrinting ? `${formatDateTime(store.getState().nowMs)}, ${location.href}` : '')
+}
+
+/** Announces the first price of each new round to screen readers. */
+function announceNewPrice({ kind, data }: StreamMessage): void {
+  const { pair, rounds } = store.getState()
+  if (kind !== 'round' || data.pair !== pair || data.round <= lastAnnouncedRound) return
+  lastAnnouncedRound = data.round
+  announce(`New price: ${pair} ${formatPriceWithSymbol(data, chooseDecimalsForRounds(rounds))}`)
 }
 
 initThemeButton()
 initNetworkPage(getCurrentPage)
 initRoundPanel(getCurrentPage)
-followHash()
-getElement('pair').addEventListener('change', () => choose({ pair: getElement('pair', HTMLSelectElement).value }))
+applyUrlHash()
+
+const pairSelect = getElement('pair', HTMLSelectElement)
+pairSelect.addEventListener('change', () => navigate({ pair: pairSelect.value }))
 getElement('proof').addEventListener('click', () => openPriceDialog(getCurrentPage(), getCurrentPage().rounds[0]))
 getElement('past').addEventListener('click', () => openPastPrices(getCurrentPage()))
-getElement('use').addEventListener('click', () => {
-  const { network, pair } = store.current()
-  if (network !== null && pair !== null)
-    dialog.show(() => ({ title: 'Use this price', load: () => loadUsageExamples(network, pair) }))
-})
-addEventListener('popstate', followLink)
-for (const event of ['beforeprint', 'afterprint']) {
-  addEventListener(event, () => {
-    const isPrinting = event === 'beforeprint'
-    // The chart is drawn for the width of the paper.
-    document.documentElement.classList.toggle('printing', isPrinting)
-    chart.resize()
-    showText('printed', isPrinting ? `${formatDateTime(store.current().nowMs)}, ${location.href}` : '')
-  })
-}
-addEventListener('hashchange', () => {
-  followHash()
-  // The network page lists more rows than the price page keeps.
-  if (store.current().isNetworkPage) store.refresh()
-  render()
-  scrollTo(0, 0)
-  getElement(getElement('price').hidden ? 'network' : 'price').focus({ preventScroll: true })
-})
+getElement('use').addEventListener('click', openUsageDialog)
+addEventListener('popstate', applyUrlQuery)
+addEventListener('hashchange', handleHashChange)
+addEventListener('beforeprint', () => setPrintMode(true))
+addEventListener('afterprint', () => setPrintMode(false))
 
 watchEvents((message) => {
-  store.receive(message)
-  const { kind, data } = message
-  const { pair, rounds } = store.current()
-  if (kind !== 'round' || data.pair !== pair || data.round <= announcedRound) return
-  announcedRound = data.round
-  announce(`New price: ${pair} ${formatPriceWithSymbol(data, chooseDecimalsForRounds(rounds))}`)
+  store.handleMessage(message)
+  announceNewPrice(message)
 })
 setInterval(store.refresh, REFRESH_INTERVAL_MS)
 setTimeout(() => store.update({ isShown: true }), MAX_LOADING_MS)
 renderEverySecond()
 setTimeout(() => {
-  if (store.current().connection !== 'live') store.loadAll()
+  if (store.getState().connection !== 'live') store.loadAll()
 }, MAX_STREAM_WAIT_MS)

@@ -1,16 +1,17 @@
-import { type StreamMessage, openEventStream, createStreamChannel } from './state/event-stream.ts'
+/** A shared worker that holds one event stream for all tabs of a browser. It runs as long as any of the tabs is open. */
 
-/** Holds the event stream for all tabs of a browser, for as long as one of them is open. */
+import { type StreamMessage, createStreamChannel, openEventStream } from './state/event-stream.ts'
 
 const channel = createStreamChannel()
-let state: StreamMessage | undefined
+let lastConnectionMessage: StreamMessage | undefined
 
-// A tab that is opened later is told how the stream is.
+// A tab that opens later has missed the last `open` or `lost` message, so send it again.
 self.addEventListener('connect', (event) => {
-  if (state !== undefined) (event as MessageEvent).ports[0]?.postMessage(state)
+  const [port] = (event as MessageEvent).ports
+  if (lastConnectionMessage !== undefined) port?.postMessage(lastConnectionMessage)
 })
 
 openEventStream((message) => {
-  if (message.kind === 'open' || message.kind === 'lost') state = message
+  if (message.kind === 'open' || message.kind === 'lost') lastConnectionMessage = message
   channel.postMessage(message)
 })

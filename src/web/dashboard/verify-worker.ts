@@ -1,30 +1,40 @@
+/** A worker that verifies rows off the main thread. Each signature takes milliseconds, or tens of them on a phone. */
+
+import { type Result, isErr } from '../../lib/result.ts'
 import {
   type PinnedRules,
   type PinnedVersions,
   type ReportedConstants,
+  type RowResult,
   type RowToVerify,
-  createInvalidResult,
   computePinnedRules,
+  createInvalidResult,
   toReportedRules,
   verifyRow,
 } from './verification/verify-row.ts'
 
 /**
- * What the page sends: versions to verify all further rows by, of which those that follow from the pinned one are sent back; or
- * a row, whose result is sent back.
+ * The page sends two kinds of request:
+ * - Network versions and a fingerprint. The worker verifies all further rows against them, and responds with the versions
+ *   that follow from the fingerprint.
+ * - A row. The worker responds with a `RowResult`. It uses `constants` only if it has not received any versions.
  */
 export type WorkerRequest = PinnedVersions | { readonly row: RowToVerify; readonly constants: ReportedConstants | null }
 
-let rules: PinnedRules | undefined
+let pinnedRules: Result<PinnedRules> | undefined
 
-/** Verifies rows in a thread of its own: a signature takes milliseconds, on a phone tens of them. */
-self.addEventListener('message', ({ data }: MessageEvent<WorkerRequest>) => {
-  if ('pin' in data) {
-    rules = computePinnedRules(data)
-    self.postMessage(rules.verified)
-    return
+self.addEventListener('message', ({ data: request }: MessageEvent<WorkerRequest>) => {
+  if ('pin' in request) {
+    pinnedRules = computePinnedRules(request)
+    self.postMessage(isErr(pinnedRules) ? [] : pinnedRules.verifiedVersions)
+  } else {
+    self.postMessage(verifyWithTrustedRules(request.row, request.constants))
   }
-  const reported = data.constants === null ? {} : toReportedRules(data.constants)
-  const at = rules?.at ?? (() => reported)
-  self.postMessage(typeof at === 'string' ? createInvalidResult(at) : verifyRow(data.row, at))
 })
+
+function verifyWithTrustedRules(row: RowToVerify, constants: ReportedConstants | null): RowResult {
+  if (isErr(pinnedRules)) return createInvalidResult(pinnedRules.error)
+  if (pinnedRules !== undefined) return verifyRow(row, pinnedRules.getRules)
+  const reportedRules = constants === null ? {} : toReportedRules(constants)
+  return verifyRow(row, () => reportedRules)
+}

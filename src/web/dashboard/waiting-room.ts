@@ -1,28 +1,31 @@
-import { initThemeButton } from '../site/header.ts'
-import { createCopyButton } from './ui/dialog.ts'
+/** The script of the waiting room, the page that a node serves instead of the dashboard until its network has members. */
 
-/** The script of the page that a node shows until its network has members. */
+import { initThemeButton } from '../site/header.ts'
+import { createCopyButton } from './ui/elements.ts'
 
 const WAITING_ROOM_ID = 'waiting-room'
-/** People wait for what changes there. */
+/** The interval is short because people watch this page while they wait for others to join. */
 const REFRESH_INTERVAL_MS = 3_000
 
-let shown = ''
+let displayedHtml = ''
 
-/** Loads the page again, and shows what has changed. The node is away for a moment before it serves the dashboard. */
+/** Fetches the page again and displays it if it has changed. */
 async function refresh(): Promise<void> {
+  // Failures are expected, because the node is briefly unreachable before it starts to serve the dashboard.
   const response = await fetch('./', { cache: 'no-store' }).catch(() => undefined)
-  const text = response?.ok === true ? await response.text() : shown
-  if (text === shown) return
-  shown = text
-  const next = new DOMParser().parseFromString(text, 'text/html').getElementById(WAITING_ROOM_ID)
-  if (next === null) location.reload()
-  else document.getElementById(WAITING_ROOM_ID)?.replaceWith(addCopyButtons(next))
-}
+  if (response?.ok !== true) return
+  const html = await response.text()
+  if (html === displayedHtml) return
+  displayedHtml = html
 
-function addCopyButtons(main: HTMLElement): HTMLElement {
-  for (const text of main.querySelectorAll('pre')) text.before(createCopyButton(text, 'Copy'))
-  return main
+  const waitingRoom = new DOMParser().parseFromString(html, 'text/html').getElementById(WAITING_ROOM_ID)
+  if (waitingRoom === null) {
+    // The node now serves the dashboard.
+    location.reload()
+    return
+  }
+  for (const command of waitingRoom.querySelectorAll('pre')) command.before(createCopyButton(command, 'Copy'))
+  document.getElementById(WAITING_ROOM_ID)?.replaceWith(waitingRoom)
 }
 
 initThemeButton()

@@ -4,6 +4,7 @@ interface Parameter {
   readonly name: string
   readonly required: boolean
   readonly schema: Readonly<Record<string, unknown>>
+  readonly example?: string | number
 }
 
 interface ResponseDescription {
@@ -23,7 +24,7 @@ export interface OpenApiDocument {
   readonly servers: readonly { readonly url: string }[]
 }
 
-/** Values that exist on this node, by parameter name. */
+/** Example values that exist on this node, such as the id of its latest price, by parameter name. */
 export type ExampleValues = Readonly<Record<string, string | number | undefined>>
 
 export function adaptDocument(document: OpenApiDocument, serverUrl: string, examples: ExampleValues): OpenApiDocument {
@@ -35,24 +36,26 @@ export function adaptDocument(document: OpenApiDocument, serverUrl: string, exam
 }
 
 /**
- * Swagger UI fills each field with its example, and sends it. An optional parameter therefore gets no example, because a filter
- * such as `from` would hide all prices.
+ * Sets a parameter's example. Swagger UI fills each field with its example and sends it. Optional parameters therefore get no
+ * example, because a filter such as `from` would hide all prices.
  */
 function withExample(parameter: Parameter, examples: ExampleValues): Parameter {
-  const example = parameter.required ? examples[parameter.name] : undefined
   // The `anyOf` of a time lists its formats, which Swagger UI would display as the type "string | (string | string)".
   const { examples: _examples, anyOf: _formats, ...schema } = parameter.schema
-  return { ...parameter, schema, ...(example !== undefined && { example }) }
+  const example = parameter.required ? examples[parameter.name] : undefined
+  if (example === undefined) return { ...parameter, schema }
+  return { ...parameter, schema, example }
 }
 
-/** Every route has about ten error statuses with the same schema. They are shown as a single default response. */
+/** Merges a route's error responses into a single default response. Every route has about ten, all with the same schema. */
 function mergeProblems(responses: Operation['responses']): Operation['responses'] {
   const entries = Object.entries(responses)
   const problems = entries.filter(([, response]) => isProblem(response))
   const otherResponses = entries.filter(([, response]) => !isProblem(response))
   const statuses = problems.map(([status, { description }]) => `${status} ${description}`).join(', ')
   const description = `An error: ${statuses}. After a 429 or 503, wait for the number of seconds in \`Retry-After\`.`
-  const content = problems[0]?.[1].content ?? {}
+  const [, firstProblem] = problems[0] ?? []
+  const content = firstProblem?.content ?? {}
   return { ...Object.fromEntries(otherResponses), default: { description, content } }
 }
 

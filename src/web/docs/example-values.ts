@@ -4,26 +4,29 @@ import type { DayNumber } from '../../protocol/days/day-record.ts'
 import { TIMESTAMP_LIST_PATH } from '../../protocol/timestamps/day-timestamps.ts'
 import type { ExampleValues } from './displayed-document.ts'
 
-/** The reference waits for the examples, so a slow database must not hold it up for long. */
+/** The page waits for the examples before it appears, so a slow database must not delay it for long. */
 const TIMEOUT_MS = 3_000
 
-/** Looks up the newest price, signed day and timestamp. A value is undefined if the node can't provide it right now. */
+/**
+ * Looks up the newest price, signed day and timestamp, to use as example parameters in the API reference. A value is undefined
+ * if the node can't provide it right now.
+ */
 export async function findExampleValues(): Promise<ExampleValues> {
-  const [latest, dayIndex, stampedDays] = await Promise.all([
+  const [latest, dayIndex, timestampedDays] = await Promise.all([
     fetchOptional<ApiJson<'Latest'>>('v1/prices/latest'),
     fetchOptional<ApiJson<'DayIndex'>>(DAY_INDEX_PATH),
     fetchOptional<ApiJson<'StampedDays'>>(TIMESTAMP_LIST_PATH),
   ])
   const price = latest?.latest[0]
   const signedDay = Object.keys(dayIndex?.days ?? {}).at(-1)
-  const stampedDay = stampedDays?.at(-1)
+  const timestampedDay = timestampedDays?.at(-1)
   return {
     id: price?.id,
     pair: price?.pair,
     round: price?.round,
     time: price?.time,
     day: signedDay && `${formatDayName(Number(signedDay) as DayNumber, dayIndex?.network ?? '')}.json`,
-    stamp: stampedDay && `${stampedDay}.json`,
+    stamp: timestampedDay && `${timestampedDay}.json`,
   }
 }
 

@@ -1,9 +1,9 @@
+/** The entry point of `/docs`, the API reference. It starts Swagger UI. */
+
 import { initThemeButton } from '../site/header.ts'
 import { type OpenApiDocument, adaptDocument } from './displayed-document.ts'
 import { findExampleValues } from './example-values.ts'
 import { createSitePlugin } from './swagger-plugin.ts'
-
-/** The script of `/docs`, which starts Swagger UI. */
 
 /** The page loads this global from `swagger-ui-bundle.js`. */
 declare const SwaggerUIBundle: (options: object) => unknown
@@ -20,7 +20,8 @@ async function fetchDocument(): Promise<OpenApiDocument> {
  * @returns whether the URL was rewritten
  */
 function translateOperationLink({ paths }: OpenApiDocument): boolean {
-  const operation = Object.values(paths).find(({ get }) => location.hash === `#${get.operationId}`)?.get
+  const operations = Object.values(paths).map((path) => path.get)
+  const operation = operations.find(({ operationId }) => location.hash === `#${operationId}`)
   if (operation === undefined) return false
   history.replaceState(null, '', `#/${operation.tags[0]}/${operation.operationId}`)
   return true
@@ -30,9 +31,11 @@ async function startSwaggerUi(container: HTMLElement): Promise<void> {
   const [openApiDocument, examples] = await Promise.all([fetchDocument(), findExampleValues()])
   translateOperationLink(openApiDocument)
   addEventListener('hashchange', () => {
-    // Swagger UI only follows a link when it starts.
-    if (translateOperationLink(openApiDocument)) location.reload()
+    // Swagger UI follows such a link only when it starts.
+    const wasRewritten = translateOperationLink(openApiDocument)
+    if (wasRewritten) location.reload()
   })
+
   SwaggerUIBundle({
     domNode: container,
     spec: adaptDocument(openApiDocument, new URL('.', location.href).href, examples),
@@ -40,7 +43,7 @@ async function startSwaggerUi(container: HTMLElement): Promise<void> {
     validatorUrl: null,
     deepLinking: true,
     tryItOutEnabled: true,
-    // Generated example responses are random strings, while the schemas explain each field.
+    // Show each response's schema, which explains its fields, instead of a generated example full of random strings.
     defaultModelRendering: 'model',
     plugins: [createSitePlugin],
   })
@@ -54,6 +57,6 @@ function showFailure(container: HTMLElement, error: unknown): void {
 }
 
 initThemeButton((isDark) => document.documentElement.classList.toggle('dark-mode', isDark))
-// An installation without Swagger UI shows an explanation instead.
+// If Swagger UI isn't installed, the page has no container and shows an explanation instead.
 const container = document.getElementById('swagger-ui')
 if (container !== null) await startSwaggerUi(container).catch((error: unknown) => showFailure(container, error))

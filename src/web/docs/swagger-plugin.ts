@@ -11,7 +11,7 @@ interface LayoutProps {
 }
 
 export function createSitePlugin({ React }: SwaggerSystem): object {
-  /** The default layout has a second `main` landmark, and a server selector that a node doesn't need. */
+  /** Replaces the default layout, which has a second `main` landmark and a server selector that a node doesn't need. */
   function BaseLayout({ getComponent }: LayoutProps): unknown {
     return React.createElement(
       'div',
@@ -25,7 +25,10 @@ export function createSitePlugin({ React }: SwaggerSystem): object {
     )
   }
 
-  /** By default, a route's path is a link inside a button, which screen readers can't handle. The button also updates the URL. */
+  /**
+   * Renders a route's path as plain text. By default it is a link inside a button, which screen readers can't handle. Nothing
+   * is lost, because the button updates the URL too.
+   */
   function DeepLink({ text }: { readonly text: string }): unknown {
     return React.createElement('span', null, text)
   }

@@ -1,4 +1,7 @@
-/** What the code of a node uses of Node's global of this name, for the page of browser peers. */
+/**
+ * A minimal replacement for Node's global `Buffer`. The browser peer reuses code that was written for Node, so `scripts/build.ts`
+ * injects this object into its bundle. It implements only what that code calls.
+ */
 export const Buffer = {
   from(data: string | Uint8Array): Uint8Array {
     const bytes = typeof data === 'string' ? new TextEncoder().encode(data) : Uint8Array.from(data)
@@ -11,13 +14,13 @@ export const Buffer = {
     })
   },
 
-  concat(parts: readonly Uint8Array[]): Uint8Array {
-    const all = new Uint8Array(parts.reduce((length, part) => length + part.length, 0))
+  concat(chunks: readonly Uint8Array[]): Uint8Array {
+    const joined = new Uint8Array(chunks.reduce((length, chunk) => length + chunk.length, 0))
     let offset = 0
-    for (const part of parts) {
-      all.set(part, offset)
-      offset += part.length
+    for (const chunk of chunks) {
+      joined.set(chunk, offset)
+      offset += chunk.length
     }
-    return all
+    return joined
   },
 }

@@ -4,46 +4,58 @@ const DATABASE_NAME = 'gossip-price-peer'
 const PRICES_STORE = 'prices'
 const VALUES_STORE = 'values'
 
-/** IndexedDB: prices by id, and single values by name. Where a browser has none, nothing is kept. */
+/**
+ * The browser peer's IndexedDB database. It stores prices by id, and other values by name. If the browser has no IndexedDB,
+ * reads return nothing and writes are ignored.
+ */
 export class PeerDatabase {
   readonly #database = openDatabase().catch(() => undefined)
 
   async getPrices(): Promise<readonly Attestation[]> {
-    return (await this.#use<Attestation[]>(PRICES_STORE, 'readonly', (store) => store.getAll())) ?? []
+    const prices = await this.#runTransaction<Attestation[]>(PRICES_STORE, 'readonly', (store) => store.getAll())
+    return prices ?? []
   }
 
-  /** All or none. */
+  /** Applies all changes in one transaction. */
   async updatePrices(changes: {
     readonly put?: readonly Attestation[]
     readonly remove?: readonly StatementId[]
   }): Promise<void> {
-    await this.#use(PRICES_STORE, 'readwrite', (store) => {
+    await this.#runTransaction(PRICES_STORE, 'readwrite', (store) => {
       for (const price of changes.put ?? []) store.put(price)
       for (const id of changes.remove ?? []) store.delete(id)
     })
   }
 
   getValue<T>(name: string): Promise<T | undefined> {
-    return this.#use<T>(VALUES_STORE, 'readonly', (store) => store.get(name))
+    return this.#runTransaction<T>(VALUES_STORE, 'readonly', (store) => store.get(name))
   }
 
   async setValue(name: string, value: unknown): Promise<void> {
-    await this.#use(VALUES_STORE, 'readwrite', (store) => store.put(value, name))
+    await this.#runTransaction(VALUES_STORE, 'readwrite', (store) => store.put(value, name))
   }
 
   async clear(): Promise<void> {
-    for (const name of [PRICES_STORE, VALUES_STORE]) await this.#use(name, 'readwrite', (store) => store.clear())
+    for (const storeName of [PRICES_STORE, VALUES_STORE]) {
+      await this.#runTransaction(storeName, 'readwrite', (store) => store.clear())
+    }
   }
 
-  /** Runs a transaction. @returns the result of the request that `use` returns */
-  async #use<T>(
-    name: string,
+  /**
+   * Runs `operation` in a transaction, and waits for the transaction to complete.
+   *
+   * @returns the result of the request that `operation` returns, if any
+   */
+  async #runTransaction<T>(
+    storeName: string,
     mode: IDBTransactionMode,
-    use: (store: IDBObjectStore) => IDBRequest<T> | void,
+    operation: (store: IDBObjectStore) => IDBRequest<T> | void,
   ): Promise<T | undefined> {
-    const transaction = (await this.#database)?.transaction(name, mode)
-    if (transaction === undefined) return undefined
-    const request = use(transaction.objectStore(name))
+    const database = await this.#database
+    if (database === undefined) return undefined
+
+    const transaction = database.transaction(storeName, mode)
+    const request = operation(transaction.objectStore(storeName))
     return new Promise((resolve, reject) => {
       transaction.addEventListener('complete', () => resolve(request?.result))
       transaction.addEventListener('abort', () =>

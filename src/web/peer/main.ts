@@ -1,123 +1,109 @@
+/**
+ * The entry point of `/peer`. On this page, the browser joins the libp2p network as a peer, receives prices directly from the
+ * nodes, and verifies them against a trusted fingerprint. It never signs anything.
+ */
+
 import { sha256 } from '@noble/hashes/sha2.js'
 import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
-import type { Hex } from '../../protocol/hex.ts'
-import { getVersionId } from '../../protocol/members/network-version.ts'
-import { formatError, fetchJson } from '../dashboard/state/api-client.ts'
-import type { Network } from '../dashboard/state/api-types.ts'
+import { formatError } from '../dashboard/state/api-client.ts'
+import { pushLinkChanges } from '../dashboard/state/page-link.ts'
 import { getElement, setText } from '../dashboard/ui/dom.ts'
-import { DAY_MS, HOUR_MS } from '../dashboard/ui/format.ts'
-import { pushLinkChanges, parseLinkFingerprint } from '../dashboard/state/page-link.ts'
+import { DAY_MS, HOUR_MS } from '../dashboard/ui/time-format.ts'
 import { initThemeButton } from '../site/header.ts'
 import { PeerDatabase } from './database.ts'
-import { promptForNetworkKey, forgetNetworkKey } from './network-key.ts'
+import { forgetNetworkKey, promptForNetworkKey } from './network-key.ts'
 import { renderPeerPage } from './peer-view.ts'
+import { fetchPinnedNetwork, resolvePinnedNetwork, savePinnedNetwork } from './pinned-network.ts'
 import { startPricePeer } from './price-peer.ts'
 import { PriceStore } from './price-store.ts'
 import { type PinnedNetwork, TrustedNetwork } from './trusted-network.ts'
 
-/** Prices that are kept, and fetched when they are missing: so many rounds, but no more days than these. */
+/** The peer keeps and synchronizes this many rounds of history, but no more than this many days. */
 const MAX_HISTORY_ROUNDS = 1_000
 const MAX_HISTORY_DAYS = 7
 const RENDER_INTERVAL_MS = 1_000
-const KEY_TIMEOUT_MS = 15_000
+/** In a private network, the page prompts for the key again if it has no connection after this long. */
+const WRONG_KEY_TIMEOUT_MS = 15_000
 
 polyfillSha256()
 initThemeButton()
 const database = new PeerDatabase()
 
-/** The network that the link names, else the stored one, else the one that the node of the page reports. */
-async function resolveTrustedNetwork(): Promise<PinnedNetwork> {
-  // `location.hash` is also empty when a link was cut off after its #.
-  const [, text = null] = location.href.split('#', 2)
-  const pinned = parseLinkFingerprint(text)
-  const known = await database.getValue<PinnedNetwork>('trust')
-  const ids: readonly Hex[] = known?.versions.map(({ version }) => getVersionId(version)) ?? []
-  if (known !== undefined && (pinned === null || [known.pin, ...ids].includes(pinned))) {
-    // A newer hash decides which of two versions is true.
-    const isNewer = pinned !== null && ids.indexOf(pinned) > ids.indexOf(known.pin)
-    if (pinned === null || (known.from === 'link' && !isNewer)) return known
-    const pin = isNewer ? pinned : known.pin
-    const confirmed: PinnedNetwork = { ...known, pin, from: 'link', sinceMs: Date.now() }
-    await database.setValue('trust', confirmed)
-    return confirmed
-  }
-  const trust = await fetchNetworkFromNode(pinned)
-  // What counts follows from the trusted hash, and so do the prices that are kept.
-  const { versions } = new TrustedNetwork(trust)
-  await database.clear()
-  await database.setValue('trust', { ...trust, versions })
-  return trust
-}
-
-async function fetchNetworkFromNode(pinned: Hex | null): Promise<PinnedNetwork> {
-  const [network, versions] = await Promise.all([
-    fetchJson<Network>('/v1/network'),
-    fetchJson<PinnedNetwork['versions']>('/v1/network/versions'),
-  ])
-  const pin = pinned ?? (network.pin as Hex | null | undefined)
-  if (pin === null || pin === undefined) {
-    throw new Error("This node does not know the network's signers. Open /peer on a signing node instead.")
-  }
-  return { pin, from: pinned === null ? 'node' : 'link', sinceMs: Date.now(), network, versions }
-}
-
 async function start(): Promise<void> {
-  const trust = await resolveTrustedNetwork()
-  const network = new TrustedNetwork(trust)
+  const pinnedNetwork = await resolvePinnedNetwork(database)
+  const network = new TrustedNetwork(pinnedNetwork)
   const { constants } = network
   let peers: readonly ConnectedPeer[] = []
+
   const render = (): void => {
-    renderPeerPage({ trust, constants, store, peers }, Date.now())
-    const { contradiction } = network
-    if (contradiction === undefined) return
+    renderPeerPage({ pinnedNetwork, constants, store, peers }, Date.now())
+    if (network.versionConflict === undefined) return
     showProblem(
-      `Some members have signed conflicting versions of this network: ${contradiction}. ` +
+      `Some members have signed conflicting versions of this network: ${network.versionConflict}. ` +
         'Until then, this page keeps using the version that it verified first.',
     )
   }
-  const store = await PriceStore.open(database, () => render())
+  const store = await PriceStore.open(database, render)
+
   const historyMs = Math.min(MAX_HISTORY_ROUNDS * constants.intervalMs, MAX_HISTORY_DAYS * DAY_MS)
-  const deleteOld = (): void => void store.deleteBefore(Date.now() - historyMs - DAY_MS).catch(reportError)
-  deleteOld()
-  setInterval(deleteOld, HOUR_MS)
+  const deleteOldPrices = (): void => {
+    // Keep one extra day, because peers compare their history in whole days.
+    store.deleteBefore(Date.now() - historyMs - DAY_MS).catch(reportError)
+  }
+  deleteOldPrices()
+  setInterval(deleteOldPrices, HOUR_MS)
   setInterval(render, RENDER_INTERVAL_MS)
   render()
 
-  void compareWithNode(trust, network)
-  const isPrivate = trust.network.private
+  void checkForNetworkChanges(pinnedNetwork, network)
+  const isPrivate = pinnedNetwork.network.private
   const networkKey = isPrivate ? await promptForNetworkKey() : undefined
   await startPricePeer({
     network,
     store,
     networkKey,
     historyMs,
-    address: toMultiaddr(location),
-    onPeers(now) {
-      peers = now
+    bootstrapAddress: toMultiaddr(location),
+    onPeersChanged(connectedPeers) {
+      peers = connectedPeers
       render()
     },
-    onVersions: () => void database.setValue('trust', { ...trust, versions: network.versions }).catch(reportError),
+    onNewVersions() {
+      savePinnedNetwork(database, { ...pinnedNetwork, versions: network.versions }).catch(reportError)
+    },
   })
-  // A wrong key looks like a node that does not answer.
+
+  // A wrong key causes no error. It looks exactly like a node that doesn't respond.
   setTimeout(() => {
-    if (isPrivate && peers.length === 0) void promptForNetworkKey({ isAgain: true }).then(() => location.reload())
-  }, KEY_TIMEOUT_MS)
+    if (isPrivate && peers.length === 0) void promptForNetworkKey({ isRetry: true }).then(() => location.reload())
+  }, WRONG_KEY_TIMEOUT_MS)
 }
 
-/** The multiaddr of the node that serves the page. */
+/** Returns the WebSocket multiaddr of the node that serves the page. */
 function toMultiaddr({ hostname, port, protocol }: Location): string {
   const isSecure = protocol === 'https:'
-  const host = hostname.replace(/^\[(.*)\]$/, '$1')
-  const kind = host.includes(':') ? 'ip6' : /^[\d.]+$/.test(host) ? 'ip4' : 'dns'
-  return `/${kind}/${host}/tcp/${port === '' ? (isSecure ? 443 : 80) : port}/${isSecure ? 'wss' : 'ws'}`
+  // URLs wrap an IPv6 address in brackets.
+  const host = hostname.replace(/^\[(?<address>.*)\]$/, '$<address>')
+  const defaultPort = isSecure ? 443 : 80
+  const transport = isSecure ? 'wss' : 'ws'
+  return `/${getHostProtocol(host)}/${host}/tcp/${port || defaultPort}/${transport}`
 }
 
-/** The variables of a network can change without a signed version: only the person in front of the page can accept that. */
-async function compareWithNode({ pin }: PinnedNetwork, network: TrustedNetwork): Promise<void> {
+function getHostProtocol(host: string): 'ip4' | 'ip6' | 'dns' {
+  if (host.includes(':')) return 'ip6'
+  return /^[\d.]+$/.test(host) ? 'ip4' : 'dns'
+}
+
+/**
+ * Compares the trusted network with what the node reports now. New signed versions are verified and applied. A statically
+ * configured network changes without any signatures, so only the user can decide to accept such a change.
+ */
+async function checkForNetworkChanges({ pin }: PinnedNetwork, network: TrustedNetwork): Promise<void> {
   try {
-    const now = await fetchNetworkFromNode(null)
-    network.update(now.versions)
-    if (now.versions.length > 0 || now.pin === pin) return
+    const reported = await fetchPinnedNetwork(null)
+    network.update(reported.versions)
+    if (reported.versions.length > 0 || reported.pin === pin) return
+
     showProblem('This node now reports signers or settings that differ from the ones you trusted.')
     const button = getElement('trust-node')
     button.hidden = false
@@ -127,12 +113,12 @@ async function compareWithNode({ pin }: PinnedNetwork, network: TrustedNetwork):
   }
 }
 
-function showProblem(text: string): void {
+function showProblem(message: string): void {
   getElement('problem').hidden = false
-  setText(getElement('problem-text'), text)
+  setText(getElement('problem-text'), message)
 }
 
-/** Deletes all stored data, as before the first visit. */
+/** Deletes the stored network, its prices and its key, and reloads the page as if this were the first visit. */
 async function forgetNetwork(): Promise<void> {
   await database.clear()
   forgetNetworkKey()
@@ -140,23 +126,9 @@ async function forgetNetwork(): Promise<void> {
   location.reload()
 }
 
-getElement('forget').addEventListener('click', () => void forgetNetwork())
-getElement('pair').addEventListener('change', () =>
-  pushLinkChanges({ pair: getElement('pair', HTMLSelectElement).value }),
-)
-addEventListener('hashchange', () => location.reload())
-// Browsers have service workers on secure pages and on this machine only.
-if ('serviceWorker' in navigator) {
-  navigator.serviceWorker.register('peer-worker.js', { scope: './peer' }).catch(reportError)
-}
-start().catch((error: unknown) => {
-  setText(getElement('summary'), 'Not connected')
-  showProblem(`${formatError(error)}.`)
-})
-
 /**
- * Browsers have `crypto.subtle` on secure pages only, and pages of a local network come over HTTP. All that libp2p needs of
- * it there is SHA-256, since it has code of its own for signatures.
+ * Browsers provide `crypto.subtle` only in secure contexts, but pages on a local network are served over plain HTTP. libp2p has
+ * its own fallback for signatures, so SHA-256 is all that it needs.
  */
 function polyfillSha256(): void {
   const subtle = crypto.subtle as SubtleCrypto | undefined
@@ -165,3 +137,19 @@ function polyfillSha256(): void {
     value: { digest: async (_algorithm: 'SHA-256', data: Uint8Array) => sha256(data).buffer },
   })
 }
+
+getElement('forget').addEventListener('click', () => void forgetNetwork())
+const pairSelect = getElement('pair', HTMLSelectElement)
+pairSelect.addEventListener('change', () => pushLinkChanges({ pair: pairSelect.value }))
+// The part of the URL after the # is the trusted fingerprint, so the page starts over if it changes.
+addEventListener('hashchange', () => location.reload())
+
+// Service workers are available only over HTTPS and on localhost.
+if ('serviceWorker' in navigator) {
+  navigator.serviceWorker.register('peer-worker.js', { scope: './peer' }).catch(reportError)
+}
+
+start().catch((error: unknown) => {
+  setText(getElement('summary'), 'Not connected')
+  showProblem(`${formatError(error)}.`)
+})

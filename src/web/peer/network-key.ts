@@ -2,34 +2,39 @@ import { fromHex } from '../../protocol/hex.ts'
 import { getElement, setText } from '../dashboard/ui/dom.ts'
 
 const STORAGE_KEY = 'gossip-price-network-key'
+/** The key's digits come last, so the user can also paste a whole line such as `GP_NETWORKKEY=0x…`. */
+const KEY_PATTERN = /(?<digits>[0-9a-f]{64})\s*$/i
+
+const RETRY_NOTE = 'Cannot connect. Either the key is wrong, or no node is reachable.'
+const INSECURE_PAGE_NOTE =
+  'This page was loaded without HTTPS. Someone on your local network could have modified it to steal the key.'
 
 /**
- * Asks for the key of a private network. It stays in this tab: pages and links never contain it.
+ * Returns the key of a private network, and prompts the user for it unless this tab already has it. The key is kept only in
+ * the tab's session storage, and never appears in a page or a link.
  *
- * @param options - `isAgain`: no node could be reached with the stored one
+ * @param options - set `isRetry` to prompt again because no node could be reached with the stored key
  */
-export async function promptForNetworkKey({ isAgain = false } = {}): Promise<Uint8Array> {
-  const known = sessionStorage.getItem(STORAGE_KEY)
-  if (known !== null && !isAgain) return fromHex(known)
+export async function promptForNetworkKey({ isRetry = false } = {}): Promise<Uint8Array> {
+  const storedKey = sessionStorage.getItem(STORAGE_KEY)
+  if (storedKey !== null && !isRetry) return fromHex(storedKey)
+
   const form = getElement('key-form', HTMLFormElement)
   const input = getElement('key', HTMLInputElement)
-  const note = getElement('key-note', HTMLElement)
+  const note = getElement('key-note')
   form.hidden = false
-  if (isAgain) setText(note, 'Cannot connect. Either the key is wrong, or no node is reachable.')
-  else if (!isSecureContext) {
-    setText(
-      note,
-      'This page was loaded without HTTPS. Someone on your local network could have modified it to steal the key.',
-    )
-  }
+  if (isRetry) setText(note, RETRY_NOTE)
+  else if (!isSecureContext) setText(note, INSECURE_PAGE_NOTE)
+
   const { promise, resolve } = Promise.withResolvers<Uint8Array>()
   form.addEventListener('submit', (event) => {
     event.preventDefault()
-    const [, digits] = /([0-9a-f]{64})\s*$/i.exec(input.value) ?? []
+    const { digits } = KEY_PATTERN.exec(input.value)?.groups ?? {}
     if (digits === undefined) {
       setText(note, 'That is not a network key. A key has 64 hexadecimal digits.')
       return
     }
+
     const key = `0x${digits.toLowerCase()}`
     sessionStorage.setItem(STORAGE_KEY, key)
     form.hidden = true

@@ -1,38 +1,39 @@
-import { sha256 } from '@noble/hashes/sha2.js'
-
 /**
- * What the code of a node uses of Node's modules, for the page of browser peers: scripts/build.ts puts this file in their
- * place.
+ * Minimal replacements for Node's built-in modules. The browser peer reuses code that was written for Node, so `scripts/build.ts`
+ * redirects its imports of `node:crypto`, `node:net`, `node:os` and `node:path` to this file.
  */
 
-/** node:crypto, where SHA-256 is all that is used. */
+import { sha256 } from '@noble/hashes/sha2.js'
+
+/** Replaces `hash` from `node:crypto`. The peer only ever uses SHA-256. */
 export function hash(_algorithm: 'sha256', data: Uint8Array): Uint8Array {
   return sha256(data)
 }
 
-/** node:path, for the directory of the package: a page has none. */
+/** Replaces `dirname` from `node:path`. It is only used to locate the package directory, which a browser doesn't need. */
 export function dirname(path: string): string {
   return path
 }
 
-/** node:os. Pages cannot know the networks of their machine… */
+/** Replaces `networkInterfaces` from `node:os`. A web page can't see the machine's network interfaces. */
 export function networkInterfaces(): Readonly<Record<string, never>> {
   return {}
 }
 
-/** …so that the list of these, of node:net, stays empty. */
+/** Replaces `BlockList` from `node:net`. It would hold the subnets of the network interfaces, so here it is always empty. */
 export class BlockList {
   check(): boolean {
     return false
   }
 }
 
-/** node:net */
+/** Replaces `isIP` from `node:net`. Returns the IP version, or 0 if the host is not an IP address. */
 export function isIP(host: string): number {
-  return host.includes(':') ? 6 : /^\d+(?:\.\d+){3}$/.test(host) ? 4 : 0
+  if (host.includes(':')) return 6
+  return /^\d+(?:\.\d+){3}$/.test(host) ? 4 : 0
 }
 
-/** node:net: nothing is one. */
+/** Replaces `Socket` from `node:net`. A browser has no TCP sockets, so `instanceof Socket` is always false. */
 export const Socket: { readonly [Symbol.hasInstance]: (value: unknown) => boolean } = {
   [Symbol.hasInstance]: () => false,
 }

@@ -1,16 +1,17 @@
 import { formatCount } from '../../lib/text.ts'
 import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
-import { type ConstantsByRound, isSimulatedNetwork } from '../../protocol/network.ts'
 import { sortDefaultPairFirst } from '../../protocol/members/network-version.ts'
-import { formatPrice } from '../../protocol/price.ts'
+import { type ConstantsByRound, type NetworkConstants, isSimulatedNetwork } from '../../protocol/network.ts'
 import { getMaxPriceAgeMs } from '../../protocol/price-rules.ts'
+import { formatPrice } from '../../protocol/price.ts'
 import { type Attestation, type Round, getRoundAt } from '../../protocol/statement.ts'
-import { announce, getElement, el, patchChildren, setAttributes, setText, showText } from '../dashboard/ui/dom.ts'
-import { formatAge, shortenPeerId, formatTableTime, formatTimeZone } from '../dashboard/ui/format.ts'
-import { getCurrencySymbol, chooseDecimals, formatDisplayPrice } from '../dashboard/ui/price-format.ts'
-import { validatePageLink, choosePair, parsePageLink } from '../dashboard/state/page-link.ts'
 import { showPairs, showPrice } from '../dashboard/price/latest-price.ts'
+import { choosePair, parsePageLink, validatePageLink } from '../dashboard/state/page-link.ts'
+import { announce, el, getElement, patchChildren, setAttributes, setText, showText } from '../dashboard/ui/dom.ts'
+import { shortenPeerId } from '../dashboard/ui/format.ts'
+import { chooseDecimals, formatDisplayPrice, getCurrencySymbol } from '../dashboard/ui/price-format.ts'
 import { type TableRow, createSection, createTable } from '../dashboard/ui/table.ts'
+import { formatAge, formatTableTime, formatTimeZone } from '../dashboard/ui/time-format.ts'
 import { showNetworkInHeader } from '../site/header.ts'
 import type { PriceStore } from './price-store.ts'
 import { type PinnedNetwork, formatSignerList } from './trusted-network.ts'
@@ -18,96 +19,125 @@ import { type PinnedNetwork, formatSignerList } from './trusted-network.ts'
 const MAX_TABLE_ROWS = 10
 
 interface PeerState {
-  readonly trust: PinnedNetwork
+  readonly pinnedNetwork: PinnedNetwork
   readonly constants: ConstantsByRound
   readonly store: PriceStore
   readonly peers: readonly ConnectedPeer[]
 }
 
-let announcedRound = 0
+let lastAnnouncedRound = 0
 
-/** Shows all of the page, but for questions to the person in front of it. */
+/** Renders the browser peer page, except for its prompts and problem messages. */
 export function renderPeerPage(state: PeerState, nowMs: number): void {
-  const { trust, constants, store, peers } = state
-  const now = getRoundAt(nowMs, constants.intervalMs)
-  const pairs = sortDefaultPairFirst(constants.at(now).pairs, trust.versions[0]?.version)
+  const { pinnedNetwork, constants, store, peers } = state
+  const currentRound = getRoundAt(nowMs, constants.intervalMs)
+  const pairs = sortDefaultPairFirst(constants.at(currentRound).pairs, pinnedNetwork.versions[0]?.version)
   const pair = choosePair(pairs, parsePageLink().pair) ?? ''
-  const medians = store.getLatestRoundPrices(pair, MAX_TABLE_ROWS)
-  const decimals = chooseDecimals(medians.map(({ statement }) => formatPrice(statement.price)))
-  const prices = medians.map(({ statement: { round, price, observedAt }, signatures }): TableRow => {
-    const of = constants.signers.getSizeAt(round)
+  const prices = store.getLatestRoundPrices(pair, MAX_TABLE_ROWS)
+  const decimals = chooseDecimals(prices.map(({ statement }) => formatPrice(statement.price)))
+
+  patchChildren(getElement('lists'), drawPriceTable(prices, constants, decimals, nowMs), drawConnectionTable(peers))
+  showConnectionStatus(peers.length)
+  showNetworkInHeader({ simulated: isSimulatedNetwork(constants.network), role: pinnedNetwork.network.role })
+  showText('link-error', validatePageLink(location.search, pairs)?.error ?? '')
+  showPairs(pairs, pair)
+  showLatestPrice(prices[0], state, decimals, nowMs)
+  showTrust(pinnedNetwork, currentRound, constants)
+}
+
+function drawPriceTable(
+  prices: readonly Attestation[],
+  constants: ConstantsByRound,
+  decimals: number,
+  nowMs: number,
+): HTMLElement {
+  const rows = prices.map(({ statement, signatures }): TableRow => {
+    const signerCount = constants.signers.getSizeAt(statement.round)
     const cells = [
-      formatTableTime(observedAt, nowMs),
-      formatDisplayPrice(formatPrice(price), decimals),
-      formatSignatureCount(signatures.size, of),
+      formatTableTime(statement.observedAt, nowMs),
+      formatDisplayPrice(formatPrice(statement.price), decimals),
+      formatSignatureCount(signatures.size, signerCount),
     ]
-    return { key: String(round), cells, signed: { count: signatures.size, of } }
-  })
-  const nodes = peers.map(({ peerId, connection, addresses: [address = ''] }): TableRow => {
-    const place = connection === 'relayed' ? 'relayed by another node' : formatHostAndPort(address)
-    return { key: peerId, state: 'here', cells: [shortenPeerId(peerId), place] }
+    return { key: String(statement.round), cells, signatures: { count: signatures.size, signerCount } }
   })
   const columns = { [`Time ${formatTimeZone(nowMs)}`]: '', Price: 'number strong', 'Signed by': 'signed' }
-  patchChildren(getElement('lists'), [
-    createSection('rounds', 'Prices', createTable('rounds', columns, prices)),
-    createSection('nodes', 'Connections', createTable('nodes', { Node: 'hex', Address: 'state' }, nodes)),
-  ])
-  const summary = peers.length > 0 ? `Connected to ${formatCount(peers.length, 'node')}` : 'Not connected'
-  showText('summary', summary, { 'data-connection': peers.length > 0 ? 'live' : 'connecting' })
-  showNetworkInHeader({ simulated: isSimulatedNetwork(constants.network), role: trust.network.role })
-  showText('link-fault', validatePageLink(location.search, pairs) ?? '')
-  showPairs(pairs, pair)
-  showNewest(medians[0], state, decimals, nowMs)
-  showTrust(trust, now, constants)
+  return createSection('rounds', 'Prices', createTable('rounds', columns, rows))
 }
 
-/** @param of - Infinity in an open network */
-function formatSignatureCount(count: number, of: number): string {
-  return Number.isFinite(of) ? `${count} of ${of}` : String(count)
+/** In an open network, `signerCount` is Infinity and is omitted. */
+function formatSignatureCount(count: number, signerCount: number): string {
+  return Number.isFinite(signerCount) ? `${count} of ${signerCount}` : String(count)
 }
 
-function showNewest(newest: Attestation | undefined, state: PeerState, decimals: number, nowMs: number): void {
-  if (newest === undefined) {
+function drawConnectionTable(peers: readonly ConnectedPeer[]): HTMLElement {
+  const rows = peers.map(({ peerId, connection, addresses }): TableRow => {
+    const address = connection === 'relayed' ? 'relayed by another node' : formatHostAndPort(addresses[0] ?? '')
+    return { key: peerId, state: 'here', cells: [shortenPeerId(peerId), address] }
+  })
+  return createSection('nodes', 'Connections', createTable('nodes', { Node: 'hex', Address: 'state' }, rows))
+}
+
+/** Turns a multiaddr such as `/ip4/192.168.1.5/tcp/8080/ws` into `192.168.1.5:8080`. */
+function formatHostAndPort(multiaddr: string): string {
+  const [_empty, _hostProtocol, host = '', _transport, port = ''] = multiaddr.split('/')
+  return `${host}:${port}`
+}
+
+function showConnectionStatus(peerCount: number): void {
+  if (peerCount === 0) showText('summary', 'Not connected', { 'data-connection': 'connecting' })
+  else showText('summary', `Connected to ${formatCount(peerCount, 'node')}`, { 'data-connection': 'live' })
+}
+
+function showLatestPrice(latest: Attestation | undefined, state: PeerState, decimals: number, nowMs: number): void {
+  if (latest === undefined) {
     showPrice('none', { currency: '', amount: 'No price yet', age: '' })
     setText(getElement('proof'), '')
     return
   }
+
   const { constants, peers } = state
-  const { pair, round, price, observedAt } = newest.statement
-  const [currency, amount] = [getCurrencySymbol(pair), formatDisplayPrice(formatPrice(price), decimals)]
-  const isOld = nowMs - observedAt > getMaxPriceAgeMs(constants.at(round))
-  const signed = formatSignatureCount(newest.signatures.size, constants.signers.getSizeAt(round))
+  const { pair, round, price, observedAt } = latest.statement
+  const currency = getCurrencySymbol(pair)
+  const amount = formatDisplayPrice(formatPrice(price), decimals)
   const age = formatAge(nowMs - observedAt)
+  const isOld = nowMs - observedAt > getMaxPriceAgeMs(constants.at(round))
   if (!isOld) showPrice('current', { currency, amount, age })
   else if (peers.length > 0) showPrice('old', { currency, amount, age: `${age}, too old to use` })
   else showPrice('lost', { currency, amount, age: `Offline. This was the price ${age}` })
-  setText(getElement('proof'), `${isOld ? '' : '✓ '}Signed by ${signed}, verified in your browser`)
+
+  const checkMark = isOld ? '' : '✓ '
+  const signedBy = formatSignatureCount(latest.signatures.size, constants.signers.getSizeAt(round))
+  setText(getElement('proof'), `${checkMark}Signed by ${signedBy}, verified in your browser`)
   document.title = `${currency}${amount} · ${pair}`
-  if (round > announcedRound) announce(`New price: ${pair} ${amount}`)
-  announcedRound = Math.max(announcedRound, round)
+
+  if (round > lastAnnouncedRound) {
+    announce(`New price: ${pair} ${amount}`)
+    lastAnnouncedRound = round
+  }
 }
 
-/** Who signs, the quorum, and where the page has this from. */
-function showTrust({ from, sinceMs, pin }: PinnedNetwork, now: Round, constants: ConstantsByRound): void {
-  const { network, signers, minimumSigners } = constants.at(now)
-  const lines = formatSignerList(constants, now)
-  const since = new Date(sinceMs).toLocaleDateString('en-GB', { dateStyle: 'long' })
-  const rule = signers.open
-    ? `The network ${network} is open. A price needs ${formatCount(minimumSigners, 'signature')} from any key, so it proves nothing.`
-    : `A price needs signatures from ${minimumSigners} of the ${formatCount(lines.length, 'signer')} in the network ${network}.`
-  const origin =
-    from === 'link'
-      ? `The fingerprint in the link that you opened on ${since} identifies these signers.`
-      : `This node reported the signers on your first visit, on ${since}. To confirm them, open a link or QR code from a node that you trust.`
-  setAttributes(getElement('trust'), { hidden: false, 'data-from': from })
-  setText(getElement('trust-text'), `${rule} ${origin}`)
-  setText(getElement('signers-title'), signers.open ? 'Details' : `Show ${formatCount(lines.length, 'signer')}`)
-  setText(getElement('pin'), pin)
-  patchChildren(getElement('signers'), ...lines.map((line) => el('li', {}, line)))
+/** Shows whose signatures the page accepts, how many a price needs, and where that information came from. */
+function showTrust(pinnedNetwork: PinnedNetwork, currentRound: Round, constants: ConstantsByRound): void {
+  const settings = constants.at(currentRound)
+  const signers = formatSignerList(constants, currentRound)
+  const detailsTitle = settings.signers.open ? 'Details' : `Show ${formatCount(signers.length, 'signer')}`
+
+  setAttributes(getElement('trust'), { hidden: false, 'data-from': pinnedNetwork.from })
+  setText(getElement('trust-text'), `${describeQuorum(settings, signers.length)} ${describeTrustOrigin(pinnedNetwork)}`)
+  setText(getElement('signers-title'), detailsTitle)
+  setText(getElement('pin'), pinnedNetwork.pin)
+  patchChildren(getElement('signers'), ...signers.map((signer) => el('li', {}, signer)))
 }
 
-/** `192.168.1.5:8080` of a multiaddr. */
-function formatHostAndPort(address: string): string {
-  const [, , host = '', , port = ''] = address.split('/')
-  return `${host}:${port}`
+function describeQuorum({ network, signers, minimumSigners }: NetworkConstants, signerCount: number): string {
+  if (signers.open) {
+    return `The network ${network} is open. A price needs ${formatCount(minimumSigners, 'signature')} from any key, so it proves nothing.`
+  }
+  return `A price needs signatures from ${minimumSigners} of the ${formatCount(signerCount, 'signer')} in the network ${network}.`
+}
+
+function describeTrustOrigin({ from, sinceMs }: PinnedNetwork): string {
+  const date = new Date(sinceMs).toLocaleDateString('en-GB', { dateStyle: 'long' })
+  if (from === 'link') return `The fingerprint in the link that you opened on ${date} identifies these signers.`
+  return `This node reported the signers on your first visit, on ${date}. To confirm them, open a link or QR code from a node that you trust.`
 }

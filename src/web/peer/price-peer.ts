@@ -1,85 +1,76 @@
-import { webSockets } from '@libp2p/websockets'
 import { generateKeyPair } from '@libp2p/crypto/keys'
+import { webSockets } from '@libp2p/websockets'
 import { Engine, type EngineEvent } from '../../core/consensus/engine.ts'
 import type { PriceRow } from '../../core/consensus/price-rows.ts'
 import { createEngineRules } from '../../core/consensus/statement-state.ts'
+import { Inbox } from '../../core/gossip/inbox.ts'
+import { PeerScores } from '../../core/gossip/peer-scores.ts'
+import { createPriceValidator } from '../../core/gossip/price-validator.ts'
+import { SignatureVerifier, TimeBudget } from '../../core/gossip/signature-verifier.ts'
+import { getTopicNames } from '../../core/gossip/topics.ts'
+import { getTrafficLimits } from '../../core/gossip/traffic-limits.ts'
 import { createTimeSlice } from '../../lib/async.ts'
 import { systemClock as clock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { noopMetrics } from '../../lib/measurements.ts'
+import { MEMBERS_PROTOCOL, decodeUnverifiedVersions, encodeMembersMessage } from '../../members/members-message.ts'
 import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
 import { createTopic } from '../../p2p/gossip-topic.ts'
 import { createHost } from '../../p2p/host.ts'
-import { Inbox } from '../../core/gossip/inbox.ts'
-import type { PeerAddresses, SavedPeers } from '../../p2p/known-peers.ts'
 import { PeerManager } from '../../p2p/peer-manager.ts'
-import { PeerScores } from '../../core/gossip/peer-scores.ts'
-import { createPriceValidator } from '../../core/gossip/price-validator.ts'
-import { SignatureVerifier, TimeBudget } from '../../core/gossip/signature-verifier.ts'
 import { HistorySync } from '../../p2p/sync/history-sync.ts'
 import { PeerSync } from '../../p2p/sync/peer-sync.ts'
 import { createRequestStreams } from '../../p2p/sync/request-streams.ts'
-import { getTopicNames } from '../../core/gossip/topics.ts'
-import { getTrafficLimits } from '../../core/gossip/traffic-limits.ts'
 import { createRelayTransport } from '../../p2p/transports.ts'
-import { MEMBERS_PROTOCOL, encodeMembersMessage, decodeUnverifiedVersions } from '../../members/members-message.ts'
 import { getConstantsAtTime } from '../../protocol/network.ts'
 import { nobleSecp256k1 as curve } from '../../protocol/noble-secp256k1.ts'
 import { BROWSER_AGENT } from '../../version.ts'
 import type { PriceStore } from './price-store.ts'
+import { browserSavedPeers } from './saved-peers.ts'
 import type { TrustedNetwork } from './trusted-network.ts'
 
-/** Nodes to be connected to beside that of the page, so that one of them can disappear. */
+/** The peer connects to several nodes, so that it keeps receiving prices if one of them goes down. */
 const TARGET_PEERS = 3
 const SYNC_INTERVAL_MS = 60_000
-/** Time for verifying history, which a phone has less of. */
-const HISTORY_TIME = { burstMs: 200, share: 0.3 }
+/** Limits the CPU time for verifying past prices, which is scarce on a phone. `share` is a fraction of the elapsed time. */
+const HISTORY_TIME_BUDGET = { burstMs: 200, share: 0.3 }
 
-const STORED = 'gossip-price-peers'
-/** Nodes that the page can return to when its own is gone. */
-const LIMIT = 64
-
-function load(): readonly PeerAddresses[] {
-  return JSON.parse(localStorage.getItem(STORED) ?? '[]') as readonly PeerAddresses[]
+/** A page has no log. Errors go to the browser's console, and everything else is dropped. */
+const logger: Logger = {
+  debug: () => undefined,
+  info: () => undefined,
+  warn: () => undefined,
+  error: (message, { error } = {}) => reportError(new Error(message, { cause: error })),
+  child: () => logger,
 }
 
-function change(peerId: string, added: readonly PeerAddresses[]): void {
-  const others = load().filter((peer) => peer.peerId !== peerId)
-  localStorage.setItem(STORED, JSON.stringify([...added, ...others].slice(0, LIMIT)))
-}
+const components = { clock, counters: noopMetrics.counters, logger, random: Math.random }
 
-/** The nodes that this browser was connected to. */
-const peersInBrowser: SavedPeers = {
-  load,
-  save: (peer) => change(peer.peerId, [peer]),
-  delete: (peerId) => change(peerId, []),
-}
+type PeerHost = Awaited<ReturnType<typeof createHost>>
 
 interface PricePeerOptions {
   readonly network: TrustedNetwork
   readonly store: PriceStore
   /** The multiaddr of the node that serves the page. */
-  readonly address: string
-  /** 32 bytes; undefined in a network that everybody can join. */
+  readonly bootstrapAddress: string
+  /** The 32-byte key of a private network, or undefined if anyone may connect. */
   readonly networkKey: Uint8Array | undefined
-  /** How far back prices are fetched, milliseconds. */
+  /** How far back the peer fetches prices that it has missed. */
   readonly historyMs: number
-  /** Called when peers have connected or disconnected. */
-  readonly onPeers: (peers: readonly ConnectedPeer[]) => void
-  /** Called when the network has new versions. */
-  readonly onVersions: () => void
+  readonly onPeersChanged: (peers: readonly ConnectedPeer[]) => void
+  /** Called after `network` has accepted new versions from a peer. */
+  readonly onNewVersions: () => void
 }
 
 /**
- * Joins the network, collects quorums and writes them to the store, for as long as the page is open. It does with prices
- * what a node does, but for signing.
+ * Joins the network, and writes every statement that reaches a quorum to the store. The peer uses the same components as a node
+ * to validate and collect signatures, but it never signs. It runs until the page is closed.
  */
 export async function startPricePeer(options: PricePeerOptions): Promise<void> {
-  const { network, store, onPeers } = options
+  const { network, store } = options
   const { constants } = network
-  const { counters } = noopMetrics
-  const components = { clock, counters, logger, random: Math.random }
 
+  // Create the libp2p host.
   const scores = new PeerScores(
     {
       ...components,
@@ -90,97 +81,112 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
     },
     () => getTrafficLimits(getConstantsAtTime(constants, clock.now().wallMs)),
   )
-  const name = getTopicNames(constants.network).prices
+  const topicName = getTopicNames(constants.network).prices
   const host = await createHost(components, {
     privateKey: await generateKeyPair('Ed25519'),
     listen: [],
     agentVersion: BROWSER_AGENT,
     networkKey: options.networkKey,
     access: scores,
-    gossipsub: { topics: [name] },
+    gossipsub: { topics: [topicName] },
     clientTransports: [webSockets(), createRelayTransport()],
   })
   const { connectedPeers } = host.services
-  const showPeers = (): void => onPeers(connectedPeers.peers())
-  connectedPeers.watch(showPeers)
-  host.addEventListener('peer:identify', showPeers)
+  const reportPeers = (): void => options.onPeersChanged(connectedPeers.peers())
+  connectedPeers.watch(reportPeers)
+  host.addEventListener('peer:identify', reportPeers)
 
+  // Validate gossip, and pass it to the consensus engine.
   const engine = new Engine(createEngineRules(constants))
-  let cancelTick: (() => void) | undefined
-  const handle = (event: EngineEvent): void => {
-    for (const effect of engine.handle(event, clock.now())) {
-      // What has a quorum is shown at once, and written again when it has grown.
-      if (effect.kind === 'keep') void store.write([effect.row])
-      if (effect.kind === 'commit') void commit(effect.row)
-    }
-    const delayMs = engine.getNextTickDelayMs(clock.now())
-    cancelTick?.()
-    cancelTick = delayMs === undefined ? undefined : clock.after(delayMs, () => handle({ kind: 'tick' }))
-  }
-  const commit = async (row: PriceRow): Promise<void> => {
-    for (const [id, outcome] of await store.write([row])) handle({ kind: 'outcome', id, outcome })
-  }
-
+  const handleEvent = createEngineDriver(engine, store)
   const yieldToEventLoop = createTimeSlice(clock, () => clock.sleep(0))
   const verifier = new SignatureVerifier({ curve, yieldToEventLoop })
+  const topic = createTopic({ ...components, host }, topicName)
+  const validator = createPriceValidator(
+    {
+      clock,
+      verifier,
+      pool: engine.pool,
+      getPeerSigners: () => [],
+      deliver(attestations) {
+        for (const attestation of attestations) handleEvent({ kind: 'received', attestation, reemit: false })
+      },
+    },
+    constants,
+  )
   const inbox = new Inbox(
     { ...components, scores, incompatiblePeers: { recordValidation: () => undefined } },
-    {
-      topic: createTopic({ ...components, host }, name),
-      label: 'prices',
-      validator: createPriceValidator(
-        {
-          clock,
-          verifier,
-          pool: engine.pool,
-          getPeerSigners: () => [],
-          deliver(attestations) {
-            for (const attestation of attestations) handle({ kind: 'received', attestation, reemit: false })
-          },
-        },
-        constants,
-      ),
-    },
+    { topic, label: 'prices', validator },
   )
 
-  const budget = new TimeBudget({ clock }, HISTORY_TIME)
-  const history = { ...components, constants, verifier, budget, history: store, table: store }
+  // Catch up on the statements that the peer has missed.
+  const budget = new TimeBudget({ clock }, HISTORY_TIME_BUDGET)
+  const historyComponents = { ...components, constants, verifier, budget, history: store, table: store }
   const sync = new PeerSync(
     {
       ...components,
       constants,
       streams: createRequestStreams({ ...components, host }),
-      penalize: (peerId, fault) => scores.penalize(peerId, fault),
+      penalize: (peerId, violation) => scores.penalize(peerId, violation),
       pending: engine.pool,
       receive: (data, peerId) => inbox.receive(data, peerId),
       isBanned: (peerId) => scores.isBanned(peerId),
-      // In an open network anybody can create a false history.
-      history: constants.signers.open ? undefined : new HistorySync(history, options.historyMs),
+      // History is not synchronized in an open network, because anyone could forge it.
+      history: constants.signers.open ? undefined : new HistorySync(historyComponents, options.historyMs),
     },
     { intervalMs: SYNC_INTERVAL_MS },
   )
 
-  // Nodes send changes of the members. Relays only serve peers with a protocol of this network, such as this one.
-  createRequestStreams({ ...components, host }, MEMBERS_PROTOCOL).serve(async (message) => {
-    if (network.update(decodeUnverifiedVersions(message, constants.network))) options.onVersions()
-    const newest = network.newestVersionId ?? null
-    const pending = { changes: [], approvals: [], proposed: [] }
-    return encodeMembersMessage({ network: constants.network, newest, versions: [], pending, requests: [] })
-  })
-
+  serveMembersProtocol(host, network, options.onNewVersions)
   inbox.start()
   sync.start()
-  new PeerManager(
-    { ...components, host, savedPeers: peersInBrowser },
-    { bootstrapAddresses: [options.address], getGoal: () => ({ targetPeers: TARGET_PEERS, requiredPeers: [] }) },
-  ).start()
+  const peerManager = new PeerManager(
+    { ...components, host, savedPeers: browserSavedPeers },
+    {
+      bootstrapAddresses: [options.bootstrapAddress],
+      getGoal: () => ({ targetPeers: TARGET_PEERS, requiredPeers: [] }),
+    },
+  )
+  peerManager.start()
 }
 
-/** Only what is to be reported is of interest in a page. */
-const logger: Logger = {
-  debug: () => undefined,
-  info: () => undefined,
-  warn: () => undefined,
-  error: (message, { error } = {}) => reportError(new Error(message, { cause: error })),
-  child: () => logger,
+/** Returns a function that passes an event to the consensus engine, carries out its effects, and schedules its next tick. */
+function createEngineDriver(engine: Engine, store: PriceStore): (event: EngineEvent) => void {
+  let cancelTick: (() => void) | undefined
+
+  function handleEvent(event: EngineEvent): void {
+    for (const effect of engine.handle(event, clock.now())) {
+      // A statement is displayed as soon as it has a quorum, and is written again whenever it gains signatures.
+      if (effect.kind === 'keep') void store.write([effect.row])
+      if (effect.kind === 'commit') void commit(effect.row)
+    }
+
+    const delayMs = engine.getNextTickDelayMs(clock.now())
+    cancelTick?.()
+    cancelTick = delayMs === undefined ? undefined : clock.after(delayMs, () => handleEvent({ kind: 'tick' }))
+  }
+
+  async function commit(row: PriceRow): Promise<void> {
+    const outcomes = await store.write([row])
+    for (const [id, outcome] of outcomes) handleEvent({ kind: 'outcome', id, outcome })
+  }
+
+  return handleEvent
+}
+
+/**
+ * Accepts new network versions from nodes. Supporting this protocol also lets the peer use relays, which serve only peers that
+ * support one of the network's protocols.
+ */
+function serveMembersProtocol(host: PeerHost, network: TrustedNetwork, onNewVersions: () => void): void {
+  const networkName = network.constants.network
+  createRequestStreams({ ...components, host }, MEMBERS_PROTOCOL).serve(async (message) => {
+    const hasNewVersions = network.update(decodeUnverifiedVersions(message, networkName))
+    if (hasNewVersions) onNewVersions()
+
+    // The peer is not a member, so it reports only which version it has.
+    const newest = network.newestVersionId ?? null
+    const pending = { changes: [], approvals: [], proposed: [] }
+    return encodeMembersMessage({ network: networkName, newest, versions: [], pending, requests: [] })
+  })
 }

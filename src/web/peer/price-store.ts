@@ -1,43 +1,52 @@
 import { sha256 } from '@noble/hashes/sha2.js'
 import type { PriceRow, PriceTable, WriteOutcome } from '../../core/consensus/price-rows.ts'
-import { selectMedianStatement } from '../../protocol/median-statement.ts'
 import { fromHex, toHex } from '../../protocol/hex.ts'
 import {
-  type UtcDay,
-  type UtcDayHash,
   type HistoryLeaf,
   type HistoryRange,
   type PriceHistory,
+  type UtcDay,
+  type UtcDayHash,
   getUtcDay,
   getUtcDayStartMs,
 } from '../../protocol/history.ts'
+import { selectMedianStatement } from '../../protocol/median-statement.ts'
 import { type Attestation, type StatementId, getSlotKey } from '../../protocol/statement.ts'
 import type { PeerDatabase } from './database.ts'
 
-/** Statements with a quorum, in memory, and their history. */
+/** Holds statements that have reached a quorum in memory, and hashes them by day so that peers can compare their histories. */
 export class StatementHistory implements PriceHistory {
   readonly #rows = new Map<StatementId, Attestation>()
-  /** The statements of each slot, the first one first. */
+  /** The ids of the statements in each slot, in order of arrival. An honest proposer has only one statement per slot. */
   readonly #slots = new Map<string, Set<StatementId>>()
 
   get all(): readonly Attestation[] {
     return [...this.#rows.values()]
   }
 
-  /** Of several statements in a slot, nobody can rely on any. */
+  /** Whether a statement's slot has more than one statement, in which case none of them counts. */
   isDisputed({ statement }: Attestation): boolean {
     return (this.#slots.get(getSlotKey(statement))?.size ?? 0) > 1
   }
 
-  /** Adds a statement, or replaces its signatures. @returns as for a row of a table */
+  /**
+   * Adds a statement, or replaces its signatures if it is already present.
+   *
+   * @returns the same outcome that writing the statement to a node's table would have
+   */
   add(attestation: Attestation): 'written' | 'present' | 'slot-taken' {
     const { id, statement } = attestation
-    const isPresent = this.#rows.has(id)
+    const wasPresent = this.#rows.has(id)
     this.#rows.set(id, attestation)
-    const slot = this.#slots.get(getSlotKey(statement)) ?? new Set()
-    this.#slots.set(getSlotKey(statement), slot.add(id))
-    const [holder] = slot
-    return holder !== id ? 'slot-taken' : isPresent ? 'present' : 'written'
+
+    const slotKey = getSlotKey(statement)
+    const idsInSlot = this.#slots.get(slotKey) ?? new Set()
+    idsInSlot.add(id)
+    this.#slots.set(slotKey, idsInSlot)
+
+    const [firstId] = idsInSlot
+    if (firstId !== id) return 'slot-taken'
+    return wasPresent ? 'present' : 'written'
   }
 
   remove({ id, statement }: Attestation): void {
@@ -50,15 +59,8 @@ export class StatementHistory implements PriceHistory {
   }
 
   getCachedDays(range: HistoryRange): readonly UtcDayHash[] {
-    const days = Map.groupBy(this.#within(range), ({ statement }) => getUtcDay(statement.observedAt))
-    return [...days]
-      .toSorted(([a], [b]) => a - b)
-      .map(([day, rows]) => {
-        const hash = sha256.create()
-        for (const { id, disputed } of this.#leavesOf(rows))
-          hash.update(fromHex(id)).update(Uint8Array.of(Number(disputed)))
-        return { day, hash: toHex(hash.digest()), leaves: rows.length }
-      })
+    const rowsByDay = Map.groupBy(this.#selectRows(range), ({ statement }) => getUtcDay(statement.observedAt))
+    return [...rowsByDay].toSorted(([a], [b]) => a - b).map(([day, rows]) => this.#hashDay(day, rows))
   }
 
   async readLeaves(
@@ -66,30 +68,38 @@ export class StatementHistory implements PriceHistory {
     range: HistoryRange,
     { after, limit }: { readonly after?: StatementId | undefined; readonly limit: number },
   ): Promise<readonly HistoryLeaf[]> {
-    const rows = this.#within(range).filter(({ statement }) => getUtcDay(statement.observedAt) === day)
-    return this.#leavesOf(rows)
-      .filter(({ id }) => after === undefined || id > after)
-      .slice(0, limit)
+    const rows = this.#selectRows(range).filter(({ statement }) => getUtcDay(statement.observedAt) === day)
+    const remainingLeaves = this.#toSortedLeaves(rows).filter(({ id }) => after === undefined || id > after)
+    return remainingLeaves.slice(0, limit)
   }
 
   async readAttestations(ids: readonly StatementId[]): Promise<readonly Attestation[]> {
     return ids.flatMap((id) => this.#rows.get(id) ?? [])
   }
 
-  #within({ fromDay, untilMs }: HistoryRange): readonly Attestation[] {
-    return this.all.filter(
-      ({ statement: { observedAt } }) => observedAt >= getUtcDayStartMs(fromDay) && observedAt < untilMs,
-    )
+  #selectRows({ fromDay, untilMs }: HistoryRange): readonly Attestation[] {
+    const fromMs = getUtcDayStartMs(fromDay)
+    return this.all.filter(({ statement }) => statement.observedAt >= fromMs && statement.observedAt < untilMs)
   }
 
-  #leavesOf(rows: readonly Attestation[]): readonly HistoryLeaf[] {
+  /** Computes the same hash as a node does for its table: SHA-256 over each statement's id and a byte that marks it as disputed. */
+  #hashDay(day: UtcDay, rows: readonly Attestation[]): UtcDayHash {
+    const hash = sha256.create()
+    for (const { id, disputed } of this.#toSortedLeaves(rows)) {
+      hash.update(fromHex(id))
+      hash.update(Uint8Array.of(Number(disputed)))
+    }
+    return { day, hash: toHex(hash.digest()), leaves: rows.length }
+  }
+
+  #toSortedLeaves(rows: readonly Attestation[]): readonly HistoryLeaf[] {
     return rows
       .map((row) => ({ id: row.id, disputed: this.isDisputed(row) }))
       .toSorted((a, b) => (a.id < b.id ? -1 : 1))
   }
 }
 
-/** Statements with a quorum, in memory and in the database of the browser. Peers compare them as they do the tables of nodes. */
+/** The browser peer's equivalent of a node's `prices` table. It keeps its statements in memory and persists them in IndexedDB. */
 export class PriceStore extends StatementHistory implements Pick<PriceTable, 'write'> {
   readonly #database: PeerDatabase
   readonly #onChange: () => void
@@ -106,31 +116,29 @@ export class PriceStore extends StatementHistory implements Pick<PriceTable, 'wr
     return store
   }
 
-  /** The statements with the prices of the newest rounds of a pair, newest first. */
+  /** Returns the median statement of each of a pair's newest rounds, newest first. */
   getLatestRoundPrices(pair: string, limit: number): readonly Attestation[] {
-    const rounds = Map.groupBy(
-      this.all.filter((row) => row.statement.pair === pair && !this.isDisputed(row)),
-      ({ statement }) => statement.round,
-    )
-    return [...rounds]
-      .toSorted(([a], [b]) => b - a)
-      .slice(0, limit)
-      .flatMap(([, rows]) => selectMedianStatement(rows) ?? [])
+    const undisputedRows = this.all.filter((row) => row.statement.pair === pair && !this.isDisputed(row))
+    const rowsByRound = Map.groupBy(undisputedRows, ({ statement }) => statement.round)
+    const newestRounds = [...rowsByRound].toSorted(([a], [b]) => b - a).slice(0, limit)
+    return newestRounds.flatMap(([, rows]) => selectMedianStatement(rows) ?? [])
   }
 
-  /** Never fails: without the database of the browser, prices last until the page is closed. */
+  /** Stores rows. This never fails: if IndexedDB is unavailable, the rows stay in memory until the page is closed. */
   async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteOutcome>> {
     const attestations = rows.map(({ attestation }) => attestation)
-    const outcomes = new Map(attestations.map((attestation) => [attestation.id, { kind: this.add(attestation) }]))
+    const outcomes = new Map<StatementId, WriteOutcome>()
+    for (const attestation of attestations) outcomes.set(attestation.id, { kind: this.add(attestation) })
     this.#onChange()
+
     await this.#database.updatePrices({ put: attestations }).catch((error: unknown) => reportError(error))
     return outcomes
   }
 
-  /** Deletes what was observed before `timeMs`. */
+  /** Deletes the statements that were observed before `timeMs`. */
   async deleteBefore(timeMs: number): Promise<void> {
-    const old = this.all.filter(({ statement }) => statement.observedAt < timeMs)
-    for (const attestation of old) this.remove(attestation)
-    await this.#database.updatePrices({ remove: old.map(({ id }) => id) })
+    const expired = this.all.filter(({ statement }) => statement.observedAt < timeMs)
+    for (const attestation of expired) this.remove(attestation)
+    await this.#database.updatePrices({ remove: expired.map(({ id }) => id) })
   }
 }

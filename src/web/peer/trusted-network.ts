@@ -1,59 +1,67 @@
-import { isErr } from '../../lib/result.ts'
+import { type Err, isErr } from '../../lib/result.ts'
 import type { Hex } from '../../protocol/hex.ts'
-import { type ConstantsByRound, type NetworkConstants, toAgreedConstants } from '../../protocol/network.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
-import { nobleSecp256k1 } from '../../protocol/noble-secp256k1.ts'
 import { buildConfiguredChain, buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
-import { parseReportedSigners } from '../../protocol/signer-set.ts'
-import type { Round } from '../../protocol/statement.ts'
-import { computeConstantsDigest } from '../../protocol/typed-data.ts'
 import {
   type VersionChain,
   createConstantsByRound,
   selectPreferredChain,
 } from '../../protocol/members/version-chain.ts'
 import { type SignedVersionJson, toSignedVersionJson } from '../../protocol/members/version-json.ts'
+import { type ConstantsByRound, type NetworkConstants, toAgreedConstants } from '../../protocol/network.ts'
+import { nobleSecp256k1 } from '../../protocol/noble-secp256k1.ts'
+import { parseReportedSigners } from '../../protocol/signer-set.ts'
+import type { Round } from '../../protocol/statement.ts'
+import { computeConstantsDigest } from '../../protocol/typed-data.ts'
 import type { Network } from '../dashboard/state/api-types.ts'
 import { shortenHex } from '../dashboard/ui/format.ts'
 
-/** The network that the user trusts, as it is stored in the browser. */
+/** The network that the user trusts. This object is stored in IndexedDB, so its fields must not be renamed. */
 export interface PinnedNetwork {
-  /** The hash of a signed version of the network or, where variables configure it, of its constants. */
+  /** The fingerprint: the hash of a signed network version, or of the settings of a statically configured network. */
   readonly pin: Hex
-  /** Who named the hash: a link, as in a QR code, or the node at the first visit. */
+  /** Where the fingerprint came from: a link or QR code, or the node on the first visit. */
   readonly from: 'link' | 'node'
+  /** When the fingerprint was accepted. */
   readonly sinceMs: number
-  /** As the node described it. What counts in it follows from the hash. */
+  /** The node's description of the network. Its settings are used only if they match the fingerprint. */
   readonly network: Network
   readonly versions: readonly SignedVersionJson[]
 }
 
-/** Signers, quorum and other constants of a network, as far as they follow from a trusted hash. */
+/** Provides a network's signers, quorum and other settings, using only data that can be verified against a trusted fingerprint. */
 export class TrustedNetwork {
   readonly constants: ConstantsByRound
-  readonly #pin: Hex
-  /** Undefined when the hash is that of a version. */
-  readonly #configured: NetworkConstants | undefined
-  #chain: VersionChain = []
-  /** Which versions contradict each other, with what to do. Those that were verified first count. */
-  contradiction: string | undefined
+  /**
+   * Set once the page has seen signed versions that conflict with each other. The message describes the conflict and what to do
+   * about it. The versions that were verified first stay in effect.
+   */
+  versionConflict: string | undefined
 
-  /** @throws {Error} when the description does not have the trusted hash */
+  readonly #pin: Hex
+  /** The settings of a statically configured network. Undefined if the fingerprint belongs to a signed version. */
+  readonly #staticConstants: NetworkConstants | undefined
+  #chain: VersionChain = []
+
+  /** @throws {Error} if neither the settings nor the versions match the fingerprint, or if the versions conflict */
   constructor({ pin, network, versions }: Pick<PinnedNetwork, 'pin' | 'network' | 'versions'>) {
     this.#pin = pin
-    const constants = toNetworkConstants(network)
-    this.#configured = constants && computeConstantsDigest(toAgreedConstants(constants)) === pin ? constants : undefined
-    const fault = this.#take(versions)
-    if (this.contradiction !== undefined) throw new Error(`This node cannot be trusted: ${this.contradiction}`)
-    if (fault !== undefined && this.#configured === undefined) {
+    const reported = toNetworkConstants(network)
+    const matchesPin = reported !== undefined && computeConstantsDigest(toAgreedConstants(reported)) === pin
+    this.#staticConstants = matchesPin ? reported : undefined
+
+    const rejection = this.#addVersions(versions)
+    if (this.versionConflict !== undefined) throw new Error(`This node cannot be trusted: ${this.versionConflict}`)
+    if (rejection !== undefined && !matchesPin) {
       throw new Error(
-        `This node's network does not match the fingerprint ${shortenHex(pin)} (${fault}). ` +
+        `This node's network does not match the fingerprint ${shortenHex(pin)} (${rejection.error}). ` +
           'Check that you opened the complete link, or ask its sender for a new one',
       )
     }
-    this.constants = createConstantsByRound({ chain: () => this.#chain, configured: this.#configured })
+    this.constants = createConstantsByRound({ chain: () => this.#chain, configured: this.#staticConstants })
   }
 
+  /** The versions that have been verified. */
   get versions(): readonly SignedVersionJson[] {
     return this.#chain.map(toSignedVersionJson)
   }
@@ -62,42 +70,57 @@ export class TrustedNetwork {
     return this.#chain.at(-1)?.id
   }
 
-  /** Takes versions that follow from the trusted ones; others are ignored. @returns whether there was a new one */
+  /**
+   * Accepts the versions that follow from the trusted ones, and ignores all others.
+   *
+   * @returns whether any new version was accepted
+   */
   update(versions: readonly SignedVersionJson[]): boolean {
-    const before = this.#chain
-    this.#take(versions)
-    return this.#chain !== before
+    const previousChain = this.#chain
+    this.#addVersions(versions)
+    return this.#chain !== previousChain
   }
 
-  #take(versions: readonly SignedVersionJson[]): string | undefined {
-    let chain = this.#follow(versions, [])
+  #addVersions(versions: readonly SignedVersionJson[]): Err | undefined {
+    // The first attempt gives no versions precedence, so that it detects conflicts.
+    let chain = this.#buildChain(versions, [])
     if (isErr(chain) && chain.rivals !== undefined) {
-      this.contradiction = chain.error
-      if (this.#chain.length > 0) chain = this.#follow(versions, this.#chain)
+      this.versionConflict = chain.error
+      if (this.#chain.length > 0) chain = this.#buildChain(versions, this.#chain)
     }
-    if (isErr(chain)) return chain.error
+    if (isErr(chain)) return chain
+
     this.#chain = selectPreferredChain(this.#chain, chain) ?? this.#chain
     return undefined
   }
 
-  #follow(versions: readonly SignedVersionJson[], known: VersionChain): ReturnType<typeof buildPinnedChain> {
-    const all = [...this.versions, ...versions]
-    return this.#configured === undefined
-      ? buildPinnedChain(nobleSecp256k1, all, this.#pin as VersionId, known)
-      : buildConfiguredChain(nobleSecp256k1, all, this.#configured, known)
+  /** Builds a chain from the verified and the new versions. Versions that conflict with `knownChain` are ignored. */
+  #buildChain(
+    newVersions: readonly SignedVersionJson[],
+    knownChain: VersionChain,
+  ): ReturnType<typeof buildPinnedChain> {
+    const versions = [...this.versions, ...newVersions]
+    if (this.#staticConstants !== undefined) {
+      return buildConfiguredChain(nobleSecp256k1, versions, this.#staticConstants, knownChain)
+    }
+    return buildPinnedChain(nobleSecp256k1, versions, this.#pin as VersionId, knownChain)
   }
 }
 
-/** Who may sign in a round, with their names: not those who have left, or begin later. */
+/** Lists the address and name of everyone who may sign in a round. Former and future signers are not included. */
 export function formatSignerList(constants: ConstantsByRound, round: Round): readonly string[] {
-  return constants.signers
-    .getSignersAt(round)
-    .map((signer) => [signer, constants.getSignerName(signer)].filter(Boolean).join(' '))
+  return constants.signers.getSignersAt(round).map((address) => {
+    const name = constants.getSignerName(address)
+    return name ? `${address} ${name}` : address
+  })
 }
 
-/** @returns undefined for a bootstrap node that knows none */
+/** The API reports the maximum deviation in percent, while the protocol uses parts per billion. */
+const PARTS_PER_BILLION_PER_PERCENT = 10 ** 7
+
+/** Converts the API's description of a network. Returns undefined for a bootstrap node that doesn't know the settings. */
 function toNetworkConstants({ network, constants, signers }: Network): NetworkConstants | undefined {
   if (constants === null) return undefined
-  const maxDeviation = BigInt(Math.round(Number(constants.maxDeviationPercent) * 10 ** 7))
+  const maxDeviation = BigInt(Math.round(Number(constants.maxDeviationPercent) * PARTS_PER_BILLION_PER_PERCENT))
   return { ...constants, network, maxDeviation, signers: parseReportedSigners(signers) }
 }

@@ -6,15 +6,17 @@
 export function initDropZone(zone: HTMLElement, onFiles: (files: readonly File[]) => void): void {
   const input = zone.querySelector('input')
   if (input === null) throw new Error('the drop zone has no file input')
+
   const acceptFiles = (list: FileList | null | undefined): void => {
     const files = Array.from(list ?? [])
     if (files.length > 0) onFiles(files)
   }
   input.addEventListener('change', () => {
     acceptFiles(input.files)
-    // Otherwise the browser would ignore a file that is picked again after it was edited.
+    // Clear the input, or the browser would ignore a file that the user edits and then picks again.
     input.value = ''
   })
+
   // The whole page accepts drops. If a file missed the zone, the browser would leave the page and open the file instead.
   for (const type of ['dragover', 'dragleave', 'drop'] as const) {
     document.addEventListener(type, (event) => {

@@ -1,8 +1,8 @@
+/** Adds behavior to the header that all pages share. `src/api/pages/site-header.ts` renders its HTML. */
+
 import { SIMULATED_LABEL, type SitePage } from '../../api/pages/site-header.ts'
 
-/** The behavior of the header that `src/api/pages/site-header.ts` renders. */
-
-const THEME_KEY = 'gossip-price-theme'
+const THEME_STORAGE_KEY = 'gossip-price-theme'
 
 /** The fields of `/v1/network` that the header depends on. */
 export interface HeaderNetwork {
@@ -14,8 +14,9 @@ export interface HeaderNetwork {
 export function showNetworkInHeader({ simulated, role }: HeaderNetwork): void {
   document.querySelector('.site-header')?.classList.toggle('bootstrap', role === 'bootstrap')
   const badge = findInHeader('#simulated')
-  // The dashboard calls this on every render, so the badge is only touched when it changes.
-  if (badge.hidden === !simulated) return
+  // The dashboard calls this on every render, so leave the badge alone unless it has to change.
+  const isBadgeVisible = !badge.hidden
+  if (isBadgeVisible === simulated) return
   badge.hidden = !simulated
   badge.textContent = simulated ? SIMULATED_LABEL : ''
 }
@@ -37,25 +38,33 @@ export function initThemeButton(onTheme?: (isDark: boolean) => void): void {
   const button = findInHeader('#theme')
   const { dataset } = document.documentElement
   const systemPrefersDark = matchMedia('(prefers-color-scheme: dark)')
-  const isDark = (): boolean =>
-    dataset['theme'] === undefined ? systemPrefersDark.matches : dataset['theme'] === 'dark'
-  const updateButton = (): void => {
+
+  function isDark(): boolean {
+    const chosenTheme = dataset['theme']
+    return chosenTheme === undefined ? systemPrefersDark.matches : chosenTheme === 'dark'
+  }
+
+  function updateButton(): void {
     button.setAttribute('aria-pressed', String(isDark()))
     onTheme?.(isDark())
   }
-  button.addEventListener('click', () => {
+
+  function toggleTheme(): void {
     const theme = isDark() ? 'light' : 'dark'
     // Choosing the system's theme removes the override, so that the page follows the system again.
-    const isSystemTheme = (theme === 'dark') === systemPrefersDark.matches
-    if (isSystemTheme) delete dataset['theme']
+    const systemTheme = systemPrefersDark.matches ? 'dark' : 'light'
+    if (theme === systemTheme) delete dataset['theme']
     else dataset['theme'] = theme
+
     try {
-      localStorage.setItem(THEME_KEY, isSystemTheme ? 'auto' : theme)
+      localStorage.setItem(THEME_STORAGE_KEY, theme === systemTheme ? 'auto' : theme)
     } catch {
       // Storage is disabled, so the choice only lasts until the page is closed.
     }
     updateButton()
-  })
+  }
+
+  button.addEventListener('click', toggleTheme)
   systemPrefersDark.addEventListener('change', updateButton)
   updateButton()
 }

@@ -1,24 +1,27 @@
+/**
+ * The entry point of the payments page, the browser version of `gossip-price value`. The user chooses files, answers any
+ * questions about them, reviews the mapping (how each row is interpreted), and confirms. The files never leave the browser.
+ */
+
 import type { PinOptions, PriceOptions, SignerOptions } from '../../client/client.d.ts'
 import { toSentence } from '../../lib/text.ts'
+import { PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone } from '../../payments/cells/time-zones.ts'
+import { type NamedBytes, requireFileSizeLimit } from '../../payments/files/table-file.ts'
+import type { PaymentTable } from '../../payments/mapping/apply-mapping.ts'
 import { type MappingFile, formatMappingFile, parseMappingFile } from '../../payments/mapping/mapping-file.ts'
 import type { Mapping } from '../../payments/mapping/mapping.ts'
-import type { PaymentTable } from '../../payments/mapping/apply-mapping.ts'
 import { QuestionError } from '../../payments/mapping/questions.ts'
 import { createMappingFile } from '../../payments/read-files.ts'
-import { type NamedBytes, requireFileSizeLimit } from '../../payments/files/table-file.ts'
 import { type OpenedPayments, type ValueRequest, openPayments, valueFiles } from '../../payments/value-files.ts'
-import { PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone } from '../../payments/cells/time-zones.ts'
 import { createMomentsPage } from '../../receipts/write-file.ts'
 import { fetchJson } from '../dashboard/state/api-client.ts'
-import { type Content, getElement, el, toNodes } from '../dashboard/ui/dom.ts'
+import { type Content, el, getElement, toNodes } from '../dashboard/ui/dom.ts'
 import { initDropZone } from '../site/drop-zone.ts'
 import { type HeaderNetwork, initThemeButton, showNetworkInHeader } from '../site/header.ts'
 import { clearQuestions, readQuestionAnswers, replaceFlagsWithLabels, showQuestions } from './questions-view.ts'
 import { createReview } from './review-view.ts'
 
-/** The page that values payments: choose files, answer questions, review the mapping, and confirm. Files never leave the browser. */
-
-/** The part of `/v1/network` that the page needs. */
+/** The fields of `/v1/network` that the page needs. */
 interface NetworkResponse extends HeaderNetwork {
   readonly constants: { readonly pairs: readonly string[] } | null
   readonly client: SignerOptions | PinOptions | null
@@ -30,41 +33,56 @@ const review = getElement('review')
 const confirmButton = getElement('confirm', HTMLButtonElement)
 const result = getElement('result')
 const mappingInput = getElement('mapping-file', HTMLInputElement)
-/** The id of each setting is the name of an option of the command. */
+/** The fields under "Other settings". The id of each field is the name of the corresponding command-line option. */
 const settings = Array.from(
   form.querySelectorAll<HTMLInputElement | HTMLSelectElement>('.fields :is(input:not([type=file]), select)'),
 )
-const network = fetchJson<NetworkResponse>('/v1/network')
+/** These settings don't depend on a file's layout, so they are kept when the user chooses other files. */
+const FILE_INDEPENDENT_SETTINGS = new Set(['pair', 'currency'])
+const networkResponse = fetchJson<NetworkResponse>('/v1/network')
 
 let chosenFiles: readonly File[] = []
 let loadedMapping: MappingFile | undefined
-/** The mapping before and after each of the user's changes in the review. The last one is in effect. */
+/** The mappings before and after each of the user's changes in the review, for undo. The last one is in effect. */
 let mappingHistory: readonly MappingFile[] = []
-/** What the review shows. */
+/** The payments that the review shows. Undefined while there is no review that can be confirmed. */
 let reviewed: OpenedPayments | undefined
-/** Counts the user's actions, so that the outcome of an earlier one is never shown after a later one. */
-let latestAction = 0
+/** Identifies the user's latest action, so that the outcome of an earlier action is never shown after it. */
+let latestActionId = 0
+
+/** A function that displays the outcome of a step. */
+type ShowOutcome = () => void
 
 function showResult(state: 'good' | 'bad' | 'open', ...paragraphs: readonly Content[]): void {
   result.dataset['state'] = state
   result.replaceChildren(...paragraphs.map((content) => el('p', {}, content)))
 }
 
-/** Runs a step, and shows its questions or its error. The step returns a function that displays its outcome. */
-async function runStep(step: () => Promise<() => void>): Promise<void> {
-  const action = ++latestAction
+/** Runs an asynchronous step, and shows its outcome or its error unless the user has started another step in the meantime. */
+async function runStep(step: () => Promise<ShowOutcome>): Promise<void> {
+  const actionId = ++latestActionId
   confirmButton.disabled = true
-  const display = await step().catch((error: unknown) => () => showError(error))
-  if (action !== latestAction) return
+
+  let showOutcome: ShowOutcome
+  try {
+    showOutcome = await step()
+  } catch (error) {
+    showOutcome = () => showError(error)
+  }
+
+  if (actionId !== latestActionId) return
   confirmButton.disabled = false
-  display()
+  showOutcome()
 }
 
 function showError(error: unknown): void {
-  if (!(error instanceof QuestionError)) return showResult('bad', replaceFlagsWithLabels((error as Error).message))
-  result.replaceChildren()
-  hideReview()
-  showQuestions(error.questions)
+  if (error instanceof QuestionError) {
+    result.replaceChildren()
+    hideReview()
+    showQuestions(error.questions)
+  } else {
+    showResult('bad', replaceFlagsWithLabels((error as Error).message))
+  }
 }
 
 function hideReview(): void {
@@ -78,16 +96,27 @@ async function readFile(file: File): Promise<NamedBytes> {
   return { name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) }
 }
 
+/** Returns the settings that the user has filled in, by option name. */
+function readSettings(): Record<string, string> {
+  const values: Record<string, string> = {}
+  for (const { id, value } of settings) {
+    if (value.trim() !== '') values[id] = value.trim()
+  }
+  return values
+}
+
+/** Collects the user's answers, settings and mapping, along with the network's trusted signers. */
 async function createRequest(): Promise<ValueRequest> {
-  const filledSettings = settings.flatMap(({ id, value }) => (value.trim() === '' ? [] : [[id, value.trim()] as const]))
-  const answers = { ...readQuestionAnswers(form), ...Object.fromEntries(filledSettings) }
+  const answers = { ...readQuestionAnswers(form), ...readSettings() }
   const timezone = answers.timezone && parsePaymentTimeZone(answers.timezone)
   if (answers.timezone !== undefined && timezone === undefined) {
     throw new Error(`Cannot use the time zone "${answers.timezone}". It should be ${PAYMENT_TIME_ZONE_DESCRIPTION}.`)
   }
-  const { client: trust, constants } = await network
+
+  const { client: trust, constants } = await networkResponse
   if (trust === null) throw new Error("This node doesn't report who signs its prices.")
-  const [rates] = await Promise.all(Array.from(getElement('rates', HTMLInputElement).files ?? [], readFile))
+  const ratesFile = getElement('rates', HTMLInputElement).files?.[0]
+  const rates = ratesFile && (await readFile(ratesFile))
   return {
     answers: { ...answers, timezone },
     mappingFile: mappingHistory.at(-1) ?? loadedMapping,
@@ -102,33 +131,41 @@ async function createRequest(): Promise<ValueRequest> {
 async function readPayments(): Promise<void> {
   if (chosenFiles.length === 0) return
   const focusedKey = document.activeElement?.getAttribute('data-key')
-  // The old review stays visible to keep the page from jumping, but it can't be confirmed any more.
+  // The old review stays visible to keep the page from jumping, but it can't be confirmed anymore.
   reviewed = undefined
   result.replaceChildren()
+
   await runStep(async () => {
-    const opened = await Promise.all(chosenFiles.map(readFile))
-      .then(async (files) => openPayments(files, await createRequest()))
-      .catch((error: unknown) => {
-        hideReview()
-        throw error
-      })
-    return () => {
-      const wasHidden = review.hidden
-      reviewed = opened
-      getElement('review-tables').replaceChildren(...toNodes(createReview(opened.files, changeMapping)))
-      getElement('undo').hidden = mappingHistory.length < 2
-      review.hidden = false
-      continueButton.hidden = true
-      confirmButton.classList.add('primary')
-      if (wasHidden) getElement('review-title').focus()
-      else
-        Array.from(review.querySelectorAll('select'))
-          .find((select) => select.dataset['key'] === focusedKey)
-          ?.focus()
+    try {
+      const files = await Promise.all(chosenFiles.map(readFile))
+      const opened = await openPayments(files, await createRequest())
+      return () => showReview(opened, focusedKey)
+    } catch (error) {
+      hideReview()
+      throw error
     }
   })
 }
 
+/** `focusedKey` identifies the dropdown that had the focus in the previous review, and that should get it back. */
+function showReview(opened: OpenedPayments, focusedKey: string | null | undefined): void {
+  const wasHidden = review.hidden
+  reviewed = opened
+  getElement('review-tables').replaceChildren(...toNodes(createReview(opened.files, changeMapping)))
+  getElement('undo').hidden = mappingHistory.length < 2
+  review.hidden = false
+  continueButton.hidden = true
+  confirmButton.classList.add('primary')
+
+  if (wasHidden) {
+    getElement('review-title').focus()
+  } else {
+    const dropdowns = Array.from(review.querySelectorAll('select'))
+    dropdowns.find((dropdown) => dropdown.dataset['key'] === focusedKey)?.focus()
+  }
+}
+
+/** Applies a change from the review, and reads the files again with the new mapping. */
 function changeMapping(changedTable: PaymentTable, mapping: Mapping): void {
   if (reviewed === undefined) return
   const changedFiles = reviewed.files.map((file) => ({
@@ -136,7 +173,8 @@ function changeMapping(changedTable: PaymentTable, mapping: Mapping): void {
     tables: file.tables.map((table) => (table === changedTable ? { ...table, mapping } : table)),
   }))
   mappingHistory = [...mappingHistory.slice(0, -1), createMappingFile(reviewed.files), createMappingFile(changedFiles)]
-  // The answers are part of the mapping now. If they stayed, they would undo the change.
+
+  // The answers are now part of the mapping. If they stayed in the form, they would override the change.
   clearQuestions()
   getElement('types', HTMLInputElement).value = ''
   void readPayments()
@@ -147,54 +185,53 @@ function createDownloadLink(name: string, content: BlobPart, type: string): HTML
 }
 
 /** Inserts a suffix before a file name's extension, and optionally replaces the extension. */
-function addSuffix(name: string, suffix: string, extension?: string): string {
-  const [, stem = name, oldExtension = ''] = /^(.*)(\.[^.]*)$/.exec(name) ?? []
-  return `${stem}${suffix}${extension ?? oldExtension}`
+function addSuffix(name: string, suffix: string, newExtension?: string): string {
+  const { stem = name, extension = '' } = /^(?<stem>.*)(?<extension>\.[^.]*)$/.exec(name)?.groups ?? {}
+  return `${stem}${suffix}${newExtension ?? extension}`
 }
 
-/** Values the payments exactly as the review shows them. */
-async function valueReviewed(opened: OpenedPayments): Promise<() => void> {
+/** Values the payments exactly as the review shows them, and creates the files to download. */
+async function valueReviewedPayments(opened: OpenedPayments): Promise<ShowOutcome> {
   showResult('open', 'Fetching prices…')
   const request = await createRequest()
   const { valued, summary, contents } = await valueFiles(opened, request)
+
   const links = opened.files.map(({ name }, index) =>
     createDownloadLink(addSuffix(name, '-valued'), contents[index] as BlobPart, chosenFiles[index]?.type ?? ''),
   )
   if (valued.proof !== undefined) {
     const versions = await fetchJson<readonly unknown[]>('/v1/network/versions').catch(() => [])
-    const page = createMomentsPage(valued.proof, { nowMs: request.nowMs, versions })
-    links.push(createDownloadLink(addSuffix(opened.files[0]?.name ?? '', '-proof', '.html'), page, 'text/html'))
+    const proofPage = createMomentsPage(valued.proof, { nowMs: request.nowMs, versions })
+    links.push(createDownloadLink(addSuffix(opened.files[0]?.name ?? '', '-proof', '.html'), proofPage, 'text/html'))
   }
-  // The remedies are options of the command. On the page, the review offers them.
-  const refused = summary.refused.map((line) =>
-    el('span', { class: 'bad' }, toSentence(replaceFlagsWithLabels(line.replace(/\. Use --.*/, '')))),
-  )
+
+  const refusals = summary.refused.map(createRefusalMessage)
   return () => {
-    const state = refused.length === 0 ? 'good' : 'bad'
-    const warning =
-      refused.length === 0 ? [] : ['This total leaves out the following rows, which have no price:', ...refused]
+    const isComplete = refusals.length === 0
+    const warning = isComplete ? [] : ['This total leaves out the following rows, which have no price:', ...refusals]
     const details = [summary.proof, summary.counts, ...valued.notes].map(toSentence).join(' ')
-    showResult(state, el('strong', {}, summary.value), ...warning, details, el('span', { class: 'actions' }, links))
+    const total = el('strong', {}, summary.value)
+    showResult(isComplete ? 'good' : 'bad', total, ...warning, details, el('span', { class: 'actions' }, links))
     confirmButton.classList.remove('primary')
     result.scrollIntoView({ block: 'nearest' })
   }
 }
 
-/** Starts over with other files or another saved mapping. Answers and changes apply only to the files they were made for. */
+function createRefusalMessage(message: string): HTMLElement {
+  // Remove the advice about command-line options, because the review offers the same remedies.
+  const withoutAdvice = message.replace(/\. Use --.*/, '')
+  return el('span', { class: 'bad' }, toSentence(replaceFlagsWithLabels(withoutAdvice)))
+}
+
+/** Starts over with other files or another saved mapping. Earlier answers and changes are discarded, since they may not apply. */
 async function restart(files: readonly File[]): Promise<void> {
   const mappingFile = files.find(({ name }) => name.toLowerCase().endsWith('.json'))
-  const tables = files.filter((file) => file !== mappingFile)
-  if (tables.length > 0) {
-    const keptSettings =
-      chosenFiles.length === 0 ? settings : settings.filter(({ id }) => id === 'pair' || id === 'currency')
-    for (const setting of settings) if (!keptSettings.includes(setting)) setting.value = ''
-    chosenFiles = tables
-    getElement('chosen').textContent = tables.map(({ name }) => name).join(', ')
-    getElement('choose').classList.remove('primary')
-  }
+  const paymentFiles = files.filter((file) => file !== mappingFile)
+  if (paymentFiles.length > 0) setChosenFiles(paymentFiles)
   mappingHistory = []
   clearQuestions()
   hideReview()
+
   await runStep(async () => {
     if (mappingFile !== undefined) {
       requireFileSizeLimit(mappingFile.name, mappingFile.size)
@@ -202,6 +239,19 @@ async function restart(files: readonly File[]): Promise<void> {
     }
     return () => void readPayments()
   })
+}
+
+function setChosenFiles(files: readonly File[]): void {
+  // Settings that the user entered before choosing any file are meant for these files, so they are kept.
+  const replacesEarlierFiles = chosenFiles.length > 0
+  if (replacesEarlierFiles) {
+    for (const setting of settings) {
+      if (!FILE_INDEPENDENT_SETTINGS.has(setting.id)) setting.value = ''
+    }
+  }
+  chosenFiles = files
+  getElement('chosen').textContent = files.map(({ name }) => name).join(', ')
+  getElement('choose').classList.remove('primary')
 }
 
 function setLoadedMapping(mapping: MappingFile | undefined, name = ''): void {
@@ -215,14 +265,14 @@ form.addEventListener('submit', (event) => {
   event.preventDefault()
   void readPayments()
 })
-// A review must never be confirmed with settings other than those it was made with.
+// Rebuild the review whenever a setting changes, so that it is never confirmed with settings that it doesn't reflect.
 form.addEventListener('change', ({ target }) => {
   const isFileChoice = target === mappingInput || target === getElement('file')
   if (!isFileChoice && !review.hidden) void readPayments()
 })
 confirmButton.addEventListener('click', () => {
   const opened = reviewed
-  if (opened !== undefined) void runStep(async () => valueReviewed(opened))
+  if (opened !== undefined) void runStep(async () => valueReviewedPayments(opened))
 })
 getElement('undo').addEventListener('click', () => {
   mappingHistory = mappingHistory.slice(0, -1)
@@ -231,7 +281,8 @@ getElement('undo').addEventListener('click', () => {
 getElement('save-mapping').addEventListener('click', () => {
   if (reviewed === undefined) return
   const content = formatMappingFile(createMappingFile(reviewed.files, loadedMapping))
-  createDownloadLink(addSuffix(reviewed.files[0]?.name ?? '', '-mapping', '.json'), content, 'application/json').click()
+  const name = addSuffix(reviewed.files[0]?.name ?? '', '-mapping', '.json')
+  createDownloadLink(name, content, 'application/json').click()
 })
 getElement('load-mapping').addEventListener('click', () => mappingInput.click())
 mappingInput.addEventListener('change', () => {
@@ -249,9 +300,9 @@ initDropZone(getElement('drop'), (files) => void restart(files))
 const timeZones = ['UTC', Intl.DateTimeFormat().resolvedOptions().timeZone, ...Intl.supportedValuesOf('timeZone')]
 getElement('zones').append(...timeZones.map((name) => el('option', { value: name })))
 try {
-  const { constants, ...headerNetwork } = await network
+  const { constants, ...headerNetwork } = await networkResponse
   showNetworkInHeader(headerNetwork)
   getElement('pair').append(...(constants?.pairs ?? []).map((pair) => el('option', {}, pair)))
 } catch (error) {
-  showResult('bad', `The node doesn't respond: ${(error as Error).message}`)
+  showResult('bad', `Cannot load the network's settings: ${(error as Error).message}`)
 }

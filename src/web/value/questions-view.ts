@@ -1,13 +1,16 @@
+/**
+ * Shows questions about an ambiguous file as form fields. Each question is answered by an option of `gossip-price value`, and
+ * its field is named after that option.
+ */
+
 import { toSentence } from '../../lib/text.ts'
 import type { Answers, Question } from '../../payments/mapping/questions.ts'
-import { getElement, el } from '../dashboard/ui/dom.ts'
-
-/** Shows the open questions of a mapping as form fields, whose names are the options of the command. */
+import { type Content, el, getElement } from '../dashboard/ui/dom.ts'
 
 const section = getElement('questions')
 const list = getElement('question-list')
 
-/** How answers are labelled, by option. Other answers come from the user's file and are shown as they are. */
+/** The labels of the fixed answers, keyed by option and value. Other answers come from the user's file and are shown as they are. */
 const ANSWER_LABELS: Readonly<Record<string, string>> = {
   'rule moment': 'The price at that time',
   'rule close': "The day's last price",
@@ -27,59 +30,73 @@ const ANSWER_LABELS: Readonly<Record<string, string>> = {
   'treat skip': 'Skip',
 }
 
-/** The page's counterparts of the options that have no field under "Other settings". */
-const OPTION_NAMES: Readonly<Record<string, string>> = {
+/** How the page refers to the options that have no field under "Other settings". */
+const OPTION_LABELS: Readonly<Record<string, string>> = {
   row: '“Correct a single row”',
   alias: 'the review table',
   mapping: 'a saved mapping',
 }
 
-/** Messages mention the options of the command. On the page, they refer to the matching fields. */
+/** The options that select a column. */
+const COLUMN_OPTIONS = new Set(['time', 'amount', 'out', 'asset'])
+/** The option `treat` is answered once for each type of row, so the names of its fields start with this prefix. */
+const TREAT_FIELD_PREFIX = 'treat '
+
+/** Adapts a message that was written for the command line, by replacing each flag with the label of the matching field. */
 export function replaceFlagsWithLabels(message: string): string {
-  const withoutSent = message.replace(' (--sent all changes that)', '')
-  return withoutSent.replace(/--(\w+)/g, (option, id: string) => {
-    const label = document.getElementById(id)?.closest('label')?.firstChild?.textContent?.trim()
-    return OPTION_NAMES[id] ?? (label === undefined ? option : `“${label}”`)
+  // This hint has no matching field.
+  const withoutSentHint = message.replace(' (--sent all changes that)', '')
+  return withoutSentHint.replace(/--(?<option>\w+)/g, (flag, option: string) => {
+    const fieldLabel = document.getElementById(option)?.closest('label')?.firstChild?.textContent?.trim()
+    const quotedLabel = fieldLabel === undefined ? undefined : `“${fieldLabel}”`
+    return OPTION_LABELS[option] ?? quotedLabel ?? flag
   })
 }
 
-/** Adds a group of choices for each question. Earlier answers stay, and nothing is preselected. */
+/** Adds a group of choices for each question, with nothing preselected. The answers to earlier questions are kept. */
 export function showQuestions(questions: readonly Question[]): void {
-  // Each unlisted type needs its own answer. The other options have one answer for all tables.
-  const groups = Map.groupBy(questions, ({ option, answers }) => (option === 'treat' ? `treat ${answers[0]}` : option))
-  const fieldsets = Array.from(groups, ([name, group]) => createFieldset(name, group))
+  const questionsByField = Map.groupBy(questions, getFieldName)
+  const fieldsets = Array.from(questionsByField, ([name, fieldQuestions]) => createFieldset(name, fieldQuestions))
   for (const fieldset of fieldsets) {
-    for (const previous of list.querySelectorAll('fieldset'))
+    for (const previous of list.querySelectorAll('fieldset')) {
       if (previous.dataset['name'] === fieldset.dataset['name']) previous.remove()
+    }
     list.append(fieldset)
   }
   section.hidden = false
   fieldsets[0]?.querySelector('input')?.focus()
 }
 
+/** Each unknown type of row needs its own answer. Any other option has a single field that applies to all tables. */
+function getFieldName({ option, answers }: Question): string {
+  return option === 'treat' ? `${TREAT_FIELD_PREFIX}${answers[0]}` : option
+}
+
 function createFieldset(name: string, questions: readonly Question[]): HTMLFieldSetElement {
+  const legend = questions.map(({ text }) => toSentence(replaceFlagsWithLabels(text))).join(' ')
+  return el('fieldset', { 'data-name': name }, el('legend', {}, legend), createInputs(name, questions))
+}
+
+function createInputs(name: string, questions: readonly Question[]): Content {
   const { option, kind } = questions[0] as Question
-  const legend = el('legend', {}, questions.map(({ text }) => toSentence(replaceFlagsWithLabels(text))).join(' '))
-  if (option === 'timezone') {
-    return el(
-      'fieldset',
-      { 'data-name': name },
-      legend,
-      el('input', { name, list: 'zones', autocomplete: 'off', 'aria-label': 'Time zone' }),
-    )
-  }
-  const answers = new Set([
-    ...questions.flatMap((question) => question.answers),
-    ...(option === 'sent' ? ['none'] : []),
-  ])
-  // Each table can have its own column, and a checkbox lets the user take a single answer back.
-  const isColumnPerTable = questions.length > 1 && ['time', 'amount', 'out', 'asset'].includes(option)
-  const type = kind === 'several' || isColumnPerTable || answers.size === 1 ? 'checkbox' : 'radio'
-  const choices = Array.from(answers, (value) => {
-    const label = ANSWER_LABELS[`${option} ${option === 'treat' ? value.split('=').at(-1) : value}`] ?? value
-    return el('label', {}, el('input', { type, name, value }), ` ${label}`)
-  })
-  return el('fieldset', { 'data-name': name }, legend, choices)
+  if (option === 'timezone') return el('input', { name, list: 'zones', autocomplete: 'off', 'aria-label': 'Time zone' })
+
+  const answers = new Set(questions.flatMap((question) => question.answers))
+  if (option === 'sent') answers.add('none')
+
+  // With several tables, each can have a different column. A lone answer is a checkbox too, so that the user can deselect it.
+  const isColumnPerTable = questions.length > 1 && COLUMN_OPTIONS.has(option)
+  const usesCheckboxes = kind === 'several' || isColumnPerTable || answers.size === 1
+  const type = usesCheckboxes ? 'checkbox' : 'radio'
+  return Array.from(answers, (value) =>
+    el('label', {}, el('input', { type, name, value }), ` ${getAnswerLabel(option, value)}`),
+  )
+}
+
+function getAnswerLabel(option: string, answer: string): string {
+  // An answer to `treat` has the form `type=treatment`, and its label depends only on the treatment.
+  const value = option === 'treat' ? answer.split('=').at(-1) : answer
+  return ANSWER_LABELS[`${option} ${value}`] ?? answer
 }
 
 export function clearQuestions(): void {
@@ -87,15 +104,20 @@ export function clearQuestions(): void {
   list.replaceChildren()
 }
 
+/** Reads the answers in the form that the command line uses: `treat` is a list, and other options join their values with commas. */
 export function readQuestionAnswers(form: HTMLFormElement): Answers {
-  const entries = [...new FormData(form)].flatMap(([name, value]) =>
-    typeof value === 'string' && value.trim() !== '' ? { name, value: value.trim() } : [],
-  )
-  const treat = entries.filter(({ name }) => name.startsWith('treat ')).map(({ value }) => value)
-  const byOption = Map.groupBy(
-    entries.filter(({ name }) => !name.startsWith('treat ')),
-    ({ name }) => name,
-  )
-  const joined = Array.from(byOption, ([name, group]) => [name, group.map(({ value }) => value).join()] as const)
-  return { ...Object.fromEntries(joined), treat }
+  const treat: string[] = []
+  const answers = new Map<string, string>()
+  for (const [name, entry] of new FormData(form)) {
+    const value = typeof entry === 'string' ? entry.trim() : ''
+    if (value === '') continue
+
+    if (name.startsWith(TREAT_FIELD_PREFIX)) {
+      treat.push(value)
+    } else {
+      const earlierValues = answers.get(name)
+      answers.set(name, earlierValues === undefined ? value : `${earlierValues},${value}`)
+    }
+  }
+  return { ...Object.fromEntries(answers), treat }
 }

@@ -1,18 +1,18 @@
-import { toSentence, formatCount } from '../../lib/text.ts'
+import { toSentence } from '../../lib/text.ts'
 import { matchAsset } from '../../payments/cells/assets.ts'
-import { type Mapping, TREATMENTS, type Treatment } from '../../payments/mapping/mapping.ts'
 import { formatGrouped } from '../../payments/cells/money.ts'
-import type { PaymentTable } from '../../payments/mapping/apply-mapping.ts'
-import type { PaymentFile } from '../../payments/read-files.ts'
-import { type RowGroup, changeTreatment, groupRows, overrideRows } from '../../payments/mapping/review.ts'
-import { OVERRIDE_AMOUNT_PATTERN, isOverrideTime } from '../../payments/mapping/row-overrides.ts'
-import { describeTable, describeUnreadSheets } from '../../payments/summary.ts'
 import { formatRowCells } from '../../payments/files/columns.ts'
 import { formatRowNumbers } from '../../payments/files/table.ts'
+import type { PaymentTable } from '../../payments/mapping/apply-mapping.ts'
+import { type Mapping, TREATMENTS, type Treatment } from '../../payments/mapping/mapping.ts'
+import { type RowGroup, changeTreatment, groupRows, overrideRows } from '../../payments/mapping/review.ts'
+import { OVERRIDE_AMOUNT_PATTERN, isOverrideTime } from '../../payments/mapping/row-overrides.ts'
+import type { PaymentFile } from '../../payments/read-files.ts'
+import { describeTable, describeUnreadSheets } from '../../payments/summary.ts'
 import { type Content, el } from '../dashboard/ui/dom.ts'
 import { replaceFlagsWithLabels } from './questions-view.ts'
 
-/** Called with a table's mapping after the user changed it. */
+/** Called with a table's new mapping after the user has changed it. */
 export type MappingListener = (table: PaymentTable, mapping: Mapping) => void
 
 const TREATMENT_LABELS: Readonly<Record<Treatment, string>> = {
@@ -22,7 +22,10 @@ const TREATMENT_LABELS: Readonly<Record<Treatment, string>> = {
   skip: 'Skipped',
 }
 
-/** Shows how each group of rows is treated, with controls to change that. */
+/**
+ * Creates the review on the payments page. It groups each table's rows by asset and type, shows how each group will be treated
+ * (as received, sent or skipped), and lets the user change that.
+ */
 export function createReview(files: readonly PaymentFile[], onChange: MappingListener): Content {
   return files.map((file) => [
     file.tables.map((table) => createTableReview(table, onChange)),
@@ -40,111 +43,120 @@ function createTableReview(table: PaymentTable, onChange: MappingListener): HTML
     el('th', { scope: 'col', class: 'numeric' }, 'Sum'),
     el('th', { scope: 'col' }, 'Treated as'),
   )
-  const lines = groupRows(table).map((group) => createGroupLine(group, onChange))
+  const rows = groupRows(table).map((group) => createGroupRow(group, onChange))
   return el(
     'section',
     { class: 'table-review' },
     table.name !== '' && el('h3', {}, table.name),
     el('ul', { class: 'soft' }, facts),
-    el('table', {}, el('thead', {}, header), el('tbody', {}, lines)),
-    createRowForm(table, onChange),
+    el('table', {}, el('thead', {}, header), el('tbody', {}, rows)),
+    createOverrideForm(table, onChange),
   )
 }
 
-function createGroupLine(group: RowGroup, onChange: MappingListener): HTMLElement {
-  const { table, asset, label, rows, sum, treatment, reason } = group
-  const isAssetOpen =
-    treatment === 'other asset' ||
-    (treatment === 'refused' && asset !== '' && matchAsset(asset, table.base) === 'unclear')
-  const choices: (readonly [value: string, label: string])[] = isAssetOpen
-    ? [
-        ['other asset', 'Another asset'],
-        ['base', `Same as ${table.base}`],
-      ]
-    : TREATMENTS.map((value) => [value, TREATMENT_LABELS[value]])
-  if (treatment === 'refused') choices.unshift(['refused', 'Undecided'])
-  const name = [asset, label].filter(Boolean).join(' ')
-  const select = el(
-    'select',
-    { 'aria-label': `Treatment of ${name}, ${formatRowNumbers(rows)}`, 'data-key': `${table.name} ${rows[0]}` },
-    choices.map(([value, text]) => el('option', { value, selected: value === treatment }, text)),
-  )
-  select.addEventListener('change', () => {
-    const aliases = { ...table.mapping.aliases, [asset]: select.value === 'base' ? table.base : 'other' }
-    onChange(table, isAssetOpen ? { ...table.mapping, aliases } : changeTreatment(group, select.value as Treatment))
-  })
-  const detail =
-    reason &&
-    el(
-      'small',
-      { class: treatment === 'refused' ? 'bad' : 'soft' },
-      toSentence(`${formatRowNumbers(rows)}: ${replaceFlagsWithLabels(reason)}`),
-    )
-  return el(
-    'tr',
-    { 'data-treatment': treatment },
-    el('th', { scope: 'row' }, el('strong', {}, asset || 'No amount'), ` ${label}`, detail),
-    el(
-      'td',
-      { class: 'numeric count' },
-      rows.length.toLocaleString('en'),
-      el('span', { class: 'unit' }, formatCount(rows.length, 'row').replace(/^\S+/, '')),
-    ),
+function createGroupRow(group: RowGroup, onChange: MappingListener): HTMLElement {
+  const { asset, label, rows, sum, treatment } = group
+  // Phones hide the table's header, so they show this unit after the count instead.
+  const unit = el('span', { class: 'unit' }, rows.length === 1 ? ' row' : ' rows')
+  return el('tr', { 'data-treatment': treatment }, [
+    el('th', { scope: 'row' }, el('strong', {}, asset || 'No amount'), ` ${label}`, createReason(group)),
+    el('td', { class: 'numeric count' }, rows.length.toLocaleString('en'), unit),
     el('td', { class: 'numeric' }, formatGrouped(sum)),
-    el('td', {}, select),
-  )
+    el('td', {}, createTreatmentDropdown(group, onChange)),
+  ])
 }
 
-/** The form for overriding one row. It opens by itself if a row was refused. */
-function createRowForm(table: PaymentTable, onChange: MappingListener): HTMLElement {
+function createReason({ reason, rows, treatment }: RowGroup): Content {
+  if (!reason) return null
+  const message = toSentence(`${formatRowNumbers(rows)}: ${replaceFlagsWithLabels(reason)}`)
+  return el('small', { class: treatment === 'refused' ? 'bad' : 'soft' }, message)
+}
+
+/**
+ * Creates a group's dropdown. It normally selects the treatment. If the group's asset is not clearly the one that is being
+ * priced, the dropdown instead lets the user say whether it is.
+ */
+function createTreatmentDropdown(group: RowGroup, onChange: MappingListener): HTMLElement {
+  const { table, asset, label, rows, treatment } = group
+  const isAssetUnclear = treatment === 'refused' && asset !== '' && matchAsset(asset, table.base) === 'unclear'
+  const selectsAsset = treatment === 'other asset' || isAssetUnclear
+
+  const assetLabels = { 'other asset': 'Another asset', base: `Same as ${table.base}` }
+  const choices = selectsAsset ? Object.entries(assetLabels) : listTreatmentChoices()
+  if (treatment === 'refused') choices.unshift(['refused', 'Undecided'])
+
+  const groupName = [asset, label].filter(Boolean).join(' ')
+  const attributes = {
+    'aria-label': `Treatment of ${groupName}, ${formatRowNumbers(rows)}`,
+    'data-key': `${table.name} ${rows[0]}`,
+  }
+  const options = choices.map(([value, text]) => el('option', { value, selected: value === treatment }, text))
+  const dropdown = el('select', attributes, options)
+
+  dropdown.addEventListener('change', () => {
+    if (selectsAsset) {
+      const alias = dropdown.value === 'base' ? table.base : 'other'
+      onChange(table, { ...table.mapping, aliases: { ...table.mapping.aliases, [asset]: alias } })
+    } else {
+      onChange(table, changeTreatment(group, dropdown.value as Treatment))
+    }
+  })
+  return dropdown
+}
+
+function listTreatmentChoices(): [value: string, label: string][] {
+  return TREATMENTS.map((treatment) => [treatment, TREATMENT_LABELS[treatment]])
+}
+
+/** Creates the form for correcting a single row. If a row could not be interpreted, the form starts out open with that row. */
+function createOverrideForm(table: PaymentTable, onChange: MappingListener): HTMLElement {
   const refused = table.others.find(({ kind }) => kind === 'refused')
-  const row = el('input', {
+  const rowInput = el('input', {
     type: 'number',
     min: 1,
     max: table.table.rows.length,
     required: true,
+    // Users see row numbers that start at 1.
     value: refused && refused.row + 1,
   })
-  const treatments = TREATMENTS.map((value) => el('option', { value }, TREATMENT_LABELS[value]))
-  const treat = el('select', {}, el('option', { value: 'count' }, 'As its type says'), treatments)
-  const amount = el('input', { placeholder: 'Unchanged', autocomplete: 'off' })
-  const time = el('input', { placeholder: 'Unchanged', autocomplete: 'off' })
+  const treatmentDropdown = el('select', {}, [
+    el('option', { value: 'count' }, 'According to its type'),
+    listTreatmentChoices().map(([value, label]) => el('option', { value }, label)),
+  ])
+  const amountInput = el('input', { placeholder: 'Unchanged', autocomplete: 'off' })
+  const timeInput = el('input', { placeholder: 'Unchanged', autocomplete: 'off' })
   const preview = el('p', { class: 'soft' })
-  const readCells = (): readonly string[] => formatRowCells(table.table.rows[row.valueAsNumber - 1])
-  const validate = (): void => {
-    preview.textContent = readCells().join(' · ')
-    row.setCustomValidity(readCells().length > 0 ? '' : 'Enter the number of a row that is not empty.')
-    amount.setCustomValidity(
-      amount.value === '' || OVERRIDE_AMOUNT_PATTERN.test(amount.value.trim()) ? '' : 'Enter a number such as -0.5.',
-    )
-    time.setCustomValidity(
-      time.value === '' || isOverrideTime(time.value.trim()) ? '' : 'Enter a time such as 2026-11-05 14:05.',
-    )
+
+  function previewAndValidate(): void {
+    const cells = formatRowCells(table.table.rows[rowInput.valueAsNumber - 1])
+    preview.textContent = cells.join(' · ')
+
+    const isAmountValid = amountInput.value === '' || OVERRIDE_AMOUNT_PATTERN.test(amountInput.value.trim())
+    const isTimeValid = timeInput.value === '' || isOverrideTime(timeInput.value.trim())
+    rowInput.setCustomValidity(cells.length > 0 ? '' : 'Enter the number of a row that is not empty.')
+    amountInput.setCustomValidity(isAmountValid ? '' : 'Enter a number such as -0.5.')
+    timeInput.setCustomValidity(isTimeValid ? '' : 'Enter a time such as 2026-11-05 14:05.')
   }
-  const fields = [
-    el('label', {}, 'Row number', row),
-    el('label', {}, 'Treated as', treat),
-    el('label', {}, `Amount in ${table.base}`, amount),
-    el('label', {}, 'Time', time),
-  ]
-  const form = el(
-    'form',
-    {},
-    el('div', { class: 'fields' }, fields),
-    preview,
-    el('button', { type: 'submit' }, 'Apply'),
-  )
-  form.addEventListener('input', validate)
+
+  const fields = el('div', { class: 'fields' }, [
+    el('label', {}, 'Row number', rowInput),
+    el('label', {}, 'Treated as', treatmentDropdown),
+    el('label', {}, `Amount in ${table.base}`, amountInput),
+    el('label', {}, 'Time', timeInput),
+  ])
+  const form = el('form', {}, fields, preview, el('button', { type: 'submit' }, 'Apply'))
+  form.addEventListener('input', previewAndValidate)
   form.addEventListener('submit', (event) => {
     event.preventDefault()
-    const edit = {
-      row: row.valueAsNumber,
-      treat: treat.value as Treatment,
-      amount: amount.value.trim() || undefined,
-      time: time.value.trim() || undefined,
+    const override = {
+      row: rowInput.valueAsNumber,
+      treat: treatmentDropdown.value as Treatment,
+      amount: amountInput.value.trim() || undefined,
+      time: timeInput.value.trim() || undefined,
     }
-    onChange(table, overrideRows(table, [edit]))
+    onChange(table, overrideRows(table, [override]))
   })
-  validate()
+
+  previewAndValidate()
   return el('details', { open: refused !== undefined }, el('summary', {}, 'Correct a single row'), form)
 }

@@ -1,9 +1,11 @@
+/** Computes what the price chart shows: its time window, its points and its extreme prices. Nothing here touches the DOM. */
+
 import { formatCount } from '../../../lib/text.ts'
 import type { RoundJson } from '../state/api-types.ts'
-import { DAY_MS, HOUR_MS } from '../ui/format.ts'
 import { chooseDecimals, formatDisplayPrice } from '../ui/price-format.ts'
+import { DAY_MS, HOUR_MS } from '../ui/time-format.ts'
 
-/** The selectable time ranges; null has no limit. */
+/** The time ranges that the user can select. A `spanMs` of null means that there is no limit. */
 export const TIME_RANGES = [
   { id: '1h', label: '1 h', name: '1 hour', spanMs: HOUR_MS },
   { id: '6h', label: '6 h', name: '6 hours', spanMs: 6 * HOUR_MS },
@@ -12,17 +14,21 @@ export const TIME_RANGES = [
   { id: 'all', label: 'All', name: 'all prices', spanMs: null },
 ] as const
 
+const DEFAULT_TIME_RANGE = TIME_RANGES[2]
+
 export type RangeId = (typeof TIME_RANGES)[number]['id']
 
+/** Returns the range with this id, or the default range if the id is missing or unknown. */
 export function getTimeRange(id: string | null): (typeof TIME_RANGES)[number] {
-  return TIME_RANGES.find((range) => range.id === id) ?? TIME_RANGES[2]
+  return TIME_RANGES.find((range) => range.id === id) ?? DEFAULT_TIME_RANGE
 }
 
-/** Of the API; and how many a chart loads at most. */
+/** How many rounds the page requests from the API at a time. */
 export const ROUNDS_PER_PAGE = 500
+/** The chart stops loading older rounds once it has this many. */
 export const MAX_LOADED_ROUNDS = 10_000
 
-/** When the price of a round was observed. A false row can have any time, and is shown within its round. */
+/** Returns when a round's price was observed. An invalid row can claim any time, so the result is clamped to the round. */
 export function getObservedMs({ time, startTime, endTime }: RoundJson): number {
   return Math.max(Date.parse(startTime), Math.min(Date.parse(time), Date.parse(endTime)))
 }
@@ -32,13 +38,13 @@ export interface TimeWindow {
   readonly toMs: number
 }
 
-/** The chart is at least that wide. */
 const MIN_VISIBLE_ROUNDS = 3
-/** Space before the first and after the newest round, as a share of the width. */
+/** The empty space on each side of the chart, as a fraction of its width. */
 const MARGIN_FRACTION = 0.02
 
 /**
- * The window of a range: from its start, or from the oldest round, to now, or to the newest round when a clock is behind.
+ * Computes the time window for a range. It ends now, or at the newest price if the clock is behind. If the prices don't fill
+ * the range, it starts at the oldest price.
  *
  * @param rounds - newest first
  */
@@ -50,83 +56,109 @@ export function computeWindow(
 ): TimeWindow {
   const [newest] = rounds
   const oldest = rounds.at(-1)
-  const lastMs = newest === undefined ? nowMs : Math.max(nowMs, getObservedMs(newest))
-  const firstMs = oldest === undefined ? lastMs : getObservedMs(oldest)
-  const widthMs = Math.min(
-    getTimeRange(range).spanMs ?? Infinity,
-    Math.max(lastMs - firstMs, MIN_VISIBLE_ROUNDS * intervalMs),
-  )
-  return { fromMs: lastMs - widthMs * (1 + MARGIN_FRACTION), toMs: lastMs + widthMs * MARGIN_FRACTION }
+  const endMs = newest === undefined ? nowMs : Math.max(nowMs, getObservedMs(newest))
+  const startMs = oldest === undefined ? endMs : getObservedMs(oldest)
+
+  const availableMs = Math.max(endMs - startMs, MIN_VISIBLE_ROUNDS * intervalMs)
+  const widthMs = Math.min(getTimeRange(range).spanMs ?? Infinity, availableMs)
+  return { fromMs: endMs - widthMs * (1 + MARGIN_FRACTION), toMs: endMs + widthMs * MARGIN_FRACTION }
 }
 
-/** Changes the width of a window around its middle, within `outer`. */
-export function zoomWindow({ fromMs, toMs }: TimeWindow, factor: number, outer: TimeWindow): TimeWindow {
-  const width = Math.min((toMs - fromMs) * factor, outer.toMs - outer.fromMs)
-  const start = Math.min(Math.max((fromMs + toMs - width) / 2, outer.fromMs), outer.toMs - width)
-  return { fromMs: start, toMs: start + width }
+/** Scales a window's width by `factor` around its center, and keeps the result within `bounds`. */
+export function zoomWindow({ fromMs, toMs }: TimeWindow, factor: number, bounds: TimeWindow): TimeWindow {
+  const widthMs = Math.min((toMs - fromMs) * factor, bounds.toMs - bounds.fromMs)
+  const centeredStartMs = (fromMs + toMs - widthMs) / 2
+  const startMs = Math.min(Math.max(centeredStartMs, bounds.fromMs), bounds.toMs - widthMs)
+  return { fromMs: startMs, toMs: startMs + widthMs }
 }
 
-/** Two lists of rounds as one, newest first; of a round in both, the one from `newer`. */
-export function mergeRounds(newer: readonly RoundJson[], older: readonly RoundJson[]): readonly RoundJson[] {
-  const byNumber = new Map([...older, ...newer].map((round) => [round.round, round]))
+/** Merges two lists of rounds, newest first. If a round is in both lists, the copy in `preferred` is kept. */
+export function mergeRounds(preferred: readonly RoundJson[], others: readonly RoundJson[]): readonly RoundJson[] {
+  const byNumber = new Map([...others, ...preferred].map((round) => [round.round, round]))
   return [...byNumber.values()].toSorted((a, b) => b.round - a.round)
 }
 
-/** Consecutive rounds without a price, from the first to the last. */
+/** A range of consecutive rounds without a price. Both ends are inclusive. */
 export interface Gap {
   readonly first: number
   readonly last: number
 }
 
-/** A price, or a gap where rounds have none, which interrupts the line. */
+export function isGap(entry: RoundJson | Gap): entry is Gap {
+  return 'last' in entry
+}
+
+/** A position on the chart: either a round's price, or a gap that interrupts the line. */
 export interface ChartPoint {
   readonly entry: RoundJson | Gap
-  /** When the price was observed, or the middle of the gap. */
-  readonly ms: number
-  /** Half the length of a gap; 0 for a price. */
-  readonly reachMs: number
+  /** The time when the price was observed, or the middle of the gap. */
+  readonly timeMs: number
+  /** How far a gap extends to each side of `timeMs`. Zero for a price. */
+  readonly halfWidthMs: number
 }
 
 /**
- * The points of a chart, in ascending time.
+ * Computes the chart's points in chronological order.
  *
- * @param rounds - of one pair, newest first
- * @param ended - the newest round that should have a price
+ * @param rounds - the rounds of one pair, newest first
+ * @param lastEndedRound - the newest round that should have a price. If it has none, the chart ends with a gap.
  */
-export function computeChartPoints(rounds: readonly RoundJson[], ended = 0): readonly ChartPoint[] {
-  const points = rounds.toReversed().flatMap((entry, at, ascending): readonly ChartPoint[] => {
-    const before = ascending[at - 1]
-    const price = { entry, ms: getObservedMs(entry), reachMs: 0 }
-    return before === undefined || before.round + 1 === entry.round
-      ? [price]
-      : [createGapPoint(before, entry.round - 1, price.ms), price]
-  })
+export function computeChartPoints(rounds: readonly RoundJson[], lastEndedRound = 0): readonly ChartPoint[] {
+  const points: ChartPoint[] = []
+  let previous: RoundJson | undefined
+  for (const current of rounds.toReversed()) {
+    const timeMs = getObservedMs(current)
+    if (previous !== undefined && previous.round + 1 !== current.round) {
+      points.push(createGapPoint(previous, current.round - 1, timeMs))
+    }
+    points.push({ entry: current, timeMs, halfWidthMs: 0 })
+    previous = current
+  }
+
   const [newest] = rounds
-  if (newest === undefined || newest.round >= ended) return points
-  const lengthMs = Date.parse(newest.endTime) - Date.parse(newest.startTime)
-  return [...points, createGapPoint(newest, ended, Date.parse(newest.endTime) + (ended - newest.round) * lengthMs)]
+  if (newest !== undefined && newest.round < lastEndedRound) {
+    const newestEndMs = Date.parse(newest.endTime)
+    const intervalMs = newestEndMs - Date.parse(newest.startTime)
+    points.push(createGapPoint(newest, lastEndedRound, newestEndMs + (lastEndedRound - newest.round) * intervalMs))
+  }
+  return points
 }
 
-function createGapPoint(round: RoundJson, last: number, endMs: number): ChartPoint {
-  const startMs = getObservedMs(round)
-  return { entry: { first: round.round + 1, last }, ms: (startMs + endMs) / 2, reachMs: (endMs - startMs) / 2 }
+/** Creates a gap that extends from the price of `roundBefore` to `endMs`. */
+function createGapPoint(roundBefore: RoundJson, lastMissingRound: number, endMs: number): ChartPoint {
+  const startMs = getObservedMs(roundBefore)
+  return {
+    entry: { first: roundBefore.round + 1, last: lastMissingRound },
+    timeMs: (startMs + endMs) / 2,
+    halfWidthMs: (endMs - startMs) / 2,
+  }
 }
 
-/** The point at a time, or next to it. */
+/** Finds the gap that contains a time, or otherwise the price that is closest to it. */
 export function findNearestPoint(points: readonly ChartPoint[], timeMs: number): ChartPoint | undefined {
-  const distance = ({ ms, reachMs }: ChartPoint): number => Math.max(0, Math.abs(ms - timeMs) - reachMs)
-  const before = points.findLast(({ ms }) => ms < timeMs)
-  const after = points.find(({ ms }) => ms >= timeMs)
-  return before !== undefined && (after === undefined || distance(before) < distance(after)) ? before : after
+  const before = points.findLast((point) => point.timeMs < timeMs)
+  const after = points.find((point) => point.timeMs >= timeMs)
+  if (before === undefined || after === undefined) return before ?? after
+
+  const getDistanceMs = (point: ChartPoint): number => Math.max(0, Math.abs(point.timeMs - timeMs) - point.halfWidthMs)
+  return getDistanceMs(before) < getDistanceMs(after) ? before : after
 }
 
-/** The rounds in a window, and the next one on both sides, which the line of the chart leads to. @param rounds - newest first */
+/**
+ * Selects the rounds in a window, plus the nearest round on each side so that the line continues to the chart's edges.
+ *
+ * @param rounds - newest first
+ */
 export function selectRoundsAround(rounds: readonly RoundJson[], { fromMs, toMs }: TimeWindow): readonly RoundJson[] {
-  const newest = rounds.findIndex(({ startTime }) => Date.parse(startTime) < toMs)
-  const older = rounds.findIndex(({ startTime }) => Date.parse(startTime) < fromMs)
-  return newest === -1 ? [] : rounds.slice(Math.max(0, newest - 1), older === -1 ? undefined : older + 1)
+  const firstIndexBeforeEnd = rounds.findIndex(({ startTime }) => Date.parse(startTime) < toMs)
+  if (firstIndexBeforeEnd === -1) return []
+
+  const firstIndexBeforeStart = rounds.findIndex(({ startTime }) => Date.parse(startTime) < fromMs)
+  const endIndex = firstIndexBeforeStart === -1 ? rounds.length : firstIndexBeforeStart + 1
+  return rounds.slice(Math.max(0, firstIndexBeforeEnd - 1), endIndex)
 }
 
+/** The rounds with the first, last, lowest and highest price in a window, and the number of prices in it. */
 export interface PriceExtent {
   readonly first: RoundJson
   readonly last: RoundJson
@@ -135,22 +167,34 @@ export interface PriceExtent {
   readonly count: number
 }
 
-/** The first, last, lowest and highest of the rounds in a window; undefined when there is none. */
+/**
+ * Computes the extent of the prices in a window. Returns undefined if the window contains no prices.
+ *
+ * @param rounds - newest first
+ */
 export function computeExtent(rounds: readonly RoundJson[], { fromMs, toMs }: TimeWindow): PriceExtent | undefined {
-  const inWindow = rounds.filter((round) => getObservedMs(round) >= fromMs && getObservedMs(round) <= toMs)
-  const [last] = inWindow
-  const first = inWindow.at(-1)
+  const roundsInWindow = rounds.filter((round) => {
+    const observedMs = getObservedMs(round)
+    return observedMs >= fromMs && observedMs <= toMs
+  })
+  const [last] = roundsInWindow
+  const first = roundsInWindow.at(-1)
   if (first === undefined || last === undefined) return undefined
-  const low = inWindow.reduce((a, b) => (Number(b.price) < Number(a.price) ? b : a))
-  const high = inWindow.reduce((a, b) => (Number(b.price) > Number(a.price) ? b : a))
-  return { first, last, low, high, count: inWindow.length }
+
+  let low = last
+  let high = last
+  for (const round of roundsInWindow) {
+    if (Number(round.price) < Number(low.price)) low = round
+    if (Number(round.price) > Number(high.price)) high = round
+  }
+  return { first, last, low, high, count: roundsInWindow.length }
 }
 
-/** The chart as text, for screen readers. */
+/** Summarizes the chart for screen readers. */
 export function describeChart(extent: PriceExtent | undefined): string {
   if (extent === undefined) return 'No prices in this time range.'
   const { first, last, low, high, count } = extent
-  const prices = [first, last, low, high].map(({ price }) => price)
-  const [from, to, lowest, highest] = prices.map((price) => formatDisplayPrice(price, chooseDecimals(prices)))
-  return `${formatCount(count, 'price')}: from ${from} to ${to}, lowest ${lowest}, highest ${highest}.`
+  const decimals = chooseDecimals([first.price, last.price, low.price, high.price])
+  const format = ({ price }: RoundJson): string => formatDisplayPrice(price, decimals)
+  return `${formatCount(count, 'price')}: from ${format(first)} to ${format(last)}, lowest ${format(low)}, highest ${format(high)}.`
 }

@@ -1,31 +1,35 @@
 import { formatCount } from '../../../lib/text.ts'
-import { getElement, setText } from '../ui/dom.ts'
-import { MINUTE_MS, formatDuration } from '../ui/format.ts'
 import type { LiveRound } from '../round/live-round.ts'
+import { describeMissingQuorum } from '../signers/signer-status.ts'
 import { getNextRound } from '../state/missing-rounds.ts'
 import { type PageState, getConstants, hasTooFewPricesForChart } from '../state/page-state.ts'
-import { describeMissingQuorum } from '../signers/signer-status.ts'
+import { getElement, setText } from '../ui/dom.ts'
+import { MINUTE_MS, formatDurationRoundedUp } from '../ui/time-format.ts'
 
-/** While there are too few prices for a chart, shows when the next one is expected instead. */
+/** Replaces the chart with a message about the next price for as long as there are too few prices to draw a line. */
 export function renderChartPlaceholder(state: PageState, round: LiveRound): void {
   const isNeeded = hasTooFewPricesForChart(state)
   getElement('chart').hidden = isNeeded
   getElement('chart-tools').hidden = isNeeded
-  getElement('few').hidden = !isNeeded || state.connection === 'lost'
+  getElement('placeholder').hidden = !isNeeded || state.connection === 'lost'
   if (!isNeeded) return
+
   const isBlocked = round.phase === 'blocked'
-  setText(getElement('few-next'), isBlocked ? describeMissingQuorum(state) : describeNextPrice(state, round))
-  // Tips for getting started would distract from the problem.
-  getElement('few-help').hidden = isBlocked
-  getElement('few-slow').hidden = getConstants(state).intervalMs <= MINUTE_MS
+  setText(getElement('placeholder-message'), isBlocked ? describeMissingQuorum(state) : describeNextPrice(state, round))
+  // If too few signers are online, tips for getting started would distract from the problem.
+  getElement('placeholder-help').hidden = isBlocked
+  getElement('placeholder-interval-tip').hidden = getConstants(state).intervalMs <= MINUTE_MS
 }
 
 function describeNextPrice(state: PageState, { phase, signatureCount, quietLeftMs }: LiveRound): string {
   if (phase === 'proposed' || phase === 'signing') {
-    return `The next price needs ${formatCount(getConstants(state).minimumSigners - signatureCount, 'more signature')}.`
+    const missingSignatures = getConstants(state).minimumSigners - signatureCount
+    return `The next price needs ${formatCount(missingSignatures, 'more signature')}.`
   }
   if (phase === 'writing') return 'The next price is being written to the database.'
-  const leftMs = phase === 'quiet' ? quietLeftMs : (getNextRound(state)?.expectedMs ?? 0) - state.nowMs
-  // Rounded up, like the countdown.
-  return `The next price is expected in ${formatDuration(leftMs + 999)}.`
+
+  const expectedMs = getNextRound(state)?.expectedMs ?? 0
+  const remainingMs = phase === 'quiet' ? quietLeftMs : expectedMs - state.nowMs
+  // Round up to match the countdown in the round panel.
+  return `The next price is expected in ${formatDurationRoundedUp(remainingMs)}.`
 }

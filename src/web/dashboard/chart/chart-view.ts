@@ -1,213 +1,292 @@
+import { openRoundByNumber } from '../price/price-dialog.ts'
 import type { RoundJson } from '../state/api-types.ts'
-import {
-  type PriceExtent,
-  type ChartPoint,
-  TIME_RANGES,
-  MAX_LOADED_ROUNDS,
-  type TimeWindow,
-  computeChartPoints,
-  describeChart,
-  computeExtent,
-  findNearestPoint,
-  computeWindow,
-  zoomWindow,
-} from './chart-data.ts'
-import { announce, getElement, el, patchChildren, setAttributes, setText, svg } from '../ui/dom.ts'
-import { formatTime, formatWindow } from '../ui/format.ts'
 import { describeGap, getLastVisibleRound } from '../state/missing-rounds.ts'
 import { toZoomChanges } from '../state/page-link.ts'
-import { type Page, type PageState, getConstants, findUnloadedBeforeMs, getVisibleRounds } from '../state/page-state.ts'
-import { type ChartGeometry, type PriceLevel, drawChart } from './draw-chart.ts'
+import { type Page, type PageState, findUnloadedBeforeMs, getConstants, getVisibleRounds } from '../state/page-state.ts'
+import { announce, el, getElement, patchChildren, setAttributes, setText, svg } from '../ui/dom.ts'
 import { chooseDecimalsForRounds, formatDisplayPrice } from '../ui/price-format.ts'
-import { openRoundByNumber } from '../price/price-dialog.ts'
+import { formatTime, formatWindow } from '../ui/time-format.ts'
+import {
+  type ChartPoint,
+  MAX_LOADED_ROUNDS,
+  type PriceExtent,
+  type RangeId,
+  TIME_RANGES,
+  type TimeWindow,
+  computeChartPoints,
+  computeExtent,
+  computeWindow,
+  describeChart,
+  findNearestPoint,
+  isGap,
+  zoomWindow,
+} from './chart-data.ts'
+import { type ChartGeometry, type PriceLevel, drawChart } from './draw-chart.ts'
 
-/** A shorter way is a click. */
+/** A shorter pointer movement counts as a click. */
 const MIN_DRAG_PIXELS = 4
-/** A finger does not touch the same place twice. */
+/** Fingers are imprecise, so a second tap within this distance counts as a tap on the selected point. */
 const TAP_TOLERANCE_PIXELS = 24
 
 /**
- * Shows the chart with its range buttons, and the price that a pointer or the keyboard has selected.
+ * Creates the interactive price chart. The user can select a point with the pointer or the keyboard, open its details, and
+ * zoom by dragging. `drawChart` does the actual drawing.
  *
- * @returns `resize`: draws the chart for a new size of its element at once
+ * @returns `render`, which updates the chart for a new state, and `resize`, which redraws it immediately at its current size
  */
-export function createChartView(page: Page) {
-  const box = getElement('chart')
+export function createChartView(initialPage: Page) {
+  const container = getElement('chart')
+  let page = initialPage
   let points: readonly ChartPoint[] = []
   let extent: PriceExtent | undefined
-  let drawn: ChartGeometry | undefined
+  /** Undefined until the chart has been drawn. */
+  let geometry: ChartGeometry | undefined
   let selected: ChartPoint | undefined
-  /** Where the pointer was pressed and where it is, pixels. */
-  let drag: { readonly from: number; readonly to: number } | undefined
-  /** Whether the pointer opens what it points at; a finger selects it first. */
-  let isOpening = false
-  const zoomTo = (window?: TimeWindow): void => page.navigate(toZoomChanges(window))
-  const ranges = TIME_RANGES.map(({ id, label, name }) => {
-    const input = el('input', { type: 'radio', name: 'range', value: id, 'aria-label': name })
-    input.addEventListener('change', () => page.navigate({ range: id, ...toZoomChanges() }))
-    getElement('ranges').append(el('label', {}, input, el('span', {}, label)))
-    return input
+  /** Set while the pointer is pressed. */
+  let drag: { readonly startX: number; readonly currentX: number } | undefined
+  /** Whether the next click opens the selected point. On a touch screen, the first tap only selects it. */
+  let shouldOpenOnClick = false
+
+  const rangeInputs = createRangeInputs((range) => page.navigate({ range, ...toZoomChanges() }))
+  getElement('zoom-reset').addEventListener('click', resetZoom)
+  container.addEventListener('keydown', onKeyDown)
+  container.addEventListener('blur', () => select(undefined))
+  container.addEventListener('pointerdown', onPointerDown)
+  container.addEventListener('pointermove', onPointerMove)
+  container.addEventListener('pointerup', onPointerEnd)
+  container.addEventListener('pointercancel', onPointerEnd)
+  // If the dialog opened on `pointerup`, the click that follows a tap would land on its backdrop and close it.
+  container.addEventListener('click', () => {
+    if (shouldOpenOnClick) openSelected()
   })
-  getElement('zoom-reset').addEventListener('click', () => zoomTo())
-  box.addEventListener('keydown', onKey)
-  box.addEventListener('blur', () => select(undefined))
-  box.addEventListener('pointerdown', onDown)
-  box.addEventListener('pointermove', onMove)
-  box.addEventListener('pointerup', endDrag)
-  box.addEventListener('pointercancel', endDrag)
-  // Not before: the click of a finger would close a dialog that opens under it.
-  box.addEventListener('click', () => {
-    if (isOpening) openSelected()
-  })
-  box.addEventListener('pointerleave', ({ pointerType }) => {
-    // A finger leaves with each tap.
+  container.addEventListener('pointerleave', ({ pointerType }) => {
+    // Every tap ends with a `pointerleave`, which must not clear the selection.
     if (pointerType !== 'touch') select(undefined)
   })
-  new ResizeObserver(draw).observe(box)
+  new ResizeObserver(draw).observe(container)
 
-  function render(next: Page): void {
-    const isNew =
-      getVisibleRounds(next) !== getVisibleRounds(page) || getLastVisibleRound(next) !== getLastVisibleRound(page)
-    page = next
-    for (const input of ranges) input.checked = page.zoom === null && input.value === page.range
+  function render(nextPage: Page): void {
+    const rounds = getVisibleRounds(nextPage)
+    const lastRound = getLastVisibleRound(nextPage)
+    const hasNewData = rounds !== getVisibleRounds(page) || lastRound !== getLastVisibleRound(page)
+    page = nextPage
+
+    for (const input of rangeInputs) input.checked = page.zoom === null && input.value === page.range
     getElement('zoom-reset').hidden = page.zoom === null
-    if (isNew) points = computeChartPoints(getVisibleRounds(page), getLastVisibleRound(page))
-    if (isNew || hasMoved()) draw()
-    // The reason for a gap may have arrived.
-    else select(selected)
+
+    if (hasNewData) points = computeChartPoints(rounds, lastRound)
+    if (hasNewData || hasWindowMoved()) {
+      draw()
+    } else {
+      // The reason for the selected gap may have arrived since the last render.
+      select(selected)
+    }
   }
 
-  /** Whether the chart would look different if it was drawn again. */
-  function hasMoved(): boolean {
+  /** Whether the time window has moved by at least a pixel since the chart was drawn. */
+  function hasWindowMoved(): boolean {
+    if (geometry === undefined) return true
     const { fromMs, toMs } = getVisibleWindow(page)
-    return drawn === undefined || Math.abs(drawn.left(fromMs)) >= 1 || Math.abs(drawn.left(toMs) - drawn.width) >= 1
+    return Math.abs(geometry.timeToX(fromMs)) >= 1 || Math.abs(geometry.timeToX(toMs) - geometry.width) >= 1
   }
 
   function draw(): void {
     const window = getVisibleWindow(page)
     extent = computeExtent(getVisibleRounds(page), window)
     const newest = extent?.last ?? page.rounds[0]
-    // When it is hidden, it is drawn as soon as its size is known.
-    if (newest !== undefined && box.clientWidth > 0) {
+    if (newest !== undefined) {
       const { low = newest, high = newest } = extent ?? {}
-      drawn = drawChart(points, window, [Number(low.price), Number(high.price)], toPriceLevel(page, newest))
+      const priceRange = { low: Number(low.price), high: Number(high.price) }
+      // A hidden chart has no size. The resize observer draws it once it becomes visible.
+      if (container.clientWidth > 0) geometry = drawChart(points, window, priceRange, toPriceLevel(page, newest))
+      setText(getElement('chart-summary'), describeChart(extent))
     }
-    if (newest !== undefined) setText(getElement('chart-summary'), describeChart(extent))
-    select(visible().find(({ ms }) => ms === selected?.ms))
+
+    // The points may have been recomputed, so find the selected point again by its time.
+    select(getVisiblePoints().find(({ timeMs }) => timeMs === selected?.timeMs))
   }
 
-  function visible(): readonly ChartPoint[] {
+  function getVisiblePoints(): readonly ChartPoint[] {
     const { fromMs, toMs } = getVisibleWindow(page)
-    return points.filter(({ ms }) => ms >= fromMs && ms <= toMs)
+    return points.filter(({ timeMs }) => timeMs >= fromMs && timeMs <= toMs)
   }
 
-  /** Selects a point, and marks it; without one, the newest price. */
+  /** Selects a point and displays its description. If no price is selected, the chart marks the newest price. */
   function select(point: ChartPoint | undefined): void {
     selected = point
-    const pointed = point !== undefined && 'price' in point.entry ? toPriceLevel(page, point.entry) : undefined
-    const text = point && describePoint(page, point)
-    // A text above the chart would move it under the finger.
-    const isInChart = matchMedia('(hover: none)').matches || pointed === undefined
-    setText(getElement('readout'), text === undefined || isInChart ? describeExtent(page, extent) : text)
-    if (drawn === undefined) return
-    const { left, top, width, height, newest } = drawn
-    const { value, label } = pointed ?? newest
-    const [x, y] = [left(point?.ms ?? 0), top(value)]
-    const selection = drag && { x: Math.min(drag.from, drag.to), width: Math.abs(drag.to - drag.from), height }
-    setAttributes(box, { '--x': `${x.toFixed(1)}px`, '--y': `${y.toFixed(1)}px` })
-    setAttributes(box, { '--width': `${width}px`, '--height': `${height}px` })
+    const selectedLevel = point === undefined || isGap(point.entry) ? undefined : toPriceLevel(page, point.entry)
+    const description = point && describePoint(page, point)
+
+    // A gap is described in a tooltip, and so is a price on a touch screen. There, changing the readout above the chart
+    // could move the chart under the user's finger.
+    const usesTooltip = selectedLevel === undefined || matchMedia('(hover: none)').matches
+    const readout = usesTooltip ? undefined : description
+    setText(getElement('readout'), readout ?? describeExtent(page, extent))
+    drawMarks(selectedLevel, usesTooltip ? description : undefined)
+  }
+
+  /** Draws everything that lies on top of the chart: the dragged area, the price level, the crosshair and the tooltip. */
+  function drawMarks(selectedLevel: PriceLevel | undefined, tooltip: string | undefined): void {
+    if (geometry === undefined) return
+    const { timeToX, priceToY, width, height, newestLevel } = geometry
+    const isPriceSelected = selectedLevel !== undefined
+    const level = selectedLevel ?? newestLevel
+    const x = timeToX(selected?.timeMs ?? 0)
+    const y = priceToY(level.value)
+
+    // The stylesheet positions the marks with these variables.
+    setAttributes(container, {
+      '--x': `${x.toFixed(1)}px`,
+      '--y': `${y.toFixed(1)}px`,
+      '--width': `${width}px`,
+      '--height': `${height}px`,
+    })
+
+    const draggedArea = drag && {
+      x: Math.min(drag.startX, drag.currentX),
+      width: Math.abs(drag.currentX - drag.startX),
+      height,
+    }
+    const levelAttributes = { class: ['level', isPriceSelected && 'selected'], hidden: y < 0 || y > height }
     patchChildren(getElement('marks'), [
-      svg('svg', { 'aria-hidden': 'true' }, svg('rect', { ...selection, fill: 'var(--ink)', opacity: 0.08 })),
-      el('div', { class: pointed ? 'level pointed' : 'level', hidden: y < 0 || y > height }, el('span', {}, label)),
-      pointed && el('div', { class: 'hair' }),
-      isInChart && text && el('p', { class: 'tip' }, text, pointed && '. Tap again to see the proof.'),
+      svg('svg', { 'aria-hidden': 'true' }, svg('rect', { ...draggedArea, fill: 'var(--ink)', opacity: 0.08 })),
+      el('div', levelAttributes, el('span', {}, level.label)),
+      isPriceSelected && el('div', { class: 'crosshair' }),
+      tooltip && el('p', { class: 'tooltip' }, tooltip, isPriceSelected && '. Tap again to see the proof.'),
     ])
   }
 
   function openSelected(): void {
-    const { entry } = selected ?? {}
-    if (entry !== undefined) openRoundByNumber(page, 'first' in entry ? entry.first : entry.round)
+    if (selected === undefined) return
+    const { entry } = selected
+    openRoundByNumber(page, isGap(entry) ? entry.first : entry.round)
   }
 
-  /** Where a pointer is, pixels, and the point next to it. */
-  function placeOf({ clientX }: PointerEvent): readonly [x: number, point: ChartPoint | undefined] {
-    const x = Math.min(Math.max(0, clientX - box.getBoundingClientRect().left), drawn?.width ?? 0)
-    return [x, drawn && findNearestPoint(points, drawn.timeAt(x))]
+  /** Returns the pointer's horizontal position, clamped to the plot area. */
+  function getPointerX({ clientX }: PointerEvent): number {
+    const x = clientX - container.getBoundingClientRect().left
+    return Math.min(Math.max(0, x), geometry?.width ?? 0)
   }
 
-  function onDown(event: PointerEvent): void {
-    if (event.button !== 0) return
-    const [x, point] = placeOf(event)
-    drag = { from: x, to: x }
-    const isNear = selected !== undefined && Math.abs((drawn?.left(selected.ms) ?? 0) - x) < TAP_TOLERANCE_PIXELS
-    const isMarked = event.pointerType === 'touch' && (isNear || point === selected)
-    isOpening = isMarked || event.pointerType !== 'touch'
-    if (!isMarked) select(point)
+  function findPointAt(x: number): ChartPoint | undefined {
+    return geometry && findNearestPoint(points, geometry.xToTime(x))
   }
 
-  function onMove(event: PointerEvent): void {
-    const [x, point] = placeOf(event)
+  function onPointerDown(event: PointerEvent): void {
+    const isPrimaryButton = event.button === 0
+    if (!isPrimaryButton) return
+    const x = getPointerX(event)
+    const point = findPointAt(x)
+    drag = { startX: x, currentX: x }
+
+    const isTouch = event.pointerType === 'touch'
+    const isSecondTap = isTouch && (point === selected || isNearSelectedPoint(x))
+    shouldOpenOnClick = !isTouch || isSecondTap
+    if (!isSecondTap) select(point)
+  }
+
+  function isNearSelectedPoint(x: number): boolean {
+    if (selected === undefined) return false
+    const selectedX = geometry?.timeToX(selected.timeMs) ?? 0
+    return Math.abs(selectedX - x) < TAP_TOLERANCE_PIXELS
+  }
+
+  function onPointerMove(event: PointerEvent): void {
+    const x = getPointerX(event)
     if (drag !== undefined) {
-      if (Math.abs(x - drag.from) < MIN_DRAG_PIXELS) return
-      box.setPointerCapture(event.pointerId)
-      drag = { ...drag, to: x }
+      if (Math.abs(x - drag.startX) < MIN_DRAG_PIXELS) return
+      container.setPointerCapture(event.pointerId)
+      drag = { ...drag, currentX: x }
     }
-    select(point)
+    select(findPointAt(x))
   }
 
-  function endDrag(event: PointerEvent): void {
-    const [x] = placeOf(event)
-    const { from = x } = drag ?? {}
+  /** Ends a drag, and zooms to the dragged area. */
+  function onPointerEnd(event: PointerEvent): void {
+    const endX = getPointerX(event)
+    const startX = drag?.startX ?? endX
     drag = undefined
+    // Redraw the marks without the dragged area.
     select(selected)
-    if (event.type === 'pointercancel' || drawn === undefined || Math.abs(x - from) < MIN_DRAG_PIXELS) return
-    isOpening = false
-    zoomTo({ fromMs: drawn.timeAt(Math.min(x, from)), toMs: drawn.timeAt(Math.max(x, from)) })
+
+    const isClick = Math.abs(endX - startX) < MIN_DRAG_PIXELS
+    if (isClick || event.type === 'pointercancel' || geometry === undefined) return
+    shouldOpenOnClick = false
+    zoomTo({ fromMs: geometry.xToTime(Math.min(startX, endX)), toMs: geometry.xToTime(Math.max(startX, endX)) })
   }
 
-  function onKey(event: KeyboardEvent): void {
-    const all = visible()
-    const at = all.findIndex((point) => point === selected)
-    const actions: Readonly<Record<string, () => void>> = {
-      ArrowLeft: () => goTo(all[(at === -1 ? all.length : at) - 1]),
-      ArrowRight: () => goTo(all[at + 1]),
-      Home: () => goTo(all[0]),
-      End: () => goTo(all.at(-1)),
+  function onKeyDown(event: KeyboardEvent): void {
+    const visiblePoints = getVisiblePoints()
+    const selectedIndex = visiblePoints.findIndex((point) => point === selected)
+    // Without a selection, the left arrow starts at the last point, and the right arrow at the first.
+    const previousIndex = selectedIndex === -1 ? visiblePoints.length - 1 : selectedIndex - 1
+    const actionsByKey: Readonly<Record<string, () => void>> = {
+      ArrowLeft: () => selectAndAnnounce(visiblePoints[previousIndex]),
+      ArrowRight: () => selectAndAnnounce(visiblePoints[selectedIndex + 1]),
+      Home: () => selectAndAnnounce(visiblePoints[0]),
+      End: () => selectAndAnnounce(visiblePoints.at(-1)),
       Enter: openSelected,
       '+': () => zoomBy(0.5),
       '=': () => zoomBy(0.5),
       '-': () => zoomBy(2),
-      Escape: () => zoomTo(),
+      Escape: resetZoom,
     }
-    const action = actions[event.key]
+
+    const action = actionsByKey[event.key]
     if (action === undefined || event.ctrlKey || event.metaKey || event.altKey) return
     action()
     event.preventDefault()
   }
 
-  function goTo(point: ChartPoint | undefined): void {
+  function selectAndAnnounce(point: ChartPoint | undefined): void {
     if (point === undefined) return
     select(point)
     announce(describePoint(page, point))
   }
 
-  /** Zooms around the selected point, or else around the middle. */
+  /** Scales the visible time window by `factor`, centered on the selected point if there is one. */
   function zoomBy(factor: number): void {
     const { fromMs, toMs } = getVisibleWindow(page)
-    const shiftMs = selected === undefined ? 0 : selected.ms - (fromMs + toMs) / 2
-    const full = getVisibleWindow({ ...page, zoom: null })
-    // Once zoomed, the time before the selected range can be reached, too.
-    const widest = page.zoom === null ? full : { ...full, fromMs: Math.min(full.fromMs, 2 * fromMs - toMs) }
-    zoomTo(zoomWindow({ fromMs: fromMs + shiftMs, toMs: toMs + shiftMs }, factor, widest))
+    const shiftMs = selected === undefined ? 0 : selected.timeMs - (fromMs + toMs) / 2
+    const centeredWindow = { fromMs: fromMs + shiftMs, toMs: toMs + shiftMs }
+
+    let bounds = getVisibleWindow({ ...page, zoom: null })
+    if (page.zoom !== null) {
+      // A zoomed chart may also go back beyond the selected range, by one window width at a time.
+      const widthMs = toMs - fromMs
+      bounds = { ...bounds, fromMs: Math.min(bounds.fromMs, fromMs - widthMs) }
+    }
+    zoomTo(zoomWindow(centeredWindow, factor, bounds))
+  }
+
+  function zoomTo(window: TimeWindow): void {
+    page.navigate(toZoomChanges(window))
+  }
+
+  function resetZoom(): void {
+    page.navigate(toZoomChanges())
   }
 
   return { render, resize: draw }
 }
 
+/** Adds a radio button for each time range to the page. */
+function createRangeInputs(onSelect: (range: RangeId) => void): readonly HTMLInputElement[] {
+  const inputs: HTMLInputElement[] = []
+  for (const { id, label, name } of TIME_RANGES) {
+    const input = el('input', { type: 'radio', name: 'range', value: id, 'aria-label': name })
+    input.addEventListener('change', () => onSelect(id))
+    getElement('ranges').append(el('label', {}, input, el('span', {}, label)))
+    inputs.push(input)
+  }
+  return inputs
+}
+
 function getVisibleWindow(state: PageState): TimeWindow {
+  if (state.zoom !== null) return state.zoom.window
   const { intervalMs, quietPeriodMs } = getConstants(state)
-  // Later prices cannot be committed yet: the chart would end in a gap.
-  return state.zoom?.window ?? computeWindow(state.range, state.rounds, state.nowMs - quietPeriodMs, intervalMs)
+  // Prices from the last quiet period can't have been written yet. Including that time would make the chart end in a gap.
+  return computeWindow(state.range, state.rounds, state.nowMs - quietPeriodMs, intervalMs)
 }
 
 function toPriceLevel({ rounds }: PageState, { price }: RoundJson): PriceLevel {
@@ -215,20 +294,25 @@ function toPriceLevel({ rounds }: PageState, { price }: RoundJson): PriceLevel {
 }
 
 function describePoint(page: Page, { entry }: ChartPoint): string {
-  if ('price' in entry) return `${formatTime(Date.parse(entry.time), page.nowMs)}: ${toPriceLevel(page, entry).label}`
-  const from = formatTime(entry.first * getConstants(page).intervalMs, page.nowMs)
-  return `${from}: ${describeGap(entry, page.getFailureReason(entry.first))}`
+  if (isGap(entry)) {
+    const startTime = formatTime(entry.first * getConstants(page).intervalMs, page.nowMs)
+    return `${startTime}: ${describeGap(entry, page.getFailureReason(entry.first))}`
+  }
+  return `${formatTime(Date.parse(entry.time), page.nowMs)}: ${toPriceLevel(page, entry).label}`
 }
 
-/** The lowest and the highest price, or why they are not known. */
+/** Describes the lowest and highest price in the visible window, preceded by the window itself if the chart is zoomed. */
 function describeExtent(state: PageState, extent: PriceExtent | undefined): string {
-  const { zoom, isLoaded, tableError } = state
-  const range = zoom === null ? '' : `${formatWindow(zoom.window)}: `
-  if (!isLoaded || findUnloadedBeforeMs(state) !== undefined) {
-    return `${range}${tableError === null ? 'loading…' : 'low and high unavailable'}`
-  }
-  if (extent === undefined) return `${range}no prices`
-  const [low, high] = [extent.low, extent.high].map((round) => toPriceLevel(state, round).label)
-  const isCut = extent.count >= MAX_LOADED_ROUNDS
-  return `${range}${isCut ? `latest ${extent.count.toLocaleString('en')} prices, ` : ''}low ${low}, high ${high}`
+  const lowAndHigh = describeLowAndHigh(state, extent)
+  return state.zoom === null ? lowAndHigh : `${formatWindow(state.zoom.window)}: ${lowAndHigh}`
+}
+
+function describeLowAndHigh(state: PageState, extent: PriceExtent | undefined): string {
+  const areRoundsMissing = !state.isLoaded || findUnloadedBeforeMs(state) !== undefined
+  if (areRoundsMissing) return state.tableError === null ? 'loading…' : 'low and high unavailable'
+  if (extent === undefined) return 'no prices'
+
+  const lowAndHigh = `low ${toPriceLevel(state, extent.low).label}, high ${toPriceLevel(state, extent.high).label}`
+  const isTruncated = extent.count >= MAX_LOADED_ROUNDS
+  return isTruncated ? `latest ${extent.count.toLocaleString('en')} prices, ${lowAndHigh}` : lowAndHigh
 }

@@ -1,42 +1,55 @@
 import { formatCount } from '../../../lib/text.ts'
 import { showNetworkInHeader } from '../../site/header.ts'
-import { showText } from '../ui/dom.ts'
-import type { PageState } from '../state/page-state.ts'
 import {
-  getSignerAvailability,
-  getReadinessProblems,
   getPriceProblems,
+  getReadinessProblems,
+  getSignerAvailability,
   isNotSigning,
   isStarting,
 } from '../signers/signer-status.ts'
+import type { PageState } from '../state/page-state.ts'
+import { showText } from '../ui/dom.ts'
 
-/** Shows the state of the connection and of the signers, with a link to the view for operators. */
-export function renderHeader(state: PageState): void {
-  if (state.network !== null) showNetworkInHeader(state.network)
-  const { text, isWell } = getHeaderStatus(state)
-  showText('summary', text, { 'data-connection': state.connection, class: ['summary', !isWell && 'warn'] })
+interface HeaderStatus {
+  readonly text: string
+  readonly isHealthy: boolean
 }
 
-/** The connection, this node and the signers in a few words. */
-export function getHeaderStatus(state: PageState): { readonly text: string; readonly isWell: boolean } {
-  const { network, connection } = state
-  if (connection === 'lost') return { text: 'No connection', isWell: false }
-  if (network === null) return { text: state.networkError ?? 'Connecting…', isWell: state.networkError === null }
-  if (getReadinessProblems(state).own.length > 0) return { text: 'This node needs attention', isWell: false }
-  const { signers, offline: absent, onlineCount: present, conditions } = getSignerAvailability(state)
-  const problems = getPriceProblems(state)
-  const overdue = problems.flatMap(({ code, pairs }) => (code === 'overdue' ? pairs : []))
-  // With too few signers online, their number says more.
-  if (overdue.length > 0 && network.health.ready) {
-    return {
-      text: `${overdue.length === 1 ? overdue.join() : formatCount(overdue.length, 'pair')} overdue`,
-      isWell: false,
-    }
+const NEEDS_ATTENTION: HeaderStatus = { text: 'This node needs attention', isHealthy: false }
+
+/** Updates the site header with the network's badge and a short status, such as `4 of 4 signers online`. */
+export function renderHeader(state: PageState): void {
+  if (state.network !== null) showNetworkInHeader(state.network)
+  const { text, isHealthy } = getHeaderStatus(state)
+  showText('summary', text, { 'data-connection': state.connection, class: ['summary', !isHealthy && 'warn'] })
+}
+
+/** Returns the most important problem with the connection, this node or the signers, or else how many signers are online. */
+export function getHeaderStatus(state: PageState): HeaderStatus {
+  const { network, networkError, connection } = state
+  if (connection === 'lost') return { text: 'No connection', isHealthy: false }
+  if (network === null) return { text: networkError ?? 'Connecting…', isHealthy: networkError === null }
+  if (getReadinessProblems(state).local.length > 0) return NEEDS_ATTENTION
+
+  const priceProblems = getPriceProblems(state)
+  const overduePairs = priceProblems.filter(({ code }) => code === 'overdue').flatMap(({ pairs }) => pairs)
+  // If the node isn't ready because too few signers are online, the number of signers is more informative.
+  if (overduePairs.length > 0 && network.health.ready) {
+    const subject = overduePairs.length === 1 ? overduePairs[0] : formatCount(overduePairs.length, 'pair')
+    return { text: `${subject} overdue`, isHealthy: false }
   }
-  if (problems.some(({ code }) => code !== 'overdue')) return { text: 'This node needs attention', isWell: false }
-  const notSigning = signers.filter((signer) => !absent.includes(signer) && isNotSigning(state, signer)).length
-  if (notSigning > 0) return { text: `${present - notSigning} of ${signers.length} signers signing`, isWell: false }
-  const isReady = network.health.ready || isStarting(state)
-  const isWell = isReady && [...conditions.values()].every((condition) => condition === 'here')
-  return { text: `${present} of ${formatCount(signers.length, 'signer')} online`, isWell }
+  if (priceProblems.some(({ code }) => code !== 'overdue')) return NEEDS_ATTENTION
+
+  const { signers, offline, onlineCount, conditions } = getSignerAvailability(state)
+  const notSigningCount = signers.filter((signer) => !offline.includes(signer) && isNotSigning(state, signer)).length
+  if (notSigningCount > 0) {
+    return { text: `${onlineCount - notSigningCount} of ${signers.length} signers signing`, isHealthy: false }
+  }
+
+  const isReadyOrStarting = network.health.ready || isStarting(state)
+  const areAllSignersHealthy = [...conditions.values()].every((condition) => condition === 'here')
+  return {
+    text: `${onlineCount} of ${formatCount(signers.length, 'signer')} online`,
+    isHealthy: isReadyOrStarting && areAllSignersHealthy,
+  }
 }

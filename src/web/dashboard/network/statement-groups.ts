@@ -1,9 +1,8 @@
 import { formatCount } from '../../../lib/text.ts'
-import type { PendingStatement, PriceJson } from '../state/api-types.ts'
-import { createParagraph } from '../ui/dialog.ts'
-import { type Content, el } from '../ui/dom.ts'
-import { formatCountdown, formatTableTime, formatRoundTime, formatTimeZone } from '../ui/format.ts'
+import { getStatementDialog } from '../price/price-dialog.ts'
+import { CHECK_LABELS } from '../price/price-tables.ts'
 import { hasQuorum, isPassedOver } from '../round/live-round.ts'
+import type { PendingStatement, PriceJson } from '../state/api-types.ts'
 import {
   LISTED_ROUNDS,
   type Page,
@@ -12,17 +11,19 @@ import {
   getPricesLimit,
   getQuietLeftMs,
 } from '../state/page-state.ts'
+import { type Content, el } from '../ui/dom.ts'
+import { createParagraph } from '../ui/elements.ts'
 import { chooseDecimals, formatDisplayPrice, isDecimal } from '../ui/price-format.ts'
-import { CHECK_LABELS } from '../price/price-tables.ts'
-import { getStatementDialog } from '../price/price-dialog.ts'
-import { getCheckState, priceToRow } from '../verification/row-checker.ts'
 import { type TableRow, createSection, createSignerCell, createTable } from '../ui/table.ts'
+import { formatCountdown, formatRoundTime, formatTableTime, formatTimeZone } from '../ui/time-format.ts'
+import { getCheckState, priceToRow } from '../verification/row-checker.ts'
 
 /** The newest round starts out expanded, unless its statements would push the other rounds off the screen. */
 const MAX_AUTO_EXPANDED_STATEMENTS = 8
-/** The browser verifies this many of the newest rows, and older ones only when their round is expanded. */
+/** The browser always verifies this many of the newest rows. Older rows are verified only when their round is expanded. */
 const ALWAYS_VERIFIED_ROWS = 20
 
+/** The statements of one round, across all pairs. */
 export interface StatementGroup {
   readonly round: number
   readonly pending: readonly PendingStatement[]
@@ -32,8 +33,8 @@ export interface StatementGroup {
 }
 
 /**
- * Groups the pending and the written statements of all pairs by round, newest first. Beyond the live round and the few
- * before it, a round is listed only while it has pending statements.
+ * Groups the pending and written statements of all pairs by round, newest first. The live round and the few rounds before it
+ * are listed. An older round is listed only while it has pending statements.
  */
 export function groupStatements(state: PageState): readonly StatementGroup[] {
   const { prices, statements } = state
@@ -41,21 +42,26 @@ export function groupStatements(state: PageState): readonly StatementGroup[] {
   const unwritten = statements.filter(({ id }) => !writtenIds.has(id))
   const pendingByRound = Map.groupBy(unwritten, ({ round }) => round)
   const writtenByRound = Map.groupBy(prices, ({ round }) => round)
-  // If the list of rows is full, its oldest round has probably been cut off.
-  const cutRound = prices.length >= getPricesLimit(state) ? Math.min(...writtenByRound.keys()) : -1
   const rounds = [...new Set([...pendingByRound.keys(), ...writtenByRound.keys()])].toSorted((a, b) => b - a)
-  return rounds
-    .map((round) => ({
-      round,
-      pending: pendingByRound.get(round) ?? [],
-      written: writtenByRound.get(round) ?? [],
-      isIncomplete: round <= cutRound,
-    }))
-    .filter(({ isIncomplete, pending }) => !isIncomplete || pending.length > 0 || writtenByRound.size === 1)
-    .filter(({ pending }, index) => index <= LISTED_ROUNDS || pending.length > 0)
+  // If the list of rows has reached its limit, some rows of its oldest round have probably been cut off.
+  const truncatedRound = prices.length >= getPricesLimit(state) ? Math.min(...writtenByRound.keys()) : -1
+
+  const groups: StatementGroup[] = []
+  for (const round of rounds) {
+    const pending = pendingByRound.get(round) ?? []
+    const isIncomplete = round <= truncatedRound
+    // Hide an incomplete round, unless it is still being signed or is the only round with rows.
+    if (isIncomplete && pending.length === 0 && writtenByRound.size !== 1) continue
+
+    const isRecent = groups.length <= LISTED_ROUNDS
+    if (isRecent || pending.length > 0) {
+      groups.push({ round, pending, written: writtenByRound.get(round) ?? [], isIncomplete })
+    }
+  }
+  return groups
 }
 
-/** The recent rounds, one line each. A line expands to the round's statements. */
+/** Draws the network page's list of recent rounds. Each round expands to a table of its statements. */
 export function drawStatementGroups(page: Page): HTMLElement {
   const groups = groupStatements(page).map((group, index) => drawGroup(page, group, index === 0))
   const help = `Each signer proposes one statement per pair and round. Times are in ${formatTimeZone(page.nowMs)}.`
@@ -63,25 +69,27 @@ export function drawStatementGroups(page: Page): HTMLElement {
   return createSection('statements', 'Recent rounds', createParagraph(help, 'soft'), content)
 }
 
-/** A statement with its status, as a row of the table and as part of its round's summary. */
-interface Entry {
+/** A statement with its status. It becomes a table row, and is counted in its round's summary. */
+interface StatementEntry {
   readonly statement: PendingStatement | PriceJson
-  /** For the stylesheet. */
+  /** The row's `data-state` attribute, for the stylesheet. */
   readonly state: string
+  /** The text in the status column. */
   readonly status: string
-  /** Follows a count in the summary, as in `3 written`. */
+  /** The words after the count in the round's summary, such as `written` in `3 written`. */
   readonly category: string
 }
 
 function drawGroup(page: Page, group: StatementGroup, isNewest: boolean): HTMLElement {
   const { round, pending, written } = group
-  const isExpanded =
-    page.expandedRounds.get(round) ?? (isNewest && pending.length + written.length <= MAX_AUTO_EXPANDED_STATEMENTS)
-  const agreedPairs = new Set([...written, ...pending.filter(hasQuorum)].map(({ pair }) => pair))
+  const isExpandedByDefault = isNewest && pending.length + written.length <= MAX_AUTO_EXPANDED_STATEMENTS
+  const isExpanded = page.expandedRounds.get(round) ?? isExpandedByDefault
+  const pairsWithQuorum = new Set([...written, ...pending.filter(hasQuorum)].map(({ pair }) => pair))
   const entries = [
     ...written.map((price) => getWrittenEntry(page, price, isExpanded)),
-    ...pending.map((statement) => getPendingEntry(page, statement, agreedPairs.has(statement.pair))),
+    ...pending.map((statement) => getPendingEntry(page, statement, pairsWithQuorum.has(statement.pair))),
   ]
+
   const { intervalMs } = getConstants(page)
   const id = `round-${round}`
   const toggle = (): void => page.update({ expandedRounds: new Map(page.expandedRounds).set(round, !isExpanded) })
@@ -95,40 +103,45 @@ function drawGroup(page: Page, group: StatementGroup, isNewest: boolean): HTMLEl
   return el('li', { 'data-key': round }, heading, isExpanded && drawTable(page, id, entries))
 }
 
-function getWrittenEntry(page: Page, price: PriceJson, isShown: boolean): Entry {
-  const isVerified = isShown || page.prices.indexOf(price) < ALWAYS_VERIFIED_ROWS
-  const check = isVerified ? getCheckState(page.checker.check(priceToRow(price))) : 'waiting'
-  const status = `${CHECK_LABELS[check]}${price.disputed ? ', disputed' : ''}`
-  if (check === 'false') return { statement: price, state: check, status, category: 'invalid' }
+function getWrittenEntry(page: Page, price: PriceJson, isExpanded: boolean): StatementEntry {
+  const shouldVerify = isExpanded || page.prices.indexOf(price) < ALWAYS_VERIFIED_ROWS
+  const checkState = shouldVerify ? getCheckState(page.checker.check(priceToRow(price))) : 'waiting'
+  const status = price.disputed ? `${CHECK_LABELS[checkState]}, disputed` : CHECK_LABELS[checkState]
+
+  if (checkState === 'invalid') return { statement: price, state: checkState, status, category: 'invalid' }
   if (price.disputed) return { statement: price, state: 'disputed', status, category: 'disputed' }
-  return { statement: price, state: check, status, category: 'written' }
+  return { statement: price, state: checkState, status, category: 'written' }
 }
 
-function getPendingEntry(state: PageState, statement: PendingStatement, hasAgreement: boolean): Entry {
+function getPendingEntry(state: PageState, statement: PendingStatement, roundHasQuorum: boolean): StatementEntry {
   const { phase, leftOut, minimum, signers } = statement
-  const entry = { statement, state: phase }
   if (leftOut !== undefined) {
-    return { ...entry, status: leftOut === 'late' ? 'left out: too late' : 'left out: outlier', category: 'left out' }
+    const status = leftOut === 'late' ? 'left out: too late' : 'left out: outlier'
+    return { statement, state: phase, status, category: 'left out' }
   }
-  if (phase === 'parked')
+  if (phase === 'parked') {
     return { statement, state: 'failed', status: 'rejected by the database', category: 'rejected' }
-  const leftMs = getQuietLeftMs(state, statement)
-  if (leftMs === Infinity) {
-    if (isPassedOver(statement, hasAgreement, state.nowMs)) {
-      return { statement, state: 'failed', status: 'not signed', category: 'not signed' }
-    }
-    const status = `needs ${formatCount(minimum - signers.length, 'more signature')}`
-    return { ...entry, status, category: 'collecting signatures' }
   }
-  const status = leftMs > 0 ? `quiet period, ${formatCountdown(leftMs)}` : 'being written'
-  return { ...entry, status, category: 'with a quorum' }
+
+  const missingSignatures = minimum - signers.length
+  if (missingSignatures <= 0) {
+    const quietLeftMs = getQuietLeftMs(state, statement)
+    const status = quietLeftMs > 0 ? `quiet period, ${formatCountdown(quietLeftMs)}` : 'being written'
+    return { statement, state: phase, status, category: 'with a quorum' }
+  }
+  if (isPassedOver(statement, roundHasQuorum, state.nowMs)) {
+    return { statement, state: 'failed', status: 'not signed', category: 'not signed' }
+  }
+  const status = `needs ${formatCount(missingSignatures, 'more signature')}`
+  return { statement, state: phase, status, category: 'collecting signatures' }
 }
 
-/** The range of the proposed prices, or the number of pairs if there are several. */
+/** Returns the range of a round's prices, or the number of pairs if the round has several. */
 function summarizePrices({ pending, written }: StatementGroup): string {
-  const statements = written.length > 0 ? written : pending
   const pairs = new Set([...pending, ...written].map(({ pair }) => pair))
   if (pairs.size > 1) return formatCount(pairs.size, 'pair')
+
+  const statements = written.length > 0 ? written : pending
   const prices = statements.map(({ price }) => price).filter(isDecimal)
   const ascending = prices.toSorted((a, b) => Number(a) - Number(b))
   const decimals = chooseDecimals(prices)
@@ -144,19 +157,24 @@ const CATEGORY_CLASSES: Readonly<Record<string, string>> = {
   'not signed': 'warn',
 }
 
-/** For example `✓ 3 written and verified, 1 left out`. */
-function summarizeEntries(entries: readonly Entry[], isIncomplete: boolean): Content {
-  const byCategory = Map.groupBy(entries, ({ category }) => category)
-  return Array.from(byCategory, ([category, members], index) => {
-    const count = `${isIncomplete && category === 'written' ? 'at least ' : ''}${members.length}`
-    const summary = members.every(({ state }) => state === 'true')
-      ? el('span', { class: 'good' }, `✓ ${count} written and verified`)
-      : el('span', { class: CATEGORY_CLASSES[category] ?? 'soft' }, `${count} ${category}`)
-    return [index > 0 && ', ', summary]
-  })
+/** Counts a round's statements by category, for example as `✓ 3 written and verified, 1 left out`. */
+function summarizeEntries(entries: readonly StatementEntry[], isIncomplete: boolean): Content {
+  const summary: Content[] = []
+  for (const [category, categoryEntries] of Map.groupBy(entries, (entry) => entry.category)) {
+    const isLowerBound = isIncomplete && category === 'written'
+    const count = isLowerBound ? `at least ${categoryEntries.length}` : categoryEntries.length
+
+    if (summary.length > 0) summary.push(', ')
+    if (categoryEntries.every(({ state }) => state === 'valid')) {
+      summary.push(el('span', { class: 'good' }, `✓ ${count} written and verified`))
+    } else {
+      summary.push(el('span', { class: CATEGORY_CLASSES[category] ?? 'soft' }, `${count} ${category}`))
+    }
+  }
+  return summary
 }
 
-function drawTable(page: Page, id: string, entries: readonly Entry[]): HTMLElement {
+function drawTable(page: Page, id: string, entries: readonly StatementEntry[]): HTMLElement {
   const names = page.network?.names
   const { pairs } = getConstants(page)
   // The order doesn't depend on the status, so rows stay in place while a round progresses.
@@ -164,7 +182,7 @@ function drawTable(page: Page, id: string, entries: readonly Entry[]): HTMLEleme
     ({ statement: a }, { statement: b }) =>
       a.pair.localeCompare(b.pair) || Number(a.price) - Number(b.price) || a.proposer.localeCompare(b.proposer),
   )
-  const lines = sorted.map(({ statement, state, status }): TableRow => {
+  const rows = sorted.map(({ statement, state, status }): TableRow => {
     const { pair, proposer, signers } = statement
     const price = formatDisplayPrice(statement.price)
     const isOnlyPair = pairs.length === 1 && pairs[0] === pair
@@ -177,7 +195,7 @@ function drawTable(page: Page, id: string, entries: readonly Entry[]): HTMLEleme
       status,
     ]
     const label = `${name.textContent} proposed ${pair} ${price}, ${status}. Show details`
-    const open = (): void => page.openDialog((current) => getStatementDialog(current, statement.id))
+    const open = (): void => page.openDialog((currentPage) => getStatementDialog(currentPage, statement.id))
     return { key: statement.id, state, cells, button: { label, open } }
   })
   const columns = {
@@ -187,5 +205,5 @@ function drawTable(page: Page, id: string, entries: readonly Entry[]): HTMLEleme
     Observed: 'number from-tablet',
     Status: 'check',
   }
-  return createTable(id, columns, lines)
+  return createTable(id, columns, rows)
 }

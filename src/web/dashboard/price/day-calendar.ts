@@ -1,61 +1,48 @@
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { formatCount } from '../../../lib/text.ts'
-import { formatError, fetchJson, buildPath } from '../state/api-client.ts'
 import type { TimeWindow } from '../chart/chart-data.ts'
-import { createButton, createFactList, createList, createReceiptLink } from '../ui/dialog.ts'
-import { type Content, getElement, el, patchChildren, setText } from '../ui/dom.ts'
-import { MONTH_FORMAT, formatWindow } from '../ui/format.ts'
+import { buildPath, fetchJson, formatError } from '../state/api-client.ts'
 import { toZoomChanges } from '../state/page-link.ts'
 import type { Page, PageState } from '../state/page-state.ts'
+import { type Content, el, getElement, patchChildren, setText } from '../ui/dom.ts'
+import { createButton, createFactList, createList, createReceiptLink } from '../ui/elements.ts'
 import { chooseDecimals, formatDisplayPrice } from '../ui/price-format.ts'
+import { MONTH_FORMAT, formatWindow } from '../ui/time-format.ts'
 
+/** The summary of one day's prices. `day` is the date as YYYY-MM-DD. */
 export type Day = ApiJson<'Days'>['days'][number]
 
-/** What the squares of the calendar mean, by their state. */
 const DAY_STATE_LABELS = { signed: 'signed', waiting: 'not signed yet', unsigned: 'not signed' } as const
 
-/** Loaded at once. */
+type DayState = keyof typeof DAY_STATE_LABELS
+
 const MONTHS_PER_REQUEST = 6
 
-/** From midnight to midnight in the time zone of this browser. */
-export function getDayWindow(day: string): TimeWindow {
-  const [from, to] = [new Date(`${day}T00:00`), new Date(`${day}T00:00`)]
-  to.setDate(to.getDate() + 1)
-  return { fromMs: from.getTime(), toMs: to.getTime() }
-}
-
-/** Whether the signers have signed all prices of a day together, or still can. */
-export function getDayState({ day, signed, final }: Day, state: PageState): keyof typeof DAY_STATE_LABELS {
-  if (signed) return 'signed'
-  const ends = [state.signedDays[0], state.overdueDay].map((each) => Date.parse(each?.endTime ?? ''))
-  const isPast = ends.some((endMs) => getDayWindow(day).toMs <= endMs)
-  return final && (isPast || state.network?.signers === null) ? 'unsigned' : 'waiting'
-}
+/** How far each arrow key moves in the list of days, which is sorted newest first. */
+const ARROW_KEY_STEPS: Readonly<Record<string, number>> = { ArrowLeft: 1, ArrowRight: -1, ArrowUp: 7, ArrowDown: -7 }
 
 /**
- * A square for each day, newest month first, and the prices of the selected day.
+ * Creates the calendar in the "Past prices" dialog. It has a square for each day, starting with the newest month, and shows the
+ * prices of the selected day.
  *
  * @param onPick - called with the date, as YYYY-MM-DD, whenever the user picks a day
  */
-export async function createDayCalendar(page: Page, onPick: (day: string) => void): Promise<Content> {
+export async function createDayCalendar(page: Page, onPick: (date: string) => void): Promise<Content> {
   const details = el('div', { class: 'day', 'aria-live': 'polite' })
   const months = el('div', { class: 'months' })
-  const earlier = createButton('Show earlier months', () => {
-    earlier.disabled = true
-    void load()
-      .catch((error: unknown) => setText(earlier, `Earlier months could not be loaded: ${formatError(error)}`))
-      .finally(() => (earlier.disabled = false))
-  })
-  /** Newest first. */
+  const earlierButton = createButton('Show earlier months', () => void showEarlierMonths())
+  /** The loaded days, newest first. */
   const days: Day[] = []
   let selected: Day | undefined
 
   function select(day: Day | undefined): void {
-    // Screen readers would announce the same day again.
+    // Keep the details if the day is the same, or screen readers would announce them again.
     if (day !== undefined && day !== selected) details.replaceChildren(...createDayDetails(day, page))
     selected = day
-    const byMonth = Map.groupBy(days, (each) => each.day.slice(0, 7))
-    patchChildren(months, Array.from(byMonth, monthSection))
+
+    const daysByMonth = Map.groupBy(days, ({ day: date }) => date.slice(0, 'YYYY-MM'.length))
+    const sections = Array.from(daysByMonth, ([month, monthDays]) => drawMonth(month, monthDays))
+    patchChildren(months, sections)
   }
 
   function pick(day: Day): void {
@@ -63,71 +50,139 @@ export async function createDayCalendar(page: Page, onPick: (day: string) => voi
     onPick(day.day)
   }
 
-  function monthSection([month, ofMonth]: readonly [string, readonly Day[]]): HTMLElement {
-    const squares = ofMonth.toReversed().map((day) => createDayButton(day, page, day === selected, () => pick(day)))
-    const heading = el('h3', {}, MONTH_FORMAT.format(new Date(`${month}-01T00:00`)))
+  function drawMonth(month: string, monthDays: readonly Day[]): HTMLElement {
+    const squares = monthDays.toReversed().map((day) => createDayButton(day, page, day === selected, () => pick(day)))
+    const heading = el('h3', {}, MONTH_FORMAT.format(toLocalMidnight(`${month}-01`)))
     return el('section', {}, heading, el('div', { class: 'squares' }, squares))
   }
 
-  async function load(): Promise<void> {
-    const oldest = days.at(-1)?.day
-    const start = oldest === undefined ? new Date() : new Date(`${oldest}T00:00`)
-    start.setMonth(start.getMonth() - (oldest === undefined ? MONTHS_PER_REQUEST - 1 : MONTHS_PER_REQUEST), 1)
-    const from = start.toLocaleDateString('sv')
-    const timezone = Intl.DateTimeFormat().resolvedOptions().timeZone
-    const path = buildPath('/v1/prices/daily', { pair: page.pair, timezone, from, to: oldest })
-    const { days: found } = await fetchJson<ApiJson<'Days'>>(path)
-    const first = found.at(-1)
-    // There may be earlier ones if the range is full.
-    earlier.hidden = first?.day !== from
-    // On the first day of the network, rounds before its first price are not missing.
-    days.push(...(earlier.hidden && first !== undefined ? [...found.slice(0, -1), { ...first, missing: 0 }] : found))
+  async function loadMonths(): Promise<void> {
+    const { loadedDays, mayHaveEarlierDays } = await fetchMonths(page.pair, days.at(-1)?.day)
+    earlierButton.hidden = !mayHaveEarlierDays
+    days.push(...loadedDays)
     select(selected ?? days.find(({ rounds }) => rounds > 0))
   }
 
+  async function showEarlierMonths(): Promise<void> {
+    earlierButton.disabled = true
+    try {
+      await loadMonths()
+    } catch (error) {
+      setText(earlierButton, `Earlier months could not be loaded: ${formatError(error)}`)
+    } finally {
+      earlierButton.disabled = false
+    }
+  }
+
   months.addEventListener('keydown', (event) => {
-    const step = { ArrowLeft: 1, ArrowRight: -1, ArrowUp: 7, ArrowDown: -7 }[event.key]
+    const step = ARROW_KEY_STEPS[event.key]
     if (step === undefined) return
     event.preventDefault()
-    const next = days[days.findIndex(({ day }) => getElement(day) === event.target) + step]
-    if (next !== undefined) getElement(next.day).focus()
+    // The id of each square is its date.
+    const focusedIndex = days.findIndex(({ day }) => getElement(day) === event.target)
+    const target = days[focusedIndex + step]
+    if (target !== undefined) getElement(target.day).focus()
   })
-  await load()
-  const legend = Object.entries({ ...DAY_STATE_LABELS, missing: 'some prices missing' }).map(([name, text]) => {
-    return [el('span', { class: ['square', name] }), text]
-  })
-  return [details, createList(legend, 'legend'), months, earlier]
+
+  await loadMonths()
+  return [details, createLegend(), months, earlierButton]
+}
+
+/** Fetches the days of the months before `beforeDate`, newest first. Without a date, it fetches the most recent months. */
+async function fetchMonths(
+  pair: string | null,
+  beforeDate: string | undefined,
+): Promise<{ readonly loadedDays: readonly Day[]; readonly mayHaveEarlierDays: boolean }> {
+  const start = beforeDate === undefined ? new Date() : toLocalMidnight(beforeDate)
+  // In the first request, the current month counts as one of the months.
+  const monthsBack = beforeDate === undefined ? MONTHS_PER_REQUEST - 1 : MONTHS_PER_REQUEST
+  start.setMonth(start.getMonth() - monthsBack, 1)
+  // The Swedish locale formats dates as YYYY-MM-DD.
+  const from = start.toLocaleDateString('sv')
+  const timezone = Intl.DateTimeFormat().resolvedOptions().timeZone
+  const path = buildPath('/v1/prices/daily', { pair, timezone, from, to: beforeDate })
+  const { days } = await fetchJson<ApiJson<'Days'>>(path)
+
+  const oldest = days.at(-1)
+  const mayHaveEarlierDays = oldest?.day === from
+  if (oldest === undefined || mayHaveEarlierDays) return { loadedDays: days, mayHaveEarlierDays }
+  // The oldest day is the network's first day. The rounds before its first price don't count as missing.
+  return { loadedDays: [...days.slice(0, -1), { ...oldest, missing: 0 }], mayHaveEarlierDays }
+}
+
+function toLocalMidnight(date: string): Date {
+  return new Date(`${date}T00:00`)
+}
+
+/** Returns the window from midnight to midnight in the browser's time zone. */
+export function getDayWindow(date: string): TimeWindow {
+  const start = toLocalMidnight(date)
+  const end = toLocalMidnight(date)
+  end.setDate(end.getDate() + 1)
+  return { fromMs: start.getTime(), toMs: end.getTime() }
+}
+
+/** Returns whether the signers have signed the record of a day, may still sign it (`waiting`), or have not signed it in time. */
+export function getDayState({ day, signed, final }: Day, state: PageState): DayState {
+  if (signed) return 'signed'
+  if (!final) return 'waiting'
+  const isOpenNetwork = state.network?.signers === null
+  if (isOpenNetwork) return 'unsigned'
+
+  // The day should have been signed if it ends no later than the newest signed day, or than the overdue day.
+  const dayEndMs = getDayWindow(day).toMs
+  const dueDays = [state.signedDays[0], state.overdueDay]
+  const wasDue = dueDays.some((dueDay) => dayEndMs <= Date.parse(dueDay?.endTime ?? ''))
+  return wasDue ? 'unsigned' : 'waiting'
+}
+
+function createLegend(): HTMLElement {
+  const labels = { ...DAY_STATE_LABELS, missing: 'some prices missing' }
+  const items = Object.entries(labels).map(([className, label]) => [
+    el('span', { class: ['square', className] }),
+    label,
+  ])
+  return createList(items, 'legend')
 }
 
 function createDayButton(day: Day, state: PageState, isSelected: boolean, onclick: () => void): HTMLButtonElement {
-  const [name, window] = [getDayState(day, state), getDayWindow(day.day)]
+  const dayState = getDayState(day, state)
+  const window = getDayWindow(day.day)
   const date = new Date(window.fromMs)
-  const missing = day.missing === 0 ? '' : `, ${formatCount(day.missing, 'price')} missing`
-  const texts = {
+  let label = `${formatWindow(window)}: ${DAY_STATE_LABELS[dayState]}`
+  if (day.missing !== 0) label += `, ${formatCount(day.missing, 'price')} missing`
+
+  const attributes = {
+    type: 'button',
+    id: day.day,
+    tabindex: isSelected ? 0 : -1,
+    onclick,
     'aria-pressed': String(isSelected),
-    'aria-label': `${formatWindow(window)}: ${DAY_STATE_LABELS[name]}${missing}`,
+    'aria-label': label,
+    class: ['square', dayState, day.missing > 0 && 'missing'],
+    // This is the grid column. Weeks start on Monday, so Sunday is 7 instead of 0.
+    '--weekday': date.getDay() || 7,
   }
-  // Weeks begin on Monday.
-  const looks = { class: ['square', name, day.missing > 0 && 'missing'], '--weekday': date.getDay() || 7 }
-  const attributes = { type: 'button', id: day.day, tabindex: isSelected ? 0 : -1, onclick, ...texts, ...looks }
   return el('button', attributes, String(date.getDate()))
 }
 
-/** The prices of a day, and what can be done with them. */
+/** Creates the summary of the selected day, with buttons to show it in the chart and to save its closing receipt. */
 function createDayDetails(day: Day, page: Page): readonly HTMLElement[] {
-  const window = getDayWindow(day.day)
   const { open, high, low, close, rounds, missing, closeId } = day
+  const window = getDayWindow(day.day)
+  let heading = `${formatWindow(window)}: ${DAY_STATE_LABELS[getDayState(day, page)]}, ${formatCount(rounds, 'price')}`
+  if (missing !== 0) heading += `, ${missing.toLocaleString('en')} missing`
+
   const decimals = chooseDecimals([open, high, low, close].filter((price) => price !== null))
-  const shown = (price: string | null): string | null => price && formatDisplayPrice(price, decimals)
-  const show = createButton('Show in the chart', () => {
+  const format = (price: string | null): string | null => price && formatDisplayPrice(price, decimals)
+  const showButton = createButton('Show in the chart', () => {
     page.navigate(toZoomChanges(window))
-    // On phones it is further down.
+    // On a phone, the chart is further down the page. Focusing it scrolls it into view.
     getElement('chart').focus()
   })
-  const count = `${formatCount(rounds, 'price')}${missing === 0 ? '' : `, ${missing.toLocaleString('en')} missing`}`
   return [
-    el('h3', {}, `${formatWindow(window)}: ${DAY_STATE_LABELS[getDayState(day, page)]}, ${count}`),
-    createFactList({ Open: shown(open), High: shown(high), Low: shown(low), Close: shown(close) }),
-    el('p', { class: 'actions' }, show, closeId && createReceiptLink(closeId, 'Save closing receipt')),
+    el('h3', {}, heading),
+    createFactList({ Open: format(open), High: format(high), Low: format(low), Close: format(close) }),
+    el('p', { class: 'actions' }, showButton, closeId && createReceiptLink(closeId, 'Save closing receipt')),
   ]
 }

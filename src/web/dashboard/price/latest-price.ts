@@ -1,158 +1,177 @@
 import { getMaxPriceAgeMs } from '../../../protocol/price-rules.ts'
+import { getSignersAt } from '../signers/signer-status.ts'
 import type { RoundJson } from '../state/api-types.ts'
-import { getElement, el, patchChildren, setAttributes, showText } from '../ui/dom.ts'
+import { type Page, type PageState, getConstants } from '../state/page-state.ts'
+import { el, getElement, patchChildren, setAttributes, showText } from '../ui/dom.ts'
 import {
-  DAY_MS,
-  formatAge,
-  formatDuration,
-  formatTimeToMinute,
+  chooseDecimalsForRounds,
+  formatDisplayPrice,
   formatPercent,
-  formatTime,
-  localizeMessage,
-} from '../ui/format.ts'
-import type { LiveRound } from '../round/live-round.ts'
-import { findFailedRound } from '../state/missing-rounds.ts'
-import { describeClockOffset } from '../state/network-time.ts'
-import { describeNetwork } from './network-intro.ts'
-import { type Page, type PageState, getConstants, hasTooFewPricesForChart } from '../state/page-state.ts'
-import { getCurrencySymbol, chooseDecimalsForRounds, formatDisplayPrice, isDecimal } from '../ui/price-format.ts'
-import { type RowCheck, getCheckState, roundToRow } from '../verification/row-checker.ts'
-import { describeMissingQuorum, getPriceProblems, getSignersAt } from '../signers/signer-status.ts'
-import { describeDatabaseOutage } from '../state/unstored-rounds.ts'
+  getCurrencySymbol,
+  isDecimal,
+} from '../ui/price-format.ts'
+import { DAY_MS, formatAge, formatDuration, formatTime } from '../ui/time-format.ts'
+import { type CheckState, type RowCheck, getCheckState, roundToRow } from '../verification/row-checker.ts'
 
-/** Shows the newest price, whether it is valid and current, and the title of the tab. */
-export function renderPrice(page: Page): void {
-  const { pair, rounds, nowMs } = page
-  const [newest] = rounds
-  const check = newest && page.checker.check(roundToRow(newest))
-  const amount =
-    newest === undefined ? formatPlaceholder(page) : formatDisplayPrice(newest.price, chooseDecimalsForRounds(rounds))
-  const currency = newest === undefined ? '' : getCurrencySymbol(newest.pair)
-  const currentness = getFreshness(page)
-  const signers = newest && getSignersAt(page, Date.parse(newest.startTime))
-  const proof = check && describeProof(check, signers?.length, currentness, newest.unstored === undefined)
-  const age = newest === undefined ? '' : formatPriceAge(newest, currentness, nowMs)
-  const verdict = check === undefined ? 'waiting' : getCheckState(check)
-  showPairs(getConstants(page).pairs, pair ?? '')
-  showPrice(verdict === 'false' ? 'invalid' : currentness, { currency, amount, age })
-  showText('proof', proof ?? '', { 'data-check': verdict, class: ['plain', getProofClasses(verdict, currentness)] })
-  showText('change', currentness === 'lost' ? '' : describePriceChange(page))
-  showText('spread', newest === undefined ? '' : describeSpread(newest, chooseDecimalsForRounds(rounds)))
-  setAttributes(getElement('age'), { title: newest && formatTime(Date.parse(newest.time), nowMs) })
-  document.title = formatTabTitle(page, `${currency}${amount}`, currentness)
-}
-
-/** Shows the sentence that explains where the price comes from. */
-export function renderIntro(state: PageState): void {
-  const parts = describeNetwork(state)
-  patchChildren(
-    getElement('intro'),
-    parts.map((part) => (typeof part === 'string' ? part : el('strong', {}, part.emphasis))),
-  )
-}
-
-/** The name of the selected pair; a list if there are several. */
-export function showPairs(pairs: readonly string[], selected: string): void {
-  const list = getElement('pair', HTMLSelectElement)
-  showText('pair-name', selected.replace('-', ' / '), { class: pairs.length > 1 && 'visually-hidden' })
-  list.hidden = pairs.length < 2
-  patchChildren(list, ...pairs.map((pair) => el('option', { value: pair }, pair.replace('-', ' / '))))
-  if (list.value !== selected) list.value = selected
-}
-
-/** The texts of the newest price, by the ids of their elements. @param state - for the style sheet */
-export function showPrice(state: string, texts: Readonly<Record<'currency' | 'amount' | 'age', string>>): void {
-  // The style sheet makes long prices smaller.
-  setAttributes(getElement('newest'), { 'data-state': state, '--length': texts.currency.length + texts.amount.length })
-  for (const [id, text] of Object.entries(texts)) showText(id, text)
-}
-
+/**
+ * Whether the latest price can be relied on:
+ * - `current`: it is recent
+ * - `old`: it is older than clients would accept
+ * - `lost`: the connection to the node is lost, so there may be a newer price
+ * - `none`: there is no price
+ */
 type Freshness = 'current' | 'old' | 'lost' | 'none'
 
-/** Whether the newest price is the current one: not without a connection, nor when it is older than clients accept. */
+/** Renders the large price at the top of the page, with its age, verification result and daily change. Also sets the tab's title. */
+export function renderPrice(page: Page): void {
+  const [latest] = page.rounds
+  const freshness = getFreshness(page)
+  showPairs(getConstants(page).pairs, page.pair ?? '')
+  showText('change', freshness === 'lost' ? '' : describePriceChange(page))
+  if (latest === undefined) renderPlaceholder(page, freshness)
+  else renderLatestRound(page, latest, freshness)
+}
+
+function renderPlaceholder(state: PageState, freshness: Freshness): void {
+  const placeholder = getPlaceholder(state)
+  showPrice(freshness, { currency: '', amount: placeholder, age: '' })
+  showProof('', 'waiting', freshness)
+  showText('spread', '')
+  setAttributes(getElement('age'), { title: undefined })
+  document.title = formatTabTitle(state, placeholder, freshness)
+}
+
+function getPlaceholder({ tableError, isLoaded }: PageState): string {
+  if (tableError !== null) return 'Unavailable'
+  return isLoaded ? 'No price yet' : 'Loading…'
+}
+
+function renderLatestRound(page: Page, round: RoundJson, freshness: Freshness): void {
+  const check = page.checker.check(roundToRow(round))
+  const checkState = getCheckState(check)
+  const decimals = chooseDecimalsForRounds(page.rounds)
+  const currency = getCurrencySymbol(round.pair)
+  const amount = formatDisplayPrice(round.price, decimals)
+  const age = formatPriceAge(round, freshness, page.nowMs)
+  showPrice(checkState === 'invalid' ? 'invalid' : freshness, { currency, amount, age })
+
+  const signerCount = getSignersAt(page, Date.parse(round.startTime))?.length
+  const isStored = round.unstored === undefined
+  showProof(describeProof(check, signerCount, freshness, isStored), checkState, freshness)
+  showText('spread', describeSpread(round, decimals))
+  setAttributes(getElement('age'), { title: formatTime(Date.parse(round.time), page.nowMs) })
+  document.title = formatTabTitle(page, `${currency}${amount}`, freshness)
+}
+
+/** Shows the selected pair as a heading, or as a dropdown if the network has several pairs. */
+export function showPairs(pairs: readonly string[], selectedPair: string): void {
+  const hasSeveralPairs = pairs.length > 1
+  showText('pair-name', formatPair(selectedPair), { class: hasSeveralPairs && 'visually-hidden' })
+
+  const dropdown = getElement('pair', HTMLSelectElement)
+  dropdown.hidden = !hasSeveralPairs
+  patchChildren(dropdown, ...pairs.map((pair) => el('option', { value: pair }, formatPair(pair))))
+  if (dropdown.value !== selectedPair) dropdown.value = selectedPair
+}
+
+function formatPair(pair: string): string {
+  return pair.replace('-', ' / ')
+}
+
+/** Fills in the large price. The stylesheet uses `state` to gray it out or strike it through. */
+export function showPrice(
+  state: Freshness | 'invalid',
+  { currency, amount, age }: Readonly<Record<'currency' | 'amount' | 'age', string>>,
+): void {
+  // The stylesheet uses the length to give long prices a smaller font.
+  setAttributes(getElement('newest'), { 'data-state': state, '--length': currency.length + amount.length })
+  showText('currency', currency)
+  showText('amount', amount)
+  showText('age', age)
+}
+
 export function getFreshness({ connection, rounds, network, nowMs }: PageState): Freshness {
-  const [newest] = rounds
+  const [latest] = rounds
   if (connection === 'lost') return 'lost'
-  if (newest === undefined) return 'none'
-  return nowMs - Date.parse(newest.time) > getMaxPriceAgeMs(network?.constants ?? undefined) ? 'old' : 'current'
+  if (latest === undefined) return 'none'
+  const ageMs = nowMs - Date.parse(latest.time)
+  return ageMs > getMaxPriceAgeMs(network?.constants ?? undefined) ? 'old' : 'current'
 }
 
-function formatTabTitle({ pair, network }: PageState, price: string, currentness: Freshness): string {
+function formatTabTitle({ pair, network }: PageState, price: string, freshness: Freshness): string {
   if (network?.role === 'bootstrap') return `${network.network} · gossip-price`
-  if (currentness === 'lost') return 'No connection · gossip-price'
-  return `${currentness === 'old' ? 'Outdated: ' : ''}${price} · ${pair ?? 'gossip-price'}`
+  if (freshness === 'lost') return 'No connection · gossip-price'
+  const title = `${price} · ${pair ?? 'gossip-price'}`
+  return freshness === 'old' ? `Outdated: ${title}` : title
 }
 
-function formatPlaceholder({ tableError, isLoaded }: PageState): string {
-  return tableError !== null ? 'Unavailable' : isLoaded ? 'No price yet' : 'Loading…'
-}
-
-function formatPriceAge({ time }: RoundJson, currentness: Freshness, nowMs: number): string {
+function formatPriceAge({ time }: RoundJson, freshness: Freshness, nowMs: number): string {
   const age = formatAge(nowMs - Date.parse(time))
-  if (currentness === 'lost') return `${age}, connection lost`
-  return currentness === 'old' ? `${age}, too old to use` : age
+  if (freshness === 'lost') return `${age}, connection lost`
+  if (freshness === 'old') return `${age}, too old to use`
+  return age
 }
 
-function getProofClasses(verdict: ReturnType<typeof getCheckState>, currentness: Freshness): string {
-  if (verdict === 'false') return 'bad strong'
-  return verdict === 'true' && currentness !== 'old' ? 'good strong' : 'soft'
+function showProof(text: string, checkState: CheckState, freshness: Freshness): void {
+  showText('proof', text, { 'data-check': checkState, class: ['plain', getProofClasses(checkState, freshness)] })
 }
 
-/** @param signers - of the round; undefined in an open network */
+function getProofClasses(checkState: CheckState, freshness: Freshness): string {
+  if (checkState === 'invalid') return 'bad strong'
+  if (checkState === 'valid' && freshness !== 'old') return 'good strong'
+  return 'soft'
+}
+
+/**
+ * Describes the verification result, for example as `✓ Signed by 3 of 4, verified in your browser`.
+ *
+ * @param signerCount - how many signers the price's round has, or undefined in an open network
+ */
 export function describeProof(
   check: RowCheck,
-  signers: number | undefined,
-  currentness: Freshness = 'current',
+  signerCount: number | undefined,
+  freshness: Freshness = 'current',
   isStored = true,
 ): string {
   if (check.kind === 'failed') return 'Proof unavailable'
   if (check.kind === 'waiting') return 'Verifying signatures…'
-  if (check.result.fault !== undefined) return '✕ Invalid: do not use this price'
-  const { length } = check.result.signers
-  // A tick would say that the price can be used.
-  return `${currentness === 'current' ? '✓ ' : ''}Signed by ${length}${signers === undefined ? '' : ` of ${signers}`}, ${isStored ? 'verified in your browser' : 'not in the database yet'}`
+  if (check.result.invalidReason !== undefined) return '✕ Invalid: do not use this price'
+
+  const signatureCount = check.result.signers.length
+  const signedBy = signerCount === undefined ? signatureCount : `${signatureCount} of ${signerCount}`
+  const status = isStored ? 'verified in your browser' : 'not in the database yet'
+  // Only a current price gets a check mark, because the mark suggests that the price is safe to use.
+  const checkMark = freshness === 'current' ? '✓ ' : ''
+  return `${checkMark}Signed by ${signedBy}, ${status}`
 }
 
-/** How far the signers were apart: the lowest and the highest of their proposals. */
+/** Describes how far apart the signers' proposals were. */
 export function describeSpread({ prices }: RoundJson, decimals: number | undefined): string {
   const ascending = prices.filter(isDecimal).toSorted((a, b) => Number(a) - Number(b))
-  const [low = '', high = ''] = [ascending[0], ascending.at(-1)].map(
-    (price) => price && formatDisplayPrice(price, decimals),
-  )
-  if (ascending.length < 2) return ascending.length === 0 ? '' : 'Only one proposal'
+  if (ascending.length === 0) return ''
+  if (ascending.length === 1) return 'Only one proposal'
+
+  const low = formatDisplayPrice(ascending[0] ?? '', decimals)
+  const high = formatDisplayPrice(ascending.at(-1) ?? '', decimals)
   return low === high ? `All ${ascending.length} proposals match` : `Proposals from ${low} to ${high}`
 }
 
-/** The change in 24 hours, or since the oldest price if that is shorter. */
+/** Describes the price change over 24 hours, or since the oldest price if there is less history. */
 export function describePriceChange({ rounds }: Pick<PageState, 'rounds'>): string {
-  const [newest] = rounds
-  if (newest === undefined) return ''
-  const newestMs = Date.parse(newest.startTime)
-  const before = rounds.find(({ startTime }) => Date.parse(startTime) <= newestMs - DAY_MS) ?? rounds.at(-1)
-  if (before === undefined || before === newest) return ''
-  const change = Number(newest.price) / Number(before.price) - 1
-  const arrow = change < 0 ? '▼' : change > 0 ? '▲' : '='
-  const span = Math.min(DAY_MS, newestMs - Date.parse(before.startTime))
-  return `${arrow} ${formatPercent(Math.abs(change))} in ${span === DAY_MS ? '24 h' : formatDuration(span)}`
+  const [latest] = rounds
+  if (latest === undefined) return ''
+  const latestMs = Date.parse(latest.startTime)
+  const baseline = rounds.find(({ startTime }) => Date.parse(startTime) <= latestMs - DAY_MS) ?? rounds.at(-1)
+  if (baseline === undefined || baseline === latest) return ''
+
+  const change = Number(latest.price) / Number(baseline.price) - 1
+  const spanMs = latestMs - Date.parse(baseline.startTime)
+  const period = spanMs >= DAY_MS ? '24 h' : formatDuration(spanMs)
+  return `${getTrendSymbol(change)} ${formatPercent(Math.abs(change))} in ${period}`
 }
 
-/** Why there is no new price, or what else is wrong; empty if nothing is. */
-export function getNotice(page: Page, round: LiveRound): string {
-  return page.connection === 'lost'
-    ? ''
-    : `${describeClockOffset()} ${describeDatabaseOutage(page) || describeMissingPrice(page, round)}`.trim()
-}
-
-function describeMissingPrice(page: Page, { phase }: LiveRound): string {
-  // Signatures arrive before the node knows that their signers are online again. Without a chart, the text is in its place.
-  if (phase === 'blocked') return hasTooFewPricesForChart(page) ? '' : describeMissingQuorum(page)
-  const round = findFailedRound(page)
-  const reason = round === undefined ? '' : page.getFailureReason(round)
-  const since = formatTimeToMinute(Date.parse(page.rounds[0]?.time ?? ''), page.nowMs)
-  if (reason !== '') return `No new price since ${since}: ${localizeMessage(reason)}.`
-  // The round has not ended yet, or the pair has never had a price.
-  const overdue = getPriceProblems(page).find(
-    ({ code, pairs }) => code === 'overdue' && pairs.includes(page.pair ?? ''),
-  )
-  return overdue === undefined ? '' : localizeMessage(overdue.sentence, page.nowMs)
+function getTrendSymbol(change: number): string {
+  if (change < 0) return '▼'
+  if (change > 0) return '▲'
+  return '='
 }

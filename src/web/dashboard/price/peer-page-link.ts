@@ -1,24 +1,40 @@
 import { isLoopback } from '../../../lib/loopback.ts'
 
+interface PeerPageTarget {
+  /** The multiaddrs that the node listens on. */
+  readonly addresses: readonly string[]
+  /** The network's fingerprint, against which the peer page verifies prices. */
+  readonly pin: string
+}
+
+interface PeerPageLink {
+  readonly link: string
+  /** True if the link has a loopback address, and therefore works only on the node's machine. */
+  readonly isLocal: boolean
+}
+
+const WEB_SOCKET_MULTIADDR = /^\/ip4\/(?<host>[\d.]+)\/tcp\/(?<port>\d+)\/ws\b/
+
 /**
- * A link to the page of browser peers. If `url` has a loopback address, but the node listens on others, too, the link has
- * one of those, so that it also works on other machines.
- *
- * @param url - of the node
- * @param node - `addresses`: its multiaddrs; `pin`: the hash of the network, which the page verifies
+ * Builds a link to `/peer`, the page that joins the network from a browser. If `nodeUrl` has a loopback address but the node
+ * also listens on another address, the link uses the other address, so that it works on a phone too.
  */
-export function buildPeerPageLink(
-  url: string,
-  { addresses, pin }: { readonly addresses: readonly string[]; readonly pin: string },
-): { readonly link: string; readonly isLocal: boolean } {
-  const link = new URL('peer', url)
-  link.hash = pin
-  const isLocal = isLoopback(link)
-  const [other] = addresses.flatMap((address) => {
-    const [, host = '', port = ''] = /^\/ip4\/([\d.]+)\/tcp\/(\d+)\/ws\b/.exec(address) ?? []
-    return host !== '' && !isLoopback({ hostname: host }) && port === link.port ? host : []
-  })
-  if (!isLocal || other === undefined) return { link: link.href, isLocal }
-  link.hostname = other
-  return { link: link.href, isLocal: false }
+export function buildPeerPageLink(nodeUrl: string, { addresses, pin }: PeerPageTarget): PeerPageLink {
+  const url = new URL('peer', nodeUrl)
+  url.hash = pin
+  if (!isLoopback(url)) return { link: url.href, isLocal: false }
+
+  const externalHost = findExternalHost(addresses, url.port)
+  if (externalHost === undefined) return { link: url.href, isLocal: true }
+  url.hostname = externalHost
+  return { link: url.href, isLocal: false }
+}
+
+/** Finds a non-loopback IPv4 address on which the node's HTTP server accepts WebSocket connections. */
+function findExternalHost(addresses: readonly string[], httpPort: string): string | undefined {
+  for (const address of addresses) {
+    const { host, port } = WEB_SOCKET_MULTIADDR.exec(address)?.groups ?? {}
+    if (host !== undefined && port === httpPort && !isLoopback({ hostname: host })) return host
+  }
+  return undefined
 }

@@ -1,212 +1,218 @@
+/** The dialogs that show a round's price with its proposals, or a single statement with its proof. */
+
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
-import { toSentence, formatCount, formatUtcTime } from '../../../lib/text.ts'
-import { formatSource } from '../../../sources/exchanges.ts'
-import { formatError, fetchJson, buildPath } from '../state/api-client.ts'
+import { formatCount, formatUtcTime, toSentence } from '../../../lib/text.ts'
+import { loadExplanation } from '../round/explanation.ts'
+import { getSignersAt } from '../signers/signer-status.ts'
+import { buildPath, fetchJson, formatError } from '../state/api-client.ts'
 import type { PriceJson, RoundPrice } from '../state/api-types.ts'
-import {
-  type DialogContent,
-  createButton,
-  createCopyBlock,
-  createCopyButton,
-  createFactList,
-  createParagraph,
-  createReceiptLink,
-} from '../ui/dialog.ts'
-import { type Content, el } from '../ui/dom.ts'
-import { formatDateTime, localizeMessage } from '../ui/format.ts'
-import { loadExplanation } from '../state/missing-rounds.ts'
 import { buildPageUrl, formatLinkTime } from '../state/page-link.ts'
 import { type Page, getConstants, getVisibleRounds } from '../state/page-state.ts'
+import { isStored } from '../state/unstored-rounds.ts'
+import type { DialogContent } from '../ui/dialog.ts'
+import { type Content, el } from '../ui/dom.ts'
+import { createButton, createCopyButton, createParagraph, createReceiptLink } from '../ui/elements.ts'
+import { localizeMessage } from '../ui/format.ts'
 import {
-  chooseDecimalsForRounds,
+  type PairPrice,
   chooseDecimals,
+  chooseDecimalsForRounds,
   formatDisplayPrice,
   formatPriceWithSymbol,
 } from '../ui/price-format.ts'
-import { type CompletedCheck, getCheckState, roundToRow, priceToRow } from '../verification/row-checker.ts'
-import { describeFinality } from './signed-days.ts'
-import { getSignersAt } from '../signers/signer-status.ts'
 import { createSignerCell } from '../ui/table.ts'
+import { formatDateTime } from '../ui/time-format.ts'
+import { getCheckState, priceToRow, roundToRow } from '../verification/row-checker.ts'
+import { drawPriceDetails, drawVerificationResult } from './proof-details.ts'
 
-/** Of a request whose result somebody waits for. */
+/** The user is waiting for the response, so retry only once. */
 const MAX_ATTEMPTS = 2
-/** More than the largest networks have. */
+/** This is more than a round can have, even in the largest networks. */
 const MAX_PROPOSALS = 500
 const FEWER_PROPOSALS_NOTE =
   'A round has fewer proposals than signers if a signer is offline, or if a proposal is left out. That is normal for late proposals, and for the highest and the lowest if they are more than 0.1% from the others. It keeps any single signer from choosing the price.'
 
-export function openPriceDialog({ openDialog: open }: Page, round: RoundPrice | undefined): void {
-  open((page) => round && getPriceDialog(page, round))
+export function openPriceDialog({ openDialog }: Page, round: RoundPrice | undefined): void {
+  openDialog((page) => round && getPriceDialog(page, round))
 }
 
-/** Shows the price of a round, or why it has none. */
-export function openRoundByNumber(page: Page, number: number): void {
-  const round = getVisibleRounds(page).find((each) => each.round === number)
-  const title = `A round without a price\n${formatDateTime(number * getConstants(page).intervalMs)}`
-  if (round !== undefined) openPriceDialog(page, round)
-  else page.openDialog(() => ({ title, load: () => loadExplanation(`/v1/rounds/${number}/why`) }))
+/** Opens a dialog with the price of a round, or with the reason why the round has no price. */
+export function openRoundByNumber(page: Page, roundNumber: number): void {
+  const round = getVisibleRounds(page).find((candidate) => candidate.round === roundNumber)
+  if (round !== undefined) {
+    openPriceDialog(page, round)
+    return
+  }
+
+  const title = `A round without a price\n${formatDateTime(roundNumber * getConstants(page).intervalMs)}`
+  page.openDialog(() => ({ title, load: () => loadExplanation(`/v1/rounds/${roundNumber}/why`) }))
 }
 
-/** Shows the price that the pair had at a moment; or why it had none, with links to those before and after it. */
-export function openPriceAtTime({ pair, openDialog: open, navigate: choose }: Page, ms: number): void {
-  let found: RoundPrice | undefined
-  const linkToPrice = (label: string, time: string | null = null): Content =>
-    time &&
-    createButton(`${label}: ${formatDateTime(Date.parse(time))}`, () =>
-      choose({ at: formatLinkTime(Date.parse(time)) }),
-    )
-  const load = async (): Promise<Content> => {
+/** Opens a dialog with the price that was current at a given time. If there was none, the dialog links to the nearest prices. */
+export function openPriceAtTime({ pair, openDialog, navigate }: Page, timeMs: number): void {
+  let round: RoundPrice | undefined
+
+  async function loadRound(): Promise<Content> {
     try {
-      found = await fetchJson<ApiJson<'PriceAt'>>(
-        buildPath('/v1/prices/at', { pair, time: formatLinkTime(ms) }),
-        MAX_ATTEMPTS,
-      )
+      const path = buildPath('/v1/prices/at', { pair, time: formatLinkTime(timeMs) })
+      round = await fetchJson<ApiJson<'PriceAt'>>(path, MAX_ATTEMPTS)
+      // Now that `round` is set, the view switches to the price dialog, which has more to load.
       return createParagraph('Loading…')
     } catch (error) {
-      const { before, after } = ((error as Error).cause ?? {}) as Partial<ApiJson<'Problem'>>
-      const links = [linkToPrice('Last price before', before), linkToPrice('First price after', after)]
-      return [createParagraph(toSentence(localizeMessage(formatError(error)))), el('p', { class: 'actions' }, links)]
+      return drawLookupError(error, navigate)
     }
   }
-  open((page) =>
-    found === undefined ? { title: `${pair}\n${formatDateTime(ms)}`, load } : getPriceDialog(page, found, ms),
-  )
+
+  openDialog((page) => {
+    if (round !== undefined) return getPriceDialog(page, round, timeMs)
+    return { title: `${pair}\n${formatDateTime(timeMs)}`, load: loadRound }
+  })
 }
 
-/** A price, and below it the date and time at which it was observed. */
-function formatDialogTitle(
-  price: Parameters<typeof formatPriceWithSymbol>[0],
-  time: string,
-  decimals?: number,
-): string {
-  return `${price.pair}: ${formatPriceWithSymbol(price, decimals)}\n${formatDateTime(Date.parse(time))}`
+/** Shows why there is no price at a time. The node's error includes the times of the nearest prices, which become buttons. */
+function drawLookupError(error: unknown, navigate: Page['navigate']): Content {
+  const { before, after } = ((error as Error).cause ?? {}) as Partial<ApiJson<'Problem'>>
+  const createPriceButton = (label: string, time: string): HTMLElement => {
+    const timeMs = Date.parse(time)
+    return createButton(`${label}: ${formatDateTime(timeMs)}`, () => navigate({ at: formatLinkTime(timeMs) }))
+  }
+  return [
+    createParagraph(toSentence(localizeMessage(formatError(error)))),
+    el('p', { class: 'actions' }, [
+      before && createPriceButton('Last price before', before),
+      after && createPriceButton('First price after', after),
+    ]),
+  ]
 }
 
-/** @param askedMs - the moment whose price it is */
-function getPriceDialog(page: Page, round: RoundPrice, askedMs = Date.parse(round.time)): DialogContent {
-  const link = buildPageUrl({ pair: round.pair, at: formatLinkTime(askedMs), range: null, from: null, to: null })
-  link.hash = ''
-  const asked = `This was the latest price at ${formatDateTime(askedMs)}.`
+/** Formats a two-line title: the price, followed by the time when it was observed. */
+function formatDialogTitle(price: PairPrice, observedTime: string, decimals?: number): string {
+  return `${price.pair}: ${formatPriceWithSymbol(price, decimals)}\n${formatDateTime(Date.parse(observedTime))}`
+}
+
+/** `requestedMs` is the time that the user looked up, which is usually later than the time when the price was observed. */
+function getPriceDialog(page: Page, round: RoundPrice, requestedMs = Date.parse(round.time)): DialogContent {
+  const shareUrl = buildPageUrl({
+    pair: round.pair,
+    at: formatLinkTime(requestedMs),
+    range: null,
+    from: null,
+    to: null,
+  })
+  shareUrl.hash = ''
+  const isDifferentTime = requestedMs !== Date.parse(round.time)
   return {
     title: formatDialogTitle(round, round.time, chooseDecimalsForRounds(page.rounds)),
-    body: askedMs !== Date.parse(round.time) && createParagraph(asked),
-    load: () => loadRoundDetails(page, round, link.href),
+    body: isDifferentTime && createParagraph(`This was the latest price at ${formatDateTime(requestedMs)}.`),
+    load: () => loadRoundDetails(page, round, shareUrl.href),
     version: round.id,
   }
 }
 
-/** The price of a round, its proposals and their proofs, all verified. @param link - to this price */
-async function loadRoundDetails(page: Page, round: RoundPrice, link: string): Promise<Content> {
-  const { pair, unstored } = round
-  const [from, to] = [round.round, round.round + 1].map((each) => formatUtcTime(each * getConstants(page).intervalMs))
-  const path = buildPath('/v1/prices', { pair, from, to, limit: MAX_PROPOSALS })
-  const [own, prices] = await Promise.all([
-    page.checker.checkNow(roundToRow(round)),
-    unstored ?? fetchJson<{ readonly prices: PriceJson[] }>(path).then((answer) => answer.prices),
-  ])
-  const rows = prices
-    .filter((price) => price.round === round.round)
-    .toSorted((a, b) => Number(a.price) - Number(b.price))
-  const decimals = chooseDecimals(rows.map(({ price }) => price))
-  const proposal = async (price: PriceJson): Promise<HTMLElement> => {
-    const check = await page.checker.checkNow(priceToRow(price))
-    const { fault, signers = [] } = check.result ?? {}
-    const [isValid, isChosen] = [getCheckState(check) === 'true', price.id === round.id]
-    const verdict = isValid ? `✓ ${formatCount(signers.length, 'signature')}` : '✕ not verified'
-    const summary = el(
-      'summary',
-      {},
-      el('strong', {}, formatDisplayPrice(price.price, decimals)),
-      createSignerCell(price.proposer, page.network?.names),
-      el('span', { class: isValid ? 'good' : 'bad' }, verdict),
-      el('span', { class: 'soft' }, price.disputed ? 'disputed' : isChosen && 'price of the round'),
-    )
-    // The fault and the receipt of the price itself are above all proposals.
-    const receipt = !isChosen && isValid && isStored(price) && createReceiptLink(price.id)
-    const faultText = !isChosen && fault && createParagraph(fault)
-    return el('details', { open: isChosen }, summary, faultText, drawPriceDetails(page, check), receipt)
-  }
+/** Loads a round's proposals, verifies them and the round's price, and returns the dialog's content. */
+async function loadRoundDetails(page: Page, round: RoundPrice, shareUrl: string): Promise<Content> {
+  const [check, proposals] = await Promise.all([page.checker.checkNow(roundToRow(round)), loadProposals(page, round)])
+  const isInDatabase = round.unstored === undefined
+  const hasReceipt = isInDatabase && getCheckState(check) !== 'invalid'
   const signerCount = getSignersAt(page, Date.parse(round.time))?.length ?? 0
-  const overview =
-    rows.length > 1
-      ? `This price is the median of the ${rows.length} proposals that reached a quorum in this round.`
-      : 'This is the only proposal that reached a quorum in this round.'
-  const receipt = getCheckState(own) !== 'false' && unstored === undefined && createReceiptLink(round.id)
-  const address = el('span', { class: 'visually-hidden' }, link)
+  const decimals = chooseDecimals(proposals.map(({ price }) => price))
+  // The copy button needs an element whose text it can select.
+  const hiddenUrl = el('span', { class: 'visually-hidden' }, shareUrl)
+
   return [
-    el('p', { class: 'actions' }, receipt, createCopyButton(address, 'Copy link'), address),
-    drawVerificationResult(page, own),
-    createParagraph(round.final ? overview : `${overview} The round is not final yet, so its price can still change.`),
-    rows.length < signerCount && createParagraph(FEWER_PROPOSALS_NOTE),
-    unstored &&
+    el('p', { class: 'actions' }, [
+      hasReceipt && createReceiptLink(round.id),
+      createCopyButton(hiddenUrl, 'Copy link'),
+      hiddenUrl,
+    ]),
+    drawVerificationResult(page, check),
+    createParagraph(describeProposals(proposals.length, round.final)),
+    proposals.length < signerCount && createParagraph(FEWER_PROPOSALS_NOTE),
+    !isInDatabase &&
       createParagraph('This price is not in the database yet. You can save a receipt once it has been written.'),
-    await Promise.all(rows.map(proposal)),
+    await Promise.all(proposals.map((proposal) => verifyAndDrawProposal(page, proposal, round, decimals))),
   ]
 }
 
-/** Receipts are made from the database. */
-function isStored({ createdTime }: PriceJson): boolean {
-  return createdTime !== ''
+/** Loads the proposals that reached a quorum in a round, sorted by price. */
+async function loadProposals(page: Page, { pair, round, unstored }: RoundPrice): Promise<readonly PriceJson[]> {
+  let proposals: readonly PriceJson[] | undefined = unstored
+  if (proposals === undefined) {
+    const { intervalMs } = getConstants(page)
+    const from = formatUtcTime(round * intervalMs)
+    const to = formatUtcTime((round + 1) * intervalMs)
+    const path = buildPath('/v1/prices', { pair, from, to, limit: MAX_PROPOSALS })
+    const response = await fetchJson<{ readonly prices: PriceJson[] }>(path)
+    proposals = response.prices
+  }
+  return proposals.filter((proposal) => proposal.round === round).toSorted((a, b) => Number(a.price) - Number(b.price))
 }
 
-/** What a statement waits for; once it is committed, the result of its verification, its fields and its proof. */
+function describeProposals(count: number, isFinal: boolean): string {
+  let description = 'This is the only proposal that reached a quorum in this round.'
+  if (count > 1) description = `This price is the median of the ${count} proposals that reached a quorum in this round.`
+  return isFinal ? description : `${description} The round is not final yet, so its price can still change.`
+}
+
+/** Draws a proposal as a collapsible section. The proposal that provides the round's price starts out expanded. */
+async function verifyAndDrawProposal(
+  page: Page,
+  proposal: PriceJson,
+  round: RoundPrice,
+  decimals: number,
+): Promise<HTMLElement> {
+  const check = await page.checker.checkNow(priceToRow(proposal))
+  const { invalidReason, signers = [] } = check.result ?? {}
+  const isValid = getCheckState(check) === 'valid'
+  const isPriceOfRound = proposal.id === round.id
+
+  const verdict = isValid ? `✓ ${formatCount(signers.length, 'signature')}` : '✕ not verified'
+  const remark = proposal.disputed ? 'disputed' : isPriceOfRound && 'price of the round'
+  const summary = el('summary', {}, [
+    el('strong', {}, formatDisplayPrice(proposal.price, decimals)),
+    createSignerCell(proposal.proposer, page.network?.names),
+    el('span', { class: isValid ? 'good' : 'bad' }, verdict),
+    el('span', { class: 'soft' }, remark),
+  ])
+  // For the price of the round, the top of the dialog already shows the receipt link or the reason why it is invalid.
+  if (isPriceOfRound) return el('details', { open: true }, summary, drawPriceDetails(page, check))
+
+  return el('details', {}, [
+    summary,
+    invalidReason && createParagraph(invalidReason),
+    drawPriceDetails(page, check),
+    isValid && isStored(proposal) && createReceiptLink(proposal.id),
+  ])
+}
+
+/**
+ * Returns the dialog for a single statement. While the statement is pending, the dialog explains what it is waiting for. Once it
+ * has been written, the dialog shows its verification result, its fields and its proof.
+ */
 export function getStatementDialog(page: Page, id: string): DialogContent | undefined {
-  const price = page.prices.find((each) => each.id === id)
-  const pending = page.statements.find((each) => each.id === id)
-  if (price === undefined) {
-    const load = (): Promise<Content> => loadExplanation(`/v1/statements/${encodeURIComponent(id)}/why`)
-    const version = [pending?.phase, pending?.signers.length, pending?.refusals.length, pending?.leftOut].join()
-    return pending && { title: formatDialogTitle(pending, pending.observedTime), load, version }
+  const row = page.prices.find((price) => price.id === id)
+  if (row !== undefined) {
+    return {
+      title: formatDialogTitle(row, row.observedTime),
+      load: () => loadRowDetails(page, row),
+      version: 'committed',
+    }
   }
-  const load = async (): Promise<Content> => {
-    const check = await page.checker.checkNow(priceToRow(price))
-    const details = check.kind === 'checked' && drawPriceDetails(page, check)
-    return [getCheckState(check) === 'true' && createReceiptLink(id), drawVerificationResult(page, check), details]
+
+  const pending = page.statements.find((statement) => statement.id === id)
+  if (pending === undefined) return undefined
+  return {
+    title: formatDialogTitle(pending, pending.observedTime),
+    load: () => loadExplanation(`/v1/statements/${encodeURIComponent(id)}/why`),
+    version: [pending.phase, pending.signers.length, pending.refusals.length, pending.leftOut].join(),
   }
-  return { title: formatDialogTitle(price, price.observedTime), load, version: 'committed' }
 }
 
-function drawPriceDetails({ network }: Page, check: CompletedCheck): Content {
-  if (check.kind === 'failed') return createParagraph(check.reason)
-  const { row, result } = check
-  const facts = createFactList({
-    Price: row.price,
-    Observed: formatDateTime(Date.parse(row.observedTime)),
-    Source: formatSource(row.source),
-    Proposer: [network?.names[row.proposer] ?? [], row.proposer].flat().join(', '),
-    'Statement id': row.id,
-    Written: isStored(row) ? formatDateTime(Date.parse(row.createdTime)) : 'not yet',
-    Disputed: row.disputed ? 'The proposer also signed a different price for this round.' : null,
-  })
-  const signers = result.signers.map((each) =>
-    el('li', { class: 'good' }, '✓ ', createSignerCell(each, network?.names, each)),
-  )
-  const signatures = result.fault === undefined && [el('h3', {}, 'Signatures'), el('ul', {}, signers)]
-  return [facts, signatures, createCopyBlock('Proof (EIP-712)', JSON.stringify(row.proof, null, 2))]
-}
-
-function drawVerificationResult(page: Page, check: CompletedCheck): Content {
-  if (check.kind === 'failed') return createParagraph(check.reason)
-  const { fault, signers, needsRecord = false, note } = check.result
-  if (fault !== undefined)
-    return [createParagraph('✕ This price is invalid.', 'verification bad'), createParagraph(fault)]
+async function loadRowDetails(page: Page, row: PriceJson): Promise<Content> {
+  const check = await page.checker.checkNow(priceToRow(row))
   return [
-    createParagraph(
-      `✓ Verified in your browser: ${formatCount(signers.length, 'valid signature')}.`,
-      'verification good',
-    ),
-    [describeSignerTrust(page, needsRecord), describeFinality(check, page), note].map(
-      (text) => text && createParagraph(text),
-    ),
+    getCheckState(check) === 'valid' && createReceiptLink(row.id),
+    drawVerificationResult(page, check),
+    check.kind === 'checked' && drawPriceDetails(page, check),
   ]
-}
-
-function describeSignerTrust({ network, checker: { pin } }: Page, needsRecord: boolean): string {
-  if (needsRecord) {
-    return 'Some of the signers have left the network. The price still counts, because the current signers have signed the record of its day.'
-  }
-  if (pin !== null) return 'All signers are members of the network that you pinned.'
-  return (network?.signers ?? null) === null
-    ? 'This is an open network, so anyone can sign.'
-    : "All signatures are from this node's list of signers."
 }

@@ -1,116 +1,177 @@
+/** The tables of recent prices and of sources, below the chart. */
+
+import { type Gap, computeChartPoints, getTimeRange, isGap } from '../chart/chart-data.ts'
+import { getSignersAt } from '../signers/signer-status.ts'
 import { buildPath } from '../state/api-client.ts'
 import type { RoundJson } from '../state/api-types.ts'
-import { type Gap, computeChartPoints, getTimeRange } from '../chart/chart-data.ts'
-import { type Content, el } from '../ui/dom.ts'
-import { MINUTE_MS, formatAge, formatRoundTime, formatTimeZone } from '../ui/format.ts'
-import { findFailedRound, describeGap, getLastVisibleRound } from '../state/missing-rounds.ts'
+import { describeGap, findFailedRound, getLastVisibleRound } from '../state/missing-rounds.ts'
 import { formatLinkTime } from '../state/page-link.ts'
-import { DEFAULT_TABLE_ROWS, type Page, type PageState, getConstants, getVisibleRounds } from '../state/page-state.ts'
-import { openPastPrices } from './past-prices.ts'
+import { type Page, type PageState, getConstants, getVisibleRounds } from '../state/page-state.ts'
+import { type Content, el } from '../ui/dom.ts'
 import { chooseDecimalsForRounds, formatDisplayPrice } from '../ui/price-format.ts'
-import { openPriceDialog, openRoundByNumber } from './price-dialog.ts'
-import { getCheckState, roundToRow } from '../verification/row-checker.ts'
-import { getSignedDayStatus } from './signed-days.ts'
-import { getSignersAt } from '../signers/signer-status.ts'
 import { type TableRow, createSection, createTable } from '../ui/table.ts'
+import { MINUTE_MS, formatAge, formatRoundTime, formatTimeZone } from '../ui/time-format.ts'
+import { getCheckState, roundToRow } from '../verification/row-checker.ts'
+import { openPastPrices } from './past-prices.ts'
+import { openPriceDialog, openRoundByNumber } from './price-dialog.ts'
+import { findSignedDayStatus } from './signed-days.ts'
 
 export const CHECK_LABELS = {
-  true: '✓ verified',
+  valid: '✓ verified',
   unstored: 'not written',
-  false: '✕ invalid',
+  invalid: '✕ invalid',
   waiting: 'verifying…',
   failed: 'no proof',
 } as const
 
-/** The newest rounds: their prices, or that they have none. */
+/** How many rows the "Show older prices" button adds. */
+const OLDER_ROWS_PER_CLICK = 20
+
+/** Draws the table of the newest rounds. Consecutive rounds without a price share one row. */
 export function drawRecentPrices(page: Page): HTMLElement {
-  const { range, rounds, zoom, tableRowCount: lines, nowMs } = page
-  const signedDays = drawSignedDaysButton(page)
+  const { tableRowCount } = page
+  const header = el('div', { class: 'title' }, [
+    el('h2', { id: 'rounds-title' }, 'Recent prices'),
+    drawSignedDaysButton(page),
+  ])
+
   const entries = listTableEntries(page)
-  const shown = entries
-    .slice(0, lines)
-    .map((entry) => ('last' in entry ? toGapRow(page, entry) : toPriceRow(page, entry)))
-  const time = `Time (${formatTimeZone(nowMs)})`
-  const showOlder = (): void => page.update({ tableRowCount: lines + 4 * DEFAULT_TABLE_ROWS })
-  // Spreadsheets know no time zones.
-  const zone = formatTimeZone(nowMs) === 'UTC' ? '' : ' (times in UTC)'
-  const text = `Download ${zoom === null ? getTimeRange(range).name : 'this range'} for Excel${zone}`
-  const spreadsheet = el('a', { id: 'spreadsheet', href: buildSpreadsheetUrl(page), download: true }, text)
+  const rows = entries
+    .slice(0, tableRowCount)
+    .map((entry) => (isGap(entry) ? toGapRow(page, entry) : toPriceRow(page, entry)))
+  const columns = {
+    [`Time (${formatTimeZone(page.nowMs)})`]: '',
+    Price: 'number strong',
+    'Signed by': 'signed',
+    Signatures: 'check',
+  }
+
+  const hasOlderEntries = entries.length > tableRowCount
+  const showOlder = (): void => page.update({ tableRowCount: tableRowCount + OLDER_ROWS_PER_CLICK })
   return el('section', { 'aria-labelledby': 'rounds-title' }, [
-    el('div', { class: 'title' }, el('h2', { id: 'rounds-title' }, 'Recent prices'), signedDays),
-    createTable('rounds', { [time]: '', Price: 'number strong', 'Signed by': 'signed', Signatures: 'check' }, shown),
-    entries.length > lines && [
-      el('button', { type: 'button', id: 'older', onclick: showOlder }, 'Show older prices'),
-      ' ',
-    ],
-    page.isLoaded && rounds.length > 0 && spreadsheet,
+    header,
+    createTable('rounds', columns, rows),
+    hasOlderEntries && [el('button', { type: 'button', id: 'older', onclick: showOlder }, 'Show older prices'), ' '],
+    page.isLoaded && page.rounds.length > 0 && drawSpreadsheetLink(page),
   ])
 }
 
+/** Draws the status of the signed days. It opens the calendar, or the invalid price if one was found. */
 function drawSignedDaysButton(page: Page): Content {
-  const { text, isWell, falsePrice } = getSignedDayStatus(page)
-  const onclick = (): void => (falsePrice === undefined ? openPastPrices(page) : openPriceDialog(page, falsePrice))
+  const status = findSignedDayStatus(page)
+  if (status === undefined) return null
+
+  const { text, isHealthy, invalidRound } = status
+  const onclick = (): void => {
+    if (invalidRound === undefined) openPastPrices(page)
+    else openPriceDialog(page, invalidRound)
+  }
   const attributes = { type: 'button', id: 'signed-days', 'aria-haspopup': 'dialog', onclick }
-  return text && el('button', { ...attributes, class: ['plain', isWell ? 'soft' : 'warn'] }, text)
+  return el('button', { ...attributes, class: ['plain', isHealthy ? 'soft' : 'warn'] }, text)
 }
 
-/** The newest rounds that the chart shows, and the gaps between them: one entry more than there are lines. */
+/**
+ * Lists the newest rounds and gaps in the chart's window, newest first. If there are enough, the list has one more entry than
+ * the table has rows, which tells the caller that older entries exist.
+ */
 export function listTableEntries(state: PageState): readonly (RoundJson | Gap)[] {
   const { fromMs = 0, toMs = Infinity } = state.zoom?.window ?? {}
-  const first = Math.ceil(fromMs / getConstants(state).intervalMs)
+  const firstRoundInWindow = Math.ceil(fromMs / getConstants(state).intervalMs)
+  const maxEntries = state.tableRowCount + 1
+
   const rounds = getVisibleRounds(state).filter(({ startTime }) => Date.parse(startTime) < toMs)
-  const points = computeChartPoints(rounds.slice(0, state.tableRowCount + 1), getLastVisibleRound(state)).slice(
-    -state.tableRowCount - 1,
-  )
-  return points.toReversed().flatMap(({ entry }): readonly (RoundJson | Gap)[] => {
-    if (!('last' in entry)) return entry.round < first ? [] : [entry]
-    return entry.last < first ? [] : [{ ...entry, first: Math.max(first, entry.first) }]
-  })
+  const points = computeChartPoints(rounds.slice(0, maxEntries), getLastVisibleRound(state))
+
+  const entries: (RoundJson | Gap)[] = []
+  for (const { entry } of points.slice(-maxEntries).toReversed()) {
+    const lastRound = isGap(entry) ? entry.last : entry.round
+    if (lastRound < firstRoundInWindow) continue
+    // A gap can start before the window does.
+    entries.push(isGap(entry) ? { ...entry, first: Math.max(firstRoundInWindow, entry.first) } : entry)
+  }
+  return entries
 }
 
-/** All prices that the chart shows. */
+function drawSpreadsheetLink(state: PageState): HTMLElement {
+  const period = state.zoom === null ? getTimeRange(state.range).name : 'this range'
+  // Spreadsheets have no time zones, so the file's times are in UTC.
+  const zoneNote = formatTimeZone(state.nowMs) === 'UTC' ? '' : ' (times in UTC)'
+  const attributes = { id: 'spreadsheet', href: buildSpreadsheetUrl(state), download: true }
+  return el('a', attributes, `Download ${period} for Excel${zoneNote}`)
+}
+
+/** Builds the URL of a spreadsheet with all prices that the chart shows. */
 export function buildSpreadsheetUrl({ pair, range, zoom, nowMs }: PageState): string {
   const { spanMs } = getTimeRange(range)
-  // To the minute, so that the link seldom changes.
-  const rangeStart = spanMs === null ? null : formatLinkTime(nowMs - spanMs - (nowMs % MINUTE_MS))
-  const [from, to] = zoom === null ? [rangeStart] : [zoom.window.fromMs, zoom.window.toMs].map(formatLinkTime)
+  let from: string | undefined
+  let to: string | undefined
+  if (zoom !== null) {
+    from = formatLinkTime(zoom.window.fromMs)
+    to = formatLinkTime(zoom.window.toMs)
+  } else if (spanMs !== null) {
+    // Round down to the minute, so that the link doesn't change on every render.
+    const currentMinuteMs = nowMs - (nowMs % MINUTE_MS)
+    from = formatLinkTime(currentMinuteMs - spanMs)
+  }
   return buildPath('./v1/rounds', { format: 'xlsx', pair, from, to })
 }
 
 function toGapRow(page: Page, gap: Gap): TableRow {
-  const { intervalMs } = getConstants(page)
-  // The newest price is in the line below.
-  const cells =
-    gap.last === findFailedRound(page)
-      ? [`no price since ${formatRoundTime(Date.parse(page.rounds[0]?.time ?? ''), intervalMs, page.nowMs)}`]
-      : [formatRoundTime(gap.first * intervalMs, intervalMs, page.nowMs), describeGap(gap, '')]
+  const cells = formatGapCells(page, gap)
   const button = { label: `${cells.join(', ')}. Show why`, open: () => openRoundByNumber(page, gap.first) }
   return { key: String(gap.first), cells, state: 'missing', button }
 }
 
+function formatGapCells(state: PageState, gap: Gap): readonly string[] {
+  const { intervalMs } = getConstants(state)
+  const isOngoing = gap.last === findFailedRound(state)
+  if (isOngoing) {
+    // Use the time of the latest price, so that it matches the row below.
+    const latestPriceMs = Date.parse(state.rounds[0]?.time ?? '')
+    return [`no price since ${formatRoundTime(latestPriceMs, intervalMs, state.nowMs)}`]
+  }
+  return [formatRoundTime(gap.first * intervalMs, intervalMs, state.nowMs), describeGap(gap, '')]
+}
+
 function toPriceRow(page: Page, round: RoundJson): TableRow {
   const check = page.checker.check(roundToRow(round))
+  const checkState = getCheckState(check)
+  const state = checkState === 'valid' && round.unstored !== undefined ? 'unstored' : checkState
+  const status = CHECK_LABELS[state]
+
   const price = formatDisplayPrice(round.price, chooseDecimalsForRounds(page.rounds))
   const time = formatRoundTime(Date.parse(round.time), getConstants(page).intervalMs, page.nowMs)
   const count = check.result?.signers.length ?? 0
-  // Former signers may be in no list any more.
-  const of = Math.max(count, getSignersAt(page, Date.parse(round.startTime))?.length ?? 0)
-  const state = getCheckState(check) === 'true' && round.unstored !== undefined ? 'unstored' : getCheckState(check)
-  const cells = [time, price, check.result && `${count} of ${of}`, CHECK_LABELS[state]]
-  const label = `${time}, ${price}, ${CHECK_LABELS[state]}. Show proposals and proofs`
-  const button = { label, open: () => openPriceDialog(page, round) }
-  return { key: String(round.round), cells, state, button, signed: { count, of } }
+  // Former signers may no longer be listed, so a row can have more signatures than its round has known signers.
+  const signerCount = Math.max(count, getSignersAt(page, Date.parse(round.startTime))?.length ?? 0)
+
+  return {
+    key: String(round.round),
+    cells: [time, price, check.result && `${count} of ${signerCount}`, status],
+    state,
+    button: {
+      label: `${time}, ${price}, ${status}. Show proposals and proofs`,
+      open: () => openPriceDialog(page, round),
+    },
+    signatures: { count, signerCount },
+  }
 }
 
-/** The last price of each exchange. @param notice - what the page says above: no other place repeats it */
+/**
+ * Draws the table with the latest price from each of this node's sources.
+ *
+ * @param notice - the warning at the top of the page. A problem that it mentions is not repeated in the table.
+ */
 export function drawSourceTable({ network, pair, rounds, nowMs }: PageState, notice: string): Content {
   const sources = network?.sources.filter((source) => source.pair === pair) ?? []
-  const lines = sources.map(({ name, price, time, problem }): TableRow => {
+  if (sources.length === 0) return null
+
+  const rows = sources.map(({ name, price, time, problem }): TableRow => {
     if (problem !== null && !notice.includes(problem)) return { key: name, state: 'missing', cells: [name, problem] }
-    const shown = price === null ? '–' : formatDisplayPrice(price, chooseDecimalsForRounds(rounds))
-    const cells = [name, shown, time && formatAge(nowMs - Date.parse(time))]
-    return { key: name, state: problem === null ? 'received' : 'behind', cells }
+    const formattedPrice = price === null ? '–' : formatDisplayPrice(price, chooseDecimalsForRounds(rounds))
+    const age = time && formatAge(nowMs - Date.parse(time))
+    return { key: name, state: problem === null ? 'received' : 'behind', cells: [name, formattedPrice, age] }
   })
   const columns = { Name: '', Price: 'number', Fetched: 'state' }
-  return lines.length > 0 && createSection('sources', 'Sources', createTable('sources', columns, lines))
+  return createSection('sources', 'Sources', createTable('sources', columns, rows))
 }

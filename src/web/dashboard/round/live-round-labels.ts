@@ -1,10 +1,12 @@
+/** Puts the live round into words, for the round panel and its dialogs. */
+
 import { formatCount } from '../../../lib/text.ts'
-import { formatCountdown, formatDuration, formatTableTime } from '../ui/format.ts'
-import type { LiveRound, RoundPhase, SignerInRound, SignerStatus } from './live-round.ts'
-import { CONDITION_LABELS, NOT_SIGNING_LABEL } from '../network/node-details.ts'
+import { CONDITION_LABELS, NOT_SIGNING_LABEL } from '../network/node-condition.ts'
+import { getSignerAvailability } from '../signers/signer-status.ts'
 import { type PageState, getConstants } from '../state/page-state.ts'
 import { chooseDecimalsForRounds, formatDisplayPrice } from '../ui/price-format.ts'
-import { getSignerAvailability } from '../signers/signer-status.ts'
+import { formatCountdown, formatDuration, formatTableTime } from '../ui/time-format.ts'
+import type { LiveRound, RoundPhase, SignerInRound, SignerStatus } from './live-round.ts'
 
 const STATUS_LABELS: Readonly<Record<Exclude<SignerStatus, 'offline'>, string>> = {
   waiting: 'waiting',
@@ -22,13 +24,14 @@ const STATUS_LABELS: Readonly<Record<Exclude<SignerStatus, 'offline'>, string>> 
 
 const NORMAL_STATUSES: ReadonlySet<SignerStatus> = new Set(['waiting', 'proposed', 'quorum', 'written', 'co-signed'])
 
-/** Whether a signer is offline, or its proposal does not count in this round. */
+/** Whether a signer is offline, or has no proposal that counts in this round. */
 export function needsAttention({ status }: SignerInRound): boolean {
   return !NORMAL_STATUSES.has(status)
 }
 
 export function getStatusLabel({ status, condition }: SignerInRound): string {
-  if (status === 'offline' || (status === 'waiting' && condition === 'unknown')) return CONDITION_LABELS[condition]
+  const isUnreachable = status === 'offline' || (status === 'waiting' && condition === 'unknown')
+  if (isUnreachable) return CONDITION_LABELS[condition]
   return STATUS_LABELS[status]
 }
 
@@ -36,7 +39,7 @@ export function formatProposedPrice({ price }: SignerInRound, { rounds }: PageSt
   return price === undefined ? undefined : formatDisplayPrice(price, chooseDecimalsForRounds(rounds))
 }
 
-/** For example `proposed 3,021.46, quorum reached`, or just `offline`. */
+/** Summarizes a signer's part in the round, for example as `proposed 3,021.46, quorum reached`, or just `offline`. */
 export function summarizeSigner(signer: SignerInRound, state: PageState): string {
   const price = formatProposedPrice(signer, state)
   return price === undefined ? getStatusLabel(signer) : `proposed ${price}, ${getStatusLabel(signer)}`
@@ -48,7 +51,7 @@ export interface RoundStep {
   readonly state: 'done' | 'current' | 'upcoming'
 }
 
-/** The index of the step that is in progress in each phase. All earlier steps are done. */
+/** The index of the step that is in progress during each phase. All earlier steps are done. */
 const CURRENT_STEPS: Readonly<Record<Exclude<RoundPhase, 'blocked'>, number>> = {
   waiting: 0,
   proposed: 1,
@@ -58,20 +61,19 @@ const CURRENT_STEPS: Readonly<Record<Exclude<RoundPhase, 'blocked'>, number>> = 
   written: 5,
 }
 
-/** The five steps from a proposal to a row in the database. */
+/** Lists the five steps from a proposal to a row in the database, with the round's progress in each. */
 export function listSteps(round: LiveRound, state: PageState): readonly RoundStep[] {
   const { phase, proposalCount, signatureCount, signers } = round
   const { minimumSigners, quietPeriodMs } = getConstants(state)
+  const quietPeriod = phase === 'quiet' ? formatCountdown(round.quietLeftMs) : formatDuration(quietPeriodMs)
   const steps = [
     { name: 'Proposed', value: `${proposalCount} of ${signers.length}` },
     { name: 'Signed', value: `${signatureCount} of ${signers.length}` },
     { name: 'Quorum', value: `${minimumSigners} needed` },
-    {
-      name: 'Quiet period',
-      value: phase === 'quiet' ? formatCountdown(round.quietLeftMs) : formatDuration(quietPeriodMs),
-    },
+    { name: 'Quiet period', value: quietPeriod },
     { name: 'Written', value: formatWriteTime(round, state) },
   ]
+  // A blocked round is stuck at the first step, or at the second if it has a proposal.
   const currentStep = phase === 'blocked' ? Math.min(proposalCount, 1) : CURRENT_STEPS[phase]
   return steps.map(({ name, value }, index) => ({ name, value, state: getStepState(index, currentStep) }))
 }
@@ -85,12 +87,12 @@ function formatWriteTime({ phase, result }: LiveRound, { prices }: PageState): s
   if (phase !== 'written') return 'not yet'
   const row = prices.find(({ id }) => id === result?.id)
   if (row === undefined) return 'done'
-  // The panel's heading has the date if the round was not today.
+  // Passing the write time as the current time omits the date. The panel's heading shows it if the round wasn't today.
   const writtenAtMs = Date.parse(row.createdTime)
   return formatTableTime(writtenAtMs, writtenAtMs)
 }
 
-/** What is happening in the round, in one sentence. */
+/** Describes in one sentence what is happening in the round. */
 export function describePhase(round: LiveRound, state: PageState): string {
   const { minimumSigners } = getConstants(state)
   switch (round.phase) {

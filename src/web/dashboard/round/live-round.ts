@@ -1,11 +1,11 @@
 import { getRoundAt } from '../../../protocol/statement.ts'
+import { type NodeCondition, isOnline } from '../network/node-condition.ts'
+import { getPriceProblems, getSignerAvailability, isNotSigning, isStarting } from '../signers/signer-status.ts'
 import type { PendingStatement, RoundJson } from '../state/api-types.ts'
-import type { NodeCondition } from '../network/node-details.ts'
 import { type PageState, getConstants, getQuietLeftMs } from '../state/page-state.ts'
-import { getSignerAvailability, getPriceProblems, isNotSigning, isStarting } from '../signers/signer-status.ts'
 
 /**
- * How far a round has come:
+ * How far a round has progressed:
  * - `waiting`: no proposal has arrived
  * - `blocked`: too few signers are online for a quorum
  * - `proposed`: there are proposals, but nobody has co-signed one yet
@@ -16,7 +16,10 @@ import { getSignerAvailability, getPriceProblems, isNotSigning, isStarting } fro
  */
 export type RoundPhase = 'waiting' | 'blocked' | 'proposed' | 'signing' | 'quiet' | 'writing' | 'written'
 
-/** What became of a signer's proposal. `unsigned` is a failure, whereas `left-out` is normal in a fast market. */
+/**
+ * The state of a signer's proposal. `unsigned` means that it failed to reach a quorum, whereas `left-out` is normal in a fast
+ * market. `rejected` means that the database refused the row.
+ */
 type ProposalStatus = 'proposed' | 'quorum' | 'written' | 'left-out' | 'unsigned' | 'disputed' | 'rejected'
 
 /** `co-signed` means that the signer has signed other proposals, but has not made one itself. */
@@ -26,19 +29,19 @@ export interface SignerInRound {
   readonly address: string
   readonly status: SignerStatus
   readonly condition: NodeCondition
-  /** The price that it proposed. */
+  /** The price that the signer proposed. */
   readonly price: string | undefined
-  /** Its proposal. Undefined if it made none, or if the proposal was written before the page was opened. */
+  /** The signer's proposal. Undefined if it made none, or if the proposal was written before the page was opened. */
   readonly statement: PendingStatement | undefined
 }
 
-/** The round that is being signed, or the latest one between two rounds. */
+/** The round that is being signed. Between two rounds, it is the round that has just finished. */
 export interface LiveRound {
   readonly number: number
   readonly phase: RoundPhase
   readonly signers: readonly SignerInRound[]
   readonly proposalCount: number
-  /** The number of signatures on the round's price, or until there is one, on the leading proposal. */
+  /** The number of signatures on the round's price, or on the leading proposal if there is no price yet. */
   readonly signatureCount: number
   /** The proposal that is closest to being written. */
   readonly leading: PendingStatement | undefined
@@ -51,14 +54,14 @@ export interface LiveRound {
 }
 
 /**
- * How long a proposal or a signature may be missing before the page shows that as a problem. It allows for slow
- * exchanges, and for a browser whose clock is a few seconds ahead.
+ * How long a proposal or a signature may be missing before the page shows a problem. This allows for slow exchanges,
+ * and for a browser whose clock is a few seconds ahead.
  */
 const GRACE_MS = 12_000
 
 const QUORUM_PHASES: ReadonlySet<string> = new Set(['quorum', 'closed', 'committed'])
 
-/** If a signer has made several proposals in one round, the first status in this list is shown. */
+/** If a signer has made several proposals in one round, the page shows the one whose status comes first in this list. */
 const PROPOSAL_PRIORITY: readonly ProposalStatus[] = [
   'disputed',
   'rejected',
@@ -68,41 +71,50 @@ const PROPOSAL_PRIORITY: readonly ProposalStatus[] = [
   'left-out',
 ]
 
-/** Derives the live round of the selected pair from what the node has reported. Null on a bootstrap node. */
+/** Derives the selected pair's live round from what the node has reported. Returns null on a bootstrap node. */
 export function getLiveRound(state: PageState): LiveRound | null {
   const sourceDelayMs = getSourceDelayMs(state)
   if (sourceDelayMs === undefined) return null
   const { intervalMs, minimumSigners } = getConstants(state)
-  const attendance = getSignerAvailability(state)
-  const isBlocked = attendance.onlineCount < minimumSigners
-  const dueRound = getRoundAt(state.nowMs - sourceDelayMs - GRACE_MS, intervalMs)
-  const known = listKnownStatements(state)
-  const number = chooseRound(state, known, { dueRound, isBlocked })
+  const availability = getSignerAvailability(state)
 
-  const statements = known.filter(({ round }) => round === number)
+  // Choose the round to show.
+  const isBlocked = availability.onlineCount < minimumSigners
+  const dueRound = getRoundAt(state.nowMs - sourceDelayMs - GRACE_MS, intervalMs)
+  const knownStatements = listKnownStatements(state)
+  const number = chooseRound(state, knownStatements, { dueRound, isBlocked })
+
+  // Work out how far it has progressed.
+  const statements = knownStatements.filter(({ round }) => round === number)
   const result = state.rounds[0]?.round === number ? state.rounds[0] : undefined
   const leading = findLeadingStatement(state, statements)
   const coSigners = new Set([...statements.flatMap(listSigners), ...(result?.signers ?? [])])
   const proposers = new Set([...statements.map(({ proposer }) => proposer), ...(result?.proposers ?? [])])
   // A signer that has gone offline after signing still counts towards the quorum.
-  const possibleSigners = attendance.signers.filter(
-    (address) => coSigners.has(address) || !attendance.offline.includes(address),
+  const possibleSigners = availability.signers.filter(
+    (address) => coSigners.has(address) || !availability.offline.includes(address),
   )
   const phase = getPhase(state, { leading, result, canReachQuorum: possibleSigners.length >= minimumSigners })
 
+  // Work out what each signer has done.
+  const isOpenNetwork = state.network?.signers === null
   const facts: RoundFacts = {
     statements,
     result,
     coSigners,
     nowMs: state.nowMs,
-    spareSigners: state.network?.signers === null ? Infinity : attendance.signers.length - minimumSigners,
+    tolerableRefusals: isOpenNetwork ? Infinity : availability.signers.length - minimumSigners,
     areProposalsOverdue: result !== undefined || (number <= dueRound && expectsPrices(state)),
   }
+  const signers = Array.from(availability.conditions, ([address, condition]) =>
+    toSignerInRound(state, address, condition, facts),
+  )
+
   const lastStartedRound = phase === 'written' ? number : getRoundAt(state.nowMs - sourceDelayMs, intervalMs)
   return {
     number,
     phase,
-    signers: Array.from(attendance.conditions, ([address, condition]) => getSigner(state, address, condition, facts)),
+    signers,
     proposalCount: proposers.size,
     signatureCount: result?.signers.length ?? leading?.signers.length ?? 0,
     leading,
@@ -112,12 +124,16 @@ export function getLiveRound(state: PageState): LiveRound | null {
   }
 }
 
-/** How long after the start of a round the source has a price. Only an on-chain source has such a delay. */
+/**
+ * Returns how long after the start of a round the source provides a price. Only an on-chain source has such a delay. It is
+ * derived from the time when the node expects the next price, so it is undefined on a bootstrap node.
+ */
 function getSourceDelayMs({ network }: PageState): number | undefined {
   if (!network?.nextPrice || network.constants === null) return undefined
   const { round, time } = network.nextPrice
   const { intervalMs, quietPeriodMs } = network.constants
-  return Math.max(0, Date.parse(time) - quietPeriodMs - round * intervalMs)
+  const expectedProposalMs = Date.parse(time) - quietPeriodMs
+  return Math.max(0, expectedProposalMs - round * intervalMs)
 }
 
 function listKnownStatements({ statements, settledStatements, pair }: PageState): readonly PendingStatement[] {
@@ -125,7 +141,7 @@ function listKnownStatements({ statements, settledStatements, pair }: PageState)
   return [...byId.values()].filter((statement) => statement.pair === pair)
 }
 
-/** `dueRound` is the newest round whose proposals should have arrived by now. */
+/** Chooses the number of the round to show. `dueRound` is the newest round whose proposals should have arrived by now. */
 function chooseRound(
   state: PageState,
   statements: readonly PendingStatement[],
@@ -136,13 +152,17 @@ function chooseRound(
   // Rounds overlap if the quiet period is longer than a round. Follow the round that yields the next price.
   const inQuietPeriod = unwritten.filter((statement) => hasQuorum(statement) && getWaitMs(state, statement) > 0)
   if (inQuietPeriod.length > 0) return Math.min(...inQuietPeriod.map(({ round }) => round))
+
+  // A blocked network shows the round that it is stuck in, instead of the last round that succeeded.
   const oldestToShow = isBlocked ? lastPricedRound + 1 : lastPricedRound
   return Math.max(dueRound, oldestToShow, ...unwritten.map(({ round }) => round))
 }
 
+/** Finds the statement that will be written first. If none has a quorum, it is the one with the most signatures. */
 function findLeadingStatement(state: PageState, statements: readonly PendingStatement[]): PendingStatement | undefined {
-  const [first] = statements.filter(hasQuorum).toSorted((a, b) => getWaitMs(state, a) - getWaitMs(state, b))
-  if (first !== undefined) return first
+  const [nextToBeWritten] = statements.filter(hasQuorum).toSorted((a, b) => getWaitMs(state, a) - getWaitMs(state, b))
+  if (nextToBeWritten !== undefined) return nextToBeWritten
+
   const candidates = statements.filter(({ leftOut, phase }) => leftOut === undefined && phase !== 'disputed')
   return candidates.toSorted((a, b) => b.signers.length - a.signers.length)[0]
 }
@@ -152,6 +172,7 @@ function getPhase(
   { leading, result, canReachQuorum }: Pick<LiveRound, 'leading' | 'result'> & { readonly canReachQuorum: boolean },
 ): RoundPhase {
   if (result !== undefined) return result.unstored === undefined ? 'written' : 'writing'
+  // A parked statement is one that the database has rejected, and that the node will try to write again.
   if (leading?.phase === 'parked') return 'writing'
   if (leading !== undefined && hasQuorum(leading)) return getWaitMs(state, leading) > 0 ? 'quiet' : 'writing'
   if (!canReachQuorum) return 'blocked'
@@ -159,7 +180,7 @@ function getPhase(
   return leading.signers.length > 1 ? 'signing' : 'proposed'
 }
 
-/** A network that has just started has no proposals yet, and that is not a problem. */
+/** Whether missing proposals are a problem. They aren't in a network that has just started. */
 function expectsPrices(state: PageState): boolean {
   return !isStarting(state) && (state.rounds.length > 0 || getPriceProblems(state).length > 0)
 }
@@ -169,16 +190,21 @@ interface RoundFacts extends Pick<LiveRound, 'result'> {
   /** Everyone who has signed a statement of the round. */
   readonly coSigners: ReadonlySet<string>
   /** How many signers can refuse a proposal before a quorum becomes impossible. */
-  readonly spareSigners: number
+  readonly tolerableRefusals: number
   readonly areProposalsOverdue: boolean
   readonly nowMs: number
 }
 
-function getSigner(state: PageState, address: string, condition: NodeCondition, facts: RoundFacts): SignerInRound {
+function toSignerInRound(
+  state: PageState,
+  address: string,
+  condition: NodeCondition,
+  facts: RoundFacts,
+): SignerInRound {
   const proposal = findProposal(address, facts)
   const signer = { address, condition, price: proposal?.price, statement: proposal?.statement }
   if (condition === 'unknown' && isStarting(state)) return { ...signer, status: proposal?.status ?? 'waiting' }
-  if (condition !== 'here' && condition !== 'behind') return { ...signer, status: 'offline' }
+  if (!isOnline(condition)) return { ...signer, status: 'offline' }
   if (proposal !== undefined) return { ...signer, status: proposal.status }
   if (isNotSigning(state, address)) return { ...signer, status: 'not-signing' }
   if (facts.coSigners.has(address)) return { ...signer, status: 'co-signed' }
@@ -196,6 +222,8 @@ function findProposal(address: string, facts: RoundFacts): Proposal | undefined 
     .map((statement) => ({ statement, price: statement.price, status: getProposalStatus(statement, facts) }))
     .toSorted((a, b) => PROPOSAL_PRIORITY.indexOf(a.status) - PROPOSAL_PRIORITY.indexOf(b.status))
   if (result === undefined || !result.proposers.includes(address)) return pending
+
+  // The proposal is part of the round's result, which is more recent than the list of statements.
   const price = result.prices[result.proposers.indexOf(address)]
   return { statement: pending?.statement, price, status: result.unstored === undefined ? 'written' : 'quorum' }
 }
@@ -205,27 +233,27 @@ function getProposalStatus(statement: PendingStatement, facts: RoundFacts): Prop
   if (statement.phase === 'parked') return 'rejected'
   if (hasQuorum(statement)) return 'quorum'
   if (statement.leftOut !== undefined) return 'left-out'
-  if (statement.refusals.length > facts.spareSigners) return 'unsigned'
-  const hasAgreement = facts.result !== undefined || facts.statements.some(hasQuorum)
-  return isPassedOver(statement, hasAgreement, facts.nowMs) ? 'unsigned' : 'proposed'
+  if (statement.refusals.length > facts.tolerableRefusals) return 'unsigned'
+  const roundHasQuorum = facts.result !== undefined || facts.statements.some(hasQuorum)
+  return isPassedOver(statement, roundHasQuorum, facts.nowMs) ? 'unsigned' : 'proposed'
 }
 
 /**
- * Whether the signers have refused or ignored a proposal without a quorum, as opposed to still considering it.
+ * Whether the signers have refused or ignored a proposal that has no quorum, as opposed to still considering it.
  *
- * @param hasAgreement - whether another proposal of its round has a quorum
+ * @param roundHasQuorum - whether another proposal in the same round has a quorum
  */
-export function isPassedOver(statement: PendingStatement, hasAgreement: boolean, nowMs: number): boolean {
+export function isPassedOver(statement: PendingStatement, roundHasQuorum: boolean, nowMs: number): boolean {
   const { phase, refusals, observedTime } = statement
   if (phase === 'expired') return true
-  return hasAgreement && (refusals.length > 0 || nowMs - Date.parse(observedTime) > GRACE_MS)
+  return roundHasQuorum && (refusals.length > 0 || nowMs - Date.parse(observedTime) > GRACE_MS)
 }
 
 export function hasQuorum({ phase }: PendingStatement): boolean {
   return QUORUM_PHASES.has(phase)
 }
 
-/** The time until a statement with a quorum is due to be written. */
+/** Returns the time until a statement with a quorum is due to be written. */
 function getWaitMs(state: PageState, statement: PendingStatement): number {
   return statement.phase === 'committed' ? 0 : getQuietLeftMs(state, statement)
 }

@@ -1,11 +1,17 @@
+/**
+ * Lays out the mesh, which is the drawing of the signers and their connections in the round panel. All lengths are in units
+ * of the SVG view box, whose origin is the center of the mesh.
+ */
+
 import type { PageState } from '../state/page-state.ts'
 
-/** All lengths are in units of the SVG view box, whose origin is the center of the mesh. */
-const WIDTH = 400
+const VIEW_BOX_WIDTH = 400
+/** The angle that points straight up. */
+const TOP_ANGLE = -90
 
-/** With more signers, labels point away from the center like spokes, and show only the name. */
+/** With more signers than this, labels show only the name, and point away from the center like spokes. */
 const MAX_SIGNERS_WITH_DETAILS = 8
-/** With more signers, even those labels would overlap, so only signers with a problem have one. */
+/** With more signers than this, even those labels would overlap, so only signers with a problem get a label. */
 const MAX_SIGNERS_WITH_LABELS = 48
 
 export interface MeshPoint {
@@ -22,6 +28,9 @@ export interface MeshLayout {
   readonly points: readonly MeshPoint[]
 }
 
+/** A connection between two signers, as their indexes in ascending order. */
+export type MeshConnection = readonly [fromIndex: number, toIndex: number]
+
 /** Arranges the signers in a circle. The layout depends only on their number, so nothing moves during a round. */
 export function layOutMesh(count: number): MeshLayout {
   if (count > MAX_SIGNERS_WITH_DETAILS) return layOutLargeMesh(count)
@@ -29,12 +38,21 @@ export function layOutMesh(count: number): MeshLayout {
   if (count === 1) {
     return { viewBox: formatViewBox(-50, 130), labels: 'detailed', nodeRadius: 24, points: [{ x: 0, y: 0, angle: 90 }] }
   }
-  // An even number of signers has none at the top or bottom, which leaves room for all labels on the sides.
+
+  // An even number of signers is rotated by half a step. Then no signer is at the very top or bottom, and all labels fit
+  // on the sides.
   const isEven = count % 2 === 0
-  const points = placeOnCircle(count, count === 4 ? 108 : 88, isEven ? -90 - 180 / count : -90)
-  const heights = points.map(({ y }) => y)
-  const top = Math.min(0, ...heights) - (isEven ? 34 : 68)
-  const bottom = Math.max(0, ...heights) + 38
+  const firstAngle = isEven ? TOP_ANGLE - 180 / count : TOP_ANGLE
+  // Four signers form a square, which is narrower than its circle and can therefore be larger.
+  const radius = count === 4 ? 108 : 88
+  const points = placeOnCircle(count, radius, firstAngle)
+
+  // With an odd number of signers, the label of the top signer needs room above it.
+  const topMargin = isEven ? 34 : 68
+  const bottomMargin = 38
+  const yValues = points.map(({ y }) => y)
+  const top = Math.min(0, ...yValues) - topMargin
+  const bottom = Math.max(0, ...yValues) + bottomMargin
   return { viewBox: formatViewBox(top, bottom - top), labels: 'detailed', nodeRadius: count <= 6 ? 20 : 16, points }
 }
 
@@ -45,8 +63,9 @@ function layOutLargeMesh(count: number): MeshLayout {
   return {
     viewBox: formatViewBox(-radius - labelSpace, 2 * (radius + labelSpace)),
     labels: count <= MAX_SIGNERS_WITH_LABELS ? 'radial' : 'problems-only',
+    // Nodes shrink as their number grows, so that neighbors never touch.
     nodeRadius: Math.min(12, 0.37 * spacing),
-    points: placeOnCircle(count, radius, -90),
+    points: placeOnCircle(count, radius, TOP_ANGLE),
   }
 }
 
@@ -63,25 +82,27 @@ function roundLength(length: number): number {
 }
 
 function formatViewBox(top: number, height: number): string {
-  return `${-WIDTH / 2} ${roundLength(top)} ${WIDTH} ${roundLength(height)}`
+  return `${-VIEW_BOX_WIDTH / 2} ${roundLength(top)} ${VIEW_BOX_WIDTH} ${roundLength(height)}`
 }
 
 /**
- * The connections between signers, as either end reports them. Each is listed once, with the lower index first.
+ * Lists the connections between signers. Each is listed once, even if both ends report it.
  *
- * @param addresses - of the signers to connect; undefined for a signer that is offline, whose connections are outdated
+ * @param addresses - the signers in the order of the mesh. An offline signer is undefined, because its connections are outdated.
  */
 export function listConnections(
   { network, nodes }: PageState,
   addresses: readonly (string | undefined)[],
-): readonly (readonly [number, number])[] {
+): readonly MeshConnection[] {
   const indexByPeerId = new Map<string, number>()
   for (const [index, address] of addresses.entries()) {
     const peerId = address && nodes.get(address)?.node.peerId
-    // Another signer may claim this node's peer id, but this node's connections are its own.
-    if (peerId && (!indexByPeerId.has(peerId) || address === network?.self)) indexByPeerId.set(peerId, index)
+    if (!peerId) continue
+    // Another signer could claim this node's peer id. This node takes precedence, so that it keeps its own connections.
+    if (!indexByPeerId.has(peerId) || address === network?.self) indexByPeerId.set(peerId, index)
   }
-  const connections = new Map<string, readonly [number, number]>()
+
+  const connections = new Map<string, MeshConnection>()
   for (const link of network?.links ?? []) {
     const from = indexByPeerId.get(link.from)
     const to = indexByPeerId.get(link.to)

@@ -1,16 +1,16 @@
+import { openSignerDialog } from '../signers/signer-dialog.ts'
+import { type Page, getConstants } from '../state/page-state.ts'
 import { type Content, getElement, patchChildren, svg } from '../ui/dom.ts'
-import { shortenHex, formatSigner, truncateName } from '../ui/format.ts'
+import { formatSigner, shortenHex, truncateName } from '../ui/format.ts'
 import { formatProposedPrice, getStatusLabel, needsAttention, summarizeSigner } from './live-round-labels.ts'
 import type { LiveRound, SignerInRound, SignerStatus } from './live-round.ts'
-import { type MeshLayout, type MeshPoint, layOutMesh, listConnections } from './mesh-layout.ts'
-import { type Page, getConstants } from '../state/page-state.ts'
-import { openSignerDialog } from '../signers/signer-dialog.ts'
+import { type MeshConnection, type MeshLayout, type MeshPoint, layOutMesh, listConnections } from './mesh-layout.ts'
 
 const CHECK = 'M-4.2 0.3L-1.3 3.2L4.3-3'
 const CROSS = 'M-3.4-3.4L3.4 3.4M3.4-3.4L-3.4 3.4'
 const EXCLAMATION_MARK = 'M0-4.5V1M0 4.4v0.1'
 
-/** Statuses differ in shape as well as color. The paths fit a node with a radius of 10. */
+/** The SVG path inside each node, so that statuses differ in shape as well as color. The paths fit a radius of 10. */
 const SYMBOLS: Readonly<Record<SignerStatus, string>> = {
   waiting: '',
   proposed: '',
@@ -26,25 +26,30 @@ const SYMBOLS: Readonly<Record<SignerStatus, string>> = {
   offline: CROSS,
 }
 
-/** The space between a node and its label, and how many characters of a name fit beside the mesh. */
+/** The space between a node and its label. */
 const LABEL_GAP = 9
-const NAME_LENGTHS = { detailed: 11, radial: 8, 'problems-only': 8 } as const
+const LINE_HEIGHT = 17
+/** How many characters of a name fit next to the mesh, for each style of label. */
+const MAX_NAME_LENGTHS = { detailed: 11, radial: 8, 'problems-only': 8 } as const
+/** How many characters fit on a label's second line at the normal font size. */
+const MAX_DETAIL_LENGTH = 13
 
 /** Everything that is drawn for one signer. */
 interface MeshNode {
   readonly address: string
   readonly status: SignerStatus
-  /** The signatures on its proposal as a fraction of the quorum, from 0 to 1. */
+  /** The number of signatures on the signer's proposal, as a fraction of the quorum from 0 to 1. */
   readonly progress: number
   readonly name: string | undefined
-  /** The second line of its label: the proposed price, or the problem. */
+  /** The second line of the label, which is the proposed price or the signer's problem. */
   readonly detail: string
+  /** The tooltip, which screen readers also use as the node's name. */
   readonly description: string
   readonly needsAttention: boolean
 }
 
-/** The data of the last drawing. The page renders every second, but the mesh changes only a few times per round. */
-let drawnKey = ''
+/** The serialized input of the last drawing. The page renders every second, but the mesh changes only a few times per round. */
+let lastMeshInput = ''
 
 /** Lets the keyboard activate the signers, which are SVG elements and not native buttons. */
 export function initMesh(): void {
@@ -56,23 +61,23 @@ export function initMesh(): void {
 }
 
 /**
- * Draws the signers, their connections, and the state of each signer's proposal. No event reports which path a message
- * took, so nothing moves along the connections.
+ * Draws the mesh in the round panel: the signers, their connections, and the state of each signer's proposal. Messages are not
+ * animated along the connections, because no event reports which path a message took.
  */
 export function renderMesh(page: Page, round: LiveRound): void {
   const nodes = round.signers.map((signer) => toMeshNode(signer, page))
-  const online = nodes.map(({ address, status }) => (status === 'offline' ? undefined : address))
-  const connections = listConnections(page, online)
-  const key = JSON.stringify([round.number, nodes, connections])
-  if (key === drawnKey) return
-  drawnKey = key
+  const onlineAddresses = nodes.map(({ address, status }) => (status === 'offline' ? undefined : address))
+  const connections = listConnections(page, onlineAddresses)
+  const meshInput = JSON.stringify([round.number, nodes, connections])
+  if (meshInput === lastMeshInput) return
+  lastMeshInput = meshInput
 
   const layout = layOutMesh(nodes.length)
   const signers = layout.points.map((point, index) => {
     const node = nodes[index]
-    return (
-      node && drawSigner(node, point, { layout, round: round.number, open: () => openSignerDialog(page, node.address) })
-    )
+    if (node === undefined) return null
+    const open = (): void => openSignerDialog(page, node.address)
+    return drawSigner(node, point, { layout, round: round.number, open })
   })
   const attributes = { viewBox: layout.viewBox, role: 'group', 'aria-label': 'Signers', 'data-labels': layout.labels }
   patchChildren(getElement('mesh'), svg('svg', attributes, drawConnections(connections, layout), signers))
@@ -82,26 +87,29 @@ function toMeshNode(signer: SignerInRound, page: Page): MeshNode {
   const { address, status } = signer
   const names = page.network?.names
   const price = needsAttention(signer) ? undefined : formatProposedPrice(signer, page)
-  const self = address === page.network?.self ? ' (this node)' : ''
+  const selfSuffix = address === page.network?.self ? ' (this node)' : ''
   return {
     address,
     status,
     progress: getProgress(signer, getConstants(page).minimumSigners),
     name: names?.[address],
     detail: price ?? getStatusLabel(signer),
-    description: `${formatSigner(address, names)}${self}: ${summarizeSigner(signer, page)}`,
+    description: `${formatSigner(address, names)}${selfSuffix}: ${summarizeSigner(signer, page)}`,
     needsAttention: needsAttention(signer),
   }
 }
 
 function getProgress({ status, statement }: SignerInRound, minimumSigners: number): number {
   if (status === 'quorum' || status === 'written') return 1
-  return status === 'proposed' ? Math.min(1, (statement?.signers.length ?? 0) / minimumSigners) : 0
+  if (status !== 'proposed') return 0
+  const signatureCount = statement?.signers.length ?? 0
+  return Math.min(1, signatureCount / minimumSigners)
 }
 
-/** One path for all connections, because 31 signers can have hundreds. */
-function drawConnections(connections: ReturnType<typeof listConnections>, { points, labels }: MeshLayout): SVGElement {
+/** Draws all connections as a single path, because a large network has hundreds of them. */
+function drawConnections(connections: readonly MeshConnection[], { points, labels }: MeshLayout): SVGElement {
   // In a large mesh, connections curve towards the center so that they don't run through neighboring nodes.
+  // A factor of 1 leaves the control point halfway between the nodes, which gives a straight line.
   const bend = labels === 'detailed' ? 1 : 0.55
   const segments = connections.map(([fromIndex, toIndex]) => {
     const from = points[fromIndex]
@@ -111,7 +119,7 @@ function drawConnections(connections: ReturnType<typeof listConnections>, { poin
     const controlY = (bend * (from.y + to.y)) / 2
     return `M${from.x} ${from.y}Q${controlX.toFixed(1)} ${controlY.toFixed(1)} ${to.x} ${to.y}`
   })
-  // The more connections there are, the thinner they are.
+  // The more connections there are, the thinner they are drawn.
   const width = Math.max(0.25, Math.min(1.2, 4.5 / Math.sqrt(connections.length)))
   return svg('path', { class: 'connections', d: segments.join(''), 'stroke-width': width.toFixed(2) })
 }
@@ -131,11 +139,11 @@ function drawSigner(node: MeshNode, point: MeshPoint, { layout, round, open }: S
     transform: `translate(${point.x} ${point.y})`,
     role: 'button',
     'aria-haspopup': 'dialog',
-    // Dozens of tab stops would be in the way. The dialog of the round lists all signers.
+    // Dozens of tab stops would get in the way. Keyboard users can reach all signers in the round's dialog.
     tabindex: labels === 'detailed' || node.needsAttention ? 0 : -1,
     onclick: open,
   }
-  // The key replaces the shapes in each round, so that the ring fills up again.
+  // Using the round as the key makes `patchChildren` replace the shapes in each round, which restarts the ring's animation.
   const shapes = svg('g', { 'data-key': round, transform: `scale(${(nodeRadius / 10).toFixed(2)})` }, [
     svg('circle', { class: 'halo', r: 13.5 }),
     svg('circle', { class: 'disc', r: 10 }),
@@ -146,23 +154,30 @@ function drawSigner(node: MeshNode, point: MeshPoint, { layout, round, open }: S
   return svg('g', attributes, svg('title', {}, node.description), shapes, label)
 }
 
-/** The name, and below it the proposed price or the problem. */
-function drawDetailedLabel(node: MeshNode, { x, angle }: MeshPoint, { nodeRadius }: MeshLayout): Content {
-  const distance = nodeRadius + LABEL_GAP
-  const name = node.name === undefined ? shortenHex(node.address) : truncateName(node.name, NAME_LENGTHS.detailed)
-  let position = { x: Math.sign(x) * distance, y: -3, 'text-anchor': x > 0 ? 'start' : 'end' }
-  if (x === 0) position = { x: 0, y: angle < 0 ? -distance - 17 : distance + 12, 'text-anchor': 'middle' }
+/** Draws the signer's name, with the proposed price or the problem below it. */
+function drawDetailedLabel(node: MeshNode, point: MeshPoint, { nodeRadius }: MeshLayout): Content {
+  const name = node.name === undefined ? shortenHex(node.address) : truncateName(node.name, MAX_NAME_LENGTHS.detailed)
+  const position = getLabelPosition(point, nodeRadius + LABEL_GAP)
   // Long prices get a smaller font instead of being cut off.
-  const detailSize = Math.min(1, 13 / node.detail.length).toFixed(2)
+  const detailSize = Math.min(1, MAX_DETAIL_LENGTH / node.detail.length).toFixed(2)
   return [
     svg('text', { ...position, class: ['name', node.name === undefined && 'unnamed'] }, name),
-    svg('text', { ...position, y: position.y + 17, class: 'detail', '--size': detailSize }, node.detail),
+    svg('text', { ...position, y: position.y + LINE_HEIGHT, class: 'detail', '--size': detailSize }, node.detail),
   ]
 }
 
+/** Returns the position of a label's first line relative to its node, on the side that faces away from the center. */
+function getLabelPosition({ x, angle }: MeshPoint, distance: number) {
+  if (x > 0) return { x: distance, y: -3, 'text-anchor': 'start' }
+  if (x < 0) return { x: -distance, y: -3, 'text-anchor': 'end' }
+  const isAtTop = angle < 0
+  return { x: 0, y: isAtTop ? -distance - LINE_HEIGHT : distance + 12, 'text-anchor': 'middle' }
+}
+
+/** Draws only the signer's name, rotated so that it points away from the center. */
 function drawRadialLabel(node: MeshNode, { x, angle }: MeshPoint, { nodeRadius, labels }: MeshLayout): Content {
   if (labels === 'problems-only' && !node.needsAttention) return null
-  const name = node.name === undefined ? node.address.slice(0, 6) : truncateName(node.name, NAME_LENGTHS[labels])
+  const name = node.name === undefined ? node.address.slice(0, 6) : truncateName(node.name, MAX_NAME_LENGTHS[labels])
   // Labels on the left are flipped, so that none is upside down.
   const isFlipped = x < 0
   const distance = nodeRadius + LABEL_GAP / 2

@@ -1,30 +1,26 @@
 import { formatCount } from '../../../lib/text.ts'
-import { type DialogContent, createButton, createParagraph } from '../ui/dialog.ts'
-import { getElement, el, patchChildren, setAttributes, setText } from '../ui/dom.ts'
-import {
-  formatCountdown,
-  formatDuration,
-  formatDateTime,
-  formatInterval,
-  formatSigner,
-  formatRoundTime,
-} from '../ui/format.ts'
+import { openSignerDialog } from '../signers/signer-dialog.ts'
+import { describeMissingQuorum } from '../signers/signer-status.ts'
+import { type Page, type PageState, getConstants } from '../state/page-state.ts'
+import type { DialogContent } from '../ui/dialog.ts'
+import { el, getElement, patchChildren, setAttributes, setText } from '../ui/dom.ts'
+import { createButton, createParagraph } from '../ui/elements.ts'
+import { formatSigner } from '../ui/format.ts'
+import { formatCountdown, formatDateTime, formatDuration, formatInterval, formatRoundTime } from '../ui/time-format.ts'
+import { loadExplanation } from './explanation.ts'
 import { type RoundStep, describePhase, listSteps, summarizeSigner } from './live-round-labels.ts'
 import { type LiveRound, getLiveRound } from './live-round.ts'
 import { initMesh, renderMesh } from './mesh-view.ts'
-import { loadExplanation } from '../state/missing-rounds.ts'
-import { type Page, type PageState, getConstants } from '../state/page-state.ts'
-import { openSignerDialog } from '../signers/signer-dialog.ts'
-import { describeMissingQuorum } from '../signers/signer-status.ts'
 
-const CONNECTION_LOST = 'This page has lost its connection to the node.'
+const CONNECTION_LOST_MESSAGE = 'This page has lost its connection to the node.'
 
+/** Adds the listeners of the round panel. */
 export function initRoundPanel(getPage: () => Page): void {
   initMesh()
   getElement('round-details').addEventListener('click', () => getPage().openDialog(getRoundDialog))
 }
 
-/** Shows the live round beside the price: the mesh of signers, the steps of the round, and the countdown. */
+/** Renders the panel next to the price, which shows the live round: the mesh of signers, the round's steps, and a countdown. */
 export function renderRoundPanel(page: Page, round: LiveRound): void {
   const isLost = page.connection === 'lost'
   const { intervalMs } = getConstants(page)
@@ -36,7 +32,7 @@ export function renderRoundPanel(page: Page, round: LiveRound): void {
   setText(getElement('round-name'), round.phase === 'written' ? 'Latest round' : 'Live round')
   setText(getElement('round-time'), `at ${formatRoundTime(startMs, intervalMs, page.nowMs)}`)
   setText(getElement('round-next'), isLost ? 'No connection' : describeCountdown(round))
-  setText(getElement('round-caption'), isLost ? CONNECTION_LOST : describePhase(round, page))
+  setText(getElement('round-caption'), isLost ? CONNECTION_LOST_MESSAGE : describePhase(round, page))
   renderMesh(page, round)
   patchChildren(getElement('round-steps'), listSteps(round, page).map(drawStep))
 }
@@ -61,17 +57,17 @@ function drawStep({ name, value, state }: RoundStep): HTMLElement {
   ])
 }
 
-/** Explains the live round, with the status of every signer and the node's own account of the round. */
+/** Returns the dialog that explains the live round, with the status of every signer and the node's own explanation. */
 function getRoundDialog(page: Page): DialogContent | undefined {
   const round = getLiveRound(page)
   if (round === null) return undefined
   const { number, phase, proposalCount, signatureCount } = round
   const signers = round.signers.map((signer) => {
-    const name = createButton(formatSigner(signer.address, page.network?.names), () =>
-      openSignerDialog(page, signer.address),
-    )
-    name.id = `signer-${signer.address}`
-    return el('li', {}, name, ' ', summarizeSigner(signer, page))
+    const { address } = signer
+    const button = createButton(formatSigner(address, page.network?.names), () => openSignerDialog(page, address))
+    // The id lets the button keep the focus when the dialog updates.
+    button.id = `signer-${address}`
+    return el('li', {}, button, ' ', summarizeSigner(signer, page))
   })
   return {
     title: `Round ${number}\n${formatDateTime(number * getConstants(page).intervalMs)}`,
@@ -87,7 +83,7 @@ function getRoundDialog(page: Page): DialogContent | undefined {
 }
 
 function describeProgress(round: LiveRound, state: PageState): string {
-  if (state.connection === 'lost') return CONNECTION_LOST
+  if (state.connection === 'lost') return CONNECTION_LOST_MESSAGE
   if (round.phase === 'blocked') return describeMissingQuorum(state)
   return `${describePhase(round, state)} Signed by ${round.signatureCount} of ${round.signers.length}.`
 }

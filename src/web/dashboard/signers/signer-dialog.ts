@@ -1,46 +1,49 @@
-import { toSentence, formatCount } from '../../../lib/text.ts'
-import { fetchJson } from '../state/api-client.ts'
-import type { Explanation, PendingStatement } from '../state/api-types.ts'
-import { type DialogContent, createButton, createList, createParagraph } from '../ui/dialog.ts'
-import { type Content, el } from '../ui/dom.ts'
-import { formatTime, localizeMessage, formatSigner } from '../ui/format.ts'
+import { formatCount, toSentence } from '../../../lib/text.ts'
+import { getNodeDialog } from '../network/node-details.ts'
 import { formatProposedPrice } from '../round/live-round-labels.ts'
 import { type SignerInRound, getLiveRound } from '../round/live-round.ts'
-import { getNodeDialog } from '../network/node-details.ts'
+import { fetchJson } from '../state/api-client.ts'
+import type { Explanation, PendingStatement } from '../state/api-types.ts'
 import { type Page, type PageState, getConstants } from '../state/page-state.ts'
+import type { DialogContent } from '../ui/dialog.ts'
+import { type Content, el } from '../ui/dom.ts'
+import { createButton, createList, createParagraph } from '../ui/elements.ts'
+import { formatSigner, localizeMessage } from '../ui/format.ts'
+import { formatTime } from '../ui/time-format.ts'
 import {
-  explainMissedRounds,
-  drawHistoryBar,
-  describeHistory,
-  listMissedRounds,
   computeSignerHistory,
+  describeHistory,
+  drawHistoryBar,
+  explainMissedRounds,
+  listMissedRounds,
 } from './signer-history.ts'
 
 /** Opens the dialog that explains what a signer did in the live round, and why it missed earlier rounds. */
-export function openSignerDialog({ openDialog: open }: Page, address: string): void {
-  open((page) => getSignerDialog(page, address))
+export function openSignerDialog({ openDialog }: Page, address: string): void {
+  openDialog((page) => getSignerDialog(page, address))
 }
 
 function getSignerDialog(page: Page, address: string): DialogContent | undefined {
   const round = getLiveRound(page)
   const signer = round?.signers.find((candidate) => candidate.address === address)
   if (round === null || signer === undefined) return undefined
+
   const [status = '', ...reasons] = explainStatus(signer, page)
   const history = computeSignerHistory(page, address)
   const missedRounds = listMissedRounds(history)
-  const detailsButton = createButton('Node details', () =>
-    page.openDialog((current) => getNodeDialog(current, address)),
-  )
-  detailsButton.id = 'node-details'
-  const hasRoundReasons = signer.status === 'unsigned' || signer.status === 'no-proposal'
-  const load = async (): Promise<Content> => [
-    hasRoundReasons &&
-      drawReasons('Missing signatures in this round', await loadMissingSignatures(signer, round.number)),
-    drawReasons('Missed rounds', await explainMissedRounds(missedRounds, address, page)),
-    page.nodes.has(address) && el('p', { class: 'actions' }, detailsButton),
-  ]
+  const failedThisRound = signer.status === 'unsigned' || signer.status === 'no-proposal'
+  const load = async (): Promise<Content> => {
+    const missingSignatures = failedThisRound ? await loadMissingSignatures(signer, round.number) : []
+    return [
+      drawReasons('Missing signatures in this round', missingSignatures),
+      drawReasons('Missed rounds', await explainMissedRounds(missedRounds, address, page)),
+      page.nodes.has(address) && el('p', { class: 'actions' }, createNodeDetailsButton(page, address)),
+    ]
+  }
+
+  const selfSuffix = address === page.network?.self ? ' (this node)' : ''
   return {
-    title: `Signer ${formatSigner(address, page.network?.names)}${address === page.network?.self ? ' (this node)' : ''}`,
+    title: `Signer ${formatSigner(address, page.network?.names)}${selfSuffix}`,
     body: [
       createParagraph(address, 'address'),
       createParagraph(status, 'strong'),
@@ -50,15 +53,23 @@ function getSignerDialog(page: Page, address: string): DialogContent | undefined
       createParagraph(`It ${describeHistory(history)}.`),
     ],
     load,
-    version: JSON.stringify([hasRoundReasons && [round.number, signer.statement?.refusals.length], missedRounds]),
+    version: JSON.stringify([failedThisRound && [round.number, signer.statement?.refusals.length], missedRounds]),
   }
 }
 
-function drawReasons(title: string, reasons: readonly string[]): Content {
-  return reasons.length > 0 && [el('h3', {}, title), createList(reasons.map((reason) => localizeMessage(reason)))]
+function createNodeDetailsButton({ openDialog }: Page, address: string): HTMLElement {
+  const button = createButton('Node details', () => openDialog((page) => getNodeDialog(page, address)))
+  // The id lets the button keep the focus when the dialog updates.
+  button.id = 'node-details'
+  return button
 }
 
-/** A sentence about the signer's status in the live round, followed by the reasons that the page already knows. */
+function drawReasons(title: string, reasons: readonly string[]): Content {
+  if (reasons.length === 0) return null
+  return [el('h3', {}, title), createList(reasons.map((reason) => localizeMessage(reason)))]
+}
+
+/** Returns a sentence about the signer's status in the live round, followed by the reasons that need no further request. */
 function explainStatus(signer: SignerInRound, state: PageState): readonly string[] {
   const { address, statement } = signer
   const proposed = `It proposed ${formatProposedPrice(signer, state)}`
@@ -82,7 +93,10 @@ function explainStatus(signer: SignerInRound, state: PageState): readonly string
     case 'disputed':
       return [`${proposed}, but it also signed a different price for this round, so neither counts.`]
     case 'rejected':
-      return [`${proposed}, which has a quorum, but the database rejected the row.`, "This node's log has the reason."]
+      return [
+        `${proposed}, which has a quorum, but the database rejected the row.`,
+        "See this node's log for the reason.",
+      ]
     case 'co-signed':
       return ['It co-signed other proposals in this round, but no proposal of its own has arrived.']
     case 'no-proposal':
@@ -93,10 +107,10 @@ function explainStatus(signer: SignerInRound, state: PageState): readonly string
 }
 
 function explainOffline({ address, condition }: SignerInRound, { nodes, nowMs }: PageState): readonly string[] {
-  const held = nodes.get(address)
-  if (held === undefined) return ['This node has not heard from it.', 'It may be stopped, or unable to connect.']
-  const { heardAgoMs, lostTime } = held.node
-  const lastStatus = `Its last status message arrived at ${formatTime(held.receivedAtMs - heardAgoMs, nowMs)}.`
+  const snapshot = nodes.get(address)
+  if (snapshot === undefined) return ['This node has not heard from it.', 'It may be stopped, or unable to connect.']
+  const { heardAgoMs, lostTime } = snapshot.node
+  const lastStatus = `Its last status message arrived at ${formatTime(snapshot.receivedAtMs - heardAgoMs, nowMs)}.`
   if (condition === 'unconnected') {
     return ['It is running, but no connection carries prices between it and this node.', lastStatus]
   }
@@ -109,14 +123,14 @@ function explainLeftOut(statement: PendingStatement | undefined): string {
   return 'It was the highest or lowest proposal, and too far from the others. This is normal in a fast market, and keeps any single signer from choosing the price.'
 }
 
-/** A node knows the state of its own sources only. */
+/** Explains a missing proposal. This node knows only the state of its own sources, so for other signers it can only guess. */
 function explainNoProposal(address: string, { network, pair }: PageState): readonly string[] {
-  const problems = (network?.sources ?? []).flatMap((source) =>
-    source.pair === pair && source.problem !== null ? [source.problem] : [],
-  )
+  const sourcesOfPair = network?.sources.filter((source) => source.pair === pair) ?? []
+  const problems = sourcesOfPair.map(({ problem }) => problem).filter((problem) => problem !== null)
   if (address === network?.self && problems.length > 0) return problems.map(toSentence)
+
   const cause =
-    'A signer makes no proposal if it cannot fetch the price, or if it has just started or stopped. Its log has the reason.'
+    'A signer makes no proposal if it cannot fetch the price, or if it has just started or stopped. See its log for the reason.'
   if (problems.length === 0) return [cause]
   return [cause, `This node has problems with ${formatCount(problems.length, 'source')}: ${problems.join('; ')}.`]
 }
@@ -126,13 +140,17 @@ function explainNotSigning(address: string, { network, nowMs }: PageState): read
   return entries.map(({ sentence }) => localizeMessage(sentence, nowMs))
 }
 
-/** Loads the reasons that only the node knows: who ignored the signer's proposal, or why it ignored the others. */
+/**
+ * Loads the reasons that only the node knows. If the signer made a proposal, they explain who ignored it. Otherwise, they
+ * explain why the signer didn't sign the other proposals.
+ */
 async function loadMissingSignatures({ address, statement }: SignerInRound, round: number): Promise<string[]> {
   if (statement === undefined) {
     const { statements = [] } = await fetchJson<Explanation>(`/v1/rounds/${round}/why`)
     const absence = statements.flatMap(({ missing }) => missing).find(({ signer }) => signer === address)
     return absence === undefined ? [] : [absence.sentence]
   }
+
   const { missing = [] } = await fetchJson<Explanation>(`/v1/statements/${encodeURIComponent(statement.id)}/why`)
   // The dialog already lists the refusals.
   const refusers = new Set(statement.refusals.map(({ signer }) => signer))

@@ -1,83 +1,118 @@
+/** Tracks which of the recent rounds a signer has signed, and explains the rounds that it missed. */
+
 import { groupIntoRanges } from '../../../lib/ranges.ts'
 import { formatCount } from '../../../lib/text.ts'
 import { fetchJson } from '../state/api-client.ts'
 import type { Explanation } from '../state/api-types.ts'
-import { svg } from '../ui/dom.ts'
-import { formatRoundTime } from '../ui/format.ts'
-import { getLastEndedRound, fetchFailureReason } from '../state/missing-rounds.ts'
+import { fetchFailureReason, getLastEndedRound } from '../state/missing-rounds.ts'
 import { type PageState, getConstants } from '../state/page-state.ts'
+import { svg } from '../ui/dom.ts'
+import { formatRoundTime } from '../ui/time-format.ts'
 import { getSignersAt } from './signer-status.ts'
 
-/** What a signer did in a round: `none` when the round has no price at all, `absent` when it could not sign, or nothing is known. */
-type RoundState = 'signed' | 'missed' | 'none' | 'absent'
+/**
+ * What a signer did in a round:
+ * - `signed`: its signature is on the round's price
+ * - `missed`: the round has a price without its signature
+ * - `no-price`: the round has no price at all
+ * - `not-counted`: it was not a signer in that round, or the round is older than the loaded rounds
+ */
+type RoundState = 'signed' | 'missed' | 'no-price' | 'not-counted'
 
 export const HISTORY_LENGTH = 48
 
-/** The last rounds of a signer, the oldest first. */
 interface SignerHistory {
-  readonly first: number
+  readonly firstRound: number
+  /** One state per round, starting with `firstRound`. */
   readonly states: readonly RoundState[]
 }
 
 export function computeSignerHistory(state: PageState, signer: string): SignerHistory {
   const { rounds } = state
-  const last = Math.max(getLastEndedRound(state), rounds[0]?.round ?? 0)
-  const first = last - HISTORY_LENGTH + 1
-  const byNumber = new Map(rounds.slice(0, HISTORY_LENGTH).map((round) => [round.round, round]))
-  const oldest = rounds.at(-1)?.round ?? Infinity
-  const stateOf = (number: number): RoundState => {
-    const round = byNumber.get(number)
-    const isAllowed = getSignersAt(state, number * getConstants(state).intervalMs)?.includes(signer) ?? true
-    if (!isAllowed || number < oldest) return 'absent'
-    return round === undefined ? 'none' : round.signers.includes(signer) ? 'signed' : 'missed'
+  const { intervalMs } = getConstants(state)
+  const lastRound = Math.max(getLastEndedRound(state), rounds[0]?.round ?? 0)
+  const firstRound = lastRound - HISTORY_LENGTH + 1
+  const oldestLoadedRound = rounds.at(-1)?.round ?? Infinity
+  const roundsByNumber = new Map(rounds.slice(0, HISTORY_LENGTH).map((round) => [round.round, round]))
+
+  function getRoundState(roundNumber: number): RoundState {
+    // An open network has no list of signers, so anyone may sign.
+    const wasSigner = getSignersAt(state, roundNumber * intervalMs)?.includes(signer) ?? true
+    if (!wasSigner || roundNumber < oldestLoadedRound) return 'not-counted'
+
+    const round = roundsByNumber.get(roundNumber)
+    if (round === undefined) return 'no-price'
+    return round.signers.includes(signer) ? 'signed' : 'missed'
   }
-  return { first, states: Array.from({ length: HISTORY_LENGTH }, (_, at) => stateOf(first + at)) }
+
+  return { firstRound, states: Array.from({ length: HISTORY_LENGTH }, (_, index) => getRoundState(firstRound + index)) }
 }
 
-/** The same in words. */
+/** Describes a history, for example as `signed 46 of the last 48 rounds and missed 2`. */
 export function describeHistory({ states }: SignerHistory): string {
-  const count = (state: RoundState): number => states.filter((each) => each === state).length
-  const signed = `signed ${count('signed')} of the last ${formatCount(states.length - count('absent'), 'round')}`
-  const none = count('none') === 0 ? '' : `, and the other ${count('none')} had no price at all`
-  return `${signed} and missed ${count('missed')}${none}`
+  const count = (wanted: RoundState): number => states.filter((state) => state === wanted).length
+  const countedRounds = states.length - count('not-counted')
+  const summary = `signed ${count('signed')} of the last ${formatCount(countedRounds, 'round')} and missed ${count('missed')}`
+  if (count('no-price') === 0) return summary
+  return `${summary}, and the other ${count('no-price')} had no price at all`
 }
 
-/** The mark of a round; `absent` has none. The states differ by more than their colours. */
+const BAR_HEIGHT = 12
+const MARK_WIDTH = 2
+/** The width of a mark plus the space after it. */
+const MARK_PITCH = 3
+
+/** The mark for each state. Marks differ in height as well as color. Rounds that are not counted get no mark. */
 const MARKS = [
-  { state: 'signed', height: 12, fill: 'var(--good)' },
+  { state: 'signed', height: BAR_HEIGHT, fill: 'var(--good)' },
   { state: 'missed', height: 6, fill: 'var(--bad)' },
-  { state: 'none', height: 2, fill: 'var(--control)' },
+  { state: 'no-price', height: 2, fill: 'var(--control)' },
 ] as const
 
+/** Draws a history as a row of marks, with the oldest round on the left. */
 export function drawHistoryBar(history: SignerHistory): SVGElement {
-  const { states } = history
   const paths = MARKS.map(({ state, height, fill }) => {
-    const marks = states.map((each, at) => (each === state ? `M${3 * at} ${12 - height}h2v${height}h-2z` : ''))
-    return svg('path', { fill, d: marks.join('') })
+    const rectangles = findIndexes(history, state).map(
+      (index) => `M${MARK_PITCH * index} ${BAR_HEIGHT - height}h${MARK_WIDTH}v${height}h-${MARK_WIDTH}z`,
+    )
+    return svg('path', { fill, d: rectangles.join('') })
   })
-  const size = { viewBox: `0 0 ${3 * states.length} 12`, preserveAspectRatio: 'none' }
-  return svg('svg', { class: 'rounds-bar', ...size, role: 'img', 'aria-label': describeHistory(history) }, paths)
+  const attributes = {
+    class: 'rounds-bar',
+    viewBox: `0 0 ${MARK_PITCH * history.states.length} ${BAR_HEIGHT}`,
+    preserveAspectRatio: 'none',
+    role: 'img',
+    'aria-label': describeHistory(history),
+  }
+  return svg('svg', attributes, paths)
 }
 
-/** Consecutive rounds in which nothing was signed, for the same reason as far as is known. */
+/** Finds the positions in a history that have the given state. */
+function findIndexes({ states }: SignerHistory, state: RoundState): readonly number[] {
+  return [...states.keys()].filter((index) => states[index] === state)
+}
+
+/** Consecutive rounds that a signer didn't sign, presumably all for the same reason. */
 interface MissedRun {
-  readonly state: 'missed' | 'none'
+  readonly state: 'missed' | 'no-price'
   readonly first: number
   readonly last: number
 }
 
-/** Only the newest runs are explained, because each takes a request. */
+/** Only the newest runs are explained, because each one takes a request. */
 const MAX_EXPLAINED_RUNS = 8
 
-export function listMissedRounds({ first, states }: SignerHistory): readonly MissedRun[] {
-  const runs = (['missed', 'none'] as const).flatMap((state) => {
-    const rounds = states.flatMap((each, at) => (each === state ? first + at : []))
-    return groupIntoRanges(rounds).map(({ first: from, last }): MissedRun => ({ state, first: from, last }))
-  })
+/** Groups the rounds that a signer didn't sign into runs, newest first. */
+export function listMissedRounds(history: SignerHistory): readonly MissedRun[] {
+  const runs: MissedRun[] = []
+  for (const state of ['missed', 'no-price'] as const) {
+    const rounds = findIndexes(history, state).map((index) => history.firstRound + index)
+    for (const { first, last } of groupIntoRanges(rounds)) runs.push({ state, first, last })
+  }
   return runs.toSorted((a, b) => b.last - a.last).slice(0, MAX_EXPLAINED_RUNS)
 }
 
-/** Loads one line for each run, with its time and the reason why the signer did not sign. */
+/** Loads one line of text for each run, with its time and the reason why the signer didn't sign. */
 export async function explainMissedRounds(
   runs: readonly MissedRun[],
   signer: string,
@@ -85,23 +120,23 @@ export async function explainMissedRounds(
 ): Promise<string[]> {
   const { intervalMs } = getConstants(state)
   const formatRound = (round: number): string => formatRoundTime(round * intervalMs, intervalMs, state.nowMs)
-  const explainRun = async (run: MissedRun): Promise<string> => {
+
+  async function explainRun(run: MissedRun): Promise<string> {
     const reason = await fetchRunReason(run, signer, state)
-    const time =
-      run.first === run.last ? formatRound(run.first) : `${formatRound(run.first)} to ${formatRound(run.last)}`
-    return `${time}: ${reason}`
+    if (run.first === run.last) return `${formatRound(run.first)}: ${reason}`
+    return `${formatRound(run.first)} to ${formatRound(run.last)}: ${reason}`
   }
+
   return Promise.all(runs.map(explainRun))
 }
 
-async function fetchRunReason(
-  { state, last }: MissedRun,
-  signer: string,
-  { pair, rounds }: PageState,
-): Promise<string> {
-  if (state === 'none') return `no price: ${await fetchFailureReason(pair, last)}.`
-  const { statements = [] } = await fetchJson<Explanation>(`/v1/rounds/${last}/why`)
-  const round = rounds.find((each) => each.round === last)
-  const missing = statements.find(({ id }) => id === round?.id)?.missing ?? []
-  return missing.find((each) => each.signer === signer)?.sentence ?? 'This node has no record of why it did not sign.'
+/** Fetches the reason for the last round of a run, which stands for the whole run. */
+async function fetchRunReason(run: MissedRun, signer: string, { pair, rounds }: PageState): Promise<string> {
+  if (run.state === 'no-price') return `no price: ${await fetchFailureReason(pair, run.last)}.`
+
+  const { statements = [] } = await fetchJson<Explanation>(`/v1/rounds/${run.last}/why`)
+  const priceId = rounds.find(({ round }) => round === run.last)?.id
+  const missingSignatures = statements.find(({ id }) => id === priceId)?.missing ?? []
+  const explanation = missingSignatures.find((missing) => missing.signer === signer)?.sentence
+  return explanation ?? 'This node has no record of why it did not sign.'
 }

@@ -1,74 +1,100 @@
+/** Works out who the signers are, which of them are online, and whether there are enough for a quorum. */
+
 import { memoize } from '../../../lib/memoize.ts'
 import { formatList } from '../../../lib/text.ts'
 import { parseReportedSigners } from '../../../protocol/signer-set.ts'
 import { getRoundAt } from '../../../protocol/statement.ts'
+import { type NodeCondition, getNodeCondition, isOnline } from '../network/node-condition.ts'
 import type { Network } from '../state/api-types.ts'
-import { formatTimeToMinute, formatSigner } from '../ui/format.ts'
-import { type NodeCondition, getNodeCondition } from '../network/node-details.ts'
 import { type PageState, getConstants } from '../state/page-state.ts'
+import { formatSigner } from '../ui/format.ts'
+import { formatTimeToMinute } from '../ui/time-format.ts'
 
 const getSignerSet = memoize(({ signers }: Network) => parseReportedSigners(signers))
 
-/** Who may sign in the round of a time, by address; undefined in an open network, where anybody may. */
+/** Returns the addresses that may sign at a given time. Returns undefined in an open network, where anyone may sign. */
 export function getSignersAt({ network }: PageState, timeMs: number): readonly string[] | undefined {
-  if (!network?.constants || getSignerSet(network).open) return undefined
-  return getSignerSet(network).getSignersAt(getRoundAt(timeMs, network.constants.intervalMs))
+  if (!network?.constants) return undefined
+  const signerSet = getSignerSet(network)
+  if (signerSet.open) return undefined
+  return signerSet.getSignersAt(getRoundAt(timeMs, network.constants.intervalMs))
 }
 
-/** The signers of the next price. */
 interface SignerAvailability {
+  /** The signers of the current round. In an open network, these are all known nodes. */
   readonly signers: readonly string[]
-  /** Those that this page's node cannot reach. */
+  /** The signers that this node can't reach. */
   readonly offline: readonly string[]
-  /** How many others there are. */
   readonly onlineCount: number
-  /** Of each. */
+  /** The condition of each signer, by address. */
   readonly conditions: ReadonlyMap<string, NodeCondition>
 }
 
-/** Who has signed is online, though its next status may take that long, milliseconds. */
+/** A signer counts as online for this long after it has signed, because its next status message can take that long to arrive. */
 const RECENT_SIGNATURE_MS = 15_000
 
 export function getSignerAvailability(state: PageState): SignerAvailability {
-  const { nodes, prices, statements, nowMs } = state
-  const signers = getSignersAt(state, nowMs) ?? [...nodes.keys()].toSorted()
-  const isRecent = (time = ''): boolean => nowMs - Date.parse(time) < RECENT_SIGNATURE_MS
-  const signed = new Set([
-    ...prices.flatMap((price) => (isRecent(price.lastSignedTime) ? price.signers : [])),
-    ...statements.flatMap((pending) => pending.signers.flatMap(({ signer, time }) => (isRecent(time) ? signer : []))),
-  ])
+  const signers = getSignersAt(state, state.nowMs) ?? [...state.nodes.keys()].toSorted()
+  const recentSigners = findRecentSigners(state)
+
   const conditions = new Map<string, NodeCondition>()
+  const offline: string[] = []
   for (const signer of signers) {
-    const node = nodes.get(signer)?.node
-    const reported = node === undefined ? 'unknown' : getNodeCondition(node)
-    conditions.set(signer, signed.has(signer) && reported !== 'behind' ? 'here' : reported)
+    const node = state.nodes.get(signer)?.node
+    let condition = node === undefined ? 'unknown' : getNodeCondition(node)
+    if (!isOnline(condition) && recentSigners.has(signer)) condition = 'here'
+    conditions.set(signer, condition)
+    if (!isOnline(condition)) offline.push(signer)
   }
-  const absent = signers.filter((signer) => !['here', 'behind'].includes(conditions.get(signer) ?? ''))
-  return { signers, offline: absent, onlineCount: signers.length - absent.length, conditions }
+  return { signers, offline, onlineCount: signers.length - offline.length, conditions }
 }
 
-/** After a start, nodes take this long to find each other, milliseconds. */
+function findRecentSigners({ prices, statements, nowMs }: PageState): ReadonlySet<string> {
+  const isRecent = (time = ''): boolean => nowMs - Date.parse(time) < RECENT_SIGNATURE_MS
+  const recentPrices = prices.filter(({ lastSignedTime }) => isRecent(lastSignedTime))
+  const recentSigners = new Set(recentPrices.flatMap(({ signers }) => signers))
+  for (const statement of statements) {
+    for (const { signer, time } of statement.signers) {
+      if (isRecent(time)) recentSigners.add(signer)
+    }
+  }
+  return recentSigners
+}
+
+/** After starting, nodes can take this long to find each other. */
 const STARTUP_PERIOD_MS = 60_000
 
-/** Whether this page's node was started so recently that others may still be missing. */
+/** Whether this node started so recently that it may not have found the other nodes yet. */
 export function isStarting({ network, nodes, nowMs }: PageState): boolean {
-  const self = nodes.get(network?.self ?? '')
-  return self !== undefined && (self.node.uptimeMs ?? Infinity) + nowMs - self.receivedAtMs < STARTUP_PERIOD_MS
+  const snapshot = nodes.get(network?.self ?? '')
+  if (snapshot === undefined) return false
+  const uptimeMs = (snapshot.node.uptimeMs ?? Infinity) + nowMs - snapshot.receivedAtMs
+  return uptimeMs < STARTUP_PERIOD_MS
 }
 
-/** Faults that are also there while others are missing, or were not found yet. */
+/** The codes of the readiness problems that can also be caused by other nodes being offline or not discovered yet. */
 const PEER_PROBLEM_CODES: ReadonlySet<string> = new Set(['signers', 'peers', 'mesh'])
 
-/** Why this page's node is not ready, a sentence each: faults of its own, and those for which others are missing. */
-export function getReadinessProblems({
-  network,
-  selfPeerId,
-}: PageState): Readonly<Record<'own' | 'others', readonly string[]>> {
-  const { sentences = [], codes = [] } = network?.health ?? {}
-  // A node without any connection may itself be the one that is missing.
+interface ReadinessProblems {
+  /** Problems with this node itself. */
+  readonly local: readonly string[]
+  /** Problems that are caused by other nodes being absent. */
+  readonly external: readonly string[]
+}
+
+/** Returns the messages that explain why this node is not ready, split by their cause. */
+export function getReadinessProblems({ network, selfPeerId }: PageState): ReadinessProblems {
+  const { sentences: messages = [], codes = [] } = network?.health ?? {}
+  // If this node has no connections at all, it may be the one that is cut off, so all problems count as local.
   const isConnected = network?.links.some(({ from }) => from === selfPeerId) === true
-  const isOwn = (_: string, at: number): boolean => !isConnected || !PEER_PROBLEM_CODES.has(codes[at] ?? '')
-  return { own: sentences.filter(isOwn), others: sentences.filter((each, at) => !isOwn(each, at)) }
+
+  const local: string[] = []
+  const external: string[] = []
+  for (const [index, message] of messages.entries()) {
+    if (isConnected && PEER_PROBLEM_CODES.has(codes[index] ?? '')) external.push(message)
+    else local.push(message)
+  }
+  return { local, external }
 }
 
 /** Whether a signer is online, but has not signed for several rounds. */
@@ -76,29 +102,35 @@ export function isNotSigning({ network }: PageState, signer: string): boolean {
   return network?.health.notSigning.some((entry) => entry.signer === signer) === true
 }
 
-/** The problems with the prices that make this page's node unhealthy, even if it is ready. */
+/** Returns the problems with prices, such as overdue pairs. They make this node unhealthy even if it is ready. */
 export function getPriceProblems({ network }: PageState): Network['health']['problems'] {
   return network?.health.problems ?? []
 }
 
-/** Whom the network waits for, and since when; empty while there are enough signers. */
+/** Lists the offline signers that the network is waiting for. Returns an empty string if enough signers are online. */
 export function describeAwaitedSigners(state: PageState): string {
-  const { onlineCount: present, offline: absent } = getSignerAvailability(state)
-  if (present >= getConstants(state).minimumSigners) return ''
-  const names = absent.map((signer) => {
-    const held = state.nodes.get(signer)
-    const since = held && formatTimeToMinute(held.receivedAtMs - held.node.heardAgoMs, state.nowMs)
-    return `${formatSigner(signer, state.network?.names)}${since === undefined ? '' : ` (last seen ${since})`}`
-  })
-  return `The network is waiting for ${formatList(names)}.`
+  const { onlineCount, offline } = getSignerAvailability(state)
+  if (onlineCount >= getConstants(state).minimumSigners) return ''
+  const descriptions = offline.map((signer) => describeOfflineSigner(signer, state))
+  return `The network is waiting for ${formatList(descriptions)}.`
 }
 
-/** Why there can be no new price, and who is missing; empty while there can be one. */
+function describeOfflineSigner(signer: string, { network, nodes, nowMs }: PageState): string {
+  const name = formatSigner(signer, network?.names)
+  const snapshot = nodes.get(signer)
+  if (snapshot === undefined) return name
+  const lastSeenMs = snapshot.receivedAtMs - snapshot.node.heardAgoMs
+  return `${name} (last seen ${formatTimeToMinute(lastSeenMs, nowMs)})`
+}
+
+/** Explains that too few signers are online for a new price. Returns an empty string if there are enough. */
 export function describeMissingQuorum(state: PageState): string {
-  const { signers, onlineCount: present } = getSignerAvailability(state)
-  const waiting = describeAwaitedSigners(state)
-  if (waiting === '') return ''
-  const needed = `a price needs ${getConstants(state).minimumSigners} signers, and ${present} of ${signers.length} ${present === 1 ? 'is' : 'are'} online`
-  if (isStarting(state)) return `The network is starting: ${needed}.`
-  return `Prices are paused: ${needed}. ${waiting}`
+  const { signers, onlineCount } = getSignerAvailability(state)
+  const { minimumSigners } = getConstants(state)
+  if (onlineCount >= minimumSigners) return ''
+
+  const verb = onlineCount === 1 ? 'is' : 'are'
+  const shortage = `a price needs ${minimumSigners} signers, and ${onlineCount} of ${signers.length} ${verb} online`
+  if (isStarting(state)) return `The network is starting: ${shortage}.`
+  return `Prices are paused: ${shortage}. ${describeAwaitedSigners(state)}`
 }

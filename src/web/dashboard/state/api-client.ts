@@ -1,42 +1,58 @@
 const DEFAULT_MAX_ATTEMPTS = 4
 const TIMEOUT_MS = 15_000
+const MIN_RETRY_DELAY_SECONDS = 0.5
+const MAX_RETRY_DELAY_SECONDS = 30
 
 /**
- * Requests JSON from this page's node, again when the node is overloaded.
+ * Fetches JSON from the node that serves this page, and retries if the node is overloaded.
  *
- * @param path - from `/v1/` on; relative to the page, which may be served below a path
- * @param attempts - 1 for callers that show why it failed, and try again themselves
- * @throws {Error} with the detail of the problem, and the problem as its cause; or when there is no answer
+ * @param path - for example `/v1/network`. It is resolved relative to the page, which a proxy may serve under a path prefix.
+ * @param maxAttempts - callers that display the error and retry on their own pass 1
+ * @throws {Error} if the node doesn't respond or returns an error. If the response is a problem document (RFC 9457), its
+ * `detail` becomes the error's message, and the whole document becomes the error's `cause`.
  */
-export async function fetchJson<T>(path: string, attempts = DEFAULT_MAX_ATTEMPTS): Promise<T> {
+export async function fetchJson<T>(path: string, maxAttempts = DEFAULT_MAX_ATTEMPTS): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     const response = await fetch(`.${path}`, {
       headers: { accept: 'application/json' },
-      // The node permits others to keep some responses for a minute.
+      // The node allows some responses to be cached for a minute, but the page needs current data.
       cache: 'no-cache',
       signal: AbortSignal.timeout(TIMEOUT_MS),
     }).catch((cause: unknown) => {
       throw new Error('the node is not responding', { cause })
     })
     if (response.ok) return (await response.json()) as T
-    if (attempt >= attempts || (response.status !== 429 && response.status !== 503)) {
-      const problem = (await response.json().catch(() => null)) as { readonly detail?: unknown } | null
-      const detail =
-        typeof problem?.detail === 'string' ? problem.detail : `the node responded with HTTP ${response.status}`
-      throw new Error(detail, { cause: problem })
-    }
-    const seconds = Number(response.headers.get('retry-after') ?? 1) || 0
-    await new Promise((resolve) => setTimeout(resolve, Math.min(Math.max(seconds, 0.5), 30) * 1_000))
+
+    const isOverloaded = response.status === 429 || response.status === 503
+    if (!isOverloaded || attempt >= maxAttempts) throw await readError(response)
+    await new Promise((resolve) => setTimeout(resolve, getRetryDelayMs(response)))
   }
 }
 
-/** A path with those members of a query that have a value. */
-export function buildPath(path: string, query: Readonly<Record<string, string | number | null | undefined>>): string {
-  const members = Object.entries(query).filter(([, value]) => value !== undefined && value !== null)
-  return `${path}?${new URLSearchParams(members.map(([name, value]) => [name, `${value}`]))}`
+async function readError(response: Response): Promise<Error> {
+  const problem = (await response.json().catch(() => null)) as { readonly detail?: unknown } | null
+  const detail = problem?.detail
+  const message = typeof detail === 'string' ? detail : `the node responded with HTTP ${response.status}`
+  return new Error(message, { cause: problem })
 }
 
-/** The message of an error, to follow a colon; those of the API are whole sentences. */
+function getRetryDelayMs(response: Response): number {
+  // `Retry-After` may also be a date, which gets the minimum delay.
+  const requestedSeconds = Number(response.headers.get('retry-after') ?? 1) || 0
+  return Math.min(Math.max(requestedSeconds, MIN_RETRY_DELAY_SECONDS), MAX_RETRY_DELAY_SECONDS) * 1_000
+}
+
+/** Appends a query string to a path. Parameters that are null or undefined are omitted. */
+export function buildPath(path: string, query: Readonly<Record<string, string | number | null | undefined>>): string {
+  const parameters = new URLSearchParams()
+  for (const [name, value] of Object.entries(query)) {
+    if (value !== undefined && value !== null) parameters.append(name, String(value))
+  }
+  return `${path}?${parameters}`
+}
+
+/** Formats an error so that it can be embedded in a sentence. The API's messages end with a period, which is removed. */
 export function formatError(error: unknown): string {
-  return (error instanceof Error ? error.message : 'no response').replace(/\.$/, '')
+  const message = error instanceof Error ? error.message : 'no response'
+  return message.replace(/\.$/, '')
 }

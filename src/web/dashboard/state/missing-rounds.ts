@@ -1,66 +1,64 @@
+/** Works out which rounds should have a price by now, so that the page can show the rounds that don't. */
+
+import type { Gap } from '../chart/chart-data.ts'
+import { localizeMessage } from '../ui/format.ts'
 import { fetchJson } from './api-client.ts'
 import type { Explanation } from './api-types.ts'
-import type { Gap } from '../chart/chart-data.ts'
-import { createList, createParagraph } from '../ui/dialog.ts'
-import { type Content, el } from '../ui/dom.ts'
-import { localizeMessage } from '../ui/format.ts'
 import { type PageState, getConstants } from './page-state.ts'
 
+export interface NextRound {
+  readonly round: number
+  /** When the round's price should be written. */
+  readonly expectedMs: number
+}
+
 /**
- * The next round whose price is not late, and when that is expected: some rounds after the one that the node named when it was
- * asked; null on a bootstrap node.
+ * Returns the round that yields the next price, or null on a bootstrap node. The node reported this round when the page
+ * last loaded `/v1/network`. Rounds that have become overdue or received a price since then are skipped.
  */
-export function getNextRound({ network, rounds, nowMs }: PageState) {
-  const { nextPrice: named = null, constants = null } = network ?? {}
-  if (named === null || constants === null) return null
-  const { intervalMs } = constants
-  const namedMs = Date.parse(named.time)
-  const later = Math.max(0, Math.floor((nowMs - namedMs) / intervalMs) + 1, (rounds[0]?.round ?? 0) + 1 - named.round)
-  return { round: named.round + later, expectedMs: namedMs + later * intervalMs }
+export function getNextRound({ network, rounds, nowMs }: PageState): NextRound | null {
+  if (!network?.nextPrice || !network.constants) return null
+  const { intervalMs } = network.constants
+  const reportedRound = network.nextPrice.round
+  const reportedMs = Date.parse(network.nextPrice.time)
+
+  const overdueRounds = Math.floor((nowMs - reportedMs) / intervalMs) + 1
+  const pricedRounds = (rounds[0]?.round ?? 0) + 1 - reportedRound
+  const skippedRounds = Math.max(0, overdueRounds, pricedRounds)
+  return { round: reportedRound + skippedRounds, expectedMs: reportedMs + skippedRounds * intervalMs }
 }
 
-/** The newest round that should have a price by now, as the one after it does; 0 on a bootstrap node. */
+/**
+ * Returns the newest round that counts as missing if it has no price, or 0 on a bootstrap node. A round gets one extra
+ * interval: it has ended only when the price of the following round is due as well.
+ */
 export function getLastEndedRound(state: PageState): number {
-  return (getNextRound(state)?.round ?? 2) - 2
+  const next = getNextRound(state)
+  return next === null ? 0 : next.round - 2
 }
 
-/** The newest round that should have a price, of those that the page shows. */
+/** Like {@link getLastEndedRound}, but limited to the time window that the chart is zoomed to. */
 export function getLastVisibleRound(state: PageState): number {
-  const { toMs = Infinity } = state.zoom?.window ?? {}
-  return Math.min(Math.ceil(toMs / getConstants(state).intervalMs) - 1, getLastEndedRound(state))
+  const windowEndMs = state.zoom?.window.toMs ?? Infinity
+  const lastRoundInWindow = Math.ceil(windowEndMs / getConstants(state).intervalMs) - 1
+  return Math.min(lastRoundInWindow, getLastEndedRound(state))
 }
 
-/** The newest round that has ended, if it has no price. */
+/** Returns the last round that has ended if it has no price. Returns undefined if the pair has never had a price. */
 export function findFailedRound(state: PageState): number | undefined {
   const [newest] = state.rounds
-  const ended = getLastEndedRound(state)
-  return newest !== undefined && newest.round < ended ? ended : undefined
+  const lastEndedRound = getLastEndedRound(state)
+  return newest !== undefined && newest.round < lastEndedRound ? lastEndedRound : undefined
 }
 
+/** Describes consecutive rounds without a price. The reason is omitted if it is empty. */
 export function describeGap({ first, last }: Gap, reason: string): string {
-  const what = first === last ? 'no price' : `no price in ${last - first + 1} rounds`
-  return `${what}${reason === '' ? '' : `: ${localizeMessage(reason)}`}`
+  const summary = first === last ? 'no price' : `no price in ${last - first + 1} rounds`
+  return reason === '' ? summary : `${summary}: ${localizeMessage(reason)}`
 }
 
-/** Asks this page's node why a round has no price. */
+/** Fetches the reason why a pair has no price in a round. */
 export async function fetchFailureReason(pair: string | null, round: number): Promise<string> {
   const { failures = [] } = await fetchJson<Explanation>(`/v1/rounds/${round}/why`)
   return failures.find((failure) => failure.pair === pair)?.reason ?? 'the reason is unknown'
-}
-
-/** All that this page's node knows of a round or a statement. */
-export async function loadExplanation(path: string): Promise<Content> {
-  const explanation = await fetchJson<Explanation>(path)
-  const { sentences, failures = [], statements = [], wouldPass = null } = explanation
-  // A signer is missing for each statement of a round, usually for the same reason.
-  // Nobody is expected to sign a statement that was left out.
-  const absences = [explanation, ...statements].flatMap(({ missing = [], leftOut }) => (leftOut ? [] : missing))
-  const missing = [...new Map(absences.map(({ signer, sentence }) => [signer, localizeMessage(sentence)])).values()]
-  return [
-    failures.map(({ pair, reason }) => createParagraph(localizeMessage(`${pair}: ${reason}.`), 'verification')),
-    el('h3', {}, 'Details from this node'),
-    createList(sentences.map((sentence) => localizeMessage(sentence))),
-    missing.length > 0 && [el('h3', {}, 'Missing signatures'), createList(missing)],
-    wouldPass !== null && [el('h3', {}, 'Needed for a quorum'), createParagraph(localizeMessage(wouldPass))],
-  ]
 }

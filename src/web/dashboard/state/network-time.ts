@@ -1,32 +1,43 @@
-import type { Network } from './api-types.ts'
-import { formatDuration } from '../ui/format.ts'
+/**
+ * The page uses the nodes' time if this computer's clock is wrong. Otherwise, new prices would look outdated, or outdated
+ * prices would look new.
+ */
 
-/** Clocks of computers often differ by some seconds. */
+import { formatDurationRoundedUp } from '../ui/time-format.ts'
+import type { Network } from './api-types.ts'
+
+/** Smaller differences are ignored, because clocks commonly differ by a few seconds. */
 const TOLERANCE_MS = 10_000
 
-/** How far the clocks of the nodes are ahead of the one of this computer, milliseconds. */
+/** How far the nodes' clocks are ahead of this computer's clock. */
 let networkAheadMs = 0
 
-/** Now, by the clocks of the nodes: with a wrong clock, new prices would seem to be old, or old ones new. */
+/** Returns the current time according to the nodes. */
 export function getNetworkTimeMs(): number {
   return Date.now() + networkAheadMs
 }
 
 /**
- * Compares the clocks. That of the node can be wrong, too: it compares itself with the others.
+ * Measures this computer's clock offset from a response of `/v1/network` that has just arrived.
  *
- * @param askedMs - when the node was asked, by the clock of this computer
+ * @param requestedAtMs - when the request was sent, according to this computer's clock
  */
-export function updateClockOffset({ nodes, self, clockOffsetMs }: Network, askedMs: number): void {
-  const sentMs = Date.parse(nodes.find(({ signer }) => signer === self)?.sentTime ?? '') + (clockOffsetMs ?? 0)
-  // It answered at some time until now.
-  const differenceMs = Math.min(0, sentMs - askedMs) + Math.max(0, sentMs - Date.now())
-  networkAheadMs = Math.abs(differenceMs) > TOLERANCE_MS ? differenceMs : 0
+export function updateClockOffset({ nodes, self, clockOffsetMs }: Network, requestedAtMs: number): void {
+  const localNode = nodes.find(({ signer }) => signer === self)
+  // The node's clock can be wrong too, so correct it by the offset that the node has measured against the other nodes.
+  const respondedAtMs = Date.parse(localNode?.sentTime ?? '') + (clockOffsetMs ?? 0)
+
+  // If the clocks agree, the node responded between the request and now. Only time outside that interval is an offset.
+  const beforeRequestMs = Math.max(0, requestedAtMs - respondedAtMs)
+  const afterNowMs = Math.max(0, respondedAtMs - Date.now())
+  const offsetMs = afterNowMs - beforeRequestMs
+  networkAheadMs = Math.abs(offsetMs) > TOLERANCE_MS ? offsetMs : 0
 }
 
-/** Which clock is wrong; empty if none is. */
+/** Returns a warning if this computer's clock is wrong, and an empty string otherwise. */
 export function describeClockOffset(): string {
   if (networkAheadMs === 0) return ''
-  const difference = `${formatDuration(Math.abs(networkAheadMs) + 999)} ${networkAheadMs < 0 ? 'ahead of' : 'behind'}`
-  return `This computer's clock is ${difference} the nodes' clocks. Please correct it. Until then, this page uses the nodes' time.`
+  const amount = formatDurationRoundedUp(Math.abs(networkAheadMs))
+  const direction = networkAheadMs < 0 ? 'ahead of' : 'behind'
+  return `This computer's clock is ${amount} ${direction} the nodes' clocks. Please correct it. Until then, this page uses the nodes' time.`
 }

@@ -1,124 +1,136 @@
 import { getDayOfRound, getDayStartMs } from '../../../protocol/days/day-record.ts'
 import { getRoundAt } from '../../../protocol/statement.ts'
-import { formatError, fetchJson, buildPath } from './api-client.ts'
-import type { Network, Peers, PendingStatement, PriceJson, RoundPage, SignedDaysJson } from './api-types.ts'
 import { ROUNDS_PER_PAGE } from '../chart/chart-data.ts'
+import { createRowChecker } from '../verification/row-checker.ts'
+import { buildPath, fetchJson, formatError } from './api-client.ts'
+import type { Network, Peers, PendingStatement, PriceJson, RoundPage, SignedDaysJson } from './api-types.ts'
 import type { StreamMessage } from './event-stream.ts'
 import { fetchFailureReason } from './missing-rounds.ts'
-import { updateClockOffset, getNetworkTimeMs } from './network-time.ts'
+import { getNetworkTimeMs, updateClockOffset } from './network-time.ts'
 import { type PageLink, choosePair } from './page-link.ts'
 import {
   EMPTY_STATE,
   NO_ROUNDS,
   type PageState,
-  applyEvent,
+  findUnloadedBeforeMs,
   getConstants,
   getPricesLimit,
-  findUnloadedBeforeMs,
-  withNetwork,
-  withNewestRounds,
-  withOlderRounds,
-  withZoom,
 } from './page-state.ts'
-import { createRowChecker } from '../verification/row-checker.ts'
+import { applyEvent, withNetwork, withNewestRounds, withOlderRounds, withZoom } from './state-updates.ts'
 
 const RETRY_DELAY_MS = 3_000
-/** Several events often come at once. */
-const NETWORK_DELAY_MS = 1_000
-const STATEMENTS_DELAY_MS = 200
-/** Signed days are loaded that far back; the dialog has all. */
+/** Events often arrive in bursts, so the reloads that they trigger are delayed and combined. */
+const NETWORK_RELOAD_DELAY_MS = 1_000
+const STATEMENTS_RELOAD_DELAY_MS = 200
+/** How many signed days the store loads. The calendar loads older days on its own. */
 const RECENT_DAYS = 8
 
 const STATEMENT_EVENT_KINDS: ReadonlySet<string> = new Set(['statement', 'signature', 'refusal', 'price'])
 
 /**
- * Holds the state of the page, and loads it. When a request fails, the page keeps what it has.
+ * Creates the store, which holds the page's state and loads it from the node. If a request fails, the page keeps the data
+ * that it already has.
  *
- * @param render - called once per frame, however often the state changes
+ * @param render - called after the state has changed, at most once per animation frame
  */
 export function createStore(link: PageLink, render: () => void) {
   let state = withZoom({ ...EMPTY_STATE, pair: link.pair, range: link.range }, link.window)
-  let frame = 0
+  let scheduledFrame = 0
   const checker = createRowChecker(link.pin, () => state.network, update)
-  /** Why rounds have no price, by pair and round, and which of them were requested since the last reload. */
-  const reasons = new Map<string, string>()
-  const askedReasons = new Set<string>()
-  /** Loads everything, at the start and when events were missed; retries until it succeeds. */
-  const loadAll = coalesceLoads(0, () => load(ROUNDS_PER_PAGE), RETRY_DELAY_MS)
-  const reloadNetwork = coalesceLoads(NETWORK_DELAY_MS, loadNetwork)
-  const reloadStatements = coalesceLoads(STATEMENTS_DELAY_MS, loadStatements)
+  /** The reasons why rounds have no price, keyed by pair and round. */
+  const failureReasons = new Map<string, string>()
+  /** The keys of the failure reasons that have been requested since the last reload. */
+  const requestedReasons = new Set<string>()
 
-  function current(): PageState {
+  /** Loads everything, and retries until that succeeds. It is needed at startup, and whenever events were missed. */
+  const loadAll = coalesceLoads(0, () => loadState(ROUNDS_PER_PAGE), RETRY_DELAY_MS)
+  const reloadNetwork = coalesceLoads(NETWORK_RELOAD_DELAY_MS, loadNetwork)
+  const reloadStatements = coalesceLoads(STATEMENTS_RELOAD_DELAY_MS, loadStatements)
+
+  function getState(): PageState {
     return { ...state, nowMs: getNetworkTimeMs() }
   }
 
-  /** Without changes, it renders although only the time has changed. */
+  /** Applies changes and schedules a render. Without changes, the render still updates ages and countdowns. */
   function update(changes: Partial<PageState> = {}): void {
     state = { ...state, ...changes }
-    cancelAnimationFrame(frame)
-    frame = requestAnimationFrame(render)
+    cancelAnimationFrame(scheduledFrame)
+    scheduledFrame = requestAnimationFrame(render)
   }
 
-  function receive(message: StreamMessage): void {
-    const { nodes, network } = state
+  /** Applies a message from the event stream, and reloads the data that it has made outdated. */
+  function handleMessage(message: StreamMessage): void {
+    const previous = state
     const { kind, data } = message
-    update(applyEvent(current(), message))
+    update(applyEvent(getState(), message))
+
     if (kind === 'open' || kind === 'reset') loadAll()
-    // The database may have stopped or begun to respond.
+    // A change in health can mean that the database has gone down or come back.
     if (kind === 'health') refresh()
     if (STATEMENT_EVENT_KINDS.has(kind)) reloadStatements()
-    const hasChanged = kind === 'node' && nodes.get(data.signer)?.node.state !== data.state
-    // This node has just asked its exchanges.
-    const isOwn = kind === 'statement' && data.proposer === network?.self
-    if (kind === 'peer' || hasChanged || isOwn) reloadNetwork()
+
+    const hasNodeStateChanged = kind === 'node' && previous.nodes.get(data.signer)?.node.state !== data.state
+    // A proposal from this node means that it has just queried its sources, whose prices are part of `/v1/network`.
+    const isLocalProposal = kind === 'statement' && data.proposer === previous.network?.self
+    if (kind === 'peer' || hasNodeStateChanged || isLocalProposal) reloadNetwork()
   }
 
-  /** Loads what no event reports: measurements, and rows that somebody has changed in the table. */
+  /** Reloads the data that no event reports: measurements, and rows that someone has modified in the database. */
   function refresh(): void {
-    void didSucceed(load(state.isLoaded ? state.tableRowCount : ROUNDS_PER_PAGE))
+    void didSucceed(loadState(state.isLoaded ? state.tableRowCount : ROUNDS_PER_PAGE))
   }
 
-  /** Shows the prices that a link names. */
-  function select({ pair: named, range, window }: PageLink): void {
-    const pair = choosePair(getConstants(state).pairs, named)
-    const isNew = pair !== state.pair
-    const isSame = !isNew && range === state.range && JSON.stringify(window) === JSON.stringify(state.zoom?.window)
-    if (pair === null || isSame) return
-    update(withZoom({ ...state, pair, range, ...(isNew && NO_ROUNDS) }, window))
-    void didSucceed((isNew ? loadTable(pair) : Promise.resolve()).then(() => loadPast(pair)))
+  /** Switches to the pair, range and zoom of a link, and loads the rounds that they need. */
+  function applyLink({ pair: requestedPair, range, window }: PageLink): void {
+    const pair = choosePair(getConstants(state).pairs, requestedPair)
+    if (pair === null) return
+    const isNewPair = pair !== state.pair
+    const isSameWindow = JSON.stringify(window) === JSON.stringify(state.zoom?.window)
+    if (!isNewPair && range === state.range && isSameWindow) return
+
+    const baseState = isNewPair ? { ...state, ...NO_ROUNDS } : state
+    update(withZoom({ ...baseState, pair, range }, window))
+    const newestRoundsLoaded = isNewPair ? loadNewestRounds(pair) : Promise.resolve()
+    void didSucceed(newestRoundsLoaded.then(() => loadOlderRounds(pair)))
   }
 
-  /** Why a round of the selected pair has no price. Empty until that is known: the first call requests it. */
-  function reasonOf(round: number): string {
+  /** Returns why a round has no price. The first call requests the reason, and the result is empty until it arrives. */
+  function getFailureReason(round: number): string {
     const key = `${state.pair} ${round}`
-    const loadReason = async (): Promise<void> => {
-      askedReasons.add(key)
-      reasons.set(key, await fetchFailureReason(state.pair, round))
-      update()
-    }
-    if (!askedReasons.has(key)) void didSucceed(loadReason())
-    return reasons.get(key) ?? ''
+    if (!requestedReasons.has(key)) void didSucceed(loadFailureReason(key, round))
+    return failureReasons.get(key) ?? ''
   }
 
-  /** @param limit - how many of the newest rounds */
-  async function load(limit: number): Promise<void> {
+  async function loadFailureReason(key: string, round: number): Promise<void> {
+    requestedReasons.add(key)
+    failureReasons.set(key, await fetchFailureReason(state.pair, round))
+    update()
+  }
+
+  /** Loads the whole state, starting with the newest `roundCount` rounds. */
+  async function loadState(roundCount: number): Promise<void> {
     checker.forgetFailures()
-    // Signatures and refusals can arrive later.
-    askedReasons.clear()
+    // A reason can change, because signatures and refusals may arrive late.
+    requestedReasons.clear()
     await loadNetwork()
+
     const { pair, network } = state
-    if (network?.role === 'bootstrap' || pair === null) return update({ isShown: true })
-    await Promise.all([loadStatements(), loadTable(pair, limit)])
+    if (network?.role === 'bootstrap' || pair === null) {
+      update({ isShown: true })
+      return
+    }
+
+    await Promise.all([loadStatements(), loadNewestRounds(pair, roundCount)])
     update({ isShown: true })
-    await Promise.all([loadPast(pair), didSucceed(loadSignedDays())])
+    await Promise.all([loadOlderRounds(pair), didSucceed(loadSignedDays())])
   }
 
   async function loadNetwork(): Promise<void> {
-    const askedMs = Date.now()
+    const requestedAtMs = Date.now()
     try {
       const [network, peers] = await Promise.all([fetchJson<Network>('/v1/network'), fetchJson<Peers>('/v1/peers')])
-      updateClockOffset(network, askedMs)
-      update({ ...withNetwork(current(), network, peers), networkError: null })
+      updateClockOffset(network, requestedAtMs)
+      update({ ...withNetwork(getState(), network, peers), networkError: null })
     } catch (error) {
       update({ networkError: formatError(error) })
       throw error
@@ -130,74 +142,97 @@ export function createStore(link: PageLink, render: () => void) {
     update({ statements, statementsLoadedAtMs: getNetworkTimeMs() })
   }
 
-  /** @param limit - how many of the newest rounds */
-  async function loadTable(pair: string, limit = ROUNDS_PER_PAGE): Promise<void> {
+  /** Loads the newest rounds of a pair, along with the newest rows of all pairs. */
+  async function loadNewestRounds(pair: string, roundCount = ROUNDS_PER_PAGE): Promise<void> {
+    // Don't retry here, so that the page can report a database outage immediately.
+    const maxAttempts = 1
     try {
-      const [{ prices }, page] = await Promise.all([
-        fetchJson<{ readonly prices: PriceJson[] }>(buildPath('/v1/prices', { limit: getPricesLimit(state) }), 1),
-        fetchJson<RoundPage>(buildPath('/v1/rounds', { pair, limit }), 1),
+      const pricesPath = buildPath('/v1/prices', { limit: getPricesLimit(state) })
+      const roundsPath = buildPath('/v1/rounds', { pair, limit: roundCount })
+      const [{ prices }, roundPage] = await Promise.all([
+        fetchJson<{ readonly prices: PriceJson[] }>(pricesPath, maxAttempts),
+        fetchJson<RoundPage>(roundsPath, maxAttempts),
       ])
-      if (state.pair === pair) update({ ...withNewestRounds(state, page), prices, isLoaded: true, tableError: null })
+      // The user may have selected another pair in the meantime.
+      if (state.pair !== pair) return
+      update({ ...withNewestRounds(state, roundPage), prices, isLoaded: true, tableError: null })
     } catch (error) {
       update({ tableError: formatError(error) })
       throw error
     }
   }
 
-  /** The last days, when another one may be signed. */
+  /** Loads older rounds one page at a time, until the chart has all that it needs or the user selects another pair. */
+  async function loadOlderRounds(pair: string): Promise<void> {
+    const findNextPageEndMs = (): number | undefined =>
+      state.pair === pair ? findUnloadedBeforeMs(getState()) : undefined
+
+    let toMs = findNextPageEndMs()
+    while (toMs !== undefined) {
+      const query = { pair, to: new Date(toMs).toISOString(), limit: ROUNDS_PER_PAGE }
+      const roundPage = await fetchJson<RoundPage>(buildPath('/v1/rounds', query))
+      const isStillNeeded = findNextPageEndMs() === toMs
+      if (isStillNeeded) update(withOlderRounds(state, roundPage))
+      toMs = findNextPageEndMs()
+    }
+  }
+
+  /** Loads the recent signed days, unless yesterday is already known to be signed. */
   async function loadSignedDays(): Promise<void> {
     const { network, signedDays } = state
-    // Open networks sign none.
+    // Open networks don't sign days.
     if (network === null || network.signers === null) return
     const constants = { ...getConstants(state), network: network.network }
     const today = getDayOfRound(getRoundAt(getNetworkTimeMs(), constants.intervalMs), constants)
     if (signedDays[0]?.day === today - 1) return
+
     const from = new Date(getDayStartMs(today - RECENT_DAYS, constants)).toISOString()
     const { days, overdue } = await fetchJson<SignedDaysJson>(buildPath('/v1/prices/signed-days', { from }))
     const [newest] = days
-    if (newest !== undefined && newest.id !== signedDays[0]?.id) checker.forgetUnsigned(Date.parse(newest.endTime))
+    const hasNewSignedDay = newest !== undefined && newest.id !== signedDays[0]?.id
+    if (hasNewSignedDay) checker.forgetChecksWithoutRecord(Date.parse(newest.endTime))
     update({ signedDays: days, overdueDay: overdue })
   }
 
-  /** What the page shows apart from the newest rounds, a page of the API at a time. */
-  async function loadPast(pair: string): Promise<void> {
-    const missing = (): number | undefined => (state.pair === pair ? findUnloadedBeforeMs(current()) : undefined)
-    for (let toMs = missing(); toMs !== undefined; toMs = missing()) {
-      const query = { pair, to: new Date(toMs).toISOString(), limit: ROUNDS_PER_PAGE }
-      const page = await fetchJson<RoundPage>(buildPath('/v1/rounds', query))
-      if (missing() === toMs) update(withOlderRounds(state, page))
-    }
-  }
-
-  return { checker, current, update, receive, loadAll, refresh, select, reasonOf }
+  return { checker, getState, update, handleMessage, loadAll, refresh, applyLink, getFailureReason }
 }
 
 /**
- * Loads something after a delay, for all calls until then; calls during the request lead to another one.
+ * Returns a function that schedules `load`. All calls within `delayMs` share a single load, and a call during that load
+ * schedules another one.
  *
- * @param retryMs - when it is loaded again after a failure; undefined if others do that
+ * @param retryDelayMs - how long to wait before retrying a failed load. Without it, failed loads are not retried.
  */
-function coalesceLoads(delayMs: number, load: () => Promise<void>, retryMs?: number): () => void {
-  let isDue = false
-  let isBusy = false
-  const work = async (): Promise<void> => {
-    isBusy = true
-    while (isDue) {
-      await new Promise((resolve) => setTimeout(resolve, delayMs))
-      isDue = false
-      if ((await didSucceed(load())) || retryMs === undefined) continue
-      isDue = true
-      await new Promise((resolve) => setTimeout(resolve, retryMs))
+function coalesceLoads(delayMs: number, load: () => Promise<void>, retryDelayMs?: number): () => void {
+  let isRequested = false
+  let isRunning = false
+
+  async function run(): Promise<void> {
+    isRunning = true
+    while (isRequested) {
+      await sleep(delayMs)
+      isRequested = false
+      const succeeded = await didSucceed(load())
+      if (!succeeded && retryDelayMs !== undefined) {
+        isRequested = true
+        await sleep(retryDelayMs)
+      }
     }
-    isBusy = false
+    isRunning = false
   }
+
   return () => {
-    isDue = true
-    if (!isBusy) void work()
+    isRequested = true
+    if (!isRunning) void run()
   }
 }
 
-async function didSucceed(work: Promise<unknown>): Promise<boolean> {
-  const [{ status }] = await Promise.allSettled([work])
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms))
+}
+
+/** Waits for a task and swallows its error. The loaders have already put the errors that users should see in the state. */
+async function didSucceed(task: Promise<unknown>): Promise<boolean> {
+  const [{ status }] = await Promise.allSettled([task])
   return status === 'fulfilled'
 }

@@ -1,73 +1,129 @@
-import { toSentence, formatCount } from '../../../lib/text.ts'
+/**
+ * Keeps the page useful during a database outage. The signers continue to sign prices, and the node lists them as pending
+ * statements until it can write them. This file turns these "unstored" prices into rounds that the page can display.
+ */
+
+import { formatCount, toSentence } from '../../../lib/text.ts'
 import { selectMedianStatement } from '../../../protocol/median-statement.ts'
 import { type Price, isPriceParseError, parsePrice } from '../../../protocol/price.ts'
-import type { ProvedPrice, RoundJson } from './api-types.ts'
 import { mergeRounds } from '../chart/chart-data.ts'
-import { formatTimeToMinute } from '../ui/format.ts'
+import { formatTimeToMinute } from '../ui/time-format.ts'
+import type { PriceJson, ProvedPrice, RoundJson } from './api-types.ts'
 import { type PageState, getConstants } from './page-state.ts'
 
-/** Why prices are missing or not stored, and what becomes of them; empty while the database works. */
+/** Explains a database outage, or why rounds could not be loaded. Returns an empty string if the database works. */
 export function describeDatabaseOutage({ network, tableError, isLoaded, nowMs }: PageState): string {
-  const outage = network?.outage ?? null
-  const older = isLoaded || tableError === null ? '' : ' Older prices cannot be loaded right now.'
-  if (outage === null) return tableError === null ? '' : `${toSentence(tableError)}${older}`
-  const { since, waitingRows } = outage
-  const waiting = `${formatCount(waitingRows, 'signed price')} ${waitingRows === 1 ? 'is' : 'are'} waiting`
-  return `This node has been unable to write to its database since ${formatTimeToMinute(Date.parse(since), nowMs)}. Nothing is lost: ${waiting} on the node's disk.${older}`
+  const messages: string[] = []
+  if (network?.outage) {
+    const { since, waitingRows } = network.outage
+    const verb = waitingRows === 1 ? 'is' : 'are'
+    messages.push(
+      `This node has been unable to write to its database since ${formatTimeToMinute(Date.parse(since), nowMs)}.`,
+      `Nothing is lost: ${formatCount(waitingRows, 'signed price')} ${verb} waiting on the node's disk.`,
+    )
+  } else if (tableError !== null) {
+    messages.push(toSentence(tableError))
+  }
+  if (!isLoaded && tableError !== null) messages.push('Older prices cannot be loaded right now.')
+  return messages.join(' ')
 }
 
-let last: { readonly key: string; readonly from: PageState['rounds']; readonly rounds: PageState['rounds'] } | undefined
+interface MergeCache {
+  /** Identifies the unstored prices and their signature counts. */
+  readonly key: string
+  readonly storedRounds: readonly RoundJson[]
+  readonly mergedRounds: readonly RoundJson[]
+}
+
+let cache: MergeCache | undefined
 
 /**
- * Adds the signed prices that wait for the database to those that it has.
- *
- * @returns the same rounds as before while nothing has changed, so that the chart is not drawn again
+ * Adds the unstored rounds to the rounds from the database. While nothing changes, the result contains the same array of
+ * rounds, so that the chart is not redrawn.
  */
 export function withUnstoredRounds(state: PageState): PageState {
-  const { isLoaded, tableError, network, rounds: from } = state
-  const isTableAway = !isLoaded || tableError !== null || (network?.outage ?? null) !== null
-  const prices = isTableAway ? listUnstoredPrices(state) : []
+  const { isLoaded, tableError, network, rounds: storedRounds } = state
+  const isDatabaseAvailable = isLoaded && tableError === null && !network?.outage
+  if (isDatabaseAvailable) return state
+  const prices = listUnstoredPrices(state)
   if (prices.length === 0) return state
-  const key = prices.map(({ id, signerCount }) => id + String(signerCount)).join()
-  if (last?.key !== key || last.from !== from) {
-    const byRound = [...Map.groupBy(prices, ({ round }) => round).values()]
-    const rounds = byRound.flatMap((each) => toUnstoredRound(each, getConstants(state).intervalMs))
-    last = { key, from, rounds: mergeRounds(from, rounds) }
+
+  const key = prices.map(({ id, signerCount }) => `${id}${signerCount}`).join()
+  if (cache?.key !== key || cache.storedRounds !== storedRounds) {
+    const { intervalMs } = getConstants(state)
+    const unstoredRounds: RoundJson[] = []
+    for (const roundPrices of Map.groupBy(prices, ({ round }) => round).values()) {
+      const round = toUnstoredRound(roundPrices, intervalMs)
+      if (round !== undefined) unstoredRounds.push(round)
+    }
+    cache = { key, storedRounds, mergedRounds: mergeRounds(storedRounds, unstoredRounds) }
   }
-  return { ...state, rounds: last.rounds }
+  return { ...state, rounds: cache.mergedRounds }
 }
 
-/** Statements of the selected pair that would be in the database, if it took them. */
-function listUnstoredPrices({
-  network,
-  rounds,
-  statements,
-  statementsLoadedAtMs: statementsAtMs,
-  pair,
-  nowMs,
-}: PageState): readonly ProvedPrice[] {
-  return statements.flatMap((pending): readonly ProvedPrice[] => {
-    const { id, price, round, observedTime, source, proposer, proof, quietEndsInMs } = pending
-    // Whoever opens the page during an outage has no other price.
-    const isDue = rounds.length === 0 || (quietEndsInMs ?? 0) <= nowMs - statementsAtMs
-    if (pending.pair !== pair || proof === undefined || !isDue || isPriceParseError(parsePrice(price))) return []
-    const signers = pending.signers.map(({ signer }) => signer)
-    const statement = { id, network: network?.network ?? '', pair, price, round, observedTime, source, proposer }
-    const row = { signers, signerCount: signers.length, lastSignedTime: observedTime, createdTime: '', disputed: false }
-    return [{ ...statement, ...row, proof }]
-  })
+/** Lists the selected pair's statements that would be rows by now if the database were available. */
+function listUnstoredPrices(state: PageState): readonly ProvedPrice[] {
+  const elapsedMs = state.nowMs - state.statementsLoadedAtMs
+  const prices: ProvedPrice[] = []
+  for (const statement of state.statements) {
+    const { id, pair, price, round, observedTime, source, proposer, proof, quietEndsInMs } = statement
+    if (pair !== state.pair || proof === undefined || isPriceParseError(parsePrice(price))) continue
+
+    // Someone who opens the page during an outage has no other price to see, so don't make them wait for the quiet period.
+    const isQuietPeriodOver = (quietEndsInMs ?? 0) <= elapsedMs
+    if (!isQuietPeriodOver && state.rounds.length > 0) continue
+
+    const signers = statement.signers.map(({ signer }) => signer)
+    prices.push({
+      id,
+      network: state.network?.network ?? '',
+      pair,
+      price,
+      round,
+      observedTime,
+      source,
+      proposer,
+      signers,
+      signerCount: signers.length,
+      lastSignedTime: observedTime,
+      // An empty time marks the price as not written yet.
+      createdTime: '',
+      disputed: false,
+      proof,
+    })
+  }
+  return prices
 }
 
-/** @param unstored - all prices of a round */
-function toUnstoredRound(unstored: readonly ProvedPrice[], intervalMs: number): RoundJson | readonly [] {
-  const statements = unstored.map((each) => {
-    return { each, id: each.id, statement: { price: parsePrice(each.price) as Price, source: each.source } }
-  })
-  const median = selectMedianStatement(statements)?.each
-  if (median === undefined) return []
-  const { pair, round, price, id, observedTime: time, signers } = median
-  const [startTime = '', endTime = ''] = [round, round + 1].map((each) => new Date(each * intervalMs).toISOString())
-  const prices = unstored.map((each) => each.price)
-  const proposals = { median: price, prices, proposers: unstored.map((each) => each.proposer) }
-  return { pair, round, startTime, endTime, price, id, time, final: false, signers, unstored, ...proposals }
+/** Builds a round from its unstored prices, choosing the median by the same rule as the node. */
+function toUnstoredRound(unstored: readonly ProvedPrice[], intervalMs: number): RoundJson | undefined {
+  const candidates = unstored.map((row) => ({
+    row,
+    id: row.id,
+    statement: { price: parsePrice(row.price) as Price, source: row.source },
+  }))
+  const median = selectMedianStatement(candidates)?.row
+  if (median === undefined) return undefined
+
+  const { pair, round, price, id, observedTime, signers } = median
+  return {
+    pair,
+    round,
+    startTime: new Date(round * intervalMs).toISOString(),
+    endTime: new Date((round + 1) * intervalMs).toISOString(),
+    price,
+    id,
+    time: observedTime,
+    final: false,
+    signers,
+    unstored,
+    median: price,
+    prices: unstored.map((row) => row.price),
+    proposers: unstored.map((row) => row.proposer),
+  }
+}
+
+/** Whether a price is in the database. The node can create receipts only for such prices. */
+export function isStored({ createdTime }: PriceJson): boolean {
+  return createdTime !== ''
 }

@@ -1,131 +1,97 @@
 import { formatError } from '../state/api-client.ts'
-import { type ClickHandler, type Content, getElement, el, toNodes, setText } from './dom.ts'
-import type { Page } from '../state/page-state.ts'
+import { type Content, getElement, setText, toNodes } from './dom.ts'
+import { createParagraph } from './elements.ts'
 
-/** What the dialog shows now. */
 export interface DialogContent {
   readonly title: string
-  /** Shown at once. */
+  /** The content that is available immediately. */
   readonly body?: Content
-  /** Loads what is shown below: when the dialog opens, and whenever `version` is another one. */
+  /** Loads the content that follows `body`. It is called when the dialog opens, and whenever `version` changes. */
   readonly load?: () => Promise<Content>
   readonly version?: string
 }
 
+/** Derives the dialog's content from the state. If it returns undefined, the dialog keeps its previous content. */
+export type DialogView<State> = (state: State) => DialogContent | undefined
+
 /**
- * The dialog of the page. It follows the state of the page while it is open.
- *
- * @param onClose - called after it was closed
+ * Controls the page's single modal dialog. `show` opens it with a view, and `update` runs that view again on every render,
+ * so that an open dialog stays up to date.
  */
-export function createDialog(currentPage: () => Page, onClose: () => void) {
+export function createDialog<State>(getState: () => State, onClose: () => void) {
   const dialog = getElement('dialog', HTMLDialogElement)
   const body = getElement('dialog-body')
-  let contentOf: Parameters<Page['openDialog']>[0] | undefined
-  let loaded: Content
-  /** What had the focus before. */
-  let opener: Element | null = null
-  /** Of what was loaded last; undefined before. */
-  let lastLoad: { readonly version: string | undefined } | undefined
+  let currentView: DialogView<State> | undefined
+  let loadedContent: Content
+  let previouslyFocused: Element | null = null
+  /** The most recent call of the view's `load`. The results of older calls are discarded. */
+  let latestLoad: { readonly version: string | undefined } | undefined
+
   dialog.addEventListener('click', ({ target }) => {
-    // The backdrop is a part of the dialog itself.
+    // The target of a click on the backdrop is the dialog element itself.
     if (target === dialog || target === getElement('dialog-close')) dialog.close()
   })
   dialog.addEventListener('close', () => {
-    // Something else may have opened it again.
+    // The event is asynchronous, so the dialog may have been reopened in the meantime.
     if (dialog.open) return
-    contentOf = undefined
-    // The row that opened it may have left the table.
-    if (opener?.isConnected !== true) document.querySelector<HTMLElement>('main:not([hidden])')?.focus()
+    currentView = undefined
+    // The browser can't restore the focus if the row that opened the dialog has left its table.
+    if (previouslyFocused?.isConnected !== true) document.querySelector<HTMLElement>('main:not([hidden])')?.focus()
     onClose()
   })
 
-  const show: Page['openDialog'] = (nextContentOf) => {
-    if (nextContentOf(currentPage()) === undefined) return
-    contentOf = nextContentOf
-    lastLoad = undefined
-    loaded = createParagraph('Loading…')
+  function show(view: DialogView<State>): void {
+    if (view(getState()) === undefined) return
+    currentView = view
+    latestLoad = undefined
+    loadedContent = createParagraph('Loading…')
     body.replaceChildren()
     update()
+
     if (!dialog.open) {
-      opener = document.activeElement
+      previouslyFocused = document.activeElement
       dialog.showModal()
     }
     // If the dialog was already open, the control that had the focus has just been removed.
     getElement('dialog-title').focus()
   }
 
-  /** Replaces the parts that have changed. Unlike `patch`, it leaves what the reader has opened or selected in the others. */
   function update(): void {
-    const content = contentOf?.(currentPage())
+    const content = currentView?.(getState())
     if (content === undefined) return
     setText(getElement('dialog-title'), content.title)
-    if (lastLoad === undefined || lastLoad.version !== content.version) void loadParts(content)
-    const focusedId = body.contains(document.activeElement) ? document.activeElement?.id : undefined
-    const shown = toNodes([content.body, loaded])
-    shown.forEach((part, at) => {
-      const present = body.children[at]
-      if (present === undefined) body.append(part)
-      else if (!present.isEqualNode(part)) present.replaceWith(part)
-    })
-    while (body.children.length > shown.length) body.lastElementChild?.remove()
-    // A control with an id keeps the focus when the part that contains it is replaced.
-    if (focusedId && !body.contains(document.activeElement)) document.getElementById(focusedId)?.focus()
+    if (latestLoad === undefined || latestLoad.version !== content.version) void loadContent(content)
+    replaceChangedChildren(body, toNodes([content.body, loadedContent]))
   }
 
-  async function loadParts({ load, version }: DialogContent): Promise<void> {
-    const thisLoad = (lastLoad = { version })
-    const parts = await load?.().catch((error: unknown) =>
+  async function loadContent({ load, version }: DialogContent): Promise<void> {
+    const thisLoad = { version }
+    latestLoad = thisLoad
+    const content = await load?.().catch((error: unknown) =>
       createParagraph(`The details could not be loaded: ${formatError(error)}.`),
     )
-    if (lastLoad !== thisLoad) return
-    loaded = parts
+    if (latestLoad !== thisLoad) return
+    loadedContent = content
     update()
   }
 
   return { show, update, close: () => dialog.close() }
 }
 
-export function createParagraph(text: string, className?: string): HTMLElement {
-  return el('p', { class: className }, text)
-}
+/**
+ * Replaces the children that have changed. Unlike `patchChildren`, this never looks inside a child, so whatever the user
+ * has expanded or selected in the other children stays as it is.
+ */
+function replaceChangedChildren(parent: HTMLElement, children: readonly Node[]): void {
+  const focusedId = parent.contains(document.activeElement) ? document.activeElement?.id : undefined
 
-export function createList(items: readonly Content[], className?: string): HTMLElement {
-  return el('ul', { class: className }, ...items.map((item) => el('li', {}, item)))
-}
+  for (const [index, child] of children.entries()) {
+    const existing = parent.children[index]
+    if (existing === undefined) parent.append(child)
+    else if (!existing.isEqualNode(child)) existing.replaceWith(child)
+  }
+  while (parent.children.length > children.length) parent.lastElementChild?.remove()
 
-export function createButton(label: string, onclick: ClickHandler): HTMLButtonElement {
-  return el('button', { type: 'button', onclick }, label)
-}
-
-/** Facts by their names; null for those that are not known. */
-export type Facts = Readonly<Record<string, string | null>>
-
-export function createFactList(facts: Facts): HTMLElement {
-  const known = Object.entries(facts).filter(([, value]) => value !== null)
-  return el('dl', { class: 'facts' }, ...known.map(([name, value]) => [el('dt', {}, name), el('dd', {}, value)]))
-}
-
-/** Links to the receipt of the price with this id. */
-export function createReceiptLink(id: string, text = 'Save receipt'): HTMLElement {
-  return el('a', { class: 'button', href: `v1/prices/${id}/receipt`, download: true }, text)
-}
-
-/** Text to be copied, such as code. */
-export function createCopyBlock(title: string, content: string): HTMLElement {
-  const text = el('pre', { tabindex: 0, 'aria-label': title }, content)
-  const copy = createCopyButton(text, 'Copy')
-  copy.ariaLabel = `Copy: ${title}`
-  return el('section', { class: 'copy-block' }, el('h3', {}, title), copy, text)
-}
-
-/** A button that copies the text of an element. */
-export function createCopyButton(text: HTMLElement, label: string): HTMLButtonElement {
-  const copy = createButton(label, () => {
-    getSelection()?.selectAllChildren(text)
-    // Browsers have `navigator.clipboard` on secure pages only, and many nodes are opened by http and an IP address.
-    const isCopied = document.execCommand('copy')
-    setText(copy, isCopied ? 'Copied' : 'Press Ctrl+C')
-    if (isCopied) getSelection()?.removeAllRanges()
-  })
-  return copy
+  // A control with an id gets the focus back if the child that contained it was replaced.
+  if (focusedId && !parent.contains(document.activeElement)) document.getElementById(focusedId)?.focus()
 }

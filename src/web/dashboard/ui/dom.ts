@@ -1,17 +1,25 @@
-/** Text is never markup, so that text of other nodes is safe. Nothing is shown for `false`, null and undefined. */
-export type Content = Node | string | false | null | undefined | readonly Content[]
+/** The pages use no framework. Views build elements with `el` and `svg`, and `patchChildren` applies them to the page. */
 
 /**
- * `true` is an attribute without a value; `false` and undefined leave it out. A list has the names of classes, of which those that
- * are `false` are left out. Names with `--` are variables for the style sheet.
+ * Anything that can be a child of an element. Strings become text nodes and are never parsed as HTML, so it is safe to
+ * display text from other nodes. `false`, null and undefined are skipped, which allows `condition && el(…)`.
+ */
+export type Content = Node | string | false | null | undefined | readonly Content[]
+
+export type ClickHandler = (event: MouseEvent) => void
+
+/**
+ * The attributes of an element:
+ * - `true` sets an attribute without a value, while `false` and undefined remove it
+ * - an array is a list of class names, in which `false` is skipped
+ * - a function is the handler for `onclick`
+ * - a name that starts with `--` sets a CSS variable
  */
 type Attributes = Readonly<
   Record<string, string | number | boolean | undefined | readonly (string | false)[] | ClickHandler>
 >
 
-/** What a click does: the value of `onclick`. */
-export type ClickHandler = (event: MouseEvent) => void
-
+/** Creates an HTML element. */
 export function el<Tag extends keyof HTMLElementTagNameMap>(
   tag: Tag,
   attributes: Attributes = {},
@@ -20,6 +28,7 @@ export function el<Tag extends keyof HTMLElementTagNameMap>(
   return populateElement(document.createElement(tag), attributes, children)
 }
 
+/** Creates an SVG element. */
 export function svg(
   tag: keyof SVGElementTagNameMap,
   attributes: Attributes,
@@ -34,10 +43,12 @@ function populateElement<E extends HTMLElement | SVGElement>(element: E, attribu
   return element
 }
 
+/** Flattens content into a list of DOM nodes. */
 export function toNodes(content: Content): readonly Node[] {
   if (content instanceof Node) return [content]
   if (!content) return []
-  return typeof content === 'string' ? [new Text(content)] : content.flatMap(toNodes)
+  if (typeof content === 'string') return [new Text(content)]
+  return content.flatMap(toNodes)
 }
 
 export function setAttributes(element: HTMLElement | SVGElement, attributes: Attributes): void {
@@ -51,59 +62,77 @@ export function setAttributes(element: HTMLElement | SVGElement, attributes: Att
 }
 
 /**
- * Shows new content in an element. A node that is there already, by its tag and its `data-key` or `id`, is changed only where it
- * differs: the focus and selected text stay, and screen readers announce nothing else.
+ * Updates the children of `parent` to match `content`. An existing child with the same tag and the same `data-key` or `id`
+ * is reused, and changed only where it differs. This preserves the focus and the text selection, and screen readers
+ * announce only what has changed.
  */
 export function patchChildren(parent: Node, ...content: readonly Content[]): void {
-  const unused = Map.groupBy(Array.from(parent.childNodes), getNodeIdentity)
-  const children = toNodes(content).map((next) => patchNode(unused.get(getNodeIdentity(next))?.shift(), next))
-  for (const node of [...unused.values()].flat()) node.remove()
-  children.forEach((child, at) => {
-    if (parent.childNodes[at] !== child) parent.insertBefore(child, parent.childNodes[at] ?? null)
-  })
+  const reusable = Map.groupBy(Array.from(parent.childNodes), getNodeIdentity)
+  const children: Node[] = []
+  for (const desired of toNodes(content)) {
+    const existing = reusable.get(getNodeIdentity(desired))?.shift()
+    if (existing !== undefined) patchNode(existing, desired)
+    children.push(existing ?? desired)
+  }
+
+  for (const leftover of [...reusable.values()].flat()) leftover.remove()
+
+  for (const [index, child] of children.entries()) {
+    const occupant = parent.childNodes[index] ?? null
+    if (occupant !== child) parent.insertBefore(child, occupant)
+  }
 }
 
-const isElement = (node: Node): node is HTMLElement | SVGElement => node instanceof Element
+function isElement(node: Node): node is HTMLElement | SVGElement {
+  return node instanceof Element
+}
 
 function getNodeIdentity(node: Node): string {
-  return isElement(node) ? `${node.tagName} ${node.getAttribute('data-key') ?? node.id}` : 'text'
+  if (!isElement(node)) return 'text'
+  return `${node.tagName} ${node.getAttribute('data-key') ?? node.id}`
 }
 
-function patchNode(present: Node | undefined, next: Node): Node {
-  if (present === undefined) return next
-  if (present.nodeValue !== next.nodeValue) present.nodeValue = next.nodeValue
-  if (!isElement(present) || !isElement(next)) return present
-  Object.assign(present, { onclick: next.onclick })
-  // Most cells of a table stay the same. Elements inside would need their new actions.
-  if (next.childElementCount === 0 && present.isEqualNode(next)) return present
-  for (const name of [...present.getAttributeNames(), ...next.getAttributeNames()]) {
-    if (present.getAttribute(name) === next.getAttribute(name)) continue
-    // The content security policy forbids setting this attribute.
-    if (name === 'style') present.style.cssText = next.style.cssText
-    else setAttributes(present, { [name]: next.getAttribute(name) ?? undefined })
+function patchNode(existing: Node, desired: Node): void {
+  if (existing.nodeValue !== desired.nodeValue) existing.nodeValue = desired.nodeValue
+  if (!isElement(existing) || !isElement(desired)) return
+
+  Object.assign(existing, { onclick: desired.onclick })
+  // Most table cells don't change. This shortcut can't be taken if there are child elements, because `isEqualNode`
+  // ignores their click handlers.
+  if (desired.childElementCount === 0 && existing.isEqualNode(desired)) return
+
+  for (const name of [...existing.getAttributeNames(), ...desired.getAttributeNames()]) {
+    if (existing.getAttribute(name) === desired.getAttribute(name)) continue
+    // The content security policy forbids setting the `style` attribute, but allows setting the property.
+    if (name === 'style') existing.style.cssText = desired.style.cssText
+    else setAttributes(existing, { [name]: desired.getAttribute(name) ?? undefined })
   }
-  patchChildren(present, Array.from(next.childNodes))
-  return present
+  patchChildren(existing, Array.from(desired.childNodes))
 }
 
-/** Changes a text only when it differs: screen readers announce every change. */
+/** Sets an element's text only if it differs, because screen readers announce every assignment. */
 export function setText(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text
 }
 
-/** Shows a text in an element of the page, which is hidden without one. */
+/** Sets the text of the element with this id, and hides the element if the text is empty. */
 export function showText(id: string, text: string, attributes: Attributes = {}): void {
-  setAttributes(getElement(id), { ...attributes, hidden: text === '' })
-  setText(getElement(id), text)
+  const element = getElement(id)
+  setAttributes(element, { ...attributes, hidden: text === '' })
+  setText(element, text)
 }
 
-/** @throws {Error} when the page has no such element */
+/**
+ * Returns the element with this id.
+ *
+ * @throws {Error} if the page has no such element, or if it is not of the expected type
+ */
 export function getElement(id: string): HTMLElement
-export function getElement<E extends Element>(id: string, kind: new () => E): E
-export function getElement(id: string, kind: new () => Element = HTMLElement): Element {
-  const found = document.getElementById(id)
-  if (found instanceof kind) return found
-  throw new Error(`the page has no ${id}`)
+export function getElement<E extends Element>(id: string, type: new () => E): E
+export function getElement(id: string, type: new () => Element = HTMLElement): Element {
+  const element = document.getElementById(id)
+  if (element instanceof type) return element
+  throw new Error(`the page is missing the element #${id}`)
 }
 
 /** Announces a message to screen readers. */

@@ -1,54 +1,105 @@
+/** Formats prices for display. The API sends prices as exact decimal strings, and the page rounds them. */
+
 import { memoize } from '../../../lib/memoize.ts'
 import type { RoundJson } from '../state/api-types.ts'
-import { getNumberFormat } from './format.ts'
 
-const DECIMAL = /^(\d{1,30})(?:\.(\d{1,18}))?$/
+const DECIMAL_PATTERN = /^(?<integer>\d{1,30})(?:\.(?<fraction>\d{1,18}))?$/
 const CURRENCY_SYMBOLS: Readonly<Record<string, string>> = { USD: '$', EUR: '€', GBP: '£' }
-/** A price with fewer digits before its point has so many in total. */
+/** Small prices get extra decimals until they show this many significant digits. */
 const SIGNIFICANT_DIGITS = 5
-/** Newer prices than these decide how many decimals the others have, too. */
+const MIN_DECIMALS = 2
+/** This many of the newest rounds determine the number of decimals for all prices of a pair. */
 const RECENT_ROUNDS = 100
+const MAX_INVALID_PRICE_LENGTH = 40
 
 export function isDecimal(text: string): boolean {
-  return DECIMAL.test(text)
+  return DECIMAL_PATTERN.test(text)
 }
 
-/** How many decimals the prices of a pair are shown with: enough for the lowest, and no more than any of them has. */
+/**
+ * Chooses one number of decimals for displaying several prices together. It is enough to show the significant digits of
+ * the smallest price, but doesn't pad all prices with zeros beyond the second decimal. Integers get no decimals.
+ */
 export function chooseDecimals(prices: readonly string[]): number {
-  let [longest, needed] = [0, 2]
+  let availableDecimals = 0
+  let neededDecimals = MIN_DECIMALS
   for (const price of prices) {
-    const [, whole = '', decimals = ''] = DECIMAL.exec(price) ?? []
-    const digits = whole.replace(/^0+/, '').length || -(/^0*/.exec(decimals)?.[0].length ?? 0)
-    longest = Math.max(longest, decimals.length)
-    needed = Math.max(needed, SIGNIFICANT_DIGITS - digits)
+    const { integer = '', fraction = '' } = DECIMAL_PATTERN.exec(price)?.groups ?? {}
+    availableDecimals = Math.max(availableDecimals, fraction.length)
+    neededDecimals = Math.max(neededDecimals, countNeededDecimals(integer, fraction))
   }
-  return longest === 0 ? 0 : Math.max(2, Math.min(longest, needed))
+  if (availableDecimals === 0) return 0
+  return Math.max(MIN_DECIMALS, Math.min(availableDecimals, neededDecimals))
 }
 
-const chooseRecentDecimals = memoize((rounds: readonly RoundJson[]) =>
-  chooseDecimals(rounds.slice(0, RECENT_ROUNDS).map(({ price }) => price)),
-)
+/** Counts the decimals that it takes to show a price's significant digits. */
+function countNeededDecimals(integer: string, fraction: string): number {
+  const integerDigits = integer.replace(/^0+/, '').length
+  if (integerDigits > 0) return SIGNIFICANT_DIGITS - integerDigits
+  const leadingZeros = fraction.length - fraction.replace(/^0+/, '').length
+  return leadingZeros + SIGNIFICANT_DIGITS
+}
 
-/** As {@link chooseDecimals}. @returns undefined without rounds: a price then decides itself */
+const chooseRecentDecimals = memoize((rounds: readonly RoundJson[]) => {
+  const recentPrices = rounds.slice(0, RECENT_ROUNDS).map(({ price }) => price)
+  return chooseDecimals(recentPrices)
+})
+
+/**
+ * Chooses the number of decimals for a pair from its newest rounds.
+ *
+ * @returns undefined if there are no rounds, which lets {@link formatDisplayPrice} decide for each price separately
+ */
 export function chooseDecimalsForRounds(rounds: readonly RoundJson[]): number | undefined {
   return rounds.length === 0 ? undefined : chooseRecentDecimals(rounds)
 }
 
-/** A rounded price with thousands separators: `3,021.46`, `0.00001234`. Other text is shown as it is, cut. */
-export function formatDisplayPrice(text: string, decimals = chooseDecimals([text])): string {
-  // Of text, Intl rounds all digits.
-  return isDecimal(text) ? getNumberFormat(decimals).format(text as `${number}`) : text.slice(0, 40)
+/**
+ * Rounds a price and adds thousands separators, for example `3,021.46` or `0.00001234`. A string that is not a valid
+ * price is only truncated.
+ */
+export function formatDisplayPrice(price: string, decimals = chooseDecimals([price])): string {
+  if (!isDecimal(price)) return price.slice(0, MAX_INVALID_PRICE_LENGTH)
+  // Given a string, `Intl` rounds the exact value. Converting it to a number first would lose digits.
+  return getNumberFormat(decimals).format(price as `${number}`)
 }
 
-/** `$` of `ETH-USD`; empty for a currency without a known sign. */
+/** Returns the symbol of a pair's quote currency, for example `$` for `ETH-USD`, or an empty string if it is unknown. */
 export function getCurrencySymbol(pair: string): string {
-  return CURRENCY_SYMBOLS[pair.split('-')[1] ?? ''] ?? ''
+  const [, quoteCurrency = ''] = pair.split('-')
+  return CURRENCY_SYMBOLS[quoteCurrency] ?? ''
 }
 
-/** `$3,021.46` */
-export function formatPriceWithSymbol(
-  { pair, price }: { readonly pair: string; readonly price: string },
-  decimals?: number,
-): string {
+export interface PairPrice {
+  readonly pair: string
+  readonly price: string
+}
+
+/** Formats a price with its currency symbol, for example as `$3,021.46`. */
+export function formatPriceWithSymbol({ pair, price }: PairPrice, decimals?: number): string {
   return `${getCurrencySymbol(pair)}${formatDisplayPrice(price, decimals)}`
+}
+
+/** Formats a fraction as a percentage. Values below 0.1% get a third decimal. */
+export function formatPercent(fraction: number): string {
+  const decimals = fraction > 0 && fraction < 0.001 ? 3 : 2
+  return `${(fraction * 100).toFixed(decimals)}%`
+}
+
+/** Formats the labels on the chart's price axis. They get as many decimals as `step` has, so that none is rounded. */
+export function formatPriceTicks(ticks: readonly number[], step: number): string[] {
+  // Rounding the step to three digits removes floating-point noise, as in 0.1 + 0.2.
+  const [mantissa = '', exponent = '0'] = step.toExponential(2).split('e')
+  const [, mantissaFraction = ''] = mantissa.replace(/0+$/, '').split('.')
+  const decimals = Math.max(0, mantissaFraction.length - Number(exponent))
+  const format = getNumberFormat(decimals)
+  return ticks.map((tick) => format.format(tick))
+}
+
+/** Formats are cached by their number of decimals, because creating one takes much longer than using it. */
+const numberFormats: Intl.NumberFormat[] = []
+
+function getNumberFormat(decimals: number): Intl.NumberFormat {
+  const options = { minimumFractionDigits: decimals, maximumFractionDigits: decimals }
+  return (numberFormats[decimals] ??= new Intl.NumberFormat('en-US', options))
 }

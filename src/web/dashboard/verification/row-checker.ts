@@ -1,30 +1,34 @@
 import { createSerialQueue } from '../../../lib/async.ts'
 import { RecentMap } from '../../../lib/recent-map.ts'
-import { formatError, fetchJson } from '../state/api-client.ts'
-import type { Network, PriceJson, RoundPrice, ProvedPrice } from '../state/api-types.ts'
-import type { RowResult, RowToVerify } from './verify-row.ts'
+import { fetchJson, formatError } from '../state/api-client.ts'
+import type { Network, PriceJson, ProvedPrice, RoundPrice } from '../state/api-types.ts'
 import type { WorkerRequest } from '../verify-worker.ts'
+import { loadStoredVersions, storeVersions } from './stored-versions.ts'
+import type { ReportedConstants, RowResult, RowToVerify } from './verify-row.ts'
 
-/** What the page shows of a row, and its proof if it has that. */
+/** The fields of a row that the page displays. If the proof is not among them, it is fetched from the node. */
 export type DisplayedRow = Pick<PriceJson, 'id' | 'pair' | 'price' | 'round' | 'observedTime'> &
   Partial<ProvedPrice> &
   Pick<RowToVerify, 'isPriceOfRound'>
 
-/** The end of the verification of a row. */
+/** `checked` means that the row was found to be valid or invalid. `failed` means that it could not be verified at all. */
 export type CompletedCheck =
   | { readonly kind: 'checked'; readonly row: ProvedPrice; readonly result: RowResult }
   | { readonly kind: 'failed'; readonly reason: string; readonly result?: undefined }
 
 export type RowCheck = CompletedCheck | { readonly kind: 'waiting'; readonly result?: undefined }
 
-/** `true` for a valid row, and `false` for an invalid one; also for the style sheet. */
-export function getCheckState(check: RowCheck): 'true' | 'false' | 'waiting' | 'failed' {
-  return check.kind === 'checked' ? `${check.result.fault === undefined}` : check.kind
+/** The outcome of a check in one word. The stylesheet uses the same values. */
+export type CheckState = 'valid' | 'invalid' | 'waiting' | 'failed'
+
+export function getCheckState(check: RowCheck): CheckState {
+  if (check.kind !== 'checked') return check.kind
+  return check.result.invalidReason === undefined ? 'valid' : 'invalid'
 }
 
-interface Entry {
-  readonly shown: DisplayedRow
-  readonly done: PromiseWithResolvers<CompletedCheck>
+interface CacheEntry {
+  readonly row: DisplayedRow
+  readonly completion: PromiseWithResolvers<CompletedCheck>
   check: RowCheck
 }
 
@@ -33,141 +37,135 @@ const MAX_CACHED_CHECKS = 500
 export type RowChecker = ReturnType<typeof createRowChecker>
 
 /**
- * Loads the proofs of rows and verifies them in a worker, in the order in which they are shown.
+ * Creates the row checker, which fetches the proofs of the displayed rows and verifies them in a worker. Rows are verified
+ * one at a time, in the order in which they are first displayed, and the results are cached.
  *
- * @param pin - the hash of a version of the network that the reader trusts; null: the constants that the node reports
- * @param reported - what the node reports of the network
+ * @param pin - the fingerprint of a network version that the user trusts. If it is null, the signers that the node reports
+ * are trusted.
+ * @param onChecked - called whenever a check has completed
  */
-export function createRowChecker(pin: string | null, reported: () => Network | null, onChecked: () => void) {
+export function createRowChecker(pin: string | null, getNetwork: () => Network | null, onChecked: () => void) {
   const worker = new Worker(new URL('./verify-worker.js', import.meta.url), { type: 'module' })
-  const entries = new RecentMap<string, Entry>({ limit: MAX_CACHED_CHECKS })
-  const inTurn = createSerialQueue()
-  let waiting: Entry[] = []
-  /** The newest version of the network when its versions were loaded; undefined before. */
-  let loadedVersion: string | null | undefined
+  const cache = new RecentMap<string, CacheEntry>({ limit: MAX_CACHED_CHECKS })
+  const runSerially = createSerialQueue()
+  let queue: CacheEntry[] = []
+  /** The node's newest version at the time when the worker last received the versions. Undefined if it needs them again. */
+  let loadedVersionId: string | null | undefined
 
-  /** The first call starts the verification of the row. */
-  function entryOf(shown: DisplayedRow): Entry {
-    const key = JSON.stringify(shown)
-    const known = entries.get(key)
-    if (known !== undefined) return known
-    const entry: Entry = { shown, done: Promise.withResolvers(), check: { kind: 'waiting' } }
-    entries.set(key, entry)
-    waiting.push(entry)
-    void inTurn(verifyNext)
+  /** Returns the current state of a row's check, and starts the check if the row is new. */
+  function check(row: DisplayedRow): RowCheck {
+    return getOrEnqueue(row).check
+  }
+
+  /** Moves a row to the front of the queue, and waits for its result. */
+  async function checkNow(row: DisplayedRow): Promise<CompletedCheck> {
+    const entry = getOrEnqueue(row)
+    if (queue.includes(entry)) queue = [entry, ...queue.filter((other) => other !== entry)]
+    return entry.completion.promise
+  }
+
+  /**
+   * Drops the results for rows before `beforeMs` that were verified without the record of their day. It is called when
+   * another day has been signed, so that those rows are verified again with the record.
+   */
+  function forgetChecksWithoutRecord(beforeMs: number): void {
+    for (const [key, entry] of cache) {
+      const hadNoRecord = entry.check.kind === 'checked' && entry.check.result.role === undefined
+      if (hadNoRecord && Date.parse(entry.row.observedTime) < beforeMs) cache.delete(key)
+    }
+  }
+
+  /** Drops failed checks so that they are retried. The next check also reloads the versions, in case there are new ones. */
+  function forgetFailures(): void {
+    loadedVersionId = undefined
+    for (const [key, entry] of cache) {
+      if (entry.check.kind === 'failed') cache.delete(key)
+    }
+  }
+
+  function getOrEnqueue(row: DisplayedRow): CacheEntry {
+    // The key contains all displayed fields, so a row is verified again if any of them changes.
+    const key = JSON.stringify(row)
+    const cached = cache.get(key)
+    if (cached !== undefined) return cached
+
+    const entry: CacheEntry = { row, completion: Promise.withResolvers(), check: { kind: 'waiting' } }
+    cache.set(key, entry)
+    queue.push(entry)
+    void runSerially(verifyNext)
     return entry
   }
 
-  /** Verifies a row before all others. */
-  async function checkNow(shown: DisplayedRow): Promise<CompletedCheck> {
-    const entry = entryOf(shown)
-    waiting = waiting.toSorted((a, b) => Number(b === entry) - Number(a === entry))
-    return entry.done.promise
-  }
-
-  /** Removes checks of rows from before this time that had no signed record of their day, since there is one now. */
-  function forgetUnsigned(beforeMs: number): void {
-    for (const [key, { check, shown }] of entries) {
-      const isUnsigned = check.kind === 'checked' && check.result.role === undefined
-      if (isUnsigned && Date.parse(shown.observedTime) < beforeMs) entries.delete(key)
-    }
-  }
-
-  /** Removes failed checks, so that they are repeated, and versions, of which there may be newer ones. */
-  function forgetFailures(): void {
-    loadedVersion = undefined
-    for (const [key, { check }] of entries) if (check.kind === 'failed') entries.delete(key)
-  }
-
   async function verifyNext(): Promise<void> {
-    const entry = waiting.shift()
+    const entry = queue.shift()
     if (entry === undefined) return
-    entry.check = await verify(entry.shown).catch((error: unknown): CompletedCheck => {
+    entry.check = await verify(entry.row).catch((error: unknown): CompletedCheck => {
       return { kind: 'failed', reason: `The proof could not be loaded: ${formatError(error)}.` }
     })
-    entry.done.resolve(entry.check)
+    entry.completion.resolve(entry.check)
     onChecked()
   }
 
-  /** Each row is verified by the version of its round; by the constants if there are no versions. */
-  async function verify(shown: DisplayedRow): Promise<CompletedCheck> {
-    const network = reported()
-    const version = network?.version?.id ?? null
-    const trusted = pin ?? version
-    if (trusted !== null && loadedVersion !== version) {
-      const versions = await fetchJson<readonly unknown[]>('/v1/network/versions')
-      const verified = await ask<readonly unknown[]>({ pin: trusted, versions, known: loadStoredVersions(trusted) })
-      if (pin !== null && verified.length > 0) storeVersions({ pin, versions: verified })
-      loadedVersion = version
+  /** Verifies a row against the network version of its round, or against the node's settings if there are no versions. */
+  async function verify(displayedRow: DisplayedRow): Promise<CompletedCheck> {
+    const network = getNetwork()
+    const newestVersionId = network?.version?.id ?? null
+    const trustedFingerprint = pin ?? newestVersionId
+    if (trustedFingerprint !== null && loadedVersionId !== newestVersionId) {
+      await sendVersionsToWorker(trustedFingerprint)
+      loadedVersionId = newestVersionId
     }
-    const constants = network?.constants && { ...network.constants, network: network.network, signers: network.signers }
-    const row = await loadRow(shown)
-    return { kind: 'checked', row, result: await ask<RowResult>({ row, constants: constants ?? null }) }
+
+    const row = await loadProof(displayedRow)
+    const result = await callWorker<RowResult>({ row, constants: getReportedConstants(network) })
+    return { kind: 'checked', row, result }
   }
 
-  async function ask<Answer>(request: WorkerRequest): Promise<Answer> {
+  async function sendVersionsToWorker(fingerprint: string): Promise<void> {
+    const versions = await fetchJson<readonly unknown[]>('/v1/network/versions')
+    const knownVersions = loadStoredVersions(fingerprint)
+    const verifiedVersions = await callWorker<readonly unknown[]>({ pin: fingerprint, versions, knownVersions })
+    if (pin !== null && verifiedVersions.length > 0) storeVersions({ pin, versions: verifiedVersions })
+  }
+
+  /** Only one request is in flight at a time, so the worker's next message is the response. */
+  async function callWorker<T>(request: WorkerRequest): Promise<T> {
     return new Promise((resolve, reject) => {
-      worker.addEventListener('message', ({ data }: MessageEvent<Answer>) => resolve(data), { once: true })
+      worker.addEventListener('message', ({ data }: MessageEvent<T>) => resolve(data), { once: true })
       worker.addEventListener('error', () => reject(new Error('the verification failed')), { once: true })
       worker.postMessage(request)
     })
   }
 
-  return {
-    pin,
-    check: (shown: DisplayedRow): RowCheck => entryOf(shown).check,
-    checkNow,
-    forgetUnsigned,
-    forgetFailures,
-  }
+  return { pin, check, checkNow, forgetChecksWithoutRecord, forgetFailures }
 }
 
-/** What the page shows is verified, not what the node returns now. */
-async function loadRow(shown: DisplayedRow): Promise<RowToVerify> {
-  if (hasProof(shown)) return shown
-  return { ...(await fetchJson<ProvedPrice>(`/v1/prices/${encodeURIComponent(shown.id)}`)), ...shown }
+function getReportedConstants(network: Network | null): ReportedConstants | null {
+  if (!network?.constants) return null
+  return { ...network.constants, network: network.network, signers: network.signers }
 }
 
-/** Only prices that are not in the database come with their proof. */
+/** Adds the proof to a row. The displayed fields override the fetched ones, because the user needs to know that they are valid. */
+async function loadProof(row: DisplayedRow): Promise<RowToVerify> {
+  if (hasProof(row)) return row
+  const fetched = await fetchJson<ProvedPrice>(`/v1/prices/${encodeURIComponent(row.id)}`)
+  return { ...fetched, ...row }
+}
+
+/** Only prices that are not in the database yet come with their proof. */
 function hasProof<Row extends object>(row: Row): row is Row & ProvedPrice {
   return 'proof' in row
 }
 
-/** The row that a round has its price from. */
+/** Returns the row that provides a round's price. */
 export function roundToRow({ id, pair, price, round, time, unstored }: RoundPrice): DisplayedRow {
-  const proved = unstored?.find((each) => each.id === id)
-  return { ...proved, id, pair, price, round, observedTime: time, isPriceOfRound: true }
+  const unstoredRow = unstored?.find((row) => row.id === id)
+  return { ...unstoredRow, id, pair, price, round, observedTime: time, isPriceOfRound: true }
 }
 
-/** A committed statement as a list shows it. Its signers can still change until the round is final. */
-export function priceToRow(shown: PriceJson | ProvedPrice): DisplayedRow {
-  if (hasProof(shown)) return shown
-  const { id, pair, price, round, observedTime, proposer } = shown
+/** Returns the fields of a price that lists display. The signers are omitted, since they can change until the round is final. */
+export function priceToRow(row: PriceJson | ProvedPrice): DisplayedRow {
+  if (hasProof(row)) return row
+  const { id, pair, price, round, observedTime, proposer } = row
   return { id, pair, price, round, observedTime, proposer }
-}
-
-const VERSIONS_STORAGE_KEY = 'gossip-price-versions'
-
-interface StoredVersions {
-  readonly pin: string
-  readonly versions: readonly unknown[]
-}
-
-/** The versions of a network that this browser has verified by a pinned one: older ones that contradict them do not count. */
-function loadStoredVersions(pin: string): readonly unknown[] {
-  try {
-    const known = JSON.parse(localStorage.getItem(VERSIONS_STORAGE_KEY) ?? 'null') as StoredVersions | null
-    return known?.pin === pin ? known.versions : []
-  } catch {
-    // Storage is disabled.
-    return []
-  }
-}
-
-function storeVersions(known: StoredVersions): void {
-  try {
-    localStorage.setItem(VERSIONS_STORAGE_KEY, JSON.stringify(known))
-  } catch {
-    // They are verified again at the next visit.
-  }
 }

@@ -1,5 +1,7 @@
+/** Verifies rows in the browser, so that the user doesn't have to trust the node. This code runs in `verify-worker.ts`. */
+
 import { isInvalidData } from '../../../lib/errors.ts'
-import { isErr } from '../../../lib/result.ts'
+import { type Result, isErr } from '../../../lib/result.ts'
 import { toSentence } from '../../../lib/text.ts'
 import type { Address } from '../../../protocol/address.ts'
 import type { VersionId } from '../../../protocol/members/network-version.ts'
@@ -11,104 +13,122 @@ import {
   toSignedVersionJson,
 } from '../../../protocol/members/version-json.ts'
 import { nobleSecp256k1 } from '../../../protocol/noble-secp256k1.ts'
-import { parsePrice } from '../../../protocol/price.ts'
 import type { PriceRules } from '../../../protocol/price-rules.ts'
+import { parsePrice } from '../../../protocol/price.ts'
 import { type PriceRole, evaluatePrice, verifySignedPrice } from '../../../protocol/proofs/verify-price.ts'
 import { parseReportedSigners } from '../../../protocol/signer-set.ts'
 import type { Round } from '../../../protocol/statement.ts'
 import type { Network, ProvedPrice } from '../state/api-types.ts'
 
-/** The rules of a round, and the network that has them. */
+/** The rules that a round's rows must meet. Fields that are missing are not checked. */
 interface RowRules extends PriceRules {
   readonly network?: string
 }
 
-/** Undefined while nothing is known of the network: the row is not checked against it. */
-type RulesLookup = ((round: Round) => RowRules) | undefined
+type RulesLookup = (round: Round) => RowRules
 
-/** A row as the page shows it. */
 export interface RowToVerify extends ProvedPrice {
-  /** Whether the page shows it as the price of its round. @default false */
+  /** True if the page presents the row as the price of its round, and not just as one of the proposals. */
   readonly isPriceOfRound?: boolean
 }
 
 export interface RowResult {
-  /** Why the row is invalid, a sentence; undefined if it is valid. */
-  readonly fault?: string | undefined
-  /** Whose signatures count; none if the row is invalid. */
+  /** A message that explains why the row is invalid. Undefined if the row is valid. */
+  readonly invalidReason?: string | undefined
+  /** The signers whose signatures count. Empty if the row is invalid. */
   readonly signers: readonly Address[]
-  /** What the signed record of its day shows of it; undefined without a record that counts. */
+  /**
+   * Whether the signed record of the row's day lists it as the price of its round or as a proposal. Undefined if the proof
+   * contains no trusted record.
+   */
   readonly role?: PriceRole | undefined
-  /** Whether it counts only by that record, because some of its signers are none of the network. */
+  /** True if some of the row's signers are not trusted, so that the row is valid only because of that record. */
   readonly needsRecord?: boolean
-  /** What has to be known of a valid row, a sentence. */
+  /** A caveat to display with a valid row. */
   readonly note?: string | undefined
 }
 
-export function createInvalidResult(fault: string): RowResult {
-  return { fault, signers: [] }
+export function createInvalidResult(invalidReason: string): RowResult {
+  return { invalidReason, signers: [] }
 }
 
-/** Verifies a row with its proof, from its own fields, as receipts do. @returns a result for any input; never throws */
-export function verifyRow(row: RowToVerify, rulesAt: RulesLookup = () => ({})): RowResult {
+/**
+ * Verifies a row in the same way as a receipt: it rebuilds the statement from the row's fields, and checks the proof against
+ * that statement. It never throws, whatever the row contains.
+ *
+ * @param getRules - if omitted, any signer and any network are accepted
+ */
+export function verifyRow(row: RowToVerify, getRules: RulesLookup = () => ({})): RowResult {
   try {
     const { signatures, signedDay } = row.proof
     const statement = { ...row, price: parsePrice(row.price), observedAt: Date.parse(row.observedTime) }
     const price = verifySignedPrice({ id: row.id, statement, signatures, signedDay })
-    const { network = row.network } = rulesAt(price.statement.round)
-    if (network !== row.network)
+
+    const { network = row.network } = getRules(price.statement.round)
+    if (network !== row.network) {
       return createInvalidResult(`It belongs to the network ${row.network}, not to ${network}.`)
-    const { problem: fault, signers, role, note } = evaluatePrice(price, rulesAt)
-    if (fault !== undefined) return createInvalidResult(toSentence(fault.message))
+    }
+
+    const { problem, signers: trustedSigners, role, note } = evaluatePrice(price, getRules)
+    if (problem !== undefined) return createInvalidResult(toSentence(problem.message))
     if (role === 'proposal' && row.isPriceOfRound === true) {
       return createInvalidResult('The signed record of this day has a different price for this round.')
     }
-    const needsRecord = role !== undefined && signers.length < price.signers.length
-    return { signers: needsRecord ? price.signers : signers, role, needsRecord, note: note && toSentence(note) }
+
+    const needsRecord = role !== undefined && trustedSigners.length < price.signers.length
+    return { signers: needsRecord ? price.signers : trustedSigners, role, needsRecord, note: note && toSentence(note) }
   } catch (error) {
     return createInvalidResult(toSentence(isInvalidData(error) ? error.message : 'its proof is malformed'))
   }
 }
 
-/** The versions of a network as its node has them, and the hash of the one that the reader trusts. */
 export interface PinnedVersions {
+  /** The fingerprint of the network version that the user trusts. */
   readonly pin: string
+  /** The network versions that the node reports. They are untrusted. */
   readonly versions: readonly unknown[]
-  /** Those that this browser has verified before. */
-  readonly known: readonly unknown[]
+  /** The versions that this browser has verified earlier. They take precedence over versions that conflict with them. */
+  readonly knownVersions: readonly unknown[]
 }
 
 export interface PinnedRules {
-  /** The rules of a round; or why there are none, when the versions do not follow from the pinned one. */
-  readonly at: NonNullable<RulesLookup> | string
-  /** All that follow from it. */
-  readonly verified: readonly SignedVersionJson[]
+  readonly getRules: RulesLookup
+  /** The versions that follow from the pinned version. */
+  readonly verifiedVersions: readonly SignedVersionJson[]
 }
 
-export function computePinnedRules({ pin, versions, known }: PinnedVersions): PinnedRules {
-  const before = parseVersionChain(nobleSecp256k1, known)
-  const chain = buildPinnedChain(nobleSecp256k1, versions, pin.toLowerCase() as VersionId, isErr(before) ? [] : before)
+/** Derives the rules of each round from the network versions that follow from a pinned fingerprint. */
+export function computePinnedRules({ pin, versions, knownVersions }: PinnedVersions): Result<PinnedRules> {
+  const parsedChain = parseVersionChain(nobleSecp256k1, knownVersions)
+  const knownChain = isErr(parsedChain) ? [] : parsedChain
+  const chain = buildPinnedChain(nobleSecp256k1, versions, pin.toLowerCase() as VersionId, knownChain)
   if (isErr(chain)) {
-    const isMissing = chain.rivals === undefined
-    const problem = isMissing
-      ? 'This node has no network versions that lead to the one that you pinned'
-      : 'This node has invalid network versions'
-    return { at: `${problem}: ${chain.error}.`, verified: [] }
+    const hasConflict = chain.rivals !== undefined
+    if (hasConflict) return { error: `This node has invalid network versions: ${chain.error}.` }
+    return { error: `This node has no network versions that lead to the one that you pinned: ${chain.error}.` }
   }
-  const rulesOf = createRulesByRound(chain)
+
+  const getVersionRules = createRulesByRound(chain)
   const network = chain[0]?.version.network ?? ''
-  return { at: (round) => ({ network, ...rulesOf(round) }), verified: chain.map(toSignedVersionJson) }
+  return {
+    getRules: (round) => ({ network, ...getVersionRules(round) }),
+    verifiedVersions: chain.map(toSignedVersionJson),
+  }
 }
 
-/** What a node says of its network. */
+/** The network settings that a node reports. They are used if the network has no signed versions. */
 export type ReportedConstants = Pick<Network, 'network' | 'signers'> &
   Pick<NonNullable<Network['constants']>, 'minimumSigners' | 'intervalMs'>
 
-/** The rules of all rounds by the constants of now. Pairs and source may have been others before. */
+/**
+ * Converts the node's current settings to rules for all rounds. The pairs and the source are not checked, because they may
+ * have been different in earlier rounds.
+ */
 export function toReportedRules({ network, signers, minimumSigners, intervalMs }: ReportedConstants): RowRules {
-  const set = parseReportedSigners(signers)
-  // A list without a valid signer is no open network.
-  const allows = (signer: Address, round: Round): boolean => set.getSignersAt(round).includes(signer)
-  const listed = { ...set, open: false, allows }
-  return { network, minimumSigners, intervalMs, signers: signers === null ? undefined : listed }
+  if (signers === null) return { network, minimumSigners, intervalMs, signers: undefined }
+
+  // A list without any valid entries parses as an open network. It has to allow nobody instead of everybody.
+  const signerSet = parseReportedSigners(signers)
+  const allows = (signer: Address, round: Round): boolean => signerSet.getSignersAt(round).includes(signer)
+  return { network, minimumSigners, intervalMs, signers: { ...signerSet, open: false, allows } }
 }

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { isErr } from '../../../../src/lib/result.ts'
+import { buildPeerPageLink } from '../../../../src/web/dashboard/price/peer-page-link.ts'
 import { parseLinkFingerprint } from '../../../../src/web/dashboard/state/page-link.ts'
 import { PeerDatabase } from '../../../../src/web/peer/database.ts'
 import { PriceStore } from '../../../../src/web/peer/price-store.ts'
 import { type PinnedNetwork, TrustedNetwork, formatSignerList } from '../../../../src/web/peer/trusted-network.ts'
-import { buildPeerPageLink } from '../../../../src/web/dashboard/price/peer-page-link.ts'
 import { type NetworkConstants, toAgreedConstants } from '../../../../src/protocol/network.ts'
 import { createConfiguredVersion } from '../../../../src/protocol/members/network-version.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
@@ -96,10 +97,10 @@ describe('a browser peer', () => {
     assert.equal(new TrustedNetwork({ ...trusted, pin: second.id, versions: both }).newestVersionId, second.id)
 
     const network = new TrustedNetwork({ ...trusted, versions: both.slice(0, 2) })
-    assert.equal(network.contradiction, undefined)
+    assert.equal(network.versionConflict, undefined)
     assert.equal(network.update([other, third].map(toSignedVersionJson)), true)
     assert.equal(network.newestVersionId, third.id)
-    assert.match(network.contradiction ?? '', /contradict each other/)
+    assert.match(network.versionConflict ?? '', /contradict each other/)
   })
 
   it('does not trust a node that reports different signers or a different quorum', () => {
@@ -114,9 +115,18 @@ describe('a browser peer', () => {
     assert.equal(parseLinkFingerprint(hash), hash)
     assert.equal(parseLinkFingerprint(hash.toUpperCase()), hash)
     assert.equal(parseLinkFingerprint(null), null)
-    const damaged = [hash.slice(0, -1), `${hash}0`, `${hash}.`, hash.replace('a', 'g'), hash.slice(1), hash.slice(0, 2)]
-    for (const text of [...damaged, '', ` ${hash}`, `${hash}%20`]) {
-      assert.throws(() => parseLinkFingerprint(text), /damaged.*whole link/, text)
+    const malformed = [
+      hash.slice(0, -1),
+      `${hash}0`,
+      `${hash}.`,
+      hash.replace('a', 'g'),
+      hash.slice(1),
+      hash.slice(0, 2),
+    ]
+    for (const text of [...malformed, '', ` ${hash}`, `${hash}%20`]) {
+      const result = parseLinkFingerprint(text)
+      assert.ok(isErr(result), text)
+      assert.match(result.error, /invalid network fingerprint.*whole link/, text)
     }
   })
 

@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { RoundJson } from '../../../../../src/web/dashboard/state/api-types.ts'
+import { computePriceTicks, computeTimeTicks } from '../../../../../src/web/dashboard/chart/axis-ticks.ts'
 import {
   type RangeId,
   computeChartPoints,
-  describeChart,
   computeExtent,
-  mergeRounds,
-  findNearestPoint,
-  selectRoundsAround,
   computeWindow,
+  describeChart,
+  findNearestPoint,
+  mergeRounds,
+  selectRoundsAround,
   zoomWindow,
 } from '../../../../../src/web/dashboard/chart/chart-data.ts'
+import type { RoundJson } from '../../../../../src/web/dashboard/state/api-types.ts'
 import { EMPTY_STATE, findUnloadedBeforeMs } from '../../../../../src/web/dashboard/state/page-state.ts'
-import { computePriceTicks, computeTimeTicks } from '../../../../../src/web/dashboard/chart/draw-chart.ts'
-import { formatPriceTicks } from '../../../../../src/web/dashboard/ui/format.ts'
+import { formatPriceTicks } from '../../../../../src/web/dashboard/ui/price-format.ts'
 
 const INTERVAL_MS = 600_000
 const HOUR = 3_600_000
@@ -25,16 +25,16 @@ describe('the chart data', () => {
   it('lists prices in chronological order, with a gap where rounds are missing', () => {
     const rounds = [roundOf(14, '3'), roundOf(11, '2'), roundOf(10, '1')]
     assert.deepEqual(computeChartPoints(rounds), [
-      { entry: rounds[2], ms: 6_000_000, reachMs: 0 },
-      { entry: rounds[1], ms: 6_600_000, reachMs: 0 },
-      { entry: { first: 12, last: 13 }, ms: 7_500_000, reachMs: 900_000 },
-      { entry: rounds[0], ms: 8_400_000, reachMs: 0 },
+      { entry: rounds[2], timeMs: 6_000_000, halfWidthMs: 0 },
+      { entry: rounds[1], timeMs: 6_600_000, halfWidthMs: 0 },
+      { entry: { first: 12, last: 13 }, timeMs: 7_500_000, halfWidthMs: 900_000 },
+      { entry: rounds[0], timeMs: 8_400_000, halfWidthMs: 0 },
     ])
   })
 
   it('ends with a gap when the newest rounds have no price', () => {
     // From the last price to the end of round 12.
-    const gap = { entry: { first: 11, last: 12 }, ms: 6_900_000, reachMs: 900_000 }
+    const gap = { entry: { first: 11, last: 12 }, timeMs: 6_900_000, halfWidthMs: 900_000 }
     assert.deepEqual(computeChartPoints([roundOf(10, '1')], 12)[1], gap)
     assert.equal(computeChartPoints([roundOf(10, '1')], 10).length, 1)
   })
@@ -68,7 +68,7 @@ describe('the chart data', () => {
       [99_999, 6_600],
     ] as const) {
       const round = { ...roundOf(10, '1'), time: new Date(observed * 1_000).toISOString() }
-      assert.equal(computeChartPoints([round])[0]?.ms, shown * 1_000)
+      assert.equal(computeChartPoints([round])[0]?.timeMs, shown * 1_000)
     }
   })
 
@@ -154,7 +154,7 @@ describe("the chart's time range", () => {
   })
 })
 
-const labelled = (step: number): string[] => formatPriceTicks([3_037 + step, 3_037 + 2 * step], step)
+const formatLabels = (step: number): string[] => formatPriceTicks([3_037 + step, 3_037 + 2 * step], step)
 
 describe("the chart's axes", () => {
   it('have ticks at round prices, and no more than fit', () => {
@@ -175,12 +175,12 @@ describe("the chart's axes", () => {
 
 describe("the chart's price labels", () => {
   it('have only as many decimals as their steps need', () => {
-    assert.deepEqual(labelled(0.25), ['3,037.25', '3,037.50'])
-    assert.deepEqual(labelled(2.5), ['3,039.5', '3,042.0'])
-    assert.deepEqual(labelled(0.5), ['3,037.5', '3,038.0'])
-    assert.deepEqual(labelled(0.1), ['3,037.1', '3,037.2'])
-    assert.deepEqual(labelled(1), ['3,038', '3,039'])
-    assert.deepEqual(labelled(20), ['3,057', '3,077'])
+    assert.deepEqual(formatLabels(0.25), ['3,037.25', '3,037.50'])
+    assert.deepEqual(formatLabels(2.5), ['3,039.5', '3,042.0'])
+    assert.deepEqual(formatLabels(0.5), ['3,037.5', '3,038.0'])
+    assert.deepEqual(formatLabels(0.1), ['3,037.1', '3,037.2'])
+    assert.deepEqual(formatLabels(1), ['3,038', '3,039'])
+    assert.deepEqual(formatLabels(20), ['3,057', '3,077'])
   })
 
   it('are distinct even when their steps are very small', () => {

@@ -1,22 +1,21 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Network, SeenNode } from '../../../../../src/web/dashboard/state/api-types.ts'
 import {
   CIRCLE_RADIUS,
   DIAGRAM_SIZE,
-  selectLabeledNodes,
   layOutLinks,
   layOutNodes,
-} from '../../../../../src/web/dashboard/network/network-diagram.ts'
+  selectLabeledNodes,
+} from '../../../../../src/web/dashboard/network/diagram-layout.ts'
 import {
-  getBootstrapFacts,
   getNodeCondition,
-  summarizeNetwork,
-  formatNodeCells,
-  getNodeFacts,
-  summarizePeer,
   listConnectedPeers,
-} from '../../../../../src/web/dashboard/network/node-details.ts'
+  summarizeNetwork,
+  summarizePeer,
+} from '../../../../../src/web/dashboard/network/node-condition.ts'
+import { getBootstrapFacts, getNodeFacts } from '../../../../../src/web/dashboard/network/node-details.ts'
+import { formatNodeCells } from '../../../../../src/web/dashboard/network/node-table.ts'
+import type { Network, SeenNode } from '../../../../../src/web/dashboard/state/api-types.ts'
 import { EMPTY_STATE, type PageState } from '../../../../../src/web/dashboard/state/page-state.ts'
 import { SampleNetwork } from '../../../../helpers/browser/sample-network.ts'
 

@@ -1,23 +1,19 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { groupStatements } from '../../../../../src/web/dashboard/network/statement-groups.ts'
+import { describeNetwork } from '../../../../../src/web/dashboard/price/network-intro.ts'
+import { describePhase, listSteps } from '../../../../../src/web/dashboard/round/live-round-labels.ts'
+import { getLiveRound } from '../../../../../src/web/dashboard/round/live-round.ts'
+import { layOutMesh, listConnections } from '../../../../../src/web/dashboard/round/mesh-layout.ts'
 import type {
   Network,
   PendingStatement,
   PriceJson,
   RoundJson,
 } from '../../../../../src/web/dashboard/state/api-types.ts'
-import { formatInterval } from '../../../../../src/web/dashboard/ui/format.ts'
-import { describePhase, listSteps } from '../../../../../src/web/dashboard/round/live-round-labels.ts'
-import { getLiveRound } from '../../../../../src/web/dashboard/round/live-round.ts'
-import { layOutMesh, listConnections } from '../../../../../src/web/dashboard/round/mesh-layout.ts'
-import { describeNetwork } from '../../../../../src/web/dashboard/price/network-intro.ts'
-import {
-  EMPTY_STATE,
-  type PageState,
-  applyEvent,
-  withNetwork,
-} from '../../../../../src/web/dashboard/state/page-state.ts'
-import { groupStatements } from '../../../../../src/web/dashboard/network/statement-groups.ts'
+import { EMPTY_STATE, type PageState } from '../../../../../src/web/dashboard/state/page-state.ts'
+import { applyEvent, withNetwork } from '../../../../../src/web/dashboard/state/state-updates.ts'
+import { formatInterval } from '../../../../../src/web/dashboard/ui/time-format.ts'
 import { SampleNetwork } from '../../../../helpers/browser/sample-network.ts'
 import { INTERVAL_MS } from '../../../../helpers/protocol/statements.ts'
 import { pending } from '../../../../helpers/api/test-api.ts'

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
   describeClockOffset,
-  updateClockOffset,
   getNetworkTimeMs,
+  updateClockOffset,
 } from '../../../../../src/web/dashboard/state/network-time.ts'
 import { SampleNetwork } from '../../../../helpers/browser/sample-network.ts'
 

@@ -1,39 +1,41 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { LiveEvent, RoundJson } from '../../../../../src/web/dashboard/state/api-types.ts'
 import type { TimeWindow } from '../../../../../src/web/dashboard/chart/chart-data.ts'
 import { getHeaderStatus } from '../../../../../src/web/dashboard/network/header-status.ts'
-import { shortenHex } from '../../../../../src/web/dashboard/ui/format.ts'
+import {
+  describePriceChange,
+  describeProof,
+  describeSpread,
+  getFreshness,
+} from '../../../../../src/web/dashboard/price/latest-price.ts'
+import { buildSpreadsheetUrl, listTableEntries } from '../../../../../src/web/dashboard/price/price-tables.ts'
 import { getLiveRound } from '../../../../../src/web/dashboard/round/live-round.ts'
-import { findFailedRound, describeGap, getNextRound } from '../../../../../src/web/dashboard/state/missing-rounds.ts'
+import { computeSignerHistory, describeHistory } from '../../../../../src/web/dashboard/signers/signer-history.ts'
+import {
+  describeMissingQuorum,
+  getReadinessProblems,
+  getSignerAvailability,
+} from '../../../../../src/web/dashboard/signers/signer-status.ts'
+import type { LiveEvent, RoundJson } from '../../../../../src/web/dashboard/state/api-types.ts'
+import { describeGap, findFailedRound, getNextRound } from '../../../../../src/web/dashboard/state/missing-rounds.ts'
 import {
   EMPTY_STATE,
   type PageState,
-  applyEvent,
   findUnloadedBeforeMs,
   getVisibleRounds,
+} from '../../../../../src/web/dashboard/state/page-state.ts'
+import {
+  applyEvent,
   withNetwork,
   withNewestRounds,
   withOlderRounds,
   withRounds,
   withZoom,
   withZoomedRounds,
-} from '../../../../../src/web/dashboard/state/page-state.ts'
-import {
-  describePriceChange,
-  getFreshness,
-  describeProof,
-  describeSpread,
-} from '../../../../../src/web/dashboard/price/latest-price.ts'
-import { listTableEntries, buildSpreadsheetUrl } from '../../../../../src/web/dashboard/price/price-tables.ts'
-import type { RowCheck } from '../../../../../src/web/dashboard/verification/row-checker.ts'
-import { describeHistory, computeSignerHistory } from '../../../../../src/web/dashboard/signers/signer-history.ts'
-import {
-  describeMissingQuorum,
-  getSignerAvailability,
-  getReadinessProblems,
-} from '../../../../../src/web/dashboard/signers/signer-status.ts'
+} from '../../../../../src/web/dashboard/state/state-updates.ts'
 import { describeDatabaseOutage, withUnstoredRounds } from '../../../../../src/web/dashboard/state/unstored-rounds.ts'
+import { shortenHex } from '../../../../../src/web/dashboard/ui/format.ts'
+import type { RowCheck } from '../../../../../src/web/dashboard/verification/row-checker.ts'
 import { verifyRow } from '../../../../../src/web/dashboard/verification/verify-row.ts'
 import type { Address } from '../../../../../src/protocol/address.ts'
 import { type Member, SampleNetwork } from '../../../../helpers/browser/sample-network.ts'
@@ -120,7 +122,7 @@ describe('the page during a database outage', () => {
     const [{ round, price: shownPrice, time, unstored = [] } = newest] = shown.rounds
     assert.deepEqual([round, shownPrice, time], [newest.round, newest.price, newest.time])
     assert.equal(unstored.length, 4)
-    for (const price of unstored) assert.equal(verifyRow(price).fault, undefined)
+    for (const price of unstored) assert.equal(verifyRow(price).invalidReason, undefined)
     assert.equal(withUnstoredRounds(atTime(state, Date.now())).rounds, shown.rounds, 'the chart is not drawn again')
     assert.match(describeDatabaseOutage(atTime(state, Date.now())), / 1[26] signed prices are waiting/)
   })
@@ -164,14 +166,14 @@ describe('a network without enough signers', () => {
     const round = getLiveRound(atTime(state, nowMs))
     assert.equal(round?.phase, 'blocked')
     assert.equal(round.signers.filter(({ status }) => status === 'offline').length, 2)
-    assert.deepEqual(getHeaderStatus(atTime(state, nowMs)), { text: '2 of 4 signers online', isWell: false })
+    assert.deepEqual(getHeaderStatus(atTime(state, nowMs)), { text: '2 of 4 signers online', isHealthy: false })
     const text = describeMissingQuorum(atTime(state, nowMs))
     assert.match(text, / 3 signers.* 2 of 4 /)
-    assert.deepEqual(getReadinessProblems(state), { own: [], others: health.sentences }, 'this node works')
+    assert.deepEqual(getReadinessProblems(state), { local: [], external: health.sentences }, 'this node works')
     const alone = { ...state, network: { ...own.describe(), links: [] } }
     assert.deepEqual(
       getReadinessProblems(alone),
-      { own: health.sentences, others: [] },
+      { local: health.sentences, external: [] },
       'it may be the one that is missing',
     )
     for (const { address } of [carol, dave]) assert.ok(text.includes(shortenHex(address)))
@@ -201,7 +203,7 @@ describe('a network without enough signers', () => {
     const signed = early.propose(one)
     for (const member of [two, three, four]) early.sign(signed, member)
     const state = { ...known(early), statements: early.getPendingStatements() }
-    assert.deepEqual(getHeaderStatus(atTime(state, Date.now())), { text: '4 of 4 signers online', isWell: true })
+    assert.deepEqual(getHeaderStatus(atTime(state, Date.now())), { text: '4 of 4 signers online', isHealthy: true })
     assert.deepEqual(
       [...getSignerAvailability(atTime(state, Date.now())).conditions.values()],
       ['here', 'here', 'here', 'here'],
@@ -213,7 +215,7 @@ describe('a network without enough signers', () => {
     own.uptimeMs = 20_000
     assert.match(describeMissingQuorum(atTime(known(own), 0)), / starting: .* 3 signers/)
     own.states.set(dave.peerId, 'here')
-    assert.deepEqual(getHeaderStatus(atTime(known(own), 0)), { text: '3 of 4 signers online', isWell: false })
+    assert.deepEqual(getHeaderStatus(atTime(known(own), 0)), { text: '3 of 4 signers online', isHealthy: false })
     own.described = { health: { ...healthOf(['The disk is full.']), codes: ['disk'] } }
     assert.equal(getHeaderStatus(atTime(known(own), 0)).text, 'This node needs attention')
   })
@@ -229,17 +231,17 @@ describe('the header of a node that is ready', () => {
   }
 
   it('shows overdue prices', () => {
-    assert.deepEqual(summaryWith(problem('overdue', 'ETH-EUR')), { text: 'ETH-EUR overdue', isWell: false })
+    assert.deepEqual(summaryWith(problem('overdue', 'ETH-EUR')), { text: 'ETH-EUR overdue', isHealthy: false })
     assert.equal(summaryWith(problem('overdue', 'ETH-EUR', 'ETH-USD')).text, '2 pairs overdue')
   })
 
   it('shows that this node or another node is not signing', () => {
     assert.deepEqual(summaryWith(problem('not-signing', 'ETH-USD')), {
       text: 'This node needs attention',
-      isWell: false,
+      isHealthy: false,
     })
     const notSigning = [{ signer: own.members[3]?.address ?? '', pairs: ['ETH-USD'], sentence: 'It is not signing.' }]
-    assert.deepEqual(summaryWith({ ...healthOf([]), notSigning }), { text: '3 of 4 signers signing', isWell: false })
+    assert.deepEqual(summaryWith({ ...healthOf([]), notSigning }), { text: '3 of 4 signers signing', isHealthy: false })
   })
 })
 
@@ -287,7 +289,7 @@ describe('a replaced signer', () => {
   const nowMs = newest * INTERVAL_MS
 
   it('does not count as missing', () => {
-    assert.deepEqual(getHeaderStatus(atTime(state, nowMs)), { text: '3 of 3 signers online', isWell: true })
+    assert.deepEqual(getHeaderStatus(atTime(state, nowMs)), { text: '3 of 3 signers online', isHealthy: true })
     assert.equal(getLiveRound(atTime(state, nowMs))?.signers.length, 3)
   })
 
@@ -308,8 +310,8 @@ describe('the recent rounds of a signer', () => {
     const state = { ...known(own), rounds: [signedBy(last), ...others.map((round) => signedBy(round, alice))] }
     const endedMs = (newest + 1) * INTERVAL_MS + QUIET_MS
     const history = computeSignerHistory(atTime(state, endedMs), alice.address)
-    assert.deepEqual([history.first, history.states.length], [newest - 47, 48])
-    assert.deepEqual(history.states.slice(-6), ['absent', 'signed', 'none', 'signed', 'missed', 'none'])
+    assert.deepEqual([history.firstRound, history.states.length], [newest - 47, 48])
+    assert.deepEqual(history.states.slice(-6), ['not-counted', 'signed', 'no-price', 'signed', 'missed', 'no-price'])
     assert.deepEqual(describeHistory(history).match(/\d+/g), ['2', '5', '1', '2'])
   })
 })
@@ -346,7 +348,7 @@ describe('the newest price', () => {
   it('shows the number of valid signatures and the number of signers in its round', () => {
     const row = own.proved(own.table.rows[0] ?? assert.fail())
     const signers = row.signers as readonly Address[]
-    const check = (fault?: string): RowCheck => ({ kind: 'checked', row, result: { fault, signers } })
+    const check = (invalidReason?: string): RowCheck => ({ kind: 'checked', row, result: { invalidReason, signers } })
     assert.match(describeProof(check(), 4), new RegExp(`^✓ Signed by ${signers.length} of 4`))
     assert.match(describeProof(check(), 4, 'old'), /^Signed by/, 'a tick would say that it can be used')
     assert.match(describeProof(check('It was changed.'), 4), /Invalid/)

@@ -1,23 +1,22 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import {
-  formatAge,
-  formatCountdown,
-  formatDuration,
-  formatTimeOfDay,
-  formatTime,
-  formatWindow,
-  localizeMessage,
-  shortenHex,
-  formatTableTime,
-  formatTimeZone,
-} from '../../../../../src/web/dashboard/ui/format.ts'
-import { validatePageLink, formatLinkTime, parsePageLink } from '../../../../../src/web/dashboard/state/page-link.ts'
+import { formatLinkTime, parsePageLink, validatePageLink } from '../../../../../src/web/dashboard/state/page-link.ts'
+import { localizeMessage, shortenHex } from '../../../../../src/web/dashboard/ui/format.ts'
 import {
   chooseDecimals,
   formatDisplayPrice,
   formatPriceWithSymbol,
 } from '../../../../../src/web/dashboard/ui/price-format.ts'
+import {
+  formatAge,
+  formatCountdown,
+  formatDuration,
+  formatTableTime,
+  formatTime,
+  formatTimeOfDay,
+  formatTimeZone,
+  formatWindow,
+} from '../../../../../src/web/dashboard/ui/time-format.ts'
 import { formatClockOffset } from '../../../../../src/lib/text.ts'
 
 function shown(...prices: readonly string[]): readonly string[] {
@@ -103,9 +102,9 @@ describe('a link to the page', () => {
   })
 
   it('is reported as invalid if it has an unknown pair or a malformed fingerprint', () => {
-    assert.match(validatePageLink('?pair=DOGE-USD', pairs) ?? '', /DOGE-USD.* ETH-USD, BTC-USD\.$/)
+    assert.match(validatePageLink('?pair=DOGE-USD', pairs)?.error ?? '', /DOGE-USD.* ETH-USD, BTC-USD\.$/)
     for (const pin of ['', '0x12', `0x${'ab'.repeat(32)}.`]) {
-      assert.match(validatePageLink(`?pin=${pin}`, pairs) ?? '', /damaged/, pin)
+      assert.match(validatePageLink(`?pin=${pin}`, pairs)?.error ?? '', /invalid network fingerprint/, pin)
     }
   })
 })
@@ -133,7 +132,7 @@ describe('times in a link to the page', () => {
 
   it('are reported as invalid if they are malformed or have no time zone', () => {
     for (const text of ['', '2026-12-03T14:05', '03.12.2026', '2026-02-30'])
-      assert.match(validatePageLink(`?at=${text}`, pairs) ?? '', / time ".*"\. .* UTC/, text)
+      assert.match(validatePageLink(`?at=${text}`, pairs)?.error ?? '', / time ".*"\. .* UTC/, text)
   })
 
   it('can form a range, which needs both a start and an end', () => {
@@ -147,7 +146,7 @@ describe('times in a link to the page', () => {
       '?from=2026-12-04&to=2026-12-03',
       '?from=x&to=2026-12-03',
     ])
-      assert.match(validatePageLink(wrong, pairs) ?? '', /invalid range/, wrong)
+      assert.match(validatePageLink(wrong, pairs)?.error ?? '', /invalid range/, wrong)
   })
 })
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { isErr, unwrap } from '../../../../../src/lib/result.ts'
 import type { ProofJson, ProvedPrice } from '../../../../../src/web/dashboard/state/api-types.ts'
 import {
   type ReportedConstants,
@@ -72,15 +73,15 @@ describe('row verification in the browser', () => {
   it('does not count signers outside the signer set', () => {
     const other = validRow.signers.find((signer) => signer !== validRow.proposer)
     const signers = constants.signers.filter((signer) => signer !== other)
-    const { fault, signers: counted } = verify(validRow, { ...constants, signers, minimumSigners: 2 })
-    assert.deepEqual([fault, counted], [undefined, validRow.signers.filter((signer) => signer !== other)])
+    const { invalidReason, signers: counted } = verify(validRow, { ...constants, signers, minimumSigners: 2 })
+    assert.deepEqual([invalidReason, counted], [undefined, validRow.signers.filter((signer) => signer !== other)])
     assertInvalid(verify(validRow, { ...constants, signers: [] }), /^0 /)
-    assert.equal(verify(validRow, { ...constants, signers: null }).fault, undefined)
+    assert.equal(verify(validRow, { ...constants, signers: null }).invalidReason, undefined)
   })
 
   it('respects the range of rounds in which a signer is in the set', () => {
     for (const range of [`${validRow.round}-`, `-${validRow.round}`, `0-${validRow.round}`])
-      assert.equal(verifyWithRounds(range).fault, undefined, range)
+      assert.equal(verifyWithRounds(range).invalidReason, undefined, range)
     for (const range of [`${validRow.round + 1}-`, `-${validRow.round - 1}`])
       assertInvalid(verifyWithRounds(range), /^0 /)
   })
@@ -155,8 +156,8 @@ describe('a row of a signed day', () => {
   it('is valid after its signers have left, if the current signers have signed the day', () => {
     assertInvalid(verify(sample.proved(price), later), /^\d .* not 3/)
     world.signDays(present)
-    const { fault, role, needsRecord } = verify(world.proved(price), later)
-    assert.deepEqual([fault, role, needsRecord], [undefined, 'price', true])
+    const { invalidReason, role, needsRecord } = verify(world.proved(price), later)
+    assert.deepEqual([invalidReason, role, needsRecord], [undefined, 'price', true])
   })
 
   it('counts the same record signatures as all other verifiers', () => {
@@ -204,7 +205,7 @@ function withSignatures(signatures: ProofJson['signatures']): ProvedPrice {
 }
 
 function assertInvalid(result: RowResult, reason: RegExp): void {
-  assert.match(result.fault ?? '', reason)
+  assert.match(result.invalidReason ?? '', reason)
 }
 
 describe('network versions that the dashboard verifies against a pinned version', () => {
@@ -215,13 +216,15 @@ describe('network versions that the dashboard verifies against a pinned version'
   const versions = [first, second, other].map(toSignedVersionJson)
 
   it('are rejected if they conflict, unless this browser has already verified one of them', () => {
-    const refused = computePinnedRules({ pin: first.id, versions, known: [] })
-    assert.match(JSON.stringify(refused.at), /invalid network versions: .* newer version/)
-    assert.deepEqual(refused.verified, [])
+    const refused = computePinnedRules({ pin: first.id, versions, knownVersions: [] })
+    assert.ok(isErr(refused))
+    assert.match(refused.error, /invalid network versions: .* newer version/)
 
-    const before = computePinnedRules({ pin: first.id, versions: versions.slice(0, 2), known: [] })
-    const { at, verified } = computePinnedRules({ pin: first.id, versions, known: before.verified })
-    assert.deepEqual(verified, before.verified)
-    assert.equal(typeof at === 'string' ? at : at(10 as Round).minimumSigners, 3)
+    const before = unwrap(computePinnedRules({ pin: first.id, versions: versions.slice(0, 2), knownVersions: [] }))
+    const { getRules, verifiedVersions } = unwrap(
+      computePinnedRules({ pin: first.id, versions, knownVersions: before.verifiedVersions }),
+    )
+    assert.deepEqual(verifiedVersions, before.verifiedVersions)
+    assert.equal(getRules(10 as Round).minimumSigners, 3)
   })
 })

@@ -1,0 +1,109 @@
+/** Describes the condition and the connections of other nodes, as seen by the node that serves the page. */
+
+import { formatCount, formatList } from '../../../lib/text.ts'
+import type { Network, SeenNode } from '../state/api-types.ts'
+import type { PageState } from '../state/page-state.ts'
+import { formatSigner, shortenPeerId } from '../ui/format.ts'
+
+/**
+ * The API reports a node as `here`, `behind` or `gone`. The page adds two conditions: `unconnected` for a running node from
+ * which only status messages arrive, and `unknown` for a signer that has not been seen yet.
+ */
+export type NodeCondition = SeenNode['state'] | 'unconnected' | 'unknown'
+
+export type BootstrapState = 'connected' | 'gone'
+
+export const CONDITION_LABELS: Readonly<Record<NodeCondition, string>> = {
+  here: 'online',
+  behind: 'lagging',
+  gone: 'offline',
+  unconnected: 'not connected',
+  unknown: 'not seen yet',
+}
+
+/** This is shown instead of "online" for a signer that has not signed for several rounds. */
+export const NOT_SIGNING_LABEL = 'not signing'
+
+export function getNodeCondition({ state, connection }: Pick<SeenNode, 'state' | 'connection'>): NodeCondition {
+  return connection === 'none' && state !== 'gone' ? 'unconnected' : state
+}
+
+/** A lagging node still counts as online. */
+export function isOnline(condition: NodeCondition): boolean {
+  return condition === 'here' || condition === 'behind'
+}
+
+/** Returns the label of a node's condition, followed by the reason if the node is lagging. */
+export function describeCondition(node: SeenNode): string {
+  const label = CONDITION_LABELS[getNodeCondition(node)]
+  if (node.behindBecause === null) return label
+  return `${label} (${node.behindBecause.replace(/\.$/, '')})`
+}
+
+/**
+ * Summarizes the network, for example as `3 of 4 nodes online, 1 offline`. Observers are counted only while they are online.
+ *
+ * @param signerConditions - the same conditions that the site header uses, so that both show the same numbers
+ */
+export function summarizeNetwork(
+  nodes: readonly SeenNode[],
+  signerConditions: ReadonlyMap<string, NodeCondition>,
+): string {
+  const onlineObservers = nodes.filter(
+    (node) => !signerConditions.has(node.signer) && getNodeCondition(node) === 'here',
+  )
+  const conditions = [...signerConditions.values(), ...onlineObservers.map(getNodeCondition)]
+  if (conditions.length === 0) return 'No nodes yet'
+
+  const phrases = [`${conditions.filter(isOnline).length} of ${formatCount(conditions.length, 'node')} online`]
+  for (const problem of ['behind', 'unknown', 'unconnected', 'gone'] as const) {
+    const count = conditions.filter((condition) => condition === problem).length
+    if (count === 0) continue
+    const label = CONDITION_LABELS[problem]
+    phrases.push(isOnline(problem) ? `${count} of them ${label}` : `${count} ${label}`)
+  }
+  return phrases.join(', ')
+}
+
+/** Returns the state of a bootstrap node, which can be this node itself. Returns undefined for any other peer. */
+export function getBootstrapState(peerId: string, state: PageState): BootstrapState | undefined {
+  if (state.network?.role === 'bootstrap' && peerId === state.selfPeerId) return 'connected'
+  const bootstrap = state.bootstraps.get(peerId)
+  if (bootstrap === undefined) return undefined
+  return bootstrap.isConnected ? 'connected' : 'gone'
+}
+
+/** Lists the peers that a peer is connected to, whichever side has reported the connection. */
+export function listConnectedPeers(peerId: string, links: Network['links'] = []): readonly string[] {
+  const peers = new Set<string>()
+  for (const { from, to } of links) {
+    if (from === peerId) peers.add(to)
+    if (to === peerId) peers.add(from)
+  }
+  peers.delete(peerId)
+  return [...peers]
+}
+
+/** Returns the name or address of a peer's signer, or its shortened peer id if it sends no status messages. */
+export function formatPeerName(peerId: string, state: PageState): string {
+  const node = findNodeByPeerId(peerId, state)
+  if (node !== undefined) return formatSigner(node.signer, state.network?.names)
+  const kind = getBootstrapState(peerId, state) === undefined ? 'peer' : 'bootstrap node'
+  return `${kind} ${shortenPeerId(peerId)}`
+}
+
+/** Describes a peer and its connections, for example as `Alice, online: connected to Bob and Carol.` */
+export function summarizePeer(peerId: string, state: PageState): string {
+  const node = findNodeByPeerId(peerId, state)
+  let subject = formatPeerName(peerId, state)
+  if (node !== undefined) subject += `, ${describeCondition(node)}`
+  else if (getBootstrapState(peerId, state) === undefined) subject += ', no status'
+
+  const peerNames = listConnectedPeers(peerId, state.network?.links).map((peer) => formatPeerName(peer, state))
+  if (peerNames.length === 0) return `${subject}: no known connections.`
+  return `${subject}: connected to ${formatList(peerNames)}.`
+}
+
+function findNodeByPeerId(peerId: string, { nodes }: PageState): SeenNode | undefined {
+  return [...nodes.values()].find(({ node }) => node.peerId === peerId)?.node
+}

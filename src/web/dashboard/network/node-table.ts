@@ -1,0 +1,101 @@
+import { formatClockOffset } from '../../../lib/text.ts'
+import { isNotSigning } from '../signers/signer-status.ts'
+import type { Network } from '../state/api-types.ts'
+import type { BootstrapNode, NodeSnapshot, PageState } from '../state/page-state.ts'
+import { shortenPeerId } from '../ui/format.ts'
+import { type TableRow, createSignerCell, createTable } from '../ui/table.ts'
+import { formatAge, formatDuration, formatTableTime, formatTimeZone } from '../ui/time-format.ts'
+import {
+  CONDITION_LABELS,
+  NOT_SIGNING_LABEL,
+  describeCondition,
+  getNodeCondition,
+  listConnectedPeers,
+} from './node-condition.ts'
+
+/** The placeholder for a value that is unknown or doesn't apply. */
+const NO_VALUE = '–'
+
+/** Opens the dialog of a node, given its signer address or the peer id of a bootstrap node. */
+type OpenNode = (key: string) => void
+
+/** Draws the network page's table of all nodes, with the bootstrap nodes at the end. */
+export function drawNodeTable(state: PageState, network: Network, openNode: OpenNode): HTMLElement {
+  const snapshots = [...state.nodes.values()].toSorted((a, b) => (a.node.signer < b.node.signer ? -1 : 1))
+  const rows = [
+    ...snapshots.map((snapshot) => toNodeRow(snapshot, state, openNode)),
+    ...Array.from(state.bootstraps.values(), (bootstrap) => toBootstrapRow(bootstrap, network, openNode)),
+  ]
+  // The classes `from-tablet` and `from-laptop` hide a column on narrower screens. A node's dialog shows all values.
+  const columns = {
+    Node: 'who',
+    Role: '',
+    Status: 'state',
+    Connection: 'from-tablet',
+    'Last seen': 'from-tablet',
+    Clock: 'number from-tablet',
+    Peers: 'number',
+    'Unwritten rows': 'number from-laptop',
+    'Messages received': 'number from-laptop',
+    [`Latest price (${formatTimeZone(state.nowMs)})`]: 'number from-laptop',
+    Uptime: 'number from-tablet',
+  }
+  return createTable('nodes', columns, rows)
+}
+
+function toNodeRow(snapshot: NodeSnapshot, state: PageState, openNode: OpenNode): TableRow {
+  const { node } = snapshot
+  const name = createSignerCell(node.signer, state.network?.names)
+  const role = node.listed ? 'signer' : 'observer'
+  const condition = getNodeCondition(node)
+  const isOnlineButNotSigning = condition === 'here' && isNotSigning(state, node.signer)
+  const isConnected = condition !== 'unconnected' && condition !== 'gone'
+
+  const cells = [
+    name,
+    node.signer === state.network?.self ? 'this node' : role,
+    isOnlineButNotSigning ? NOT_SIGNING_LABEL : CONDITION_LABELS[condition],
+    isConnected && node.connection,
+    ...formatNodeCells(snapshot, state),
+  ]
+  const detailedStatus = isOnlineButNotSigning ? NOT_SIGNING_LABEL : describeCondition(node)
+  return {
+    key: node.signer,
+    cells,
+    button: { label: `${name.textContent}, ${detailedStatus}. Show details`, open: () => openNode(node.signer) },
+    state: isOnlineButNotSigning ? 'behind' : condition,
+  }
+}
+
+/** Formats a node's measurements, which fill the columns from "Last seen" to "Uptime". */
+export function formatNodeCells(
+  { node, receivedAtMs }: NodeSnapshot,
+  { network, nowMs }: PageState,
+): readonly string[] {
+  const { clockOffsetMs, lastCommittedTime, uptimeMs, received } = node
+  const elapsedMs = nowMs - receivedAtMs
+  const messageCount = received?.reduce((sum, { statements, signatures }) => sum + statements + signatures, 0)
+  return [
+    node.signer === network?.self ? NO_VALUE : formatAge(node.heardAgoMs + elapsedMs),
+    clockOffsetMs === null ? NO_VALUE : formatClockOffset(clockOffsetMs),
+    String(node.peers?.length ?? NO_VALUE),
+    String(node.outbox ?? NO_VALUE),
+    messageCount?.toLocaleString('en') ?? NO_VALUE,
+    lastCommittedTime === null ? NO_VALUE : formatTableTime(Date.parse(lastCommittedTime), nowMs),
+    uptimeMs === null ? NO_VALUE : formatDuration(uptimeMs + elapsedMs),
+  ]
+}
+
+function toBootstrapRow({ peer, isConnected }: BootstrapNode, { links }: Network, openNode: OpenNode): TableRow {
+  const { peerId } = peer
+  const name = shortenPeerId(peerId)
+  const status = isConnected ? 'online' : 'offline'
+  // Bootstrap nodes send no status messages, so the number of peers is the only known measurement.
+  const peerCount = String(listConnectedPeers(peerId, links).length)
+  const measurements = [NO_VALUE, NO_VALUE, peerCount, NO_VALUE, NO_VALUE, NO_VALUE, NO_VALUE]
+  return {
+    key: peerId,
+    cells: [name, 'bootstrap', status, '', ...measurements],
+    button: { label: `Bootstrap node ${name}, ${status}. Show details`, open: () => openNode(peerId) },
+  }
+}

@@ -1,0 +1,34 @@
+import { fetchJson } from '../state/api-client.ts'
+import type { Explanation } from '../state/api-types.ts'
+import { type Content, el } from '../ui/dom.ts'
+import { createList, createParagraph } from '../ui/elements.ts'
+import { localizeMessage } from '../ui/format.ts'
+
+/**
+ * Loads the node's explanation of what happened to a round or a statement, and returns it as dialog content.
+ *
+ * @param path - `/v1/rounds/{round}/why` or `/v1/statements/{id}/why`
+ */
+export async function loadExplanation(path: string): Promise<Content> {
+  const explanation = await fetchJson<Explanation>(path)
+  const { sentences, failures = [], wouldPass = null } = explanation
+  const missingSignatures = describeMissingSignatures(explanation)
+  return [
+    failures.map(({ pair, reason }) => createParagraph(localizeMessage(`${pair}: ${reason}.`), 'verification')),
+    el('h3', {}, 'Details from this node'),
+    createList(sentences.map((message) => localizeMessage(message))),
+    missingSignatures.length > 0 && [el('h3', {}, 'Missing signatures'), createList(missingSignatures)],
+    wouldPass !== null && [el('h3', {}, 'Needed for a quorum'), createParagraph(localizeMessage(wouldPass))],
+  ]
+}
+
+/** Returns one message per missing signer, since a signer usually misses all statements of a round for the same reason. */
+function describeMissingSignatures(explanation: Explanation): readonly string[] {
+  const messageBySigner = new Map<string, string>()
+  for (const { missing = [], leftOut } of [explanation, ...(explanation.statements ?? [])]) {
+    // Nobody is expected to sign a statement that was left out.
+    if (leftOut) continue
+    for (const { signer, sentence } of missing) messageBySigner.set(signer, localizeMessage(sentence))
+  }
+  return [...messageBySigner.values()]
+}

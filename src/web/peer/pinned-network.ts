@@ -1,0 +1,72 @@
+/** Decides which network the browser peer trusts, and remembers that decision across visits. */
+
+import { isErr } from '../../lib/result.ts'
+import type { Hex } from '../../protocol/hex.ts'
+import { getVersionId } from '../../protocol/members/network-version.ts'
+import { fetchJson } from '../dashboard/state/api-client.ts'
+import type { Network } from '../dashboard/state/api-types.ts'
+import { parseLinkFingerprint } from '../dashboard/state/page-link.ts'
+import type { PeerDatabase } from './database.ts'
+import { type PinnedNetwork, TrustedNetwork } from './trusted-network.ts'
+
+/** The name under which the pinned network is stored in the database. */
+const STORAGE_KEY = 'trust'
+
+/**
+ * Returns the network to trust. The fingerprint in the page's URL comes first, then the network from an earlier visit, and
+ * finally whatever the page's node reports.
+ *
+ * @throws {Error} if the fingerprint in the URL is malformed, or if the node's network doesn't match it
+ */
+export async function resolvePinnedNetwork(database: PeerDatabase): Promise<PinnedNetwork> {
+  const linkFingerprint = readLinkFingerprint()
+  const stored = await database.getValue<PinnedNetwork>(STORAGE_KEY)
+
+  if (stored !== undefined) {
+    if (linkFingerprint === null) return stored
+    const versionIds: readonly Hex[] = stored.versions.map(({ version }) => getVersionId(version))
+    const isSameNetwork = linkFingerprint === stored.pin || versionIds.includes(linkFingerprint)
+    if (isSameNetwork) {
+      // Prefer the newer fingerprint, because it settles any conflict between earlier versions.
+      const isLinkNewer = versionIds.indexOf(linkFingerprint) > versionIds.indexOf(stored.pin)
+      if (stored.from === 'link' && !isLinkNewer) return stored
+
+      const pin = isLinkNewer ? linkFingerprint : stored.pin
+      const confirmed: PinnedNetwork = { ...stored, pin, from: 'link', sinceMs: Date.now() }
+      await savePinnedNetwork(database, confirmed)
+      return confirmed
+    }
+  }
+
+  // This network is new. Store only the versions that follow from its fingerprint, and drop the prices of any other network.
+  const fetched = await fetchPinnedNetwork(linkFingerprint)
+  const { versions } = new TrustedNetwork(fetched)
+  await database.clear()
+  await savePinnedNetwork(database, { ...fetched, versions })
+  return fetched
+}
+
+function readLinkFingerprint(): Hex | null {
+  // `location.hash` can't distinguish a link without a fingerprint from a link that was cut off after its #.
+  const [, text = null] = location.href.split('#', 2)
+  const fingerprint = parseLinkFingerprint(text)
+  if (isErr(fingerprint)) throw new Error(fingerprint.error)
+  return fingerprint
+}
+
+export function savePinnedNetwork(database: PeerDatabase, network: PinnedNetwork): Promise<void> {
+  return database.setValue(STORAGE_KEY, network)
+}
+
+/** Fetches the network's description from the page's node. Without a fingerprint from a link, it uses the node's fingerprint. */
+export async function fetchPinnedNetwork(linkFingerprint: Hex | null): Promise<PinnedNetwork> {
+  const [network, versions] = await Promise.all([
+    fetchJson<Network>('/v1/network'),
+    fetchJson<PinnedNetwork['versions']>('/v1/network/versions'),
+  ])
+  const pin = linkFingerprint ?? (network.pin as Hex | null | undefined)
+  if (pin === null || pin === undefined) {
+    throw new Error("This node does not know the network's signers. Open /peer on a signing node instead.")
+  }
+  return { pin, from: linkFingerprint === null ? 'node' : 'link', sinceMs: Date.now(), network, versions }
+}
