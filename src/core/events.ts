@@ -6,43 +6,36 @@ import type { Observation } from '../protocol/price.ts'
 import type { Attestation, Round, StatementId } from '../protocol/statement.ts'
 import type { SignedStatus } from '../protocol/status.ts'
 
-/**
- * What happens in a node. Views, metrics and reports subscribe to it; nothing that the node does depends on them.
- *
- * - `observed`: the price source gave a price of this round
- * - `engine`: the engine handled an event, and its effects are under way
- * - `not-proposed`: this node proposes no price of a pair in a round, at least for now
- * - `row`: the table has answered for a row of this node, perhaps while the node was stopping
- * - `late-signature`: a signature came after the set of its statement had closed; once for each statement and signer
- * - `status`: a valid status; `listed`: whether its signer is in the signer set
- * - `table`: see {@link TableEvent}
- */
+/** An event that a node emits. Views, metrics and logs subscribe to these events, and the core never depends on them. */
 export type NodeActivity =
+  /** The price source returned a price for the current round. */
   | { readonly kind: 'observed'; readonly observation: Observation }
+  /** The engine handled an event, and its effects have been started. */
   | { readonly kind: 'engine'; readonly event: EngineEvent; readonly effects: readonly EngineEffect[] }
+  /** This node could not propose a price for a pair. It may still succeed later in the round. */
   | { readonly kind: 'not-proposed'; readonly pair: string; readonly round: Round; readonly reason: string }
+  /** The database reported the outcome for a row that this node was waiting to write. This can happen during shutdown. */
   | { readonly kind: 'row'; readonly attestation: Attestation; readonly outcome: WriteOutcome }
+  /** A signature arrived after its statement had closed. Emitted once per statement and signer. */
   | { readonly kind: 'late-signature'; readonly id: StatementId; readonly signer: Address; readonly atMs: number }
+  /** A valid status arrived. `listed` is true if its signer is in the network's signer set. */
   | { readonly kind: 'status'; readonly signed: SignedStatus; readonly listed: boolean }
   | { readonly kind: 'table'; readonly event: TableEvent }
 
 export type NodeEvents = Emitter<NodeActivity>
 
-/** A row that is known to be in the table, or to have lost its slot there. */
+/** A statement that is known to be in the database, either as a committed row or as a disputed one. */
 export interface KnownRow {
   readonly id: StatementId
-  /** Undefined for a row of another node that this node has not received. */
+  /** Undefined if another node wrote the row and this node never received its statement. */
   readonly attestation: Attestation | undefined
 }
 
-/**
- * What a node learns about its table, also about rows that others wrote:
- * - `server`: the table answered for the first time, or another server than before, so that it may have other rows
- * - `committed`: rows are in the table; each is reported once
- * - `disputed`: statements whose slots other rows hold; each is reported once
- * - `unanswered`: a write got no answer, so that its rows may be in the table or not
- */
+/** What a node learns about its database table, including rows that other nodes wrote. */
 export type TableEvent =
+  /** The database responded for the first time, or may have different rows than before, for example after a failover. */
   | { readonly kind: 'server' }
+  /** These statements are in the table (`committed`), or lost their slot to another (`disputed`). Each is reported once. */
   | { readonly kind: 'committed' | 'disputed'; readonly rows: readonly KnownRow[] }
+  /** A write got no response, so its rows may or may not be in the table. */
   | { readonly kind: 'unanswered'; readonly rows: readonly PriceRow[] }

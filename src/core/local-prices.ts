@@ -8,83 +8,100 @@ import { PriceQueue, type PriceQueueComponents } from './price-queue.ts'
 import { type PairsByRound, getBaseCurrency } from './price-source.ts'
 import { RecheckScheduler } from './recheck-scheduler.ts'
 
-/** Statements of other nodes cause requests, but no more often than this. */
-const SPACING_MS = 2_000
-/** Allows several attempts in the minute in which an answer is of use. */
-const RETRY = { firstMs: 2_000, capMs: 15_000 }
+/** Other nodes' statements can trigger requests to the price source, but no more often than this. */
+const REQUEST_SPACING_MS = 2_000
+/** This allows for several attempts during the minute in which a statement can be co-signed. */
+const RETRY_BACKOFF = { firstMs: 2_000, capMs: 15_000 }
+/** Statements can belong to the previous, current or next round, so they are at most this many rounds apart. */
+const MAX_ROUND_DISTANCE = 2
 
-/** Statements can be of the rounds before and after the current one. */
-const OPEN_ROUNDS = 2
+const STOPPING = { reason: 'this node is stopping' } as const
 
-/** The prices that this node observes: those of its own rounds, and those that it compares with prices of others. */
+/**
+ * Provides the prices that this node observes itself. Its own proposals and its checks of other signers' proposals go through
+ * the same {@link PriceQueue}s, so they share requests, results and rate limits.
+ */
 export class LocalPrices implements LocalObservations {
   readonly #components: PriceQueueComponents
   readonly #constants: PairsByRound
   readonly #queues = new Map<string, PriceQueue>()
-  readonly #secondLooks: RecheckScheduler
+  readonly #rechecks: RecheckScheduler
   #isStopping = false
 
   constructor(components: PriceQueueComponents, constants: PairsByRound) {
     this.#components = components
     this.#constants = constants
-    this.#secondLooks = new RecheckScheduler(components.clock)
+    this.#rechecks = new RecheckScheduler(components.clock)
   }
 
   /**
-   * The queue for the source of a round: another source need not be spared for what the one before was asked. Where each round
-   * has one price, it has its own queue, since prices of other rounds say nothing about it.
+   * Returns the queue for a base currency in a round. Each source has separate queues, because one source's rate limits don't
+   * apply to another. A source with one price per round also has a separate queue for each round.
    */
   getQueue(base: string, round: Round): PriceQueue {
-    for (const [key, old] of this.#queues) if ((old.round ?? round) < round - OPEN_ROUNDS) this.#queues.delete(key)
+    for (const [key, queue] of this.#queues) {
+      const isExpired = queue.round !== undefined && queue.round < round - MAX_ROUND_DISTANCE
+      if (isExpired) this.#queues.delete(key)
+    }
+
     const { source } = this.#constants.at(round)
-    const own = source === UNISWAP.source ? round : undefined
-    return getOrInsert(this.#queues, `${source} ${base} ${own}`, () => new PriceQueue(this.#components, own))
+    const fixedRound = source === UNISWAP.source ? round : undefined
+    const key = `${source} ${base} ${fixedRound}`
+    return getOrInsert(this.#queues, key, () => new PriceQueue(this.#components, fixedRound))
   }
 
   async getNearest(
     pair: string,
-    { untilMs, ...at }: ObservationPeriod & { readonly untilMs: number },
+    { untilMs, ...period }: ObservationPeriod & { readonly untilMs: number },
   ): Promise<Observation | { readonly reason: string }> {
-    if (this.#isStopping) return { reason: 'this node is stopping' }
-    const round = getRoundAt(at.observedAtMs, this.#constants.intervalMs)
+    if (this.#isStopping) return STOPPING
+    const round = getRoundAt(period.observedAtMs, this.#constants.intervalMs)
     const { pairs } = this.#constants.at(round)
-    if (!pairs.includes(pair)) return { reason: `${pair} is not among the pairs of this network` }
-    const queue = this.getQueue(getBaseCurrency(pair), round)
-    const kept = queue.findNearest(pair, at)
-    if (kept !== undefined) return kept
+    if (!pairs.includes(pair)) return { reason: `${pair} is not one of this network's pairs` }
+
+    const base = getBaseCurrency(pair)
+    const queue = this.getQueue(base, round)
+    const stored = queue.findNearest(pair, period)
+    if (stored !== undefined) return stored
 
     const { clock } = this.#components
     const leftMs = untilMs - clock.now().wallMs
-    if (leftMs <= 0) return { reason: `there was no time left to ask for ${pair}` }
-    // Statements of the other pairs usually follow.
-    const ofBase = pairs.filter((each) => getBaseCurrency(each) === getBaseCurrency(pair))
+    if (leftMs <= 0) return { reason: `there was no time left to fetch a price for ${pair}` }
+
+    // Request all pairs with the same base currency, because their statements usually follow.
+    const relatedPairs = pairs.filter((other) => getBaseCurrency(other) === base)
     return withTimeout({ clock, ms: leftMs }, async (signal) => {
-      for await (const _ of queue.poll({ pairs: () => ofBase, retry: RETRY, spacingMs: SPACING_MS, signal })) {
-        const observation = queue.findNearest(pair, at)
+      const options = { pairs: () => relatedPairs, retry: RETRY_BACKOFF, spacingMs: REQUEST_SPACING_MS, signal }
+      for await (const _ of queue.poll(options)) {
+        const observation = queue.findNearest(pair, period)
         if (observation !== undefined) return observation
       }
-      if (this.#isStopping) return { reason: 'this node is stopping' }
-      return { reason: queue.getFailureReason(pair) ?? `no answer for ${pair} in time` }
+
+      if (this.#isStopping) return STOPPING
+      return { reason: queue.getFailureReason(pair) ?? `timed out waiting for a price for ${pair}` }
     })
   }
 
-  async recheck(pair: string, look: RecheckRequest): Promise<Observation | undefined> {
-    const round = getRoundAt(look.observedAtMs, this.#constants.intervalMs)
+  async recheck(pair: string, request: RecheckRequest): Promise<Observation | undefined> {
+    const round = getRoundAt(request.observedAtMs, this.#constants.intervalMs)
     const queue = this.getQueue(getBaseCurrency(pair), round)
-    const kept = queue.findNearest(pair, look)
-    // A source with one price per round would return the same price again.
-    if (kept !== undefined || queue.round !== undefined || look.signal.aborted || this.#isStopping) return kept
+    const stored = queue.findNearest(pair, request)
+    if (stored !== undefined) return stored
+
+    // A source with one price per round would only return the same price again.
+    const hasFixedPrice = queue.round !== undefined
+    if (hasFixedPrice || request.signal.aborted || this.#isStopping) return undefined
 
     const { source } = this.#constants.at(round)
-    const release = this.#secondLooks.request(`${source} ${pair}`, (signal) => queue.requestOnce(pair, signal))
+    const release = this.#rechecks.request(`${source} ${pair}`, (signal) => queue.requestOnce(pair, signal))
     try {
-      return await queue.waitForMatch(pair, look)
+      return await queue.waitForMatch(pair, request)
     } finally {
       release()
     }
   }
 
-  /** Answers all that wait, and ends the requests. */
+  /** Resolves all waiting callers, and aborts all requests. */
   async stop(): Promise<void> {
     this.#isStopping = true
     await Promise.all([...this.#queues.values()].map((queue) => queue.stop()))

@@ -3,9 +3,12 @@ import type { Components } from '../lib/components.ts'
 import type { Observation } from '../protocol/price.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { ObservationPeriod, RecheckRequest } from './consensus/price-check.ts'
-import { type PriceSource, type SourceResponse, fetchPrices } from './price-source.ts'
+import { type PairFailure, type PriceSource, type SourceResponse, fetchPrices } from './price-source.ts'
 
-/** Longer than co-signing looks back: 60 s, up to 60 s later, by clocks that differ by some seconds. */
+/**
+ * A statement can be 60 s old when it is checked, and is compared with observations from up to 60 s before it. The third
+ * minute is a margin for clock skew.
+ */
 const OBSERVATION_RETENTION_MS = 3 * 60_000
 const MAX_OBSERVATIONS_PER_PAIR = 128
 
@@ -13,46 +16,47 @@ export interface PriceQueueComponents extends Pick<Components, 'clock' | 'random
   readonly priceSource: PriceSource
 }
 
-/** What somebody asks for, and how often. */
 interface PollOptions {
-  /** The pairs to ask for, read before each request; none when there is no need any more. */
+  /** Returns the pairs that are still needed, and is called before each request. An empty list ends the polling. */
   readonly pairs: () => readonly string[]
-  /** The wait after a failed attempt. */
+  /** The backoff between this caller's attempts. */
   readonly retry: BackoffOptions
-  /** The least time since the last request, whoever needed that, milliseconds. */
+  /** The minimum time since the queue's previous request, whichever caller that was for. */
   readonly spacingMs: number
   readonly signal: AbortSignal
 }
 
+/** A caller that is waiting for the next response. */
 interface Waiter extends Pick<PollOptions, 'pairs' | 'spacingMs'> {
-  /** On the monotonic clock. */
-  readonly dueMs: number
-  /** Without an answer when there will be none. */
-  readonly resolve: (answer?: SourceResponse) => void
+  /** The earliest time at which this caller wants a request to be sent, on the monotonic clock. */
+  readonly dueAtMs: number
+  /** Called without a response if the wait is canceled. */
+  readonly resolve: (response?: SourceResponse) => void
 }
 
 /**
- * Requests for the prices of one base currency from one source.
+ * Fetches and caches the prices of one base currency from one source.
  *
- * There is one request at a time, and its answer is for all who wait then. No request is sent before the time until which
- * the source asked to wait. Prices of the last three minutes are kept.
+ * At most one request is in flight, and its response goes to all callers that are waiting when it arrives. If the source asks
+ * clients to back off, no request is sent before that time has passed.
  */
 export class PriceQueue {
-  /** The round of all its prices; undefined if they are those of the moment. */
+  /** Set if the source has one price per round, in which case this queue only serves that round. */
   readonly round: Round | undefined
   readonly #components: PriceQueueComponents
   readonly #observations = new Map<string, readonly Observation[]>()
   readonly #waiters = new Set<Waiter>()
   /** Called after each response, and when the queue stops. */
   readonly #listeners = new Set<() => void>()
-  /** Those that were aborted may still be ending. */
-  readonly #requests = new Set<Promise<void>>()
-  #current: AbortController | undefined
+  /** The current request, plus any aborted requests that haven't settled yet. */
+  readonly #unsettledRequests = new Set<Promise<void>>()
+  #currentRequest: AbortController | undefined
   #cancelTimer: (() => void) | undefined
-  #faults: SourceResponse['failures'] = []
-  /** Both on the monotonic clock. */
-  #askedAtMs = Number.NEGATIVE_INFINITY
-  #notBeforeMs = Number.NEGATIVE_INFINITY
+  #lastFailures: readonly PairFailure[] = []
+  /** On the monotonic clock. */
+  #lastRequestAtMs = Number.NEGATIVE_INFINITY
+  /** The end of the backoff that the source asked for, on the monotonic clock. */
+  #blockedUntilMs = Number.NEGATIVE_INFINITY
   #isStopping = false
 
   constructor(components: PriceQueueComponents, round: Round | undefined) {
@@ -60,128 +64,146 @@ export class PriceQueue {
     this.#components = components
   }
 
-  /** The stored observation that is nearest to a time and fits. The period doesn't limit a source with one price per round. */
-  findNearest(pair: string, at: ObservationPeriod & Partial<Pick<RecheckRequest, 'fits'>>): Observation | undefined {
-    const distanceMs = ({ observedAtMs }: Observation): number => Math.abs(observedAtMs - at.observedAtMs)
-    const [nearest] = (this.#observations.get(pair) ?? [])
-      .filter((observation) => this.round !== undefined || distanceMs(observation) <= at.withinMs)
-      .filter((observation) => at.fits?.(observation) ?? true)
-      .toSorted((a, b) => distanceMs(a) - distanceMs(b))
-    return nearest
+  /**
+   * Finds the cached observation that is nearest to `observedAtMs`, among those that are in the period and fit. If the source
+   * has one price per round, the period is ignored.
+   */
+  findNearest(pair: string, query: ObservationPeriod & Partial<Pick<RecheckRequest, 'fits'>>): Observation | undefined {
+    const getDistanceMs = ({ observedAtMs }: Observation): number => Math.abs(observedAtMs - query.observedAtMs)
+    const candidates = (this.#observations.get(pair) ?? []).filter((observation) => {
+      const isInPeriod = this.round !== undefined || getDistanceMs(observation) <= query.withinMs
+      return isInPeriod && (query.fits?.(observation) ?? true)
+    })
+    return candidates.toSorted((a, b) => getDistanceMs(a) - getDistanceMs(b))[0]
   }
 
-  /** Waits until any request brings an observation that fits. The result is undefined after an abort or a stop. */
-  waitForMatch(pair: string, look: RecheckRequest): Promise<Observation | undefined> {
+  /** Waits until some request brings an observation that fits. Resolves with undefined after an abort or a stop. */
+  waitForMatch(pair: string, request: RecheckRequest): Promise<Observation | undefined> {
+    const { signal } = request
     return new Promise((resolve) => {
       const check = (): void => {
-        const observation = this.findNearest(pair, look)
-        if (observation === undefined && !look.signal.aborted && !this.#isStopping) return
+        const observation = this.findNearest(pair, request)
+        const isDone = observation !== undefined || signal.aborted || this.#isStopping
+        if (!isDone) return
         this.#listeners.delete(check)
-        look.signal.removeEventListener('abort', check)
+        signal.removeEventListener('abort', check)
         resolve(observation)
       }
       this.#listeners.add(check)
-      look.signal.addEventListener('abort', check)
+      signal.addEventListener('abort', check)
       check()
     })
   }
 
   /** Requests the price of a pair as soon as the source allows it, without retrying. */
   requestOnce(pair: string, signal: AbortSignal): void {
-    void this.#nextAnswer({ pairs: () => [pair], spacingMs: 0, signal }, 0)
+    void this.#waitForResponse({ pairs: () => [pair], spacingMs: 0, signal }, 0)
   }
 
-  /** Why the last request gave no price; undefined when it did, or while the next one is under way. */
+  /** Returns why the last request brought no price for a pair. The reason is cleared when the next request is sent. */
   getFailureReason(pair: string): string | undefined {
-    return this.#faults.find((fault) => fault.pair === pair)?.reason
+    return this.#lastFailures.find((failure) => failure.pair === pair)?.reason
   }
 
   /**
-   * Requests prices until there is no need any more, and yields every answer: it may have more pairs than needed, or fewer.
-   * `retryInMs` is the time until the next request if prices are still needed then.
+   * Keeps requesting prices while the caller needs any, and yields every response. Requests are shared, so a response may
+   * cover more or fewer pairs than the caller needs. `retryInMs` is the time until the next request, if there is one.
    */
-  async *poll(need: PollOptions): AsyncGenerator<SourceResponse & { readonly retryInMs: number }, void> {
+  async *poll(options: PollOptions): AsyncGenerator<SourceResponse & { readonly retryInMs: number }, void> {
     let delayMs = 0
     for (let failures = 0; ; failures++) {
-      const answer = await this.#nextAnswer(need, delayMs)
-      if (answer === undefined) return
-      delayMs = computeRetryDelayMs(this.#components.random, { ...need.retry, failures })
-      yield { ...answer, retryInMs: Math.max(delayMs, answer.retryAfterMs ?? 0) }
+      const response = await this.#waitForResponse(options, delayMs)
+      if (response === undefined) return
+      delayMs = computeRetryDelayMs(this.#components.random, { ...options.retry, failures })
+      yield { ...response, retryInMs: Math.max(delayMs, response.retryAfterMs ?? 0) }
     }
   }
 
-  /** Ends all waits, and resolves when no request is running any more. */
+  /** Cancels all waits, and resolves when every request has settled. */
   async stop(): Promise<void> {
     this.#isStopping = true
     for (const { resolve } of this.#waiters) resolve()
     for (const listener of this.#listeners) listener()
-    await Promise.all(this.#requests)
+    await Promise.all(this.#unsettledRequests)
   }
 
-  #nextAnswer(
+  #waitForResponse(
     { pairs, spacingMs, signal }: Omit<PollOptions, 'retry'>,
     delayMs: number,
   ): Promise<SourceResponse | undefined> {
     if (this.#isStopping || signal.aborted || pairs().length === 0) return Promise.resolve(undefined)
+
     return new Promise((resolvePromise) => {
-      const resolve: Waiter['resolve'] = (answer) => {
-        signal.removeEventListener('abort', leave)
+      const resolve: Waiter['resolve'] = (response) => {
+        signal.removeEventListener('abort', onAbort)
         this.#waiters.delete(waiter)
-        if (this.#waiters.size === 0) this.#abort()
-        resolvePromise(answer)
+        if (this.#waiters.size === 0) this.#resetRequest()
+        resolvePromise(response)
       }
-      const leave = (): void => resolve()
-      const waiter: Waiter = { pairs, spacingMs, dueMs: this.#components.clock.now().monoMs + delayMs, resolve }
-      signal.addEventListener('abort', leave)
+      const onAbort = (): void => resolve()
+      const waiter: Waiter = { pairs, spacingMs, dueAtMs: this.#components.clock.now().monoMs + delayMs, resolve }
+
+      signal.addEventListener('abort', onAbort)
       this.#waiters.add(waiter)
-      this.#schedule()
+      this.#scheduleRequest()
     })
   }
 
-  #abort(): void {
+  /** Cancels any scheduled or running request once nobody is waiting, which allows the next one to be scheduled. */
+  #resetRequest(): void {
     this.#cancelTimer?.()
-    this.#current?.abort()
-    this.#current = undefined
+    this.#currentRequest?.abort()
+    this.#currentRequest = undefined
   }
 
-  /** Sends the next request as soon as it is due for somebody. */
-  #schedule(): void {
-    if (this.#current !== undefined || this.#waiters.size === 0) return
+  /** Schedules the next request for the earliest time at which any waiter wants one and the source allows it. */
+  #scheduleRequest(): void {
+    if (this.#currentRequest !== undefined || this.#waiters.size === 0) return
     this.#cancelTimer?.()
+
+    let wantedAtMs = Number.POSITIVE_INFINITY
+    for (const { dueAtMs, spacingMs } of this.#waiters) {
+      wantedAtMs = Math.min(wantedAtMs, Math.max(dueAtMs, this.#lastRequestAtMs + spacingMs))
+    }
+
     const { clock } = this.#components
-    const due = Array.from(this.#waiters, ({ dueMs, spacingMs }) => Math.max(dueMs, this.#askedAtMs + spacingMs))
-    const delayMs = Math.max(this.#notBeforeMs, Math.min(...due)) - clock.now().monoMs
-    if (delayMs > 0) this.#cancelTimer = clock.after(delayMs, () => this.#send())
-    else this.#send()
+    const delayMs = Math.max(this.#blockedUntilMs, wantedAtMs) - clock.now().monoMs
+    if (delayMs > 0) this.#cancelTimer = clock.after(delayMs, () => this.#startRequest())
+    else this.#startRequest()
   }
 
-  #send(): void {
-    for (const { pairs, resolve } of this.#waiters) if (pairs().length === 0) resolve()
+  #startRequest(): void {
+    for (const waiter of this.#waiters) {
+      if (waiter.pairs().length === 0) waiter.resolve()
+    }
     if (this.#waiters.size === 0) return
+
     const pairs = new Set([...this.#waiters].flatMap((waiter) => waiter.pairs()))
-    this.#current = new AbortController()
-    const request = this.#request([...pairs], this.#current.signal).finally(() => this.#requests.delete(request))
-    this.#requests.add(request)
+    this.#currentRequest = new AbortController()
+    const request = this.#fetch([...pairs], this.#currentRequest.signal).finally(() => {
+      this.#unsettledRequests.delete(request)
+    })
+    this.#unsettledRequests.add(request)
   }
 
-  async #request(pairs: readonly string[], signal: AbortSignal): Promise<void> {
+  async #fetch(pairs: readonly string[], signal: AbortSignal): Promise<void> {
     const { clock } = this.#components
-    this.#faults = []
-    this.#askedAtMs = clock.now().monoMs
-    const answer = await fetchPrices(this.#components, pairs, signal, this.round)
+    this.#lastFailures = []
+    this.#lastRequestAtMs = clock.now().monoMs
+    const response = await fetchPrices(this.#components, pairs, signal, this.round)
     if (signal.aborted) return
-    this.#notBeforeMs = clock.now().monoMs + (answer.retryAfterMs ?? 0)
-    this.#faults = answer.failures
-    for (const observation of answer.observations) this.#keep(observation)
-    for (const { resolve } of this.#waiters) resolve(answer)
+
+    this.#blockedUntilMs = clock.now().monoMs + (response.retryAfterMs ?? 0)
+    this.#lastFailures = response.failures
+    for (const observation of response.observations) this.#cache(observation)
+    for (const { resolve } of this.#waiters) resolve(response)
     for (const listener of this.#listeners) listener()
   }
 
-  #keep(observation: Observation): void {
+  #cache(observation: Observation): void {
     const oldestMs = this.#components.clock.now().wallMs - OBSERVATION_RETENTION_MS
-    const recent = [...(this.#observations.get(observation.pair) ?? []), observation].filter(
-      ({ observedAtMs }) => observedAtMs >= oldestMs,
-    )
+    const all = [...(this.#observations.get(observation.pair) ?? []), observation]
+    const recent = all.filter(({ observedAtMs }) => observedAtMs >= oldestMs)
     this.#observations.set(observation.pair, recent.slice(-MAX_OBSERVATIONS_PER_PAIR))
   }
 }

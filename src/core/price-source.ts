@@ -4,23 +4,30 @@ import type { NetworkConstants } from '../protocol/network.ts'
 import type { Observation } from '../protocol/price.ts'
 import type { Round } from '../protocol/statement.ts'
 
-/** Where prices come from. One call is one attempt; the caller decides when to try again. */
+/** A provider of prices, such as an exchange. */
 export interface PriceSource {
   /**
-   * @param round - whose price is wanted, of a source that has one for each round. Others have that of now
-   * @returns an observation for every pair with a valid price, and a fault for every other
-   * @throws {SourceError} when there is no usable answer, and the reason of the signal when that aborts
+   * Makes a single attempt to fetch prices. The caller decides when to retry.
+   *
+   * @param round - the round whose price is wanted, if the source has one price per round. Other sources ignore it
+   * @returns an observation for every pair with a valid price, and a failure for every other pair
+   * @throws {SourceError} if there is no usable response, or the signal's reason when it aborts
    */
   fetch(pairs: readonly string[], signal: AbortSignal, round?: Round): Promise<SourceResponse>
 }
 
-/** The price of a pair, or why there is none. */
-export type PairResult = Observation | SourceResponse['failures'][number]
+/** Why a response has no price for a pair. */
+export interface PairFailure {
+  readonly pair: string
+  readonly reason: string
+}
+
+export type PairResult = Observation | PairFailure
 
 export interface SourceResponse {
   readonly observations: readonly Observation[]
-  readonly failures: readonly { readonly pair: string; readonly reason: string }[]
-  /** How long the server asks clients to wait, milliseconds. */
+  readonly failures: readonly PairFailure[]
+  /** How long the server asks clients to wait before their next request. */
   readonly retryAfterMs?: number | undefined
 }
 
@@ -34,10 +41,10 @@ export type SourceErrorCode =
   | 'unexpected-shape'
   | 'unknown-source'
 
-/** The source gave no usable answer. The message is for an operator. */
+/** The price source returned no usable response. The message is written for operators. */
 export class SourceError extends CodedError<SourceErrorCode> {
   override readonly name = 'SourceError'
-  /** How long the server asks clients to wait, milliseconds; undefined when it does not say. */
+  /** How long the server asks clients to wait before their next request, if it specified a time. */
   readonly retryAfterMs: number | undefined
 
   constructor(code: SourceErrorCode, message: string, options?: ErrorOptions & Pick<SourceResponse, 'retryAfterMs'>) {
@@ -46,22 +53,25 @@ export class SourceError extends CodedError<SourceErrorCode> {
   }
 }
 
-/** Which prices a network takes in a round, and where from. */
+/** The network settings that determine which prices are fetched in each round, and from where. */
 export interface PairsByRound {
   readonly intervalMs: number
   at(round: Round): Pick<NetworkConstants, 'pairs' | 'source'>
 }
 
-/** `ETH` of `ETH-USD`. */
+/** Returns the currency that a pair prices, for example `ETH` for `ETH-USD`. */
 export function getBaseCurrency(pair: string): string {
   return pair.slice(0, pair.indexOf('-'))
 }
 
-export function toSourceResponse(pairs: readonly PairResult[]): SourceResponse {
-  return { observations: pairs.filter((each) => 'price' in each), failures: pairs.filter((each) => 'reason' in each) }
+export function toSourceResponse(results: readonly PairResult[]): SourceResponse {
+  return {
+    observations: results.filter((result) => 'price' in result),
+    failures: results.filter((result) => 'reason' in result),
+  }
 }
 
-/** Asks the source for `pairs`. Never throws: an error is a fault of every pair. */
+/** Fetches prices without ever throwing. An error is reported as a failure of every requested pair. */
 export async function fetchPrices(
   { priceSource, logger }: { readonly priceSource: PriceSource; readonly logger: Logger },
   pairs: readonly string[],
@@ -72,12 +82,13 @@ export async function fetchPrices(
     return await priceSource.fetch(pairs, signal, round)
   } catch (error) {
     if (error instanceof SourceError) {
-      return {
-        ...toSourceResponse(pairs.map((pair) => ({ pair, reason: error.message }))),
-        retryAfterMs: error.retryAfterMs,
-      }
+      return { ...failAllPairs(pairs, error.message), retryAfterMs: error.retryAfterMs }
     }
-    if (!signal.aborted) logger.error('The price feed failed unexpectedly: please report this', { error })
-    return toSourceResponse(pairs.map((pair) => ({ pair, reason: 'The price feed failed unexpectedly' })))
+    if (!signal.aborted) logger.error('the price source failed unexpectedly; please report this', { error })
+    return failAllPairs(pairs, 'the price source failed unexpectedly')
   }
+}
+
+function failAllPairs(pairs: readonly string[], reason: string): SourceResponse {
+  return { observations: [], failures: pairs.map((pair) => ({ pair, reason })) }
 }

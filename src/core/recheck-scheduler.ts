@@ -2,11 +2,11 @@ import type { Clock } from '../lib/clock.ts'
 import { getOrInsert } from '../lib/memoize.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
 
-/** The time before the first second look at a pair, and between further ones. Sources cache their prices for seconds. */
+/** The time before the first recheck of a pair, and between further ones. Sources cache their prices for a few seconds. */
 export const PAIR_INTERVAL_MS = 5_000
 /**
- * The least time between two second looks, whatever their pairs. Most exchanges need one request per pair. This rate is
- * below Kraken's limit of one request per second, and leaves room for 64 regular requests in Gemini's 120 per minute.
+ * The minimum time between any two rechecks. Most exchanges need one request per pair. This rate is below Kraken's limit of
+ * one request per second, and leaves room for 64 regular requests in Gemini's 120 per minute.
  */
 export const REQUEST_SPACING_MS = 1_250
 
@@ -14,12 +14,16 @@ interface WantedPair {
   /** Requests the price of this pair once. */
   readonly fetch: (signal: AbortSignal) => void
   readonly cancellation: AbortController
-  holders: number
+  /** The number of callers that currently want this pair rechecked. */
+  callers: number
   /** On the monotonic clock. */
   dueAtMs: number
 }
 
-/** Schedules the extra requests that a node makes in a fast market, one pair at a time and in turn. */
+/**
+ * Paces rechecks, which are the extra requests that a node makes in a fast market when a proposal is too far from its local
+ * price. Pairs take turns, so that the requests stay within the exchanges' rate limits.
+ */
 export class RecheckScheduler {
   readonly #clock: Clock
   readonly #wanted = new Map<string, WantedPair>()
@@ -40,13 +44,14 @@ export class RecheckScheduler {
   request(key: string, fetch: WantedPair['fetch']): () => void {
     const wanted = getOrInsert(this.#wanted, key, () => {
       const dueAtMs = this.#clock.now().monoMs + PAIR_INTERVAL_MS
-      return { fetch, cancellation: new AbortController(), holders: 0, dueAtMs }
+      return { fetch, cancellation: new AbortController(), callers: 0, dueAtMs }
     })
-    wanted.holders += 1
+    wanted.callers += 1
     this.#schedule()
+
     return () => {
-      wanted.holders -= 1
-      if (wanted.holders > 0) return
+      wanted.callers -= 1
+      if (wanted.callers > 0) return
       this.#wanted.delete(key)
       wanted.cancellation.abort()
       this.#schedule()

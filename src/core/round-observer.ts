@@ -5,36 +5,44 @@ import { formatCount } from '../lib/text.ts'
 import type { Observation } from '../protocol/price.ts'
 import { type Round, getRoundAt } from '../protocol/statement.ts'
 import type { LocalPrices } from './local-prices.ts'
-import { type PairsByRound, getBaseCurrency } from './price-source.ts'
+import { type PairFailure, type PairsByRound, getBaseCurrency } from './price-source.ts'
 
 const FIRST_RETRY_MS = 1_000
 const MAX_RETRY_MS = 30_000
-/** Short rounds need several attempts too: no delay is longer than this part of a round. */
+/** The backoff is capped so that even a short round has room for this many retries. */
 const MIN_RETRIES_PER_ROUND = 4
-/** Timers do not notice when the wall clock jumps, so it is checked this often. */
+/** Timers don't notice when the wall clock jumps, so the clock is checked this often. */
 const CLOCK_CHECK_MS = 30_000
 
 interface RoundObserverComponents extends Pick<Components, 'clock' | 'logger' | 'counters'> {
   readonly prices: Pick<LocalPrices, 'getQueue'>
-  /** Called with each price to propose: once for each pair and round, and again when the clock was set. */
+  /** Called with each price to propose. That is once per pair and round, and once more after the clock has jumped. */
   readonly onObservation: (observation: Observation, round: Round) => void
-  /** Called for each pair that an attempt left without a price. */
-  readonly onFailure?: (failure: { readonly pair: string; readonly round: Round; readonly reason: string }) => void
+  /** Called for each pair that is still without a price after an attempt. */
+  readonly onFailure?: (failure: PairFailure & { readonly round: Round }) => void
+}
+
+interface FailedAttempt {
+  readonly failures: readonly PairFailure[]
+  readonly round: Round
+  readonly retryInMs: number
+  readonly logLevel: 'warn' | 'debug'
 }
 
 /**
- * Asks the feed at the start of the node and of each round, and hands on one observation for each pair.
+ * Fetches the prices that this node proposes: one for each pair, at startup and at the start of every round.
  *
- * Failed requests are repeated until the round ends, no sooner than the feed allows. The time of the answer decides the
- * round of a price: answers that come after the end of the round they were requested for are dropped. Rounds follow the
- * wall clock wherever it jumps. When it was set, the feed is asked again, since what was observed before may not have been
- * proposed.
+ * Failed requests are retried until the round ends, within the source's rate limits. A price belongs to the round in which its
+ * response arrived, so a response that arrives after the end of its round is dropped.
+ *
+ * Rounds follow the wall clock even if it jumps. After a jump, prices are fetched again, because those that were observed
+ * with the wrong time may not have been proposed.
  */
 export class RoundObserver {
   readonly #components: RoundObserverComponents
   readonly #constants: PairsByRound
-  /** Failed attempts in a row, by base currency. */
-  readonly #failures = new Map<string, number>()
+  /** Keyed by base currency. */
+  readonly #consecutiveFailures = new Map<string, number>()
   #stopping = new AbortController()
   #running: Promise<void> | undefined
 
@@ -49,105 +57,129 @@ export class RoundObserver {
     this.#running = this.#run(this.#stopping.signal)
   }
 
-  /** Resolves when no request is running any more. */
+  /** Resolves when all requests have ended. */
   async stop(): Promise<void> {
     this.#stopping.abort()
     await this.#running
     this.#running = undefined
   }
 
-  #currentRound(): Round {
+  #getCurrentRound(): Round {
     return getRoundAt(this.#components.clock.now().wallMs, this.#constants.intervalMs)
   }
 
-  async #run(stopping: AbortSignal): Promise<void> {
+  async #run(stopSignal: AbortSignal): Promise<void> {
     const { logger } = this.#components
-    const requests = new Set<Promise<void>>()
-    let previous: Round | undefined
-    while (!stopping.aborted) {
-      const round = this.#currentRound()
-      if (previous !== undefined && round < previous) {
-        const effect = 'rounds that had a price already get no second one'
-        const message = `The clock of this machine was set back, to round ${round}: ${effect}. Check its time synchronisation`
+    const tasks = new Set<Promise<void>>()
+    let previousRound: Round | undefined
+    while (!stopSignal.aborted) {
+      const round = this.#getCurrentRound()
+      if (previousRound !== undefined && round < previousRound) {
+        const message = `the clock of this machine was set back to round ${round}: rounds that already have a price get no second one. Check its time synchronization (NTP)`
         logger.warn(message, { round })
       }
-      previous = round
-      const over = new AbortController()
-      // One request can serve all pairs of a base currency.
-      for (const [base, pairs] of Map.groupBy(this.#constants.at(round).pairs, getBaseCurrency)) {
-        // Not awaited before the next round, which a feed that hangs must not delay.
-        const request = this.#observe(base, pairs, round, over.signal)
-          .catch((error: unknown) => logger.error(`Observing prices failed in round ${round}`, { error }))
-          .finally(() => requests.delete(request))
-        requests.add(request)
+      previousRound = round
+
+      // One request can serve all pairs with the same base currency.
+      const pairsByBase = Map.groupBy(this.#constants.at(round).pairs, getBaseCurrency)
+      const roundEnd = new AbortController()
+      for (const [base, pairs] of pairsByBase) {
+        // The task is not awaited here, because a source that hangs must not delay the next round.
+        const task = this.#observe(base, pairs, round, roundEnd.signal)
+          .catch((error: unknown) => logger.error(`failed to observe prices in round ${round}`, { error }))
+          .finally(() => tasks.delete(task))
+        tasks.add(task)
       }
-      await this.#roundOver(round, stopping)
-      over.abort()
+
+      await this.#waitForRoundEnd(round, stopSignal)
+      roundEnd.abort()
     }
-    await Promise.all(requests)
+    await Promise.all(tasks)
   }
 
-  /** Resolves when the round ends, or the clock was set so far that others judge a proposal differently. */
-  async #roundOver(round: Round, signal: AbortSignal): Promise<void> {
+  /** Resolves when the round ends, or when the clock jumps far enough to affect whether others would co-sign a proposal. */
+  async #waitForRoundEnd(round: Round, signal: AbortSignal): Promise<void> {
     const { clock } = this.#components
-    const wallMinusMonoMs = (): number => clock.now().wallMs - clock.now().monoMs
-    const startedMs = wallMinusMonoMs()
-    const isSet = (): boolean => Math.abs(wallMinusMonoMs() - startedMs) >= MAX_CO_SIGN_AHEAD_MS
-    while (!signal.aborted && this.#currentRound() === round && !isSet()) {
-      const delayMs = Math.min((round + 1) * this.#constants.intervalMs - clock.now().wallMs, CLOCK_CHECK_MS)
+    const getWallMinusMonoMs = (): number => clock.now().wallMs - clock.now().monoMs
+    const initialWallMinusMonoMs = getWallMinusMonoMs()
+    const hasClockJumped = (): boolean =>
+      Math.abs(getWallMinusMonoMs() - initialWallMinusMonoMs) >= MAX_CO_SIGN_AHEAD_MS
+
+    const roundEndMs = (round + 1) * this.#constants.intervalMs
+    while (!signal.aborted && this.#getCurrentRound() === round && !hasClockJumped()) {
+      const delayMs = Math.min(roundEndMs - clock.now().wallMs, CLOCK_CHECK_MS)
       await sleepUnlessAborted(clock, delayMs, signal)
     }
   }
 
-  /** Requests prices until every pair has one for this round, or the round is over. */
-  async #observe(base: string, pairs: readonly string[], round: Round, over: AbortSignal): Promise<void> {
-    const { counters, logger, prices, onObservation, onFailure } = this.#components
-    const missing = new Set(pairs)
+  /** Requests prices until every pair has one for this round, or the round ends. */
+  async #observe(base: string, pairs: readonly string[], round: Round, signal: AbortSignal): Promise<void> {
+    const missingPairs = new Set(pairs)
     const capMs = Math.min(MAX_RETRY_MS, this.#constants.intervalMs / MIN_RETRIES_PER_ROUND)
-    const answers = prices.getQueue(base, round).poll({
-      pairs: () => (this.#currentRound() === round ? [...missing] : []),
+    const responses = this.#components.prices.getQueue(base, round).poll({
+      pairs: () => (this.#getCurrentRound() === round ? [...missingPairs] : []),
       retry: { firstMs: FIRST_RETRY_MS, capMs },
       spacingMs: 0,
-      signal: over,
+      signal,
     })
-    let level: 'warn' | 'debug' = 'warn'
-    for await (const answer of answers) {
-      for (const observation of answer.observations) {
-        const { pair, observedAtMs } = observation
-        if (getRoundAt(observedAtMs, this.#constants.intervalMs) !== round) {
-          counters.add('gp_observations_late_total', { pair })
-        } else if (missing.delete(pair)) {
-          onObservation(observation, round)
-        }
-      }
-      if (this.#currentRound() !== round) break
-      if (missing.size === 0) this.#logRecovery(base, pairs)
-      // None of a pair that a request did not include, because it was sent before this round.
-      const faults = answer.failures.filter(({ pair }) => missing.has(pair))
-      if (faults.length === 0) continue
 
-      this.#failures.set(base, (this.#failures.get(base) ?? 0) + 1)
-      for (const { pair, reason } of faults) onFailure?.({ pair, round, reason })
-      const failed = faults.map(({ pair }) => pair)
-      const reasons = [...new Set(faults.map(({ reason }) => reason))].join('; ')
-      const retryInMs = Math.ceil(answer.retryInMs)
-      const again = `asking again in ${(retryInMs / 1000).toFixed(1)} s`
-      const message = `${reasons}. No price for ${failed.join(', ')} in round ${round} yet; ${again}`
-      logger[level](message, { pairs: failed, round, retryInMs })
-      level = 'debug'
+    // Only the first failure in a round is a warning.
+    let logLevel: FailedAttempt['logLevel'] = 'warn'
+    for await (const response of responses) {
+      this.#deliverObservations(response.observations, round, missingPairs)
+      if (this.#getCurrentRound() !== round) break
+      if (missingPairs.size === 0) this.#logRecovery(base, pairs)
+
+      // A pair can be missing without a failure, if the request was sent for another caller and didn't include it.
+      const failures = response.failures.filter(({ pair }) => missingPairs.has(pair))
+      if (failures.length === 0) continue
+      this.#reportFailedAttempt(base, { failures, round, retryInMs: Math.ceil(response.retryInMs), logLevel })
+      logLevel = 'debug'
     }
-    if (this.#stopping.signal.aborted || this.#currentRound() === round) return
-    for (const pair of missing) {
+
+    const hasRoundEnded = !this.#stopping.signal.aborted && this.#getCurrentRound() !== round
+    if (hasRoundEnded) this.#reportMissedPairs(missingPairs, round)
+  }
+
+  /** Passes on the first observation of each pair in this round, and removes that pair from `missingPairs`. */
+  #deliverObservations(observations: readonly Observation[], round: Round, missingPairs: Set<string>): void {
+    const { counters, onObservation } = this.#components
+    for (const observation of observations) {
+      const { pair, observedAtMs } = observation
+      if (getRoundAt(observedAtMs, this.#constants.intervalMs) !== round) {
+        counters.add('gp_observations_late_total', { pair })
+      } else if (missingPairs.has(pair)) {
+        missingPairs.delete(pair)
+        onObservation(observation, round)
+      }
+    }
+  }
+
+  #reportFailedAttempt(base: string, { failures, round, retryInMs, logLevel }: FailedAttempt): void {
+    const { logger, onFailure } = this.#components
+    this.#consecutiveFailures.set(base, (this.#consecutiveFailures.get(base) ?? 0) + 1)
+    for (const { pair, reason } of failures) onFailure?.({ pair, round, reason })
+
+    const pairs = failures.map(({ pair }) => pair)
+    const reasons = [...new Set(failures.map(({ reason }) => reason))].join('; ')
+    const retrySeconds = (retryInMs / 1000).toFixed(1)
+    const message = `${reasons}. No price for ${pairs.join(', ')} in round ${round} yet; retrying in ${retrySeconds} s`
+    logger[logLevel](message, { pairs, round, retryInMs })
+  }
+
+  #reportMissedPairs(pairs: ReadonlySet<string>, round: Round): void {
+    const { counters, logger } = this.#components
+    for (const pair of pairs) {
       counters.add('gp_rounds_missed_total', { pair })
-      logger.info(`Round ${round} ended without a price for ${pair}: this node proposed none`, { pair })
+      logger.info(`round ${round} ended without a price for ${pair}, so this node made no proposal`, { pair })
     }
   }
 
   #logRecovery(base: string, pairs: readonly string[]): void {
-    const failures = this.#failures.get(base)
+    const failures = this.#consecutiveFailures.get(base)
     if (failures === undefined) return
-    this.#failures.delete(base)
+    this.#consecutiveFailures.delete(base)
     const attempts = formatCount(failures, 'failed attempt')
-    this.#components.logger.info(`The price feed answers again for ${pairs.join(', ')}, after ${attempts}`)
+    this.#components.logger.info(`the price source has recovered for ${pairs.join(', ')}, after ${attempts}`)
   }
 }

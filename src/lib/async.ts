@@ -1,12 +1,12 @@
 import { type Clock, systemClock } from './clock.ts'
 
-/** setTimeout takes 31 bits of milliseconds. A longer timer ends at once. */
+/** The longest delay that `setTimeout` supports. A timer with a longer delay fires immediately. */
 export const MAX_TIMER_MS = 2 ** 31 - 1
 
 /**
- * Waits for `task`, which is not cancelled, until `signal` aborts.
+ * Waits for a task, but stops waiting when the signal aborts. The task itself is not canceled.
  *
- * @throws the signal's reason when it aborts first, or has aborted
+ * @throws the signal's reason if it aborts before the task settles, or is already aborted
  */
 export function raceSignal<T>(task: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
@@ -17,7 +17,7 @@ export function raceSignal<T>(task: Promise<T>, signal: AbortSignal): Promise<T>
   })
 }
 
-/** Waits for `task`, which is not cancelled, for `ms` milliseconds at most. */
+/** Waits up to `ms` milliseconds for a task. The task itself is not canceled on timeout. */
 export async function waitAtMost<T>(clock: Clock, ms: number, task: Promise<T> | T): Promise<T | 'timeout'> {
   const timeout = Promise.withResolvers<'timeout'>()
   const cancel = clock.after(ms, () => timeout.resolve('timeout'))
@@ -31,31 +31,32 @@ export async function waitAtMost<T>(clock: Clock, ms: number, task: Promise<T> |
 interface TimeoutOptions {
   readonly clock: Clock
   readonly ms: number
-  /** Ends the task earlier. */
+  /** Aborts the task before the timeout. */
   readonly signal?: AbortSignal | undefined
-  /** Makes the reason with which the task is aborted when the time is over. @default an AbortError */
+  /** Creates the abort reason for a timeout. The default is an `AbortError`. */
   readonly reason?: () => Error
 }
 
-/** Runs a task with a signal that aborts after `ms` milliseconds. */
-export async function withTimeout<T>(limit: TimeoutOptions, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  const { clock, ms, signal, reason } = limit
-  // Not `AbortSignal.any`: sockets go on listening to it after the task, and Node.js would keep it for ever.
-  const ended = new AbortController()
-  const end = (): void => ended.abort(signal?.reason)
-  if (signal?.aborted === true) end()
-  signal?.addEventListener('abort', end)
-  const cancel = clock.after(ms, () => ended.abort(reason?.()))
+/** Runs a task with a signal that aborts after `ms` milliseconds. It is up to the task to react to that signal. */
+export async function withTimeout<T>(options: TimeoutOptions, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const { clock, ms, signal, reason } = options
+  // `AbortSignal.any` would leak: sockets keep listening to the signal after the task ends, so Node.js would never free it.
+  const controller = new AbortController()
+  const forwardAbort = (): void => controller.abort(signal?.reason)
+  if (signal?.aborted === true) forwardAbort()
+  signal?.addEventListener('abort', forwardAbort)
+
+  const cancelTimer = clock.after(ms, () => controller.abort(reason?.()))
   try {
-    return await task(ended.signal)
+    return await task(controller.signal)
   } finally {
-    cancel()
-    signal?.removeEventListener('abort', end)
+    cancelTimer()
+    signal?.removeEventListener('abort', forwardAbort)
   }
 }
 
 /**
- * Repeats `attempt` while its result is false, until the time is over.
+ * Calls `attempt` repeatedly until it returns something other than false. Returns false if `ms` milliseconds pass first.
  *
  * @throws the signal's reason when it aborts first
  */
@@ -72,39 +73,38 @@ export async function poll<T>(
   }
 }
 
-/** Returns a function that runs tasks one after another, also after one has failed. */
+/** Returns a function that runs tasks one after another. A task that fails doesn't affect the following ones. */
 export function createSerialQueue(): <T>(task: () => Promise<T> | T) => Promise<T> {
-  let last: Promise<unknown> = Promise.resolve()
+  let previous: Promise<unknown> = Promise.resolve()
   return (task) => {
-    const result = last.then(task)
-    last = result.catch(() => undefined)
+    const result = previous.then(task)
+    previous = result.catch(() => undefined)
     return result
   }
 }
 
-/** How many tasks run at once. */
 const MAX_PARALLEL_CALLS = 8
 
 function* iterateEntries<T>(items: readonly T[]): Generator<readonly [number, T]> {
   yield* items.entries()
 }
 
-/** Maps items, some at once. After an error, no further call is made. */
-export async function mapInParallel<T, Result>(
+/** Maps items with limited concurrency, and preserves their order. After an error, no further calls are started. */
+export async function mapInParallel<T, Mapped>(
   items: readonly T[],
-  work: (item: T, index: number) => Promise<Result>,
-): Promise<Result[]> {
-  const results: Result[] = []
-  // When one call fails, the generator ends for the others, too.
-  const rest = iterateEntries(items)
-  const next = async (): Promise<void> => {
-    for (const [index, item] of rest) results[index] = await work(item, index)
+  mapItem: (item: T, index: number) => Promise<Mapped>,
+): Promise<Mapped[]> {
+  const results: Mapped[] = []
+  // The workers share a generator rather than an array iterator, because a loop that throws closes it for all of them.
+  const remaining = iterateEntries(items)
+  const runWorker = async (): Promise<void> => {
+    for (const [index, item] of remaining) results[index] = await mapItem(item, index)
   }
-  await Promise.all(Array.from({ length: MAX_PARALLEL_CALLS }, next))
+  await Promise.all(Array.from({ length: MAX_PARALLEL_CALLS }, runWorker))
   return results
 }
 
-/** However busy the event loop is, a task never blocks it for longer than this. */
+/** However busy the event loop is, a time slice never lasts longer than this. */
 const MAX_SLICE_MS = 1_000
 
 /**
@@ -112,29 +112,29 @@ const MAX_SLICE_MS = 1_000
  * took longer than a slice, the next slice lasts as long as they did, so the task gets about half of the time.
  *
  * @param nextTurn - resolves when the event loop has run other tasks
- * @param shortestSliceMs - how long the task runs before it yields to an idle event loop
+ * @param minSliceMs - how long the task runs before it yields to an idle event loop
  * @returns a function that yields when the time slice is over, and resolves immediately otherwise
  */
 export function createTimeSlice(
   clock: Pick<Clock, 'now'>,
   nextTurn: () => Promise<unknown>,
-  shortestSliceMs = 8,
+  minSliceMs = 8,
 ): () => Promise<void> {
-  let sliceEndMs = clock.now().monoMs + shortestSliceMs
+  let sliceEndMs = clock.now().monoMs + minSliceMs
   return async () => {
     const yieldedAtMs = clock.now().monoMs
     if (yieldedAtMs < sliceEndMs) return
     await nextTurn()
     const resumedAtMs = clock.now().monoMs
-    const sliceMs = Math.max(shortestSliceMs, Math.min(MAX_SLICE_MS, resumedAtMs - yieldedAtMs))
+    const sliceMs = Math.max(minSliceMs, Math.min(MAX_SLICE_MS, resumedAtMs - yieldedAtMs))
     sliceEndMs = resumedAtMs + sliceMs
   }
 }
 
-/** Browsers wait some milliseconds between two turns. */
+/** Browsers delay each timer by a few milliseconds, so shorter slices would waste much of the time. */
 const BROWSER_SLICE_MS = 50
 
-/** Keeps long calculations from blocking the page, and from letting connections be closed. */
+/** Creates a time slice that also works in browsers, where a long computation would freeze the page and drop connections. */
 export function createBrowserTimeSlice(): () => Promise<void> {
   return createTimeSlice(systemClock, () => systemClock.sleep(0), BROWSER_SLICE_MS)
 }

@@ -1,63 +1,69 @@
 import type { Clock, Random } from './clock.ts'
 
 export interface BackoffOptions {
-  /** Before the first retry, milliseconds. */
+  /** The delay before the first retry. */
   readonly firstMs: number
-  /** The maximum, milliseconds. */
+  /** The maximum delay. */
   readonly capMs: number
 }
 
+/** Even a first delay of 1 ms grows to twelve days with this many doublings, which exceeds any cap. */
+const MAX_DOUBLINGS = 30
+
 /**
- * The delay before the next attempt after `failures` consecutive failures, milliseconds. It doubles up to the maximum. The
- * result is a random part of it, from half to all, so that clients that failed together do not retry together.
+ * Computes an exponential backoff with jitter. The delay doubles with each consecutive failure, up to the cap. The result is
+ * a random value between half and all of that delay, so that clients that failed together don't retry together.
  */
 export function computeRetryDelayMs(
   random: Random,
   { firstMs, capMs, failures }: BackoffOptions & { readonly failures: number },
 ): number {
-  // 2 ** 30 milliseconds are twelve days, more than any maximum.
-  const fullMs = Math.min(capMs, firstMs * 2 ** Math.min(failures, 30))
-  return fullMs * (1 - random() / 2)
+  const fullDelayMs = Math.min(capMs, firstMs * 2 ** Math.min(failures, MAX_DOUBLINGS))
+  return fullDelayMs * (1 - random() / 2)
 }
 
-/** Waits, and returns whether `signal` was not aborted before the end. With a delay of 0 it does not wait. */
+/**
+ * Sleeps without throwing on abort. No timer is started if the delay is 0 or less.
+ *
+ * @returns false if the signal has aborted
+ */
 export async function sleepUnlessAborted(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<boolean> {
-  // It fails only when the signal aborts.
+  // `sleep` rejects only when the signal aborts.
   if (delayMs > 0 && !signal?.aborted) await clock.sleep(delayMs, signal).catch(() => undefined)
   return !signal?.aborted
 }
 
-/** When to repeat a task that may fail, with back-off. Times are milliseconds on the monotonic clock. */
+/** Tracks when a recurring task is due, with backoff after failures. All times are on the monotonic clock. */
 export class RetrySchedule {
-  readonly #random: Random
-  readonly #pace: BackoffOptions
-  #dueMs = Number.NEGATIVE_INFINITY
-  /** Consecutive ones. */
   consecutiveFailures = 0
+  /** The caller sets this while an attempt is in progress, during which no other attempt is due. */
   isRunning = false
+  readonly #random: Random
+  readonly #backoff: BackoffOptions
+  #dueAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(random: Random, pace: BackoffOptions) {
+  constructor(random: Random, backoff: BackoffOptions) {
     this.#random = random
-    this.#pace = pace
+    this.#backoff = backoff
   }
 
   isDue(nowMs: number): boolean {
-    return !this.isRunning && nowMs >= this.#dueMs
+    return !this.isRunning && nowMs >= this.#dueAtMs
   }
 
-  /** Each consecutive failure increases the delay before the next attempt. */
+  /** Schedules the next attempt. Each consecutive failure increases the delay. */
   recordFailure(nowMs: number): void {
-    this.#wait(nowMs)
+    this.#scheduleNext(nowMs)
     this.consecutiveFailures += 1
   }
 
-  /** The next attempt is due after the first delay. */
+  /** Resets the backoff, and schedules the next attempt with the shortest delay. */
   recordSuccess(nowMs: number): void {
     this.consecutiveFailures = 0
-    this.#wait(nowMs)
+    this.#scheduleNext(nowMs)
   }
 
-  #wait(nowMs: number): void {
-    this.#dueMs = nowMs + computeRetryDelayMs(this.#random, { ...this.#pace, failures: this.consecutiveFailures })
+  #scheduleNext(nowMs: number): void {
+    this.#dueAtMs = nowMs + computeRetryDelayMs(this.#random, { ...this.#backoff, failures: this.consecutiveFailures })
   }
 }

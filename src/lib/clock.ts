@@ -1,24 +1,24 @@
-/** The time on both clocks. */
+/** A point in time, read from both the wall clock and the monotonic clock. */
 export interface Instant {
-  /** Wall clock, milliseconds since the Unix epoch. It may jump; prices and messages contain this time. */
+  /** Milliseconds since the Unix epoch. Timestamps in prices and messages use this clock, which can jump. */
   readonly wallMs: number
-  /** Monotonic clock, milliseconds from an arbitrary start. It never jumps; durations are measured with it. */
+  /** Milliseconds since an arbitrary origin. Durations are measured with this clock, which never jumps. */
   readonly monoMs: number
 }
 
-/** A source of time, which is passed in, so that tests can control it. */
+/** A source of time and timers. Components receive it as an argument, so that tests and the simulator can control it. */
 export interface Clock {
   now(): Instant
-  /** Runs `task` once, `delayMs` from now on the monotonic clock. The returned function cancels it. */
+  /** Runs `task` once after `delayMs` on the monotonic clock. Returns a function that cancels it. */
   after(delayMs: number, task: () => void): () => void
-  /** Resolves `delayMs` from now; rejects with the signal's reason when it aborts first. */
+  /** Resolves after `delayMs`, or rejects with the signal's reason if the signal aborts first. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>
 }
 
-/** Random numbers in [0, 1), which are passed in like the time. */
+/** A source of random numbers in [0, 1). Like the clock, it is passed in so that tests can control it. */
 export type Random = () => number
 
-/** The clocks of this machine. */
+/** This machine's real clock. */
 export const systemClock: Clock = {
   now: () => ({ wallMs: Date.now(), monoMs: performance.now() }),
 

@@ -1,6 +1,6 @@
 /**
- * The one of `names` that `text` is probably a misspelling of. Case, underscores and hyphens do not count, and two
- * characters may be wrong, or one in four.
+ * Finds the name that `text` is most likely a misspelling of. Case, underscores and hyphens are ignored. Up to two characters
+ * may differ, or up to a quarter of a long name.
  */
 export function findClosestName(text: string, names: readonly string[]): string | undefined {
   const [best] = names
@@ -14,16 +14,18 @@ function normalizeName(name: string): string {
   return name.toLowerCase().replace(/[_-]/g, '')
 }
 
-/** Levenshtein distance. */
+/** Computes the Levenshtein distance, keeping only two rows of the table in memory. */
 function computeEditDistance(a: string, b: string): number {
-  let previous = Array.from({ length: b.length + 1 }, (_, column) => column)
+  let previousRow = Array.from({ length: b.length + 1 }, (_, column) => column)
   for (let row = 1; row <= a.length; row++) {
-    const current = [row]
+    const currentRow = [row]
     for (let column = 1; column <= b.length; column++) {
-      const replaced = (previous[column - 1] ?? 0) + (a[row - 1] === b[column - 1] ? 0 : 1)
-      current.push(Math.min(replaced, (previous[column] ?? 0) + 1, (current[column - 1] ?? 0) + 1))
+      const substitution = (previousRow[column - 1] ?? 0) + (a[row - 1] === b[column - 1] ? 0 : 1)
+      const deletion = (previousRow[column] ?? 0) + 1
+      const insertion = (currentRow[column - 1] ?? 0) + 1
+      currentRow.push(Math.min(substitution, deletion, insertion))
     }
-    previous = current
+    previousRow = currentRow
   }
-  return previous[b.length] ?? 0
+  return previousRow[b.length] ?? 0
 }

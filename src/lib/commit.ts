@@ -2,11 +2,11 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** Records the commit in a package, which has no git repository. Relative to the package directory. */
+/** The file that records the commit in a published package, which has no git repository. The path is relative to the package. */
 export const COMMIT_FILE = 'dist/commit.txt'
 
 /**
- * The abbreviated commit of a checkout or package, with `-dirty` appended if there were uncommitted changes.
+ * Returns the abbreviated commit hash of a checkout or package, with `-dirty` appended if there were uncommitted changes.
  *
  * @returns undefined if the commit is not known, for example in a source archive or without git
  */
@@ -17,6 +17,7 @@ export function readCommit(packageDirectory: string): string | undefined {
     const { status, stdout } = spawnSync('git', args, { cwd: packageDirectory, encoding: 'utf8' })
     return status === 0 ? stdout.trim() : undefined
   }
+
   const file = join(packageDirectory, COMMIT_FILE)
   if (!existsSync(file)) return undefined
   return readFileSync(file, 'utf8').trim() || undefined

@@ -2,7 +2,7 @@ import type { Clock, Random } from './clock.ts'
 import type { Logger } from './logger.ts'
 import type { Counters, Gauges, Histograms } from './measurements.ts'
 
-/** What nearly all parts of the program receive. Each names those that it uses. */
+/** The dependencies that are shared across the program. Each class or function declares those it needs with `Pick`. */
 export interface Components {
   readonly clock: Clock
   readonly random: Random
@@ -10,9 +10,11 @@ export interface Components {
   readonly gauges: Gauges
   readonly histograms: Histograms
   readonly logger: Logger
+  /** Whether the process is overloaded, in which case work that can wait should wait. If it is omitted, nothing waits. */
+  readonly isBusy?: (() => boolean) | undefined
 }
 
-/** The components for a part of the program: its lines in the log have this name. */
-export function withChildLogger<C extends Pick<Components, 'logger'>>(components: C, part: string): C {
-  return { ...components, logger: components.logger.child(part) }
+/** Returns a copy of the components with a child logger, which labels its lines with the given component name. */
+export function withChildLogger<C extends Pick<Components, 'logger'>>(components: C, name: string): C {
+  return { ...components, logger: components.logger.child(name) }
 }

@@ -1,130 +1,170 @@
+import { CodedError } from './errors.ts'
+
 /**
- * The parameters of a connection string, with the names of libpq (`host`, `dbname`, `sslmode`, …). Parameters of other
- * programs, such as `pgbouncer=true`, have no effect.
+ * The parameters of a Postgres connection string, under their libpq names (`host`, `dbname`, `sslmode` and so on). Parameters
+ * that are meant for other programs, such as `pgbouncer=true`, are kept but have no effect.
  *
  * @see https://www.postgresql.org/docs/18/libpq-connect.html#LIBPQ-PARAMKEYWORDS
  */
 export type ConnectionSettings = Readonly<Record<string, string>>
 
-/** The text is not a connection string. The message says what is expected, and does not contain the text. */
-export class ConnectionStringError extends Error {
+/**
+ * A connection string is invalid. The message is written to follow the word "expected". It never quotes the input, which may
+ * contain a password.
+ */
+export class ConnectionStringError extends CodedError<'invalid-connection-string'> {
   override readonly name = 'ConnectionStringError'
+
+  constructor(expected: string) {
+    super('invalid-connection-string', expected)
+  }
 }
 
-const URL_EXPECTED = 'a URL that begins with postgres:// or postgresql://'
-const IN_PASSWORD =
-  'in a password, / ? # and @ are written %2F %3F %23 and %40, or PGPASSWORD holds the password as it is'
+const EXPECTED_URL = 'a URL that begins with postgres:// or postgresql://'
+const PASSWORD_HINT =
+  'in a password, write / ? # and @ as %2F %3F %23 and %40, or put the unescaped password in PGPASSWORD'
 
-/** The valid values of some parameters. */
-const CHOICES: Readonly<Record<string, readonly string[]>> = {
-  sslmode: ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full', 'no-verify'],
+const SSL_MODES: readonly string[] = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full', 'no-verify']
+
+const ALLOWED_VALUES: Readonly<Record<string, readonly string[]>> = {
+  sslmode: SSL_MODES,
   sslnegotiation: ['postgres', 'direct'],
   channel_binding: ['disable', 'prefer', 'require'],
   target_session_attrs: ['any', 'read-write', 'read-only', 'primary', 'standby', 'prefer-standby'],
 }
 
+/** `prefix` is the scheme and any user info. `rest` is everything after the hosts. */
+const URL_PATTERN = /^(?<prefix>postgres(?:ql)?:\/\/(?:[^/?#]*@)?)(?<hosts>[^/?#]*)(?<rest>.*)$/is
+const HOST_PATTERN = /^(?:\[(?<ipv6>[^\]]*)\]|(?<name>[^:[\]]*))(?::(?<port>.*))?$/s
+
 /**
- * Reads a connection string as libpq does: `postgres://USER:PASSWORD@HOST:PORT/DATABASE?NAME=VALUE`, where there may be
- * several hosts, or none, or `host=HOST dbname=DATABASE`.
+ * Parses a connection string in either of libpq's formats: a URL with any number of hosts, such as
+ * `postgres://USER:PASSWORD@HOST:PORT/DATABASE?NAME=VALUE`, or keywords, such as `host=HOST dbname=DATABASE`.
  *
  * @throws {ConnectionStringError}
  */
 export function parseConnectionString(text: string): ConnectionSettings {
-  const settings = /^\s*\w+\s*=/.test(text) ? parseKeywords(text) : parseUrl(text)
-  const given = Object.entries(settings).filter(([, value]) => value !== '')
-  // Other programs write ssl_mode or sslRootCert. To ignore that would turn off what it asks for.
-  const named = given.map(([name, value]) => [
-    /^ssl/i.test(name) ? name.toLowerCase().replace(/[_-]/g, '') : name,
-    value,
-  ])
-  return assertValidSettings(Object.fromEntries(named) as ConnectionSettings)
+  const usesKeywords = /^\s*\w+\s*=/.test(text)
+  const settings = usesKeywords ? parseKeywords(text) : parseUrl(text)
+
+  const nonEmpty = Object.entries(settings).filter(([, value]) => value !== '')
+  const normalized = nonEmpty.map(([name, value]) => [normalizeName(name), value] as const)
+  return assertValidSettings(Object.fromEntries(normalized))
+}
+
+/** Other programs use spellings such as `ssl_mode` or `sslRootCert`. Ignoring those would silently turn off a protection. */
+function normalizeName(name: string): string {
+  return /^ssl/i.test(name) ? name.toLowerCase().replace(/[_-]/g, '') : name
 }
 
 /**
- * @returns the same settings
- * @throws {ConnectionStringError} when one has a value that it cannot have
+ * Checks the values of the settings, and returns the settings unchanged.
+ *
+ * @throws {ConnectionStringError}
  */
 export function assertValidSettings(settings: ConnectionSettings): ConnectionSettings {
-  for (const [name, choices] of Object.entries(CHOICES)) {
+  for (const [name, allowed] of Object.entries(ALLOWED_VALUES)) {
     const value = settings[name]
-    if (value !== undefined && !choices.includes(value)) throw expected(`${name} to be one of ${choices.join(', ')}`)
+    if (value !== undefined && !allowed.includes(value)) {
+      throw new ConnectionStringError(`${name} to be one of ${allowed.join(', ')}`)
+    }
   }
+
   const { host = '', port = '', sslmode, sslrootcert } = settings
   const ports = port.split(',')
-  if (!ports.every(isPort)) throw expected(`a port from 1 to 65535; ${IN_PASSWORD}`)
-  if (ports.length > 1 && ports.length !== host.split(',').length) throw expected('one port, or one for each host')
+  if (!ports.every(isPortOrEmpty)) throw new ConnectionStringError(`a port from 1 to 65535; ${PASSWORD_HINT}`)
+  if (ports.length > 1 && ports.length !== host.split(',').length) {
+    throw new ConnectionStringError('one port, or one for each host')
+  }
   if (sslrootcert === 'system' && sslmode !== undefined && sslmode !== 'verify-full') {
-    throw expected('sslmode=verify-full, or none, with sslrootcert=system')
+    throw new ConnectionStringError('sslmode to be verify-full or omitted when sslrootcert=system')
   }
   return settings
 }
 
-function isPort(text: string): boolean {
-  return text === '' || (/^\d{1,5}$/.test(text) && Number(text) >= 1 && Number(text) <= 65_535)
+function isPortOrEmpty(text: string): boolean {
+  if (text === '') return true
+  return /^\d{1,5}$/.test(text) && Number(text) >= 1 && Number(text) <= 65_535
 }
 
 function parseUrl(text: string): ConnectionSettings {
-  const [, start, hosts = '', rest] = /^(postgres(?:ql)?:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/is.exec(text) ?? []
-  if (start === undefined) throw expected(URL_EXPECTED)
-  if (start.endsWith('/') && hosts === '' && rest === '') throw expected(`${URL_EXPECTED}, and then a host`)
-  // Other URLs have one host.
-  const { username, password, pathname, searchParams, hash } = new URL(`${start}host${rest}`)
-  const { ssl = '', ...parameters } = Object.fromEntries(searchParams)
-  if (hash !== '' || pathname.includes('@') || Object.keys(parameters).some((name) => name.includes('@'))) {
-    throw expected(`${URL_EXPECTED}, without # or a second @; ${IN_PASSWORD}`)
+  const { prefix, hosts = '', rest } = URL_PATTERN.exec(text)?.groups ?? {}
+  if (prefix === undefined) throw new ConnectionStringError(EXPECTED_URL)
+  const isSchemeOnly = prefix.endsWith('/') && hosts === '' && rest === ''
+  if (isSchemeOnly) throw new ConnectionStringError(`${EXPECTED_URL}, followed by a host`)
+
+  // The standard URL parser supports only one host, so it gets a placeholder and the hosts are parsed separately.
+  const { username, password, pathname, searchParams, hash } = new URL(`${prefix}host${rest}`)
+  const { ssl, ...parameters } = Object.fromEntries(searchParams)
+
+  // These are the signs of an unescaped special character in the password.
+  const hasStrayAtSign = pathname.includes('@') || Object.keys(parameters).some((name) => name.includes('@'))
+  if (hash !== '' || hasStrayAtSign) {
+    throw new ConnectionStringError(`${EXPECTED_URL}, without # or a second @; ${PASSWORD_HINT}`)
   }
-  // From JDBC and other drivers.
-  const sslmode = ssl === 'true' || ssl === '1' ? 'require' : ssl
+
   return {
     ...parseHosts(hosts),
-    dbname: decode(pathname.slice(1)),
-    user: decode(username),
-    password: decode(password),
-    ...(CHOICES['sslmode']?.includes(sslmode) === true && { sslmode }),
+    dbname: percentDecode(pathname.slice(1)),
+    user: percentDecode(username),
+    password: percentDecode(password),
+    ...translateSslParameter(ssl),
     ...parameters,
   }
 }
 
-/** `HOST:PORT` or `[IPV6]:PORT`, or several of them. libpq has one parameter for all hosts, and one for all ports. */
-function parseHosts(text: string): ConnectionSettings {
-  const hosts = text.split(',').map((item) => {
-    const [, address, name = '', port = ''] = /^(?:\[([^\]]*)\]|([^:[\]]*))(?::(.*))?$/s.exec(item) ?? []
-    if (address === undefined && name === '' && item !== '' && port === '') {
-      throw expected(`${URL_EXPECTED}, and then HOST or HOST:PORT, an IPv6 address in brackets; ${IN_PASSWORD}`)
-    }
-    return { host: decode(address ?? name), port }
-  })
-  return {
-    host: hosts.map(({ host }) => host).join(','),
-    port: hosts.some(({ port }) => port !== '') ? hosts.map(({ port }) => port).join(',') : '',
-  }
+/** JDBC and some other drivers use the parameter `ssl` instead of `sslmode`. */
+function translateSslParameter(ssl = ''): ConnectionSettings {
+  if (ssl === 'true' || ssl === '1') return { sslmode: 'require' }
+  return SSL_MODES.includes(ssl) ? { sslmode: ssl } : {}
 }
 
-/** A % that is not followed by two digits stands for itself. */
-function decode(text: string): string {
+/** Parses a comma-separated list of hosts. libpq expects one parameter with all hosts, and another with all ports. */
+function parseHosts(text: string): ConnectionSettings {
+  const addresses = text.split(',').map(parseHost)
+  const hosts = addresses.map(({ host }) => host)
+  const ports = addresses.map(({ port }) => port)
+  const hasAnyPort = ports.some((port) => port !== '')
+  return { host: hosts.join(','), port: hasAnyPort ? ports.join(',') : '' }
+}
+
+/** Parses `HOST:PORT` or `[IPV6]:PORT`. Both the host and the port are optional. */
+function parseHost(text: string): { readonly host: string; readonly port: string } {
+  const { ipv6, name = '', port = '' } = HOST_PATTERN.exec(text)?.groups ?? {}
+  const hasNoParts = ipv6 === undefined && name === '' && port === ''
+  if (hasNoParts && text !== '') {
+    throw new ConnectionStringError(
+      `${EXPECTED_URL}, followed by HOST or HOST:PORT, with any IPv6 address in brackets; ${PASSWORD_HINT}`,
+    )
+  }
+  return { host: percentDecode(ipv6 ?? name), port }
+}
+
+/** Unlike `decodeURIComponent`, this treats a % that is not followed by two hex digits as a literal character. */
+function percentDecode(text: string): string {
   try {
     return decodeURIComponent(text.replace(/%(?![0-9a-f]{2})/gi, '%25'))
   } catch {
-    throw expected(`${URL_EXPECTED}, in which % and two digits stand for bytes of UTF-8; % itself is written %25`)
+    throw new ConnectionStringError(
+      `${EXPECTED_URL}, with percent-encoding that is valid UTF-8; write a literal % as %25`,
+    )
   }
 }
 
-/** `host=localhost dbname='a b'`; a backslash escapes the next character. */
+/** Parses the format `host=localhost dbname='a b'`, in which a backslash escapes the next character. */
 function parseKeywords(text: string): ConnectionSettings {
   const settings: Record<string, string> = {}
-  const item = /\s*(\w+)\s*=\s*(?:'((?:[^'\\]|\\.)*)'(?=\s|$)|((?:[^'\\\s]|\\.)(?:[^\\\s]|\\.)*)?)\s*/suy
-  while (item.lastIndex < text.length) {
-    const [, name, quoted, plain = ''] = item.exec(text) ?? []
+  // The pattern is sticky, so each match must start where the previous one ended.
+  const pattern =
+    /\s*(?<name>\w+)\s*=\s*(?:'(?<quoted>(?:[^'\\]|\\.)*)'(?=\s|$)|(?<bare>(?:[^'\\\s]|\\.)(?:[^\\\s]|\\.)*)?)\s*/suy
+  while (pattern.lastIndex < text.length) {
+    const { name, quoted, bare = '' } = pattern.exec(text)?.groups ?? {}
     if (name === undefined) {
-      throw expected(
-        "NAME=VALUE, as in host=localhost dbname=prices; a value with spaces stands in ' ', and \\' for a '",
+      throw new ConnectionStringError(
+        "NAME=VALUE pairs, such as host=localhost dbname=prices; put single quotes around a value with spaces, and write a single quote as \\'",
       )
     }
-    settings[name] = (quoted ?? plain).replace(/\\(.)/gsu, '$1')
+    settings[name] = (quoted ?? bare).replace(/\\(.)/gsu, '$1')
   }
   return settings
-}
-
-function expected(what: string): ConnectionStringError {
-  return new ConnectionStringError(what)
 }

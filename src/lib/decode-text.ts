@@ -1,26 +1,30 @@
-/** A hundred thousand signers take 5 MB. */
+import { CodedError } from './errors.ts'
+
+/** This is ample for configuration files: even a list of 100,000 signers takes only 5 MB. */
 const DEFAULT_MAX_SIZE_MB = 16
 
-/** A file does not contain text that can be used. The message has the file, its encoding and what to do. */
-export class TextFileError extends Error {
-  override readonly name = 'TextError'
-  readonly code = 'not-text'
-  /** The message without the name of the file. */
+type TextEncoding = 'utf-8' | 'utf-16le' | 'utf-16be'
+
+/** A file can't be read as text. The message includes the file name, the problem and the fix. */
+export class TextFileError extends CodedError<'not-text'> {
+  override readonly name = 'TextFileError'
+  /** The message without the file name. */
   readonly reason: string
-  /** The text with U+FFFD for bytes that are not UTF-8, if it can be decoded apart from them. */
+  /** If the only problem is invalid UTF-8, this is the text with U+FFFD in place of the invalid bytes. */
   readonly partialText: string | undefined
 
-  constructor(file: string, reason: string, partly?: string) {
-    super(`${file} cannot be used: ${reason}`)
+  constructor(file: string, reason: string, partialText?: string) {
+    super('not-text', `${file} cannot be used: ${reason}`)
     this.reason = reason
-    this.partialText = partly
+    this.partialText = partialText
   }
 }
 
 /**
- * Decodes UTF-8, or UTF-16 with a byte-order mark, as Notepad and PowerShell write it. The result has line feeds only, and
- * no byte-order marks.
+ * Decodes UTF-8, or UTF-16 with a byte-order mark as Notepad and PowerShell write it. Line endings are converted to `\n`, and
+ * byte-order marks are removed.
  *
+ * @param file - the file's name, for error messages
  * @throws {TextFileError}
  */
 export function decodeText(bytes: Uint8Array, file: string): string {
@@ -29,42 +33,53 @@ export function decodeText(bytes: Uint8Array, file: string): string {
   try {
     text = new TextDecoder(encoding, { fatal: true }).decode(bytes)
   } catch {
-    if (encoding !== 'utf-8') throw new TextFileError(file, `it is damaged ${encoding.toUpperCase()}`)
-    const isText = !bytes.includes(0)
-    throw new TextFileError(
-      file,
-      isText
-        ? 'it is in an older encoding, as Windows-1252, and not in UTF-8: save it as UTF-8'
-        : explainZeroBytes(bytes),
-      isText ? normalizeText(new TextDecoder().decode(bytes)) : undefined,
-    )
+    throw createDecodingError(bytes, encoding, file)
   }
+
   if (text.includes('\0')) throw new TextFileError(file, explainZeroBytes(bytes))
   return normalizeText(text)
 }
 
-export function detectEncoding([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+/** Detects UTF-16 by its byte-order mark, and assumes UTF-8 otherwise. */
+export function detectEncoding([first, second]: Uint8Array): TextEncoding {
   if (first === 0xff && second === 0xfe) return 'utf-16le'
-  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8'
+  if (first === 0xfe && second === 0xff) return 'utf-16be'
+  return 'utf-8'
 }
 
-/** In UTF-16, every second byte of English text is zero. */
+function createDecodingError(bytes: Uint8Array, encoding: TextEncoding, file: string): TextFileError {
+  if (encoding !== 'utf-8') return new TextFileError(file, `it contains invalid ${encoding.toUpperCase()}`)
+  if (bytes.includes(0)) return new TextFileError(file, explainZeroBytes(bytes))
+
+  const partialText = normalizeText(new TextDecoder().decode(bytes))
+  const reason = 'it is not valid UTF-8, and may use a legacy encoding such as Windows-1252: save it as UTF-8'
+  return new TextFileError(file, reason, partialText)
+}
+
+/** Guesses from the first bytes why a file contains NUL bytes. */
 function explainZeroBytes([first, second, third, fourth]: Uint8Array): string {
-  // How certificates and keys begin in DER.
-  if (first === 0x30 && second === 0x82) return 'it is binary, as PKCS#12 and DER are: convert it to PEM, with openssl'
-  const isUtf16 =
-    (first === 0) !== (second === 0) && (first === 0) === (third === 0) && (second === 0) === (fourth === 0)
-  return isUtf16
-    ? 'it is in UTF-16 without a byte-order mark: save it as UTF-8'
-    : 'it holds zero bytes, which no text does: name a text file in UTF-8'
+  // DER-encoded certificates and keys start with a SEQUENCE tag and a two-byte length.
+  const isDer = first === 0x30 && second === 0x82
+  if (isDer) return 'it is a binary file, such as PKCS#12 or DER: convert it to PEM with openssl'
+
+  // In UTF-16, every second byte of ASCII text is zero.
+  const hasZerosAtEvenIndexes = first === 0 && second !== 0 && third === 0 && fourth !== 0
+  const hasZerosAtOddIndexes = first !== 0 && second === 0 && third !== 0 && fourth === 0
+  if (hasZerosAtEvenIndexes || hasZerosAtOddIndexes) {
+    return 'it is in UTF-16 without a byte-order mark: save it as UTF-8'
+  }
+
+  return 'it contains NUL bytes, so it is not text: specify a UTF-8 text file'
 }
 
-/** Concatenated files have byte-order marks in the middle, too. */
+/** Byte-order marks are removed from the start of every line, because concatenated files have them in the middle. */
 function normalizeText(text: string): string {
   return text.replace(/\r\n?/g, '\n').replace(/^\uFEFF+/gm, '')
 }
 
-/** @throws {TextFileError} when a file of this size, in bytes, is not read */
-export function assertSizeWithinLimit(size: number, name: string, largestMb = DEFAULT_MAX_SIZE_MB): void {
-  if (size > largestMb * 2 ** 20) throw new TextFileError(name, `it is larger than ${largestMb} MB: name a text file`)
+/** @throws {TextFileError} if the file is too large to be read */
+export function assertSizeWithinLimit(sizeBytes: number, file: string, maxSizeMb = DEFAULT_MAX_SIZE_MB): void {
+  if (sizeBytes > maxSizeMb * 2 ** 20) {
+    throw new TextFileError(file, `it is larger than ${maxSizeMb} MB: specify a smaller text file`)
+  }
 }

@@ -1,6 +1,6 @@
 import type { Logger } from './logger.ts'
 
-/** Passes each event to all subscribers. An error in one is logged, and does not affect the others. */
+/** A typed event emitter. If a listener throws, the error is logged and the other listeners still receive the event. */
 export class Emitter<Event extends { readonly kind: string }> {
   readonly #logger: Logger
   readonly #listeners = new Set<(event: Event) => void>()
@@ -9,10 +9,12 @@ export class Emitter<Event extends { readonly kind: string }> {
     this.#logger = logger
   }
 
-  /** @returns ends the subscription */
+  /** @returns a function that ends the subscription */
   subscribe(listener: (event: Event) => void): () => void {
     this.#listeners.add(listener)
-    return () => void this.#listeners.delete(listener)
+    return () => {
+      this.#listeners.delete(listener)
+    }
   }
 
   emit(event: Event): void {
@@ -20,7 +22,7 @@ export class Emitter<Event extends { readonly kind: string }> {
       try {
         listener(event)
       } catch (error) {
-        this.#logger.error('an event was not handled: please report this', { kind: event.kind, error })
+        this.#logger.error('unexpected error in an event listener; please report this', { kind: event.kind, error })
       }
     }
   }

@@ -1,11 +1,11 @@
-/** The code of an error of the operating system, such as `ENOENT`; other errors as text. */
+/** Returns an error's `code`, such as `ENOENT`. Anything without a code is converted to a string. */
 export function getErrorCode(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : String(error)
 }
 
-/** What was thrown, as text for people. */
+/** Returns a readable message for any thrown value. */
 export function getErrorMessage(error: unknown): string {
-  // Node joins the errors of several addresses of one host without a message.
+  // When connections to all addresses of a host fail, Node.js throws an AggregateError with an empty message.
   if (error instanceof AggregateError && error.message === '') return error.errors.map(getErrorMessage).join('; ')
   if (!(error instanceof Error)) return String(error)
   return error.message === '' ? error.name : error.message

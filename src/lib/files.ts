@@ -5,57 +5,63 @@ import { dirname } from 'node:path'
 import { TextFileError, assertSizeWithinLimit, decodeText } from './decode-text.ts'
 import { getErrorCode } from './errors.ts'
 
-/** Quotes a text as one word of a POSIX shell. */
+/** Quotes a string, if necessary, so that a POSIX shell treats it as a single word. */
 export function quoteForShell(text: string): string {
-  return /^[\w./:@%+,=-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`
+  const isSafe = /^[\w./:@%+,=-]+$/.test(text)
+  if (isSafe) return text
+  return `'${text.replaceAll("'", String.raw`'\''`)}'`
+}
+
+interface AtomicWriteOptions {
+  /** The file's permissions. By default they follow from the process's umask. */
+  readonly mode?: number
+  /** The path of the temporary file, which must be in the same directory. */
+  readonly draft?: string
 }
 
 /**
- * Writes or replaces a file atomically. It is on the disk when this resolves. Do not call it for the same file several
- * times at once.
- *
- * @param options - `mode`: the permissions. @default those of the process. `draft`: the file that is renamed, which must be in
- *   the same directory
+ * Writes or replaces a file atomically, by writing a temporary file and renaming it. The file is on disk when this resolves.
+ * Concurrent calls for the same file are not supported.
  */
 export async function writeFileAtomically(
   file: string,
   content: string | Uint8Array,
-  { draft = `${file}.new`, ...options }: { readonly mode?: number; readonly draft?: string } = {},
+  { draft = `${file}.new`, ...options }: AtomicWriteOptions = {},
 ): Promise<void> {
-  // An existing temporary file, after a crash, would keep its permissions.
+  // A temporary file that was left by a crash would keep its old permissions if it were overwritten.
   await rm(draft, { force: true })
   await writeFile(draft, content, { ...options, flag: 'wx', flush: true })
   await rename(draft, file)
   await syncToDisk(dirname(file))
 }
 
-/** Waits until a file or directory is on the disk. A new or renamed file is there only when its directory is. */
+/** Flushes a file or directory with fsync. A new or renamed file is only durable once its directory has been flushed. */
 export async function syncToDisk(path: string): Promise<void> {
   if (process.platform === 'win32') return
   await using handle = await open(path, 'r')
   await handle.sync()
 }
 
-/** For `catch`: the result is undefined when a file does not exist. Other errors are thrown again. */
+/** A `catch` handler that returns undefined if the file doesn't exist, and rethrows any other error. */
 export function ignoreMissingFile(error: unknown): undefined {
   const code = getErrorCode(error)
   if (code !== 'ENOENT' && code !== 'ENOTDIR') throw error
 }
 
 /**
- * Reads a text file: see {@link decodeText}.
+ * Reads a file and decodes it with {@link decodeText}. File system errors are thrown unchanged.
  *
- * @throws {TextFileError} also when the file is too large; and errors of the file system
+ * @throws {TextFileError} if the file is not text, or is too large
  */
 export function readTextFile(file: string): string {
   return decodeText(readFileBytes(file), file)
 }
 
 /**
- * Like {@link readTextFile}, with U+FFFD for bytes that are not UTF-8, which may be in comments or in lines for other
- * programs.
+ * Like {@link readTextFile}, but replaces invalid UTF-8 with U+FFFD. Use it for files in which such bytes may be harmless,
+ * because they are in comments or in lines for other programs.
  *
- * @throws {TextFileError} when it contains something else than text; and errors of the file system
+ * @throws {TextFileError} if the file is not text, or is too large
  */
 export function readTextFileLeniently(file: string): string {
   try {
@@ -67,44 +73,53 @@ export function readTextFileLeniently(file: string): string {
 }
 
 /**
- * Reads text from a stream: see {@link decodeText}.
+ * Reads a stream to its end and decodes it with {@link decodeText}.
  *
- * @param name - of the stream in messages
+ * @param name - what error messages call the stream
  * @throws {TextFileError}
  */
 export async function readTextStream(stream: AsyncIterable<Uint8Array>, name: string): Promise<string> {
   return decodeText(await readStreamBytes(stream, name), name)
 }
 
-/** @param name - of the stream in messages @throws {TextFileError} when it is too large */
+/**
+ * Reads a stream to its end.
+ *
+ * @param name - what error messages call the stream
+ * @throws {TextFileError} if the stream is too large
+ */
 export async function readStreamBytes(
   stream: AsyncIterable<Uint8Array>,
   name: string,
-  largestMb?: number,
+  maxSizeMb?: number,
 ): Promise<Uint8Array> {
   const chunks: Uint8Array[] = []
   let size = 0
   for await (const chunk of stream) {
     chunks.push(chunk)
     size += chunk.length
-    assertSizeWithinLimit(size, name, largestMb)
+    assertSizeWithinLimit(size, name, maxSizeMb)
   }
   return Buffer.concat(chunks)
 }
 
-/** Reads a file that may be decoded in several ways. @throws {TextFileError} when it is a device or too large */
-export function readFileBytes(file: string, largestMb?: number): Buffer {
+/**
+ * Reads a file without decoding it, for callers that support several encodings.
+ *
+ * @throws {TextFileError} if the file is a device, or is too large
+ */
+export function readFileBytes(file: string, maxSizeMb?: number): Buffer {
   const descriptor = openSync(file, 'r')
   try {
     const stats = fstatSync(descriptor)
-    // Reading a terminal would wait for input.
-    if ((stats.isCharacterDevice() || stats.isBlockDevice()) && file !== devNull) {
-      throw new TextFileError(file, 'it is a device: name a text file')
-    }
-    assertSizeWithinLimit(stats.size, file, largestMb)
+    // Reading from a device such as a terminal would block.
+    const isDevice = stats.isCharacterDevice() || stats.isBlockDevice()
+    if (isDevice && file !== devNull) throw new TextFileError(file, 'it is a device: specify a text file')
+    assertSizeWithinLimit(stats.size, file, maxSizeMb)
+
     const bytes = readFileSync(descriptor)
-    // The file system reports a size of 0 for pipes and files below /proc.
-    assertSizeWithinLimit(bytes.length, file, largestMb)
+    // Check the size again, because pipes and files in /proc report a size of 0.
+    assertSizeWithinLimit(bytes.length, file, maxSizeMb)
     return bytes
   } finally {
     closeSync(descriptor)

@@ -4,17 +4,17 @@ import type { Logger } from './logger.ts'
 
 interface FollowedFile {
   readonly path: string
-  /** What was read from the file at startup. */
+  /** The content that was read at startup. */
   readonly initial: string
   /** Reads and validates the file. Its errors are logged, so they must not contain secrets. */
   readonly read: () => string
 }
 
 /**
- * Follows a file that is replaced while the process runs, such as a certificate that is renewed every few weeks.
+ * Keeps up with a file that is replaced while the process runs, such as a certificate that is renewed every few weeks.
  *
- * @returns a function that returns the current value. While the file is missing or invalid, as it can be in the middle of
- *   a renewal, the last valid value is kept and one warning is logged
+ * @returns a function that rereads the file and returns its content. While the file is missing or invalid, as it can be in
+ *   the middle of a renewal, the function returns the last valid content and logs one warning
  */
 export function followFile(logger: Logger, { path, initial, read }: FollowedFile): () => string {
   let value = initial
@@ -29,8 +29,9 @@ export function followFile(logger: Logger, { path, initial, read }: FollowedFile
       lastProblem = undefined
     } catch (error) {
       const problem = getErrorMessage(error)
-      if (problem !== lastProblem)
+      if (problem !== lastProblem) {
         logger.warn(`cannot reload ${path}, so its previous content is still used: ${problem}`)
+      }
       lastProblem = problem
     }
     return value

@@ -3,7 +3,7 @@ import { createServer } from 'node:net'
 
 const MAX_PORT = 65_535
 
-/** Returns `port`, or by default any, if nobody listens there on 127.0.0.1 at this moment. */
+/** Returns `port` if it is currently free on 127.0.0.1, and undefined otherwise. The default, 0, picks any free port. */
 export async function findFreePort(port = 0): Promise<number | undefined> {
   const server = createServer()
   try {
@@ -17,22 +17,26 @@ export async function findFreePort(port = 0): Promise<number | undefined> {
 }
 
 /**
- * Finds `count` consecutive ports of the loopback address that are free, and returns the first.
+ * Finds `count` consecutive free ports on 127.0.0.1, and returns the first.
  *
  * @param from - the lowest port to try
- * @throws when there are none
+ * @throws if there is no such range
  */
 export async function findFreePortRange(count: number, from = 8_000): Promise<number> {
-  for (let first = from; first + count - 1 <= MAX_PORT;) {
-    const busy = await findBusyPort(count, first)
-    if (busy === undefined) return first
-    first = busy + 1
+  let firstPort = from
+  while (firstPort + count - 1 <= MAX_PORT) {
+    const busyPort = await findBusyPort(count, firstPort)
+    if (busyPort === undefined) return firstPort
+    firstPort = busyPort + 1
   }
-  throw new Error(`there are no ${count} free ports side by side from ${from} on`)
+  throw new Error(`cannot find ${count} consecutive free ports at or above ${from}`)
 }
 
-/** The highest of `count` ports from `first` on that is in use; undefined when all are free. */
-export async function findBusyPort(count: number, first: number): Promise<number | undefined> {
-  for (let port = first + count - 1; port >= first; port--) if ((await findFreePort(port)) === undefined) return port
+/** Returns the highest port that is in use among the `count` ports starting at `firstPort`, or undefined if all are free. */
+export async function findBusyPort(count: number, firstPort: number): Promise<number | undefined> {
+  for (let port = firstPort + count - 1; port >= firstPort; port--) {
+    const isFree = (await findFreePort(port)) !== undefined
+    if (!isFree) return port
+  }
   return undefined
 }

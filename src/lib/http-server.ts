@@ -3,34 +3,39 @@ import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 
 export interface HttpServer {
-  /** Without a path. */
+  /** The server's origin, without a path. */
   readonly url: string
   readonly port: number
-  /** Resolves when the port is free again; open connections are closed. Idempotent. */
+  /** Closes the server and all open connections, and resolves when the port is free again. Idempotent. */
   close(): Promise<void>
 }
 
 /**
- * Listens at an address; port 0 is any free one.
+ * Makes an HTTP server listen on an address. Port 0 picks any free port.
  *
- * @param what - is served there, for messages
- * @throws when it cannot listen; the message says what to do
+ * @param description - what the server provides, for error messages
+ * @throws if the server can't listen, with a message that explains what to do
  */
 export async function startListening(
   server: Server,
-  what: string,
+  description: string,
   { host, port }: { readonly host: string; readonly port: number },
 ): Promise<HttpServer> {
   server.listen(port, host)
   await once(server, 'listening').catch((cause: NodeJS.ErrnoException) => {
     const isInUse = cause.code === 'EADDRINUSE'
-    const why = isInUse ? 'the port is in use: stop what uses it, or choose another' : cause.message
-    throw new Error(`${what} cannot be served at ${host}:${port}: ${why}`, { cause })
+    const reason = isInUse ? 'the port is in use: stop the process that uses it, or choose another port' : cause.message
+    throw new Error(`${description} cannot be served at ${host}:${port}: ${reason}`, { cause })
   })
+
   const address = server.address() as AddressInfo
-  const closed = new Promise<void>((resolve) => void server.once('close', resolve))
+  const isIpv6 = host.includes(':')
+  const urlHost = isIpv6 ? `[${host}]` : host
+  const closed = new Promise<void>((resolve) => {
+    server.once('close', resolve)
+  })
   return {
-    url: `http://${host.includes(':') ? `[${host}]` : host}:${address.port}`,
+    url: `http://${urlHost}:${address.port}`,
     port: address.port,
     close() {
       server.close()

@@ -1,25 +1,26 @@
 import { tryParseJson } from './text.ts'
 
-/** A JSON object whose members were not checked. */
+/** A JSON object whose fields have not been checked. */
 export type JsonObject = Readonly<Record<string, unknown>>
 
+/** Arrays count as objects. */
 export function isObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null
 }
 
 export function isStringArray(value: unknown): value is readonly string[] {
-  return Array.isArray(value) && value.every((each) => typeof each === 'string')
+  return Array.isArray(value) && value.every((item) => typeof item === 'string')
 }
 
-/** @throws when the bytes are no JSON object in UTF-8 */
+/** @throws if the bytes are not a JSON object in valid UTF-8 */
 export function decodeJsonObject(bytes: Uint8Array): JsonObject {
   const json = tryParseJson(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
-  if (!isObject(json)) throw new Error('it is no JSON object')
+  if (!isObject(json)) throw new Error('expected a JSON object')
   return json
 }
 
-/** @throws when it is no list of objects, or a longer one */
-export function parseObjectArray(list: unknown, limit: number): readonly JsonObject[] {
-  if (Array.isArray(list) && list.length <= limit && list.every(isObject)) return list
-  throw new Error(`a list is malformed, or has more than ${limit} items`)
+/** @throws if the value is not an array of objects, or has more than `limit` items */
+export function parseObjectArray(value: unknown, limit: number): readonly JsonObject[] {
+  if (Array.isArray(value) && value.length <= limit && value.every(isObject)) return value
+  throw new Error(`expected an array of at most ${limit} objects`)
 }

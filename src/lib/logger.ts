@@ -1,12 +1,12 @@
-/** A structured log: each line has a message for people, and data for programs. */
+/** A structured logger. Each line has a message for people, and data fields for programs. */
 export interface Logger {
-  debug(message: string, facts?: LogFields): void
-  info(message: string, facts?: LogFields): void
-  /** For what an operator can change; the message says how. */
-  warn(message: string, facts?: LogFields): void
-  error(message: string, facts?: LogFields): void
-  /** A logger whose lines have the name of a part of the program. */
-  child(part: string): Logger
+  debug(message: string, fields?: LogFields): void
+  info(message: string, fields?: LogFields): void
+  /** Use this level for problems that an operator can fix, and explain the fix in the message. */
+  warn(message: string, fields?: LogFields): void
+  error(message: string, fields?: LogFields): void
+  /** Returns a logger that labels its lines with a component name. */
+  child(component: string): Logger
 }
 
 export type LogFields = Readonly<Record<string, unknown>>

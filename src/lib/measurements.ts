@@ -1,32 +1,35 @@
-/** Counts events by name and labels. */
-export interface Counters {
-  /** @param name - ends in `_total` */
-  add(name: string, labels?: Readonly<Record<string, string>>, amount?: number): void
-}
+// The interfaces through which components report metrics, without depending on Prometheus. Every metric and its labels must
+// be declared in monitoring/metric-definitions.ts.
 
 export type Labels = Readonly<Record<string, string>>
+
+/** Metrics that only increase. Their names end in `_total`. */
+export interface Counters {
+  /** @param amount - 1 by default */
+  add(name: string, labels?: Labels, amount?: number): void
+}
 
 export interface GaugeReading {
   readonly value: number
   readonly labels?: Labels
 }
 
-/** Values that can increase and decrease. Each name is declared with its labels. */
+/** Metrics that can increase and decrease. */
 export interface Gauges {
   /**
-   * Calls `read` whenever the metrics are collected. The result replaces all values of `name`: undefined, or an error,
-   * means that there is none.
+   * Calls `read` whenever metrics are collected, and replaces all of the gauge's values with the result. If `read` returns
+   * undefined or throws, the gauge has no value.
    */
   watch(name: string, read: () => number | readonly GaugeReading[] | undefined): void
 }
 
-/** Distributions of values. Each name is declared with its labels. */
+/** Metrics that record the distribution of values. */
 export interface Histograms {
-  /** @param value - in the unit at the end of the name, such as `_seconds` */
+  /** @param value - in the unit that the name ends with, such as `_seconds` */
   observe(name: string, value: number, labels?: Labels): void
 }
 
-/** Ignores all measurements. */
+/** Implementations that discard all measurements. */
 export const noopMetrics: { readonly counters: Counters; readonly gauges: Gauges; readonly histograms: Histograms } = {
   counters: { add: () => undefined },
   gauges: { watch: () => undefined },

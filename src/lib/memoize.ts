@@ -1,18 +1,19 @@
-/** The value of a key, which is made and added if the map has none. Node.js 24 has no `Map.getOrInsertComputed`. */
+/** Returns the value for a key, and creates and inserts it first if it is missing. Node.js 24 has no `getOrInsertComputed`. */
 export function getOrInsert<Key, Value>(
   map: { get(key: Key): Value | undefined; set(key: Key, value: Value): unknown },
   key: Key,
-  make: (key: Key) => NoInfer<Value>,
+  create: (key: Key) => NoInfer<Value>,
 ): Value {
-  const known = map.get(key)
-  if (known !== undefined) return known
-  const value = make(key)
+  const existing = map.get(key)
+  if (existing !== undefined) return existing
+
+  const value = create(key)
   map.set(key, value)
   return value
 }
 
-/** Computes `derive` once for each object. The objects must not change. */
-export function memoize<Of extends object, Result>(derive: (of: Of) => Result): (of: Of) => Result {
-  const results = new WeakMap<Of, Result>()
-  return (of) => getOrInsert(results, of, derive)
+/** Caches a function's result for each object that is passed to it. Objects are compared by identity, and must not change. */
+export function memoize<Input extends object, Output>(compute: (input: Input) => Output): (input: Input) => Output {
+  const cache = new WeakMap<Input, Output>()
+  return (input) => getOrInsert(cache, input, compute)
 }

@@ -1,27 +1,34 @@
-import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
+// A small protobuf codec for the messages that nodes exchange. A schema is an ordinary value, for example
+// `message({ version: field(1, uint32), names: repeated(2, string, 16) })`.
+//
+// It has two decoders. The strict one accepts only what every release of gossip-price accepts, so that a message that passes
+// can be forwarded unchanged. The lenient one accepts what standard protobuf libraries accept, and reports the differences.
 
-/** The bytes are no message of the schema, or hold more than its limits allow. */
-export class MalformedMessageError extends Error {
+import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
+import { CodedError } from './errors.ts'
+
+/** The bytes don't match the message's schema, or exceed its limits. */
+export class MalformedMessageError extends CodedError<'malformed'> {
   override readonly name = 'MalformedMessageError'
+
+  constructor(options?: ErrorOptions) {
+    super('malformed', 'malformed message', options)
+  }
 }
 
 /**
- * What standard protobuf libraries read and nodes of earlier versions do not: they reject it, or of a message field in
- * several parts they take the last one only.
+ * An encoding feature that standard protobuf libraries support and the strict decoder doesn't. The strict decoder rejects the
+ * first three. Of a nested message that is split into several parts, it reads only the last part. These strings appear in logs.
  */
-export type EncodingDifference =
-  | 'groups'
-  | 'numbers of more bytes than they need'
-  | 'a bool other than 0 and 1'
-  | 'a message field in several parts'
+export type EncodingDifference = 'groups' | 'overlong varints' | 'a bool other than 0 and 1' | 'a split nested message'
 
-/** How the values of a field are encoded. */
+/** Describes how values of one type are encoded. */
 export interface FieldType<T> {
   readonly wireType: WireType
-  /** The value when the field is absent. */
+  /** The default value, which a field has when it is absent. */
   readonly absent: T
-  /** @param before - what was read of the same field before */
-  readonly read: (input: MessageReader, before: T) => T
+  /** @param previous - the value from earlier occurrences of the same field in this message, or else the default value */
+  readonly read: (input: MessageReader, previous: T) => T
   readonly write: (output: BinaryWriter, value: T) => void
 }
 
@@ -29,18 +36,17 @@ export interface Field<T> extends FieldType<T> {
   readonly number: number
 }
 
-/** A message with a schema. Unknown fields are skipped; fields are written in the order of the schema. */
+/** The codec for a message. Unknown fields are skipped when decoding, and fields are encoded in the order of the schema. */
 export interface MessageType<T> extends FieldType<T> {
   encode(this: void, message: T): Uint8Array<ArrayBuffer>
   /**
-   * Reads exactly what nodes of every version read, so that the bytes can be forwarded as they are. What is read is a
-   * copy: a few bytes do not keep a whole message in memory.
+   * Decodes a message with the strict decoder. Byte fields are copied, so keeping one doesn't keep the whole input in memory.
    *
    * @throws {MalformedMessageError}
    */
   decode(this: void, bytes: Uint8Array): T
   /**
-   * Reads what standard protobuf libraries read.
+   * Decodes a message the way standard protobuf libraries do.
    *
    * @throws {MalformedMessageError}
    */
@@ -49,72 +55,84 @@ export interface MessageType<T> extends FieldType<T> {
 
 export interface LenientlyDecoded<T> {
   readonly message: T
-  /** None when nodes of every version read the message as it was. */
+  /** Empty if the strict decoder would have produced the same message. */
   readonly differences: ReadonlySet<EncodingDifference>
 }
 
-/** More messages than fit into a status of 8 KiB; every list has a limit of its own. */
+/** This is more than fit into a status of 8 KiB. Each repeated field also has its own limit. */
 const MAX_NESTED_MESSAGES = 4_096
-const SHORT_VARINT_BYTES = 5
+const MAX_VARINT32_BYTES = 5
 
-/** The bytes of one message. */
+/** A field's tag contains the wire type in its lowest bits, and the field number in the others. */
+const WIRE_TYPE_BITS = 3
+const WIRE_TYPE_MASK = 0b111
+
+/** The state that the readers of a message and of all its nested messages share. */
+interface DecodeContext {
+  nestedMessages: number
+  /** Collects the differences that the lenient decoder finds. It is undefined for the strict decoder. */
+  readonly differences: Set<EncodingDifference> | undefined
+}
+
+/** Reads the bytes of one message. The decoder converts anything that it throws to a {@link MalformedMessageError}. */
 class MessageReader extends BinaryReader {
   readonly #bytes: Uint8Array
-  /** What all messages in one message share; without `differences` they are errors. */
-  readonly #whole: { nested: number; readonly differences: Set<EncodingDifference> | undefined }
+  readonly #context: DecodeContext
 
-  constructor(bytes: Uint8Array, whole: { nested: number; readonly differences: Set<EncodingDifference> | undefined }) {
+  constructor(bytes: Uint8Array, context: DecodeContext) {
     super(bytes)
     this.#bytes = bytes
-    this.#whole = whole
+    this.#context = context
   }
 
   get isLenient(): boolean {
-    return this.#whole.differences !== undefined
+    return this.#context.differences !== undefined
   }
 
-  /** @throws {RangeError} when only what every node reads is allowed */
-  allow(difference: EncodingDifference): void {
-    if (this.#whole.differences === undefined) throw new RangeError(difference)
-    this.#whole.differences.add(difference)
+  /** Records the difference in lenient mode, and throws in strict mode. */
+  reportDifference(difference: EncodingDifference): void {
+    if (this.#context.differences === undefined) throw new RangeError(difference)
+    this.#context.differences.add(difference)
   }
 
-  /** A key, a length or a 32-bit number; further bits are dropped. */
-  short(): number {
-    const from = this.pos
+  /** Reads a tag, a length or a 32-bit number. Any higher bits are dropped. */
+  readVarint32(): number {
+    const start = this.pos
     const value = this.uint32()
-    if (this.pos - from > SHORT_VARINT_BYTES) this.allow('numbers of more bytes than they need')
+    if (this.pos - start > MAX_VARINT32_BYTES) this.reportDifference('overlong varints')
     return value
   }
 
-  /** The content of a length-delimited field, not copied. */
-  content(): Uint8Array {
-    const length = this.short()
-    const from = this.pos
-    if (length > this.len - from) throw new RangeError('truncated')
-    this.pos = from + length
-    return this.#bytes.subarray(from, this.pos)
+  /** Reads the content of a length-delimited field without copying it. */
+  readDelimited(): Uint8Array {
+    const length = this.readVarint32()
+    const start = this.pos
+    if (length > this.len - start) throw new RangeError('truncated field')
+    this.pos = start + length
+    return this.#bytes.subarray(start, this.pos)
   }
 
-  nested(): MessageReader {
-    this.#whole.nested += 1
-    if (this.#whole.nested > MAX_NESTED_MESSAGES) throw new RangeError('too many messages in one')
-    return new MessageReader(this.content(), this.#whole)
+  openNestedMessage(): MessageReader {
+    this.#context.nestedMessages += 1
+    if (this.#context.nestedMessages > MAX_NESTED_MESSAGES) throw new RangeError('too many nested messages')
+    return new MessageReader(this.readDelimited(), this.#context)
   }
 
-  skipField(key: number): void {
-    const wireType: WireType = key & 7
-    if (key < 8) throw new RangeError('field number 0')
-    if (wireType === WireType.StartGroup) this.allow('groups')
-    if (wireType === WireType.LengthDelimited) this.content()
-    else this.skip(wireType, key >>> 3)
+  skipField(tag: number): void {
+    const wireType: WireType = tag & WIRE_TYPE_MASK
+    const fieldNumber = tag >>> WIRE_TYPE_BITS
+    if (fieldNumber === 0) throw new RangeError('invalid field number 0')
+    if (wireType === WireType.StartGroup) this.reportDifference('groups')
+
+    if (wireType === WireType.LengthDelimited) this.readDelimited()
+    else this.skip(wireType, fieldNumber)
   }
 }
 
 export const uint32: FieldType<number> = {
   wireType: WireType.Varint,
   absent: 0,
-  read: (input) => input.short(),
+  read: (input) => input.readVarint32(),
   write: (output, value) => output.uint32(value),
 }
 
@@ -125,21 +143,23 @@ export const uint64: FieldType<bigint> = {
   write: (output, value) => output.uint64(value),
 }
 
-/** A number beyond the safe integers is read as ±2^53, which is not safe either. */
-function toNumber(value: bigint | string): number {
+/** Clamps to ±2^53, which is just outside the safe integers, so that callers can still detect a value that is too large. */
+function toClampedNumber(value: bigint | string): number {
   return Math.max(-(2 ** 53), Math.min(2 ** 53, Number(value)))
 }
 
+/** A `uint64` that is decoded as a JavaScript number. */
 export const uint64Number: FieldType<number> = {
   wireType: WireType.Varint,
   absent: 0,
-  read: (input) => toNumber(input.uint64()),
+  read: (input) => toClampedNumber(input.uint64()),
   write: (output, value) => output.uint64(value),
 }
 
+/** A `sint64` that is decoded as a JavaScript number. */
 export const sint64Number: FieldType<number> = {
   ...uint64Number,
-  read: (input) => toNumber(input.sint64()),
+  read: (input) => toClampedNumber(input.sint64()),
   write: (output, value) => output.sint64(value),
 }
 
@@ -147,13 +167,15 @@ export const bool: FieldType<boolean> = {
   wireType: WireType.Varint,
   absent: false,
   read(input) {
-    const from = input.pos
-    const value = BigInt(input.uint64())
-    input.pos = from
-    // Nodes drop what is beyond 32 bits here as well.
-    const short = input.short()
-    if (short > 1 || (input.isLenient && value > 1n)) input.allow('a bool other than 0 and 1')
-    return input.isLenient ? value > 0n : short === 1
+    // Read the varint twice: standard libraries look at all 64 bits, whereas the strict decoder looks only at the low 32.
+    const start = input.pos
+    const allBits = BigInt(input.uint64())
+    input.pos = start
+    const lowBits = input.readVarint32()
+
+    const isOutOfRange = lowBits > 1 || (input.isLenient && allBits > 1n)
+    if (isOutOfRange) input.reportDifference('a bool other than 0 and 1')
+    return input.isLenient ? allBits > 0n : lowBits === 1
   },
   write: (output, value) => output.bool(value),
 }
@@ -163,27 +185,27 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 export const string: FieldType<string> = {
   wireType: WireType.LengthDelimited,
   absent: '',
-  read: (input) => utf8.decode(input.content()),
+  read: (input) => utf8.decode(input.readDelimited()),
   write: (output, value) => output.string(value),
 }
 
 export const bytes: FieldType<Uint8Array> = {
   wireType: WireType.LengthDelimited,
   absent: new Uint8Array(0),
-  // `slice` of a Buffer, which is what sockets give, would not copy.
-  read: (input) => new Uint8Array(input.content()),
+  // Sockets deliver Buffers, whose `slice` method would not make a copy.
+  read: (input) => new Uint8Array(input.readDelimited()),
   write: (output, value) => output.bytes(value),
 }
 
-/** Values that stand for something else. When `read` throws, the message is malformed. */
-export function converted<Wire, T>(
-  type: FieldType<Wire>,
-  {
-    absent,
-    read,
-    write,
-  }: { readonly absent: NoInfer<T>; read(this: void, value: Wire): T; write(this: void, value: NoInfer<T>): Wire },
-): FieldType<T> {
+interface Conversion<Wire, T> {
+  readonly absent: NoInfer<T>
+  /** If this throws, the message is malformed. */
+  read(this: void, value: Wire): T
+  write(this: void, value: NoInfer<T>): Wire
+}
+
+/** Derives a field type that converts values to and from the type in which they are encoded. */
+export function converted<Wire, T>(type: FieldType<Wire>, { absent, read, write }: Conversion<Wire, T>): FieldType<T> {
   return {
     wireType: type.wireType,
     absent,
@@ -192,85 +214,95 @@ export function converted<Wire, T>(
   }
 }
 
-/** A field that is always written. */
+/** Declares a field that is always written, even if it has its default value. */
 export function field<T>(number: number, type: FieldType<T>): Field<T> {
   const { wireType, absent, read } = type
   return { number, wireType, absent, read, write: (output, value) => type.write(output.tag(number, wireType), value) }
 }
 
-/** A field that is left out when it is 0, false or empty. */
+/** Declares a field that is omitted when it is 0, false or empty. */
 export function sparse<T extends number | boolean | Uint8Array>(number: number, type: FieldType<T>): Field<T> {
-  const own = field(number, type)
-  const isEmpty = (value: T): boolean => (value instanceof Uint8Array ? value.length === 0 : !value)
-  return { ...own, write: (output, value) => void (isEmpty(value) || own.write(output, value)) }
-}
-
-/** A field that is left out when it is undefined. */
-export function optional<T>(number: number, type: FieldType<T>): Field<T | undefined> {
-  const own = field(number, type)
+  const base = field(number, type)
   return {
-    ...own,
-    absent: undefined,
-    read: (input, before = type.absent) => own.read(input, before),
-    write: (output, value) => void (value === undefined || own.write(output, value)),
+    ...base,
+    write(output, value) {
+      const isEmpty = value instanceof Uint8Array ? value.length === 0 : !value
+      if (!isEmpty) base.write(output, value)
+    },
   }
 }
 
-/** @param limit - a message with more of them is malformed */
+/** Declares a field that is omitted when it is undefined. */
+export function optional<T>(number: number, type: FieldType<T>): Field<T | undefined> {
+  const base = field(number, type)
+  return {
+    ...base,
+    absent: undefined,
+    read: (input, previous = type.absent) => base.read(input, previous),
+    write(output, value) {
+      if (value !== undefined) base.write(output, value)
+    },
+  }
+}
+
+/** Declares a list. A message with more than `limit` items in it is malformed. */
 export function repeated<T>(number: number, type: FieldType<T>, limit: number): Field<readonly T[]> {
-  const own = field(number, type)
+  const item = field(number, type)
   const absent: readonly T[] = []
   return {
-    ...own,
+    ...item,
     absent,
-    read(input, before) {
-      if (before.length >= limit) throw new RangeError(`more than ${limit} of field ${number}`)
-      const list = before === absent ? [] : (before as T[])
-      list.push(own.read(input, type.absent))
+    read(input, previous) {
+      if (previous.length >= limit) throw new RangeError(`field ${number} has more than ${limit} items`)
+      // All messages share the default list, so it must never be modified.
+      const list = previous === absent ? [] : (previous as T[])
+      list.push(item.read(input, type.absent))
       return list
     },
-    write: (output, values) => values.forEach((value) => own.write(output, value)),
+    write(output, values) {
+      for (const value of values) item.write(output, value)
+    },
   }
 }
 
-/** @param fields - in the order in which they are written */
+/** Declares a message. Its fields are encoded in the order in which they are listed. */
 export function message<T extends object>(fields: { readonly [Name in keyof T]: Field<T[Name]> }): MessageType<T> {
   const entries = Object.entries(fields) as [keyof T, Field<T[keyof T]>][]
-  const byKey = new Map(entries.map((entry) => [(entry[1].number << 3) | entry[1].wireType, entry]))
-  const absent = Object.fromEntries(entries.map(([name, own]) => [name, own.absent])) as T
+  const fieldsByTag = new Map(entries.map(([name, codec]) => [getTag(codec), { name, codec }]))
+  const absent = Object.fromEntries(entries.map(([name, codec]) => [name, codec.absent])) as T
 
-  function readFields(input: MessageReader, before: T): T {
-    const read = { ...before }
+  function readFields(input: MessageReader, initial: T): T {
+    const result = { ...initial }
     while (input.pos < input.len) {
-      const key = input.short()
-      const entry = byKey.get(key)
-      if (entry === undefined) input.skipField(key)
-      else read[entry[0]] = entry[1].read(input, read[entry[0]])
+      const tag = input.readVarint32()
+      const known = fieldsByTag.get(tag)
+      if (known === undefined) input.skipField(tag)
+      else result[known.name] = known.codec.read(input, result[known.name])
     }
-    return read
+    return result
   }
 
   function writeFields(output: BinaryWriter, value: T): BinaryWriter {
-    for (const [name, own] of entries) own.write(output, value[name])
+    for (const [name, codec] of entries) codec.write(output, value[name])
     return output
   }
 
   function decode(data: Uint8Array, differences: Set<EncodingDifference> | undefined): T {
     try {
-      return readFields(new MessageReader(data, { nested: 0, differences }), absent)
+      return readFields(new MessageReader(data, { nestedMessages: 0, differences }), absent)
     } catch (cause) {
-      throw new MalformedMessageError('malformed message', { cause })
+      throw new MalformedMessageError({ cause })
     }
   }
 
   return {
     wireType: WireType.LengthDelimited,
     absent,
-    read(input, before) {
-      if (before === absent) return readFields(input.nested(), absent)
-      // Standard libraries merge the parts of a message field.
-      if (input.isLenient) input.allow('a message field in several parts')
-      return readFields(input.nested(), input.isLenient ? before : absent)
+    read(input, previous) {
+      // If a nested message occurs more than once, standard libraries merge the parts. The strict decoder keeps only the last.
+      const shouldMerge = input.isLenient && previous !== absent
+      if (shouldMerge) input.reportDifference('a split nested message')
+      return readFields(input.openNestedMessage(), shouldMerge ? previous : absent)
     },
     write: (output, value) => writeFields(output.fork(), value).join(),
     encode: (value) => writeFields(new BinaryWriter(), value).finish(),
@@ -280,4 +312,8 @@ export function message<T extends object>(fields: { readonly [Name in keyof T]: 
       return { message: decode(data, differences), differences }
     },
   }
+}
+
+function getTag({ number, wireType }: Pick<Field<unknown>, 'number' | 'wireType'>): number {
+  return (number << WIRE_TYPE_BITS) | wireType
 }

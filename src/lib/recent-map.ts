@@ -1,4 +1,4 @@
-/** A map with a maximum size. When it is full, the entry that was set longest ago is removed. */
+/** A map with a maximum size. When it is full, the least recently set entry is evicted. Reading an entry doesn't refresh it. */
 export class RecentMap<Key, Value> extends Map<Key, Value> {
   readonly #limit: number
 
@@ -8,11 +8,14 @@ export class RecentMap<Key, Value> extends Map<Key, Value> {
   }
 
   override set(key: Key, value: Value): this {
-    // Entries are in the order in which they were set.
+    // A Map iterates in insertion order, so deleting the key first moves it to the end.
     this.delete(key)
     super.set(key, value)
-    const [oldest] = this.size > this.#limit ? this.keys() : []
-    if (oldest !== undefined) this.delete(oldest)
+
+    if (this.size > this.#limit) {
+      const [oldestKey] = this.keys()
+      if (oldestKey !== undefined) this.delete(oldestKey)
+    }
     return this
   }
 }

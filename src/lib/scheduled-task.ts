@@ -1,33 +1,35 @@
 import type { Clock } from './clock.ts'
 
-/** A task that runs once for all requests made before it runs, at the earliest time that was requested. */
+/** Coalesces requests to run a task. The task runs once for all pending requests, at the earliest time that any of them set. */
 export class ScheduledTask {
   readonly #clock: Clock
   readonly #task: () => void
-  /** On the monotonic clock; Infinity while nothing is scheduled. */
-  #atMs = Number.POSITIVE_INFINITY
-  #cancel: (() => void) | undefined
+  /** On the monotonic clock. It is Infinity while nothing is scheduled. */
+  #dueAtMs = Number.POSITIVE_INFINITY
+  #cancelTimer: (() => void) | undefined
 
   constructor({ clock }: { readonly clock: Clock }, task: () => void) {
     this.#clock = clock
     this.#task = task
   }
 
-  /** @param delayMs - from now; a negative one means 0 */
+  /** Makes sure that the task runs no later than `delayMs` from now. A negative delay counts as 0. */
   runWithin(delayMs: number): void {
-    const atMs = this.#clock.now().monoMs + Math.max(0, delayMs)
-    if (atMs >= this.#atMs) return
+    const waitMs = Math.max(0, delayMs)
+    const dueAtMs = this.#clock.now().monoMs + waitMs
+    if (dueAtMs >= this.#dueAtMs) return
+
     this.cancel()
-    this.#atMs = atMs
-    this.#cancel = this.#clock.after(Math.max(0, delayMs), () => {
-      this.#atMs = Number.POSITIVE_INFINITY
+    this.#dueAtMs = dueAtMs
+    this.#cancelTimer = this.#clock.after(waitMs, () => {
+      this.#dueAtMs = Number.POSITIVE_INFINITY
       this.#task()
     })
   }
 
-  /** Until the next request; idempotent. */
+  /** Cancels the pending run, if there is one. The task can be scheduled again afterwards. */
   cancel(): void {
-    this.#cancel?.()
-    this.#atMs = Number.POSITIVE_INFINITY
+    this.#cancelTimer?.()
+    this.#dueAtMs = Number.POSITIVE_INFINITY
   }
 }

@@ -2,7 +2,7 @@ import { inspect } from 'node:util'
 
 export const REDACTED = '[redacted]'
 
-/** Contains a value that logs and errors must not show: it is always printed as {@link REDACTED}. */
+/** Wraps a value that must not appear in logs or errors. However it is printed or serialized, it shows as {@link REDACTED}. */
 export class SecretValue<T> {
   readonly #value: T
 
@@ -10,7 +10,7 @@ export class SecretValue<T> {
     this.#value = value
   }
 
-  /** The value itself, for where it is used. */
+  /** Returns the secret. Call this only where the value is actually used. */
   reveal(): T {
     return this.#value
   }
@@ -28,18 +28,27 @@ export class SecretValue<T> {
   }
 }
 
-const USER_PART = /\b([a-z][a-z0-9+.-]*:\/\/)([^\s@/:]*)(:?)\S*@/gi
-const SECRET_PARAMETER = /([?&][a-z_-]*(?:password|secret|token|key)=)[^&\s]*/gi
+/** Captures a URL's scheme, its user name, and the colon that precedes any password. The match extends to the last `@`. */
+const USER_INFO = /\b([a-z][a-z0-9+.-]*:\/\/)([^\s@/:]*)(:?)\S*@/gi
+const SECRET_PARAMETER = /(?<prefix>[?&][a-z_-]*(?:password|secret|token|key)=)[^&\s]*/gi
 
-/** Removes passwords from the URLs in a text. User names of database URLs are not secret, and stay. */
+/** Redacts the passwords and tokens in all URLs within a string. */
 export function redactUrls(text: string): string {
   return text
-    .replace(USER_PART, (_, scheme: string, user: string, colon: string) => redactUserInfo(scheme, user, colon))
-    .replace(SECRET_PARAMETER, `$1${REDACTED}`)
+    .replace(USER_INFO, (_, scheme: string, user: string, colon: string) => redactUserInfo(scheme, user, colon))
+    .replace(SECRET_PARAMETER, `$<prefix>${REDACTED}`)
 }
 
-/** The part of a URL up to its `@`. A user name without a password may be a token, except in database URLs. */
+/**
+ * Returns the beginning of a URL, up to and including its `@`, with the secret redacted.
+ *
+ * @param colon - `:` if the URL has a password, and empty otherwise
+ */
 export function redactUserInfo(scheme: string, user: string, colon: string): string {
-  if (colon !== '') return `${scheme}${user}:${REDACTED}@`
-  return `${scheme}${/^postgres/i.test(scheme) ? user : REDACTED}@`
+  const hasPassword = colon !== ''
+  if (hasPassword) return `${scheme}${user}:${REDACTED}@`
+
+  // A user name without a password may be an API token, except in a database URL.
+  const isDatabaseUrl = /^postgres/i.test(scheme)
+  return `${scheme}${isDatabaseUrl ? user : REDACTED}@`
 }

@@ -1,34 +1,36 @@
-/** A number with a noun: `1 row`, `1,200 rows`. */
+/** Formats a count with a noun that has a regular plural, for example `1 row` or `1,200 rows`. */
 export function formatCount(count: number, noun: string): string {
   return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`
 }
 
-/** `a, b and c`, or `a, b, c, d and 5 more`. */
-export function formatList(texts: readonly string[], limit = 4): string {
-  const shown = texts.length > limit ? [...texts.slice(0, limit), `${texts.length - limit} more`] : texts
-  return shown.length < 2 ? shown.join('') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`
+/** Formats a list as `a, b and c`. With more than `limit` items, it is shortened to `a, b, c, d and 5 more`. */
+export function formatList(items: readonly string[], limit = 4): string {
+  const shown = items.length > limit ? [...items.slice(0, limit), `${items.length - limit} more`] : items
+  if (shown.length < 2) return shown.join('')
+  return `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`
 }
 
 export function getFirstLine(text: string): string {
   return /^[^\r\n]*/.exec(text)?.[0] ?? ''
 }
 
-/** The first digits of an id or address, which are enough for commands. */
+/** Shortens an id or address to `0x` and eight digits, which commands accept as an abbreviation. */
 export function shortenId(id: string): string {
   return id.slice(0, 10)
 }
 
 /**
- * Makes a whole sentence of a text for people. Only texts that are called `sentence` are whole ones; all others, such as a
- * `reason`, a `fault` or the `message` of an error, can follow a colon.
+ * Capitalizes a message and adds a final period. Most reasons and error messages in this code base are written to follow a
+ * colon, so they need this before they can stand alone.
  */
 export function toSentence(text: string): string {
-  return `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.?!]$/.test(text) ? '' : '.'}`
+  const period = /[.?!]$/.test(text) ? '' : '.'
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}${period}`
 }
 
 /**
- * Escapes characters in JSON that need not be escaped there, but could move the cursor of a terminal or change the
- * direction of text. The JSON has the same meaning.
+ * Escapes the characters that JSON allows unescaped, but that could move a terminal's cursor or change the direction of text.
+ * The result parses to the same value.
  */
 export function escapeInvisibleInJson(json: string): string {
   return json.replace(
@@ -38,15 +40,16 @@ export function escapeInvisibleInJson(json: string): string {
 }
 
 /**
- * A text that somebody copied, without the invisible characters that came with it, and with plain spaces. Text that is not
- * ASCII otherwise stays as it is: in some scripts, and in emoji, such characters have a meaning.
+ * Removes the invisible characters that often come along with pasted text, and converts all spaces to plain ones. Text with
+ * other non-ASCII characters is returned unchanged, because invisible characters are meaningful in emoji and some scripts.
  */
 export function stripInvisible(text: string): string {
-  const plain = text.replace(/\p{Default_Ignorable_Code_Point}/gu, '').replace(/\p{Zs}/gu, ' ')
-  return /^\p{ASCII}*$/u.test(plain) ? plain : text
+  const stripped = text.replace(/\p{Default_Ignorable_Code_Point}/gu, '').replace(/\p{Zs}/gu, ' ')
+  const isAscii = /^\p{ASCII}*$/u.test(stripped)
+  return isAscii ? stripped : text
 }
 
-/** Escapes characters that end a line, move the cursor or change the direction of text. */
+/** Escapes characters that end a line, move a terminal's cursor or change the direction of text. */
 export function escapeUnprintable(text: string): string {
   return text.replace(
     /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu,
@@ -54,44 +57,51 @@ export function escapeUnprintable(text: string): string {
   )
 }
 
-/** The latest time of a JavaScript `Date`, milliseconds since the Unix epoch; the earliest is as far before it. */
+/** The latest timestamp that a JavaScript `Date` can represent. The earliest is the negative of this. */
 export const MAX_DATE_MS = 8.64e15
 
-/** A time in UTC to the second, as 2026-01-31T12:00:00Z; a number if it is outside the range of dates. */
+/** Formats a timestamp like `2026-01-31T12:00:00Z`. A value that is not a valid date is printed as a number. */
 export function formatUtcTime(ms: number): string {
-  if (!(Math.abs(ms) <= MAX_DATE_MS)) return `${ms} ms`
+  const isValidDate = Math.abs(ms) <= MAX_DATE_MS
+  if (!isValidDate) return `${ms} ms`
   return `${new Date(ms).toISOString().slice(0, 19)}Z`
 }
 
 /**
- * The time of a text as `toISOString` writes it, milliseconds since the Unix epoch; undefined for all others, which could
- * look like another time.
+ * Parses a timestamp in exactly the format of `Date.toISOString`. It returns undefined for any other spelling, because a reader
+ * could mistake that for a different time.
  */
 export function parseIsoTime(text: string): number | undefined {
   const ms = Date.parse(text)
-  return Number.isNaN(ms) || new Date(ms).toISOString() !== text ? undefined : ms
-}
-
-/** The error of a clock, such as `12 ms slow` or `1.4 s fast`. @param othersAheadMs - by how much other clocks are ahead */
-export function formatClockOffset(othersAheadMs: number): string {
-  const size = Math.abs(othersAheadMs)
-  if (Math.round(size) === 0) return '0 ms'
-  const text = size < 1_000 ? `${Math.round(size)} ms` : `${(size / 1_000).toFixed(1)} s`
-  return `${text} ${othersAheadMs > 0 ? 'slow' : 'fast'}`
+  if (Number.isNaN(ms)) return undefined
+  return new Date(ms).toISOString() === text ? ms : undefined
 }
 
 /**
- * A text in UTF-8. For code that also runs in Jest with jsdom, where `TextEncoder` is missing, or makes arrays of another
- * class.
+ * Formats how far a clock is off, for example `12 ms slow` or `1.4 s fast`.
+ *
+ * @param othersAheadMs - how far the other clocks are ahead of this one
  */
-export function encodeUtf8(text: string): Uint8Array {
-  // Half of a surrogate pair is no character.
-  const escaped = encodeURIComponent(text.replace(/\p{Surrogate}/gu, '\uFFFD'))
-  const bytes = escaped.replace(/%(..)/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 16)))
-  return Uint8Array.from(bytes, (byte) => byte.charCodeAt(0))
+export function formatClockOffset(othersAheadMs: number): string {
+  const absoluteMs = Math.abs(othersAheadMs)
+  if (Math.round(absoluteMs) === 0) return '0 ms'
+  const amount = absoluteMs < 1_000 ? `${Math.round(absoluteMs)} ms` : `${(absoluteMs / 1_000).toFixed(1)} s`
+  return `${amount} ${othersAheadMs > 0 ? 'slow' : 'fast'}`
 }
 
-/** The value of a JSON text; undefined when it is something else. */
+/**
+ * Encodes a string as UTF-8 without `TextEncoder`. Client code also runs in Jest with jsdom, where `TextEncoder` is either
+ * missing or returns arrays of a different `Uint8Array` class.
+ */
+export function encodeUtf8(text: string): Uint8Array {
+  // `encodeURIComponent` would throw on a lone surrogate.
+  const wellFormed = text.replace(/\p{Surrogate}/gu, '\uFFFD')
+  const percentEncoded = encodeURIComponent(wellFormed)
+  const binary = percentEncoded.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
+  return Uint8Array.from(binary, (byte) => byte.charCodeAt(0))
+}
+
+/** Like `JSON.parse`, but returns undefined for invalid JSON. */
 export function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text)

@@ -1,47 +1,58 @@
-/** What {@link parseTime} reads, to follow `it must be`. */
-export const TIME_FORMAT_HINT = 'a day in UTC, such as 2026-01-31, or a time, such as 2026-01-31T12:00:00Z'
-
-const MOMENT =
-  /^(\d{4}-\d\d-\d\d)(?:[T ]((?:[01]\d|2[0-3]):\d\d(?::\d\d(?:\.\d+)?)?) ?(?:Z|UTC|GMT|([+-]\d\d)(?::?(\d\d))?))?$/
-/** A time between two milliseconds, of which JavaScript parses the earlier one. */
-const BETWEEN_MILLISECONDS = /\.\d{3}\d*[1-9]/
-
-/**
- * Parses a day, which stands for its start in UTC, or a time with its offset: as in RFC 3339, as Postgres and Python print it
- * (`2026-01-31 12:00:00.25+00`), or as exchanges export it (`2026-01-31 12:00:00 UTC`). Seconds may be left out.
- *
- * @returns the first millisecond since the Unix epoch that is not before it; undefined when the text is neither
- */
-export function parseTime(text: string): number | undefined {
-  const [, day, time = '00:00', hours = '+00', minutes = '00'] = MOMENT.exec(text.toUpperCase()) ?? []
-  // JavaScript takes February 30 for a day in March.
-  if (day === undefined || !new Date(`${day}T00:00:00Z`).toJSON()?.startsWith(day)) return undefined
-  const ms = Date.parse(`${day}T${time}${hours}:${minutes}`)
-  // Leap seconds are well-formed, but JavaScript has none.
-  if (Number.isNaN(ms)) return undefined
-  return BETWEEN_MILLISECONDS.test(time) ? ms + 1 : ms
-}
+// Parsing and formatting of times, days and time zones. A timestamp is a number of milliseconds since the Unix epoch, and a day
+// is a string such as `2026-01-31`. The `*_HINT` strings describe a format in error messages, after the words "it must be".
 
 export const DAY_MS = 86_400_000
 export const HOUR_MS = 3_600_000
-const MINUTE_MS = 60_000
+export const MINUTE_MS = 60_000
 
-/** The day, as 2026-01-31, that begins in UTC at this time; undefined when none does. */
+/** Describes what {@link parseTime} accepts. */
+export const TIME_FORMAT_HINT = 'a day in UTC, such as 2026-01-31, or a time, such as 2026-01-31T12:00:00Z'
+
+/** A day, optionally followed by a time of day and its UTC offset. */
+const TIME_PATTERN =
+  /^(?<day>\d{4}-\d\d-\d\d)(?:[T ](?<time>(?:[01]\d|2[0-3]):\d\d(?::\d\d(?:\.\d+)?)?) ?(?:Z|UTC|GMT|(?<offsetHours>[+-]\d\d)(?::?(?<offsetMinutes>\d\d))?))?$/
+/** Matches a time with a fraction of a millisecond, which `Date.parse` truncates. */
+const SUB_MILLISECOND_PATTERN = /\.\d{3}\d*[1-9]/
+
+/**
+ * Parses either a day, which means its start in UTC, or a time with a UTC offset. It accepts RFC 3339, the format of Postgres
+ * and Python (`2026-01-31 12:00:00.25+00`), and that of exchange exports (`2026-01-31 12:00:00 UTC`). Seconds are optional.
+ *
+ * @returns the timestamp, rounded up to a whole millisecond, or undefined if the input is invalid
+ */
+export function parseTime(text: string): number | undefined {
+  const groups = TIME_PATTERN.exec(text.toUpperCase())?.groups ?? {}
+  const { day, time = '00:00', offsetHours = '+00', offsetMinutes = '00' } = groups
+  if (day === undefined || !isExistingDay(day)) return undefined
+
+  const ms = Date.parse(`${day}T${time}${offsetHours}:${offsetMinutes}`)
+  // The pattern allows times that JavaScript rejects, such as leap seconds.
+  if (Number.isNaN(ms)) return undefined
+  return SUB_MILLISECOND_PATTERN.test(time) ? ms + 1 : ms
+}
+
+/** `Date` silently turns February 30 into a day in March, so check that the day survives a round trip. */
+function isExistingDay(day: string): boolean {
+  const date = new Date(`${day}T00:00:00Z`)
+  return !Number.isNaN(date.getTime()) && date.toISOString().startsWith(day)
+}
+
+/** Returns the UTC day that starts at exactly this timestamp, or undefined if the timestamp is not midnight UTC. */
 export function findDayStartingAt(ms: number): string | undefined {
   return ms % DAY_MS === 0 ? new Date(ms).toISOString().slice(0, 10) : undefined
 }
 
-/** What {@link isTimeZone} accepts, to follow `it must be`. */
-export const TIME_ZONE_HINT = 'UTC or the name of an IANA time zone, as Asia/Tokyo'
+/** Describes what {@link isTimeZone} accepts. */
+export const TIME_ZONE_HINT = 'UTC or the name of an IANA time zone, such as Asia/Tokyo'
 
-/** Abbreviations are refused: IST is the time of India or of Israel, and CET has summer time or not. */
+/** Abbreviations are rejected because they are ambiguous: IST can mean India or Israel, and CET may or may not observe DST. */
 export function isTimeZone(text: string): boolean {
   return /^(?:UTC|[A-Za-z_]+\/[\w+/-]+)$/.test(text) && isKnownTimeZone(text)
 }
 
-/** Whether this runtime knows it, also as an abbreviation or offset. */
+/** Whether this JavaScript runtime recognizes the time zone, which may also be an abbreviation or an offset. */
 export function isKnownTimeZone(text: string): boolean {
-  // Without it, the first look at a time zone loads all of them.
+  // Skip `Intl` in the common case, because its first use loads the data of all time zones.
   if (text === 'UTC') return true
   try {
     return Intl.DateTimeFormat('en', { timeZone: text }) !== undefined
@@ -50,7 +61,7 @@ export function isKnownTimeZone(text: string): boolean {
   }
 }
 
-/** JavaScript and browsers call them so; Postgres may know only the names of today. */
+/** Maps the former zone names that JavaScript runtimes still report to the current ones. Postgres may know only the latter. */
 const FORMER_TIME_ZONES: Readonly<Record<string, string>> = {
   'Africa/Asmera': 'Africa/Asmara',
   'America/Buenos_Aires': 'America/Argentina/Buenos_Aires',
@@ -73,88 +84,97 @@ const FORMER_TIME_ZONES: Readonly<Record<string, string>> = {
   'Pacific/Truk': 'Pacific/Chuuk',
 }
 
-/** The name that a time zone has today. */
+/** Returns the current name of a time zone that may have been renamed. */
 export function getCurrentTimeZoneName(name: string): string {
   return FORMER_TIME_ZONES[name] ?? name
 }
 
-const LOCAL = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d)?))?$/
+const LOCAL_TIME_PATTERN = /^(?<day>\d{4}-\d\d-\d\d)(?:[T ](?<time>\d\d:\d\d(?::\d\d)?))?$/
 
 /**
- * The moments at which clocks of a time zone show a time without an offset, as 2026-01-31 14:05, or a day, which stands for
- * its start: milliseconds since the Unix epoch. None if the text is something else, or clocks skip that time; two if they
- * show it twice, when summer time ends.
+ * Resolves a local time without an offset, such as `2026-01-31 14:05`, in a time zone. A day on its own means its start.
+ *
+ * @returns normally one timestamp. There are two if the clocks are set back and show the time twice, and none if the clocks
+ *   skip the time or the input is invalid
  */
 export function parseLocalTime(text: string, timeZone: string): readonly number[] {
-  const [, day, time = '00:00'] = LOCAL.exec(text) ?? []
-  const shown = parseTime(`${day}T${time}Z`)
-  if (shown === undefined) return []
-  return getCandidateTimes(shown, timeZone).filter((ms) => ms + getZoneOffsetMs(ms, timeZone) === shown)
+  const { day, time = '00:00' } = LOCAL_TIME_PATTERN.exec(text)?.groups ?? {}
+  const localAsUtcMs = parseTime(`${day}T${time}Z`)
+  if (localAsUtcMs === undefined) return []
+  return getCandidateTimes(localAsUtcMs, timeZone).filter((ms) => ms + getZoneOffsetMs(ms, timeZone) === localAsUtcMs)
 }
 
-/** Offsets change by less than a day, and not twice within two. */
-function getCandidateTimes(shown: number, timeZone: string): readonly number[] {
-  const offsets = new Set([shown - DAY_MS, shown + DAY_MS].map((ms) => getZoneOffsetMs(ms, timeZone)))
-  return Array.from(offsets, (offset) => shown - offset)
+/**
+ * Returns the timestamps that a local time could stand for, using the zone's offsets one day before and one day after it. That
+ * covers all cases, because an offset never changes by more than a day, or twice within two days.
+ *
+ * @param localAsUtcMs - the local time, parsed as if it were UTC
+ */
+function getCandidateTimes(localAsUtcMs: number, timeZone: string): readonly number[] {
+  const offsetBeforeMs = getZoneOffsetMs(localAsUtcMs - DAY_MS, timeZone)
+  const offsetAfterMs = getZoneOffsetMs(localAsUtcMs + DAY_MS, timeZone)
+  return Array.from(new Set([offsetBeforeMs, offsetAfterMs]), (offsetMs) => localAsUtcMs - offsetMs)
 }
 
 function getZoneOffsetMs(ms: number, timeZone: string): number {
-  return Date.parse(`${formatLocalTime(ms, timeZone).replace(' ', 'T')}Z`) - ms
+  const localAsUtcMs = Date.parse(`${formatLocalTime(ms, timeZone).replace(' ', 'T')}Z`)
+  return localAsUtcMs - ms
 }
 
-/** By how much clocks are ahead of UTC from a time on, milliseconds. */
 export interface ZoneOffset {
+  /** The timestamp from which the offset applies. */
   readonly from: number
+  /** How far local time is ahead of UTC, in milliseconds. */
   readonly offset: number
 }
 
-/** The name of a time zone, or its offsets in some period, oldest first: these stay when a law changes the zone. */
+/** Either a zone's name or its offsets during some period, oldest first. Stored offsets are immune to later changes of law. */
 export type TimeZone = string | readonly ZoneOffset[]
 
-/** The offsets of a time zone in a period. */
+/** Lists the offsets that a time zone has during a period, oldest first. */
 export function listZoneOffsets(timeZone: string, fromMs: number, toMs: number): readonly ZoneOffset[] {
   const offsets: ZoneOffset[] = []
   for (let ms = Math.floor(fromMs / DAY_MS) * DAY_MS; ms < toMs + DAY_MS; ms += DAY_MS) {
     const offset = getZoneOffsetMs(ms, timeZone)
     if (offset === offsets.at(-1)?.offset) continue
-    const isFirst = offsets.length === 0
-    // Clocks change at whole minutes.
-    const minute = findFirstInteger(
-      (ms - DAY_MS) / MINUTE_MS,
-      ms / MINUTE_MS,
-      (each) => getZoneOffsetMs(each * MINUTE_MS, timeZone) === offset,
-    )
-    offsets.push({ from: isFirst ? ms : minute * MINUTE_MS, offset })
+
+    // Find the change within the past day. Clocks only ever change on a whole minute.
+    const hasNewOffset = (minute: number): boolean => getZoneOffsetMs(minute * MINUTE_MS, timeZone) === offset
+    const changedAtMs = findFirstInteger((ms - DAY_MS) / MINUTE_MS, ms / MINUTE_MS, hasNewOffset) * MINUTE_MS
+    offsets.push({ from: offsets.length === 0 ? ms : changedAtMs, offset })
   }
   return offsets
 }
 
-/** Whether clocks of a time zone have, or once had, this offset. */
+/** Whether a time zone has this offset at any time since 1970. */
 export function hasEverHadOffset(timeZone: string, offset: number): boolean {
-  // Summer time lasts longer than two weeks, and no data says more of the time after 2037.
-  for (let ms = 0; ms < Date.UTC(2038); ms += 14 * DAY_MS) if (getZoneOffsetMs(ms, timeZone) === offset) return true
+  // Daylight saving time always lasts longer than two weeks, and the time zone data has no new offsets after 2037.
+  for (let ms = 0; ms < Date.UTC(2038); ms += 14 * DAY_MS) {
+    if (getZoneOffsetMs(ms, timeZone) === offset) return true
+  }
   return false
 }
 
-const clocks = new Map<string, Intl.DateTimeFormat>()
+const formattersByZone = new Map<string, Intl.DateTimeFormat>()
 
-/** What clocks in a time zone show, as 2026-01-31 14:05:06. */
+/** Formats a timestamp as local time in a time zone, for example `2026-01-31 14:05:06`. */
 export function formatLocalTime(ms: number, timeZone: TimeZone): string {
   if (typeof timeZone !== 'string') {
-    const { offset = 0 } = timeZone.findLast(({ from }) => from <= ms) ?? timeZone[0] ?? {}
-    return formatLocalTime(ms + offset, 'UTC')
+    const applicable = timeZone.findLast(({ from }) => from <= ms) ?? timeZone[0]
+    return formatLocalTime(ms + (applicable?.offset ?? 0), 'UTC')
   }
-  let clock = clocks.get(timeZone)
-  if (clock === undefined) {
-    // Swedes write times so. Years of other calendars are only for those who read the text.
+
+  let formatter = formattersByZone.get(timeZone)
+  if (formatter === undefined) {
+    // The Swedish locale happens to use this format. The calendar is fixed, because programs parse the result too.
     const format = { calendar: 'gregory', numberingSystem: 'latn', dateStyle: 'short', timeStyle: 'medium' } as const
-    clock = new Intl.DateTimeFormat('sv', { timeZone, ...format })
-    clocks.set(timeZone, clock)
+    formatter = new Intl.DateTimeFormat('sv', { timeZone, ...format })
+    formattersByZone.set(timeZone, formatter)
   }
-  return clock.format(ms)
+  return formatter.format(ms)
 }
 
-/** The day of a time, such as `2026-11-20`. */
+/** Returns the day on which a timestamp falls in a time zone, for example `2026-11-20`. */
 export function formatLocalDay(timeMs: number, timeZone: TimeZone): string {
   return formatLocalTime(timeMs, timeZone).slice(0, 10)
 }
@@ -163,37 +183,43 @@ export function getNextDay(day: string): string {
   return new Date(Date.parse(day) + DAY_MS).toISOString().slice(0, 10)
 }
 
-/** The first millisecond of a day, which may be another one than midnight when the clocks change. */
+/** Returns the first timestamp of a day in a time zone. That isn't always midnight, because the clocks may skip midnight. */
 export function getStartOfDay(day: string, timeZone: TimeZone): number {
   // No time zone differs from UTC by more than 14 hours.
-  const end = Date.parse(day) + 15 * HOUR_MS
-  return findFirstInteger(end - 30 * HOUR_MS, end, (ms) => formatLocalDay(ms, timeZone) >= day)
+  const searchRadiusMs = 15 * HOUR_MS
+  const utcMidnightMs = Date.parse(day)
+  const hasDayStarted = (ms: number): boolean => formatLocalDay(ms, timeZone) >= day
+  return findFirstInteger(utcMidnightMs - searchRadiusMs, utcMidnightMs + searchRadiusMs, hasDayStarted)
 }
 
-/** The first whole number after one, and up to another one, from which on something is true. */
-function findFirstInteger(before: number, end: number, isTrue: (value: number) => boolean): number {
-  if (end - before <= 1) return end
-  const middle = Math.floor((before + end) / 2)
-  return isTrue(middle) ? findFirstInteger(before, middle, isTrue) : findFirstInteger(middle, end, isTrue)
+/** Uses binary search to find the first integer in (`low`, `high`] that satisfies a predicate, which must stay true after it. */
+function findFirstInteger(low: number, high: number, predicate: (value: number) => boolean): number {
+  if (high - low <= 1) return high
+  const middle = Math.floor((low + high) / 2)
+  return predicate(middle) ? findFirstInteger(low, middle, predicate) : findFirstInteger(middle, high, predicate)
 }
 
-/** A part of each day, from a time on and before another one, as 15:00 and 16:00. */
+/** A period that recurs every day, such as 15:00 (inclusive) to 16:00 (exclusive). */
 export type DailyHours = readonly [from: string, to: string]
 
-/** What {@link parseDailyHours} reads, to follow `it must be`. */
-export const DAILY_HOURS_HINT = 'two times of a day, as 15:00-16:00; the last one may be 24:00'
+/** Describes what {@link parseDailyHours} accepts. */
+export const DAILY_HOURS_HINT = 'two times of day, such as 15:00-16:00; the end may be 24:00'
+
+const DAILY_HOURS_PATTERN = /^(?<from>(?:[01]\d|2[0-3]):[0-5]\d)-(?<to>(?:[01]\d|2[0-3]):[0-5]\d|24:00)$/
 
 export function parseDailyHours(text: string): DailyHours | undefined {
-  const [, from = '', to = ''] = /^((?:[01]\d|2[0-3]):[0-5]\d)-((?:[01]\d|2[0-3]):[0-5]\d|24:00)$/.exec(text) ?? []
+  const { from = '', to = '' } = DAILY_HOURS_PATTERN.exec(text)?.groups ?? {}
   return from < to ? [from, to] : undefined
 }
 
 /**
- * When clocks show a time on a day, milliseconds since the Unix epoch. As in Postgres, it is the later one if they show it twice,
- * and the time that they would have shown without the change if they skip it.
+ * Returns the timestamp of a local time on a day, and resolves clock changes the way Postgres does. A time that occurs twice
+ * means the later occurrence. A time that is skipped is interpreted with the offset from before the change.
  */
 export function getTimeOnDay(day: string, time: string, timeZone: string): number {
   if (time === '24:00') return getTimeOnDay(getNextDay(day), '00:00', timeZone)
-  const moments = parseLocalTime(`${day} ${time}`, timeZone)
-  return Math.max(...(moments.length > 0 ? moments : getCandidateTimes(Date.parse(`${day}T${time}Z`), timeZone)))
+
+  const matches = parseLocalTime(`${day} ${time}`, timeZone)
+  if (matches.length > 0) return Math.max(...matches)
+  return Math.max(...getCandidateTimes(Date.parse(`${day}T${time}Z`), timeZone))
 }

@@ -1,87 +1,86 @@
 import { RecentMap } from './recent-map.ts'
 
-/** The size of a burst, and the long-term rate. */
 export interface BucketOptions {
+  /** The largest possible burst. */
   readonly capacity: number
   readonly refillPerSecond: number
 }
 
 /**
- * A token bucket: in t seconds it grants at most `capacity + refillPerSecond × t` tokens.
+ * A token bucket rate limiter. In any t seconds, it grants at most `capacity + refillPerSecond × t` tokens. It starts out full.
  *
- * Times are milliseconds on the monotonic clock, in ascending order.
+ * Callers pass in the current time on the monotonic clock.
  */
 export class TokenBucket {
-  readonly #setting: BucketOptions
+  readonly #options: BucketOptions
   #tokens: number
-  #atMs: number
+  #refilledAtMs: number
 
-  /** It is full at first. */
-  constructor(setting: BucketOptions, nowMs: number) {
-    this.#setting = setting
-    this.#tokens = setting.capacity
-    this.#atMs = nowMs
+  constructor(options: BucketOptions, nowMs: number) {
+    this.#options = options
+    this.#tokens = options.capacity
+    this.#refilledAtMs = nowMs
   }
 
-  /** Takes `amount` tokens, or none if there are fewer. @returns whether they were taken */
+  /** Takes `amount` tokens and returns true, or takes none and returns false if there aren't enough. */
   take(amount: number, nowMs: number): boolean {
-    const left = this.available(nowMs)
-    if (amount > left) return false
-    this.#tokens = left - amount
+    const balance = this.available(nowMs)
+    if (amount > balance) return false
+    this.#tokens = balance - amount
     return true
   }
 
-  /** Takes `amount` tokens for work that was done already. The number of tokens can become negative. */
+  /** Takes `amount` tokens for work that has already been done, even if that makes the balance negative. */
   charge(amount: number, nowMs: number): void {
     this.#tokens = this.available(nowMs) - Math.max(0, amount)
   }
 
-  /** The number of tokens, which is negative after {@link charge} took too many. */
+  /** Returns the current balance, which can be negative after {@link charge}. */
   available(nowMs: number): number {
-    const { capacity, refillPerSecond } = this.#setting
-    const elapsedMs = Math.max(0, nowMs - this.#atMs)
+    const { capacity, refillPerSecond } = this.#options
+    const elapsedMs = Math.max(0, nowMs - this.#refilledAtMs)
     this.#tokens = Math.min(capacity, this.#tokens + (elapsedMs * refillPerSecond) / 1_000)
-    this.#atMs += elapsedMs
+    this.#refilledAtMs += elapsedMs
     return this.#tokens
   }
 
-  /** Until the number of tokens is not negative any more, milliseconds; 0 when it is not. */
+  /** Returns how long it takes to refill a negative balance to zero. */
   getDebtMs(nowMs: number): number {
-    return Math.max(0, -this.available(nowMs) / this.#setting.refillPerSecond) * 1_000
+    return Math.max(0, -this.available(nowMs) / this.#options.refillPerSecond) * 1_000
   }
 }
 
 /**
- * A bucket for each key, up to `limit`. Beyond that, the bucket that was used longest ago is removed, so its key has a full
- * one again. Where anybody can create keys, such as peer ids, all keys together need a bucket, too.
+ * A separate token bucket for each key, for up to `limit` keys. Beyond that, the least recently used bucket is evicted, and its
+ * key starts over with a full one. So if anyone can create keys, as with peer ids, you also need one bucket for all keys together.
  */
 export class TokenBuckets<Key> {
-  readonly #setting: BucketOptions
+  readonly #options: BucketOptions
   readonly #buckets: RecentMap<Key, TokenBucket>
 
-  constructor(setting: BucketOptions & { readonly limit: number }) {
-    this.#setting = setting
-    this.#buckets = new RecentMap(setting)
+  constructor(options: BucketOptions & { readonly limit: number }) {
+    this.#options = options
+    this.#buckets = new RecentMap(options)
   }
 
-  /** As {@link TokenBucket.take}, from the bucket of `key`. */
+  /** See {@link TokenBucket.take}. */
   take(key: Key, amount: number, nowMs: number): boolean {
     return this.getBucket(key, nowMs).take(amount, nowMs)
   }
 
-  /** As {@link TokenBucket.charge}, from the bucket of `key`. */
+  /** See {@link TokenBucket.charge}. */
   charge(key: Key, amount: number, nowMs: number): void {
     this.getBucket(key, nowMs).charge(amount, nowMs)
   }
 
-  /** As {@link TokenBucket.available}. */
+  /** See {@link TokenBucket.available}. */
   available(key: Key, nowMs: number): number {
-    return this.#buckets.get(key)?.available(nowMs) ?? this.#setting.capacity
+    return this.#buckets.get(key)?.available(nowMs) ?? this.#options.capacity
   }
 
-  /** The bucket of `key`, which counts as used. */
+  /** Returns the bucket for a key, and marks it as recently used. */
   getBucket(key: Key, nowMs: number): TokenBucket {
-    const bucket = this.#buckets.get(key) ?? new TokenBucket(this.#setting, nowMs)
+    const bucket = this.#buckets.get(key) ?? new TokenBucket(this.#options, nowMs)
     this.#buckets.set(key, bucket)
     return bucket
   }

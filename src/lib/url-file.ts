@@ -1,26 +1,29 @@
 import { mkdir, readFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import * as v from 'valibot'
 import { writeFileAtomically } from './files.ts'
 
-/** A server, and the file that names it. */
+/** A server's URL, and the file in which it was found. */
 export interface ServerUrl {
   readonly url: string
   readonly file: string
 }
 
-/** A file with the URL of a server, in the data directory of the process that runs it, where commands find it. */
+const UrlFileSchema = v.object({ url: v.string() })
+
+/** A JSON file in which a process publishes the URL of its server, so that commands can find it in the data directory. */
 export class UrlFile {
   readonly #name: string
-  readonly #check: (url: string) => unknown
+  readonly #assertValidUrl: (url: string) => unknown
   readonly #options: { readonly mode?: number }
 
   /**
-   * @param check - throws when a URL is invalid
-   * @param options - `mode`: the permissions. @default those of the process
+   * @param assertValidUrl - must throw if a URL is invalid
+   * @param options - `mode` sets the file's permissions
    */
-  constructor(name: string, check: (url: string) => unknown, options: { readonly mode?: number } = {}) {
+  constructor(name: string, assertValidUrl: (url: string) => unknown, options: { readonly mode?: number } = {}) {
     this.#name = name
-    this.#check = check
+    this.#assertValidUrl = assertValidUrl
     this.#options = options
   }
 
@@ -34,20 +37,20 @@ export class UrlFile {
     await rm(join(directory, this.#name), { force: true })
   }
 
-  /** The servers of these data directories, the one started last first. A killed process leaves its file. */
+  /** Finds the servers in these data directories, newest first. Some may be gone, because a killed process leaves its file. */
   async find(directories: readonly string[]): Promise<readonly ServerUrl[]> {
     const files = new Set(directories.map((directory) => join(directory, this.#name)))
-    const found = await Promise.all(Array.from(files, (file) => this.#read(file)))
-    return found.filter((each) => each !== undefined).toSorted((a, b) => b.writtenAtMs - a.writtenAtMs)
+    const servers = await Promise.all(Array.from(files, (file) => this.#read(file)))
+    return servers.filter((server) => server !== undefined).toSorted((a, b) => b.writtenAtMs - a.writtenAtMs)
   }
 
-  /** Undefined when it is missing or invalid. */
+  /** Returns undefined if the file is missing or invalid. */
   async #read(file: string): Promise<(ServerUrl & { readonly writtenAtMs: number }) | undefined> {
     try {
-      const { url } = JSON.parse(await readFile(file, 'utf8')) as { readonly url?: unknown }
-      if (typeof url !== 'string') return undefined
-      this.#check(url)
-      return { url, file, writtenAtMs: (await stat(file)).mtimeMs }
+      const { url } = v.parse(UrlFileSchema, JSON.parse(await readFile(file, 'utf8')))
+      this.#assertValidUrl(url)
+      const { mtimeMs } = await stat(file)
+      return { url, file, writtenAtMs: mtimeMs }
     } catch {
       return undefined
     }

@@ -6,21 +6,21 @@ import type { StatementId } from '../protocol/statement.ts'
 import type { NodeEvents } from '../core/events.ts'
 
 const MAX_STATEMENTS = 1_024
-/** Where anybody may sign, one statement can have any number of late signers. */
+/** In an open network, a statement can have any number of late signers. */
 const MAX_SIGNERS_PER_STATEMENT = 256
 
 interface LateSignaturesComponents {
   readonly events: NodeEvents
   readonly pool: Pick<PoolView, 'get'>
   readonly clock: Clock
-  /** The signer whose status names a peer. */
+  /** Finds the signer whose status claims this peer id. */
   readonly findPeerSigner: (peerId: string) => Address | undefined
 }
 
-/** Signatures that came after the set of their statement had closed: the row is without them. */
+/** Tracks the signatures that are missing from a row because they arrived after its statement had closed. */
 export class LateSignatures {
   readonly #components: LateSignaturesComponents
-  readonly #signedAtMs = new RecentMap<StatementId, Map<Address, number>>({ limit: MAX_STATEMENTS })
+  readonly #arrivalTimes = new RecentMap<StatementId, Map<Address, number>>({ limit: MAX_STATEMENTS })
 
   constructor(components: LateSignaturesComponents) {
     this.#components = components
@@ -33,26 +33,31 @@ export class LateSignatures {
   }
 
   /**
-   * Takes note of a message with a late signature, which nobody verifies. It is attributed to the signer whose peer sent it:
-   * signers send their own to everybody, and nobody forwards late ones. So a signer can only make itself look late.
+   * Records a late signature that was not verified, and attributes it to the signer whose peer sent it. Signers send their own
+   * signatures to everyone, and nobody forwards late ones, so a dishonest signer can only make itself look late.
    */
   recordUnverified(id: StatementId, peerId: string): void {
-    const signer = this.#components.findPeerSigner(peerId)
-    if (signer !== undefined && this.#components.pool.get(id)?.signatures.has(signer) === false) this.#add(id, signer)
+    const { findPeerSigner, pool } = this.#components
+    const signer = findPeerSigner(peerId)
+    if (signer === undefined) return
+
+    const state = pool.get(id)
+    if (state !== undefined && !state.signatures.has(signer)) this.#add(id, signer)
   }
 
-  /** When late signatures of a statement came, wall clock in milliseconds, by signer. */
+  /** Returns the wall-clock time at which each signer's late signature on a statement arrived. */
   getArrivalTimes(id: StatementId): ReadonlyMap<Address, number> {
-    return this.#signedAtMs.get(id) ?? new Map()
+    return this.#arrivalTimes.get(id) ?? new Map()
   }
 
   #add(id: StatementId, signer: Address): void {
     const { events, clock } = this.#components
-    const signedAtMs = this.#signedAtMs.get(id) ?? new Map<Address, number>()
-    if (signedAtMs.has(signer) || signedAtMs.size >= MAX_SIGNERS_PER_STATEMENT) return
+    const arrivalTimes = this.#arrivalTimes.get(id) ?? new Map<Address, number>()
+    if (arrivalTimes.has(signer) || arrivalTimes.size >= MAX_SIGNERS_PER_STATEMENT) return
+
     const { wallMs: atMs } = clock.now()
-    signedAtMs.set(signer, atMs)
-    this.#signedAtMs.set(id, signedAtMs)
+    arrivalTimes.set(signer, atMs)
+    this.#arrivalTimes.set(id, arrivalTimes)
     events.emit({ kind: 'late-signature', id, signer, atMs })
   }
 }

@@ -4,45 +4,64 @@ import { prometheusMetrics } from '@libp2p/prometheus-metrics'
 import { Gauge, type GaugeConfiguration, Histogram, type HistogramConfiguration, type Registry } from 'prom-client'
 import type { Labels } from '../lib/measurements.ts'
 
-/** Connections, dials and bytes by protocol, for the option `metrics` of libp2p. */
+/** Creates the value for libp2p's `metrics` option, which reports connections, dials and traffic by protocol. */
 export function createLibp2pMetrics(registry: Registry): (components: { readonly logger: ComponentLogger }) => Metrics {
   return prometheusMetrics({ registry, collectDefaultMetrics: false })
 }
 
-type Values = readonly number[]
-
-/** For the option `metricsRegister` of gossipsub. */
+/** Creates the value for gossipsub's `metricsRegister` option, which adapts its metrics to prom-client. */
 export function createGossipsubMetrics(registry: Registry): MetricsRegister {
-  // Gossipsub updates all gauges in the collector of one. It must run before any other is read, and the registry reads
-  // them in the order of registration: so all collectors run with the first gauge.
+  // Gossipsub attaches a collector to one gauge, but uses it to update all of them, so it must run before any gauge is read.
+  // The registry reads gauges in the order of registration, so we attach all collectors to the first one.
   const collectors: (() => void)[] = []
-  let isFirst = true
-  const collect = (): void => collectors.forEach((each) => each())
-  const registers = [registry]
+  const runCollectors = (): void => {
+    for (const collector of collectors) collector()
+  }
+  let isFirstGauge = true
+
   const register = {
     gauge(config: GaugeConfiguration<string>) {
-      const gauge = new Gauge({ ...config, registers, ...(isFirst && { collect }) })
-      isFirst = false
-      return Object.assign(gauge, {
-        addCollect: (collector: (metric: unknown) => void) => void collectors.push(() => collector(gauge)),
-      })
-    },
-    histogram: (config: HistogramConfiguration<string>) => new Histogram({ ...config, registers }),
-    avgMinMax(config: GaugeConfiguration<string>) {
-      const [average, least, most] = ['avg', 'min', 'max'].map(
-        (suffix) => new Gauge({ ...config, registers, name: `${config.name}_${suffix}` }),
-      )
-      return {
-        set(...given: readonly [Values] | readonly [Labels, Values]) {
-          const [labels, values] = given.length === 1 ? [{}, given[0]] : given
-          if (values.length === 0) return
-          average?.set(labels, values.reduce((sum, value) => sum + value, 0) / values.length)
-          least?.set(labels, Math.min(...values))
-          most?.set(labels, Math.max(...values))
-        },
+      const options: GaugeConfiguration<string> = { ...config, registers: [registry] }
+      if (isFirstGauge) options.collect = runCollectors
+      isFirstGauge = false
+
+      const gauge = new Gauge(options)
+      const addCollect = (collector: (metric: unknown) => void): void => {
+        collectors.push(() => collector(gauge))
       }
+      return Object.assign(gauge, { addCollect })
+    },
+    histogram: (config: HistogramConfiguration<string>) => new Histogram({ ...config, registers: [registry] }),
+    avgMinMax: (config: GaugeConfiguration<string>) => createAvgMinMax(registry, config),
+  }
+  // Gossipsub's types tie each metric's arguments to its labels. prom-client checks that at run time instead.
+  return register as unknown as MetricsRegister
+}
+
+type Values = readonly number[]
+
+interface AvgMinMax {
+  set(...args: readonly [Values] | readonly [Labels, Values]): void
+}
+
+/** Creates a metric that summarizes a list of values in three gauges. */
+function createAvgMinMax(registry: Registry, config: GaugeConfiguration<string>): AvgMinMax {
+  const createGauge = (suffix: string): Gauge =>
+    new Gauge({ ...config, registers: [registry], name: `${config.name}_${suffix}` })
+  const average = createGauge('avg')
+  const minimum = createGauge('min')
+  const maximum = createGauge('max')
+
+  return {
+    set(...args) {
+      const labels = args.length === 2 ? args[0] : {}
+      const values = args.length === 2 ? args[1] : args[0]
+      if (values.length === 0) return
+
+      const sum = values.reduce((total, value) => total + value, 0)
+      average.set(labels, sum / values.length)
+      minimum.set(labels, Math.min(...values))
+      maximum.set(labels, Math.max(...values))
     },
   }
-  // Its types tie the arguments of each metric to its labels, which prom-client checks when it runs.
-  return register as unknown as MetricsRegister
 }

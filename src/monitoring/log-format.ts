@@ -1,103 +1,129 @@
 import pc from 'picocolors'
+import * as v from 'valibot'
 import type { LogLevel } from '../lib/logger.ts'
 import { tryParseJson, escapeUnprintable } from '../lib/text.ts'
 
-/** A line of the JSON log. */
+/** One line of the JSON log. */
 export interface LogRecord {
   readonly level: LogLevel
-  /** ISO 8601, UTC. */
+  /** An ISO 8601 timestamp in UTC. */
   readonly time: string
-  /** The part of the program that logs. */
+  /** The name of the component that logged the line. */
   readonly part?: string
   readonly msg: string
-  readonly [fact: string]: unknown
+  readonly [field: string]: unknown
 }
+
+const LogRecordSchema = v.looseObject({
+  level: v.picklist(['debug', 'info', 'warn', 'error']),
+  time: v.string(),
+  part: v.exactOptional(v.string()),
+  msg: v.string(),
+})
 
 export const PREFIX_COLORS = ['cyan', 'magenta', 'green', 'blue', 'yellow', 'white'] as const
 
 export interface FormatOptions {
-  /** Whether to use escape sequences for colour. */
+  /** Whether to use ANSI color codes. */
   readonly colour: boolean
-  /** Names the process of the line. */
+  /** A label at the start of each line, which identifies the process when several share a terminal. */
   readonly prefix?: { readonly text: string; readonly colour: (typeof PREFIX_COLORS)[number] } | undefined
 }
 
 const LEVEL_COLORS = { debug: 'gray', info: 'cyan', warn: 'yellow', error: 'red' } as const
+const LEVEL_WIDTH = 5
+const COMPONENT_WIDTH = 10
 const MAX_FIELD_LENGTH = 200
 
+/** Matches a field value that is unambiguous without quotes. */
+const BARE_VALUE = /^[\p{L}\p{N}_.,:;/@%+*#()[\]<>|~^&?!$'…-]+$/u
+const HASH = /^0x[0-9a-f]{64}$/
+
 /**
- * Formats a record for people: `HH:MM:SS LEVEL part  message  key=value …`, in local time. The stack of an error, which
- * only the level debug has, follows on lines of its own. Control characters are escaped.
+ * Formats a record as text, in the form `HH:MM:SS LEVEL component  message  key=value …` with the local time. If an error in it
+ * has a stack trace, that follows on separate lines. Control characters are escaped.
  */
-export function formatRecord(record: LogRecord, { colour, prefix }: FormatOptions): string {
-  const paint = pc.createColors(colour)
-  const { level, time, part, msg, ...facts } = record
-  const paintLevel = paint[LEVEL_COLORS[level]]
-  const words = [
-    ...(prefix === undefined ? [] : [paint[prefix.colour](prefix.text)]),
-    paint.dim(Number.isNaN(Date.parse(time)) ? '--:--:--' : new Date(time).toTimeString().slice(0, 8)),
-    paintLevel(level.toUpperCase().padEnd(5)),
-    ...(part === undefined ? [] : [paint.dim(escapeUnprintable(part).padEnd(10))]),
-    level === 'warn' || level === 'error' ? paintLevel(escapeUnprintable(msg)) : escapeUnprintable(msg),
-  ]
-  const known = Object.entries(facts).filter(([, value]) => value !== undefined)
-  const shown = known.map(([name, value]) => ` ${escapeUnprintable(name)}=${formatFieldValue(value)}`)
-  const stacks = known.flatMap(([, value]) => getStackFrames(value))
-  return [
-    words.join(' '),
-    shown.length === 0 ? '' : ` ${paint.dim(shown.join(''))}`,
-    ...stacks.map((frame) => `\n    ${paint.dim(escapeUnprintable(frame))}`),
-  ].join('')
+export function formatRecord(record: LogRecord, options: FormatOptions): string {
+  const colors = pc.createColors(options.colour)
+  const { level, time, part, msg, ...fields } = record
+  const colorLevel = colors[LEVEL_COLORS[level]]
+
+  const columns = [colors.dim(formatTimeOfDay(time)), colorLevel(level.toUpperCase().padEnd(LEVEL_WIDTH))]
+  if (part !== undefined) columns.push(colors.dim(escapeUnprintable(part).padEnd(COMPONENT_WIDTH)))
+  const message = escapeUnprintable(msg)
+  columns.push(level === 'warn' || level === 'error' ? colorLevel(message) : message)
+  let line = formatPrefix(options) + columns.join(' ')
+
+  const entries = Object.entries(fields).filter(([, value]) => value !== undefined)
+  const pairs = entries.map(([name, value]) => ` ${escapeUnprintable(name)}=${formatFieldValue(value)}`)
+  if (pairs.length > 0) line += ` ${colors.dim(pairs.join(''))}`
+
+  for (const frame of entries.flatMap(([, value]) => getStackFrames(value))) {
+    line += `\n    ${colors.dim(escapeUnprintable(frame))}`
+  }
+  return line
 }
 
-/** The record in a line of JSON; undefined when it is something else. */
+/** Parses a line of the JSON log. Returns undefined if the line is anything else. */
 export function parseRecord(line: string): LogRecord | undefined {
   if (!line.startsWith('{')) return undefined
-  const record = (tryParseJson(line) ?? {}) as Partial<LogRecord>
-  const { level = '', time, msg, part = '' } = record
-  const isRecord =
-    [level, time, msg, part].every((text) => typeof text === 'string') && Object.hasOwn(LEVEL_COLORS, level)
-  return isRecord ? (record as LogRecord) : undefined
+  const json = tryParseJson(line)
+  return v.is(LogRecordSchema, json) ? json : undefined
 }
 
-/** Formats a line of a process, which may not be a record. */
+/** Formats a line of another process's output, whether or not it is a log record. */
 export function formatLine(line: string, options: FormatOptions): string {
   const record = parseRecord(line)
   if (record !== undefined) return formatRecord(record, options)
-  const { colour, prefix } = options
-  return `${prefix === undefined ? '' : `${pc.createColors(colour)[prefix.colour](prefix.text)} `}${escapeUnprintable(line)}`
+  return formatPrefix(options) + escapeUnprintable(line)
 }
 
-/** What the logger makes of an error. */
-interface PlainError {
+function formatPrefix({ colour, prefix }: FormatOptions): string {
+  if (prefix === undefined) return ''
+  const colorPrefix = pc.createColors(colour)[prefix.colour]
+  return `${colorPrefix(prefix.text)} `
+}
+
+function formatTimeOfDay(isoTime: string): string {
+  if (Number.isNaN(Date.parse(isoTime))) return '--:--:--'
+  return new Date(isoTime).toTimeString().slice(0, 8)
+}
+
+/** An error as the logger serializes it. */
+interface SerializedError {
   readonly message: string
   readonly cause?: unknown
   readonly stack?: unknown
 }
 
-function isError(value: unknown): value is PlainError {
+function isSerializedError(value: unknown): value is SerializedError {
   return typeof value === 'object' && value !== null && 'message' in value && typeof value.message === 'string'
 }
 
 function formatFieldValue(value: unknown): string {
-  if (typeof value !== 'string' && !isError(value)) return escapeUnprintable(shorten(JSON.stringify(value)))
-  const text = shorten(typeof value === 'string' ? value : formatErrorChain(value))
-  return /^[\p{L}\p{N}_.,:;/@%+*#()[\]<>|~^&?!$'…-]+$/u.test(text) ? text : escapeUnprintable(JSON.stringify(text))
+  if (typeof value === 'string') return quoteIfNeeded(shorten(value))
+  if (isSerializedError(value)) return quoteIfNeeded(shorten(formatErrorChain(value)))
+  return escapeUnprintable(shorten(JSON.stringify(value)))
 }
 
-/** The message of an error and those of its causes. */
-function formatErrorChain({ message, cause }: PlainError): string {
-  return isError(cause) ? `${message}: ${formatErrorChain(cause)}` : message
+function quoteIfNeeded(text: string): string {
+  return BARE_VALUE.test(text) ? text : escapeUnprintable(JSON.stringify(text))
+}
+
+/** Joins the message of an error with the messages of its causes. */
+function formatErrorChain({ message, cause }: SerializedError): string {
+  return isSerializedError(cause) ? `${message}: ${formatErrorChain(cause)}` : message
 }
 
 function shorten(text: string): string {
-  // People compare the ends of a digest.
-  if (/^0x[0-9a-f]{64}$/.test(text)) return `${text.slice(0, 10)}…${text.slice(-4)}`
+  // People compare hashes by their first and last digits.
+  if (HASH.test(text)) return `${text.slice(0, 10)}…${text.slice(-4)}`
   return text.length > MAX_FIELD_LENGTH ? `${text.slice(0, MAX_FIELD_LENGTH)}…` : text
 }
 
 function getStackFrames(value: unknown): readonly string[] {
-  if (!isError(value) || typeof value.stack !== 'string') return []
+  if (!isSerializedError(value) || typeof value.stack !== 'string') return []
+  // The first line of a stack trace repeats the message.
   const [, ...frames] = value.stack.split('\n')
   return frames.map((frame) => frame.trim())
 }

@@ -1,3 +1,6 @@
+import type { Labels } from '../lib/measurements.ts'
+import type { Err } from '../lib/result.ts'
+
 /** The definition of a metric. Values are recorded only for metrics that are declared in this file. */
 export interface DeclaredMetric {
   readonly kind: 'counter' | 'gauge' | 'histogram'
@@ -182,15 +185,17 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
   gp_http_streams_ended_total: counter('Closed event streams, by reason', 'reason'),
 }
 
-/** Describes how this use of a metric differs from its declaration. Returns undefined if it matches. */
+/** Checks that a metric is declared, and that it is used with the declared kind and labels. */
 export function validateMetricUse(
   name: string,
-  use: { readonly kind: DeclaredMetric['kind']; readonly labels: Readonly<Record<string, string>> },
-): string | undefined {
+  use: { readonly kind: DeclaredMetric['kind']; readonly labels: Labels },
+): Err | undefined {
   const declared = Object.hasOwn(METRICS, name) ? METRICS[name] : undefined
-  if (declared === undefined) return `metric ${name} is not declared`
-  if (declared.kind !== use.kind) return `metric ${name} is a ${declared.kind}, not a ${use.kind}`
-  const wanted = declared.labels.toSorted().join(',')
-  const given = Object.keys(use.labels).toSorted().join(',')
-  return wanted === given ? undefined : `metric ${name} has the labels (${wanted}), not (${given})`
+  if (declared === undefined) return { error: `metric ${name} is not declared` }
+  if (declared.kind !== use.kind) return { error: `metric ${name} is a ${declared.kind}, not a ${use.kind}` }
+
+  const expected = declared.labels.toSorted().join(',')
+  const actual = Object.keys(use.labels).toSorted().join(',')
+  if (expected !== actual) return { error: `metric ${name} has the labels (${expected}), not (${actual})` }
+  return undefined
 }

@@ -2,62 +2,76 @@ import { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import type { MetricsExporter } from '../api/routes/node-routes.ts'
 import type { Components } from '../lib/components.ts'
 import type { Labels, GaugeReading } from '../lib/measurements.ts'
+import { getOrInsert } from '../lib/memoize.ts'
 import { type DeclaredMetric, METRICS, validateMetricUse } from './metric-definitions.ts'
 
-/** All that a node counts and measures, for Prometheus. */
+/** A node's Prometheus metrics. */
 export interface Metrics extends MetricsExporter, Pick<Components, 'counters' | 'gauges' | 'histograms'> {
-  /** Where libp2p and gossipsub put what is theirs. */
+  /** libp2p and gossipsub register their own metrics here. */
   readonly registry: Registry
 }
 
-// Labels may hold remote values, as signers in an open network, which must not use up the memory.
+/** Label values can come from peers, such as the signers in an open network, and must not be able to exhaust memory. */
 const MAX_SERIES_PER_METRIC = 1_000
-const OTHER = 'other'
+/** Series beyond the limit are merged into one, in which every label has this value. */
+const OVERFLOW_LABEL_VALUE = 'other'
+const MAX_LOGGED_MISUSES = 1_000
 
-/** What is not declared is not counted, and is logged once. */
+/** Creates all metrics in {@link METRICS}. A use that doesn't match a declaration is logged once, and otherwise ignored. */
 export function createMetrics({ logger }: Pick<Components, 'logger'>): Metrics {
   const registry = new Registry()
   const instruments = new Map<string, Counter | Gauge | Histogram>()
-  const series = new Map<string, Set<string>>()
-  const reported = new Set<string>()
+  const seriesByMetric = new Map<string, Set<string>>()
+  const seenMisuses = new Set<string>()
   const readers = new Map<string, () => number | readonly GaugeReading[] | undefined>()
 
   for (const [name, { kind, help, labels, buckets = [] }] of Object.entries(METRICS)) {
-    const common = { name, help, labelNames: [...labels], registers: [registry] }
-    if (kind === 'counter') instruments.set(name, new Counter(common))
-    else if (kind === 'histogram') instruments.set(name, new Histogram({ ...common, buckets: [...buckets] }))
-    else instruments.set(name, new Gauge({ ...common, collect: () => collect(name) }))
+    const config = { name, help, labelNames: [...labels], registers: [registry] }
+    if (kind === 'counter') instruments.set(name, new Counter(config))
+    else if (kind === 'histogram') instruments.set(name, new Histogram({ ...config, buckets: [...buckets] }))
+    else instruments.set(name, new Gauge({ ...config, collect: () => collectGauge(name) }))
   }
 
   function record(name: string, kind: DeclaredMetric['kind'], { value, labels = {} }: GaugeReading): void {
-    const fault = validateMetricUse(name, { kind, labels })
-    if (fault !== undefined) {
-      if (!reported.has(fault) && reported.size < MAX_SERIES_PER_METRIC) logger.error(`${fault}: please report this`)
-      reported.add(fault)
+    const misuse = validateMetricUse(name, { kind, labels })
+    if (misuse !== undefined) {
+      logMisuseOnce(misuse.error)
       return
     }
+
     const instrument = instruments.get(name)
-    if (instrument instanceof Counter) instrument.inc(admit(name, labels), value)
-    else if (instrument instanceof Gauge) instrument.set(admit(name, labels), value)
-    else instrument?.observe(admit(name, labels), value)
+    const limitedLabels = limitCardinality(name, labels)
+    if (instrument instanceof Counter) instrument.inc(limitedLabels, value)
+    else if (instrument instanceof Gauge) instrument.set(limitedLabels, value)
+    else instrument?.observe(limitedLabels, value)
   }
 
-  /** The labels to count with. */
-  function admit(name: string, labels: Labels): Labels {
-    const known = series.get(name) ?? new Set()
-    const key = JSON.stringify(Object.entries(labels).toSorted(([a], [b]) => (a < b ? -1 : 1)))
-    if (known.size < MAX_SERIES_PER_METRIC) series.set(name, known.add(key))
-    return known.has(key) ? labels : Object.fromEntries(Object.keys(labels).map((label) => [label, OTHER]))
+  function logMisuseOnce(message: string): void {
+    const shouldLog = !seenMisuses.has(message) && seenMisuses.size < MAX_LOGGED_MISUSES
+    if (shouldLog) logger.error(`${message}: please report this`)
+    seenMisuses.add(message)
   }
 
-  function collect(name: string): void {
-    instruments.get(name)?.reset()
-    // A gauge without labels is back at 0 after that, which would be a reading.
-    instruments.get(name)?.remove({})
-    series.delete(name)
+  /** Returns the labels unchanged, unless they would add a series to a metric that has reached its limit. */
+  function limitCardinality(name: string, labels: Labels): Labels {
+    const series = getOrInsert(seriesByMetric, name, () => new Set())
+    const seriesKey = JSON.stringify(Object.entries(labels).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+    if (series.size < MAX_SERIES_PER_METRIC) series.add(seriesKey)
+    if (series.has(seriesKey)) return labels
+    return Object.fromEntries(Object.keys(labels).map((label) => [label, OVERFLOW_LABEL_VALUE]))
+  }
+
+  function collectGauge(name: string): void {
+    const gauge = instruments.get(name)
+    gauge?.reset()
+    // `reset` sets a gauge without labels to 0, which would look like a real reading.
+    gauge?.remove({})
+    seriesByMetric.delete(name)
+
     try {
-      const found = readers.get(name)?.() ?? []
-      for (const reading of typeof found === 'number' ? [{ value: found }] : found) record(name, 'gauge', reading)
+      const result = readers.get(name)?.() ?? []
+      const readings = typeof result === 'number' ? [{ value: result }] : result
+      for (const reading of readings) record(name, 'gauge', reading)
     } catch (error) {
       logger.error(`metric ${name} could not be read: please report this`, { error })
     }

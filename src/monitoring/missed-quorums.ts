@@ -7,7 +7,7 @@ import { formatPrice } from '../protocol/price.ts'
 import type { PriceStatement, StatementId } from '../protocol/statement.ts'
 import { REFUSAL_DESCRIPTIONS, formatAbsences, describeRefusal } from './refusal-descriptions.ts'
 
-const GENERAL_ADVICE = 'check that enough nodes run and observe the same price'
+const GENERAL_ADVICE = 'check that enough nodes are running and observe the same price'
 
 /** A statement that expired without a quorum, and not because it was left out of a round that has a price. */
 export interface MissedQuorum extends Pick<StatementSnapshot, 'statement' | 'signatures' | 'refusals'> {
@@ -17,7 +17,7 @@ export interface MissedQuorum extends Pick<StatementSnapshot, 'statement' | 'sig
 interface MissedQuorumContext {
   readonly logger: Logger
   readonly constants: ConstantsByRound
-  /** Why this node can't reach enough signers for a quorum; undefined if it can. */
+  /** Why this node can't reach enough signers for a quorum, or undefined if it can. */
   readonly connectionProblem: string | undefined
 }
 
@@ -26,18 +26,22 @@ export function describeStatement({ pair, price, proposer }: PriceStatement, con
   return `${pair} ${formatPrice(price)} by ${formatSignerLabel(constants, proposer, 8)}`
 }
 
-/** Logs one warning for each round. If it covers several statements, the details of each go to the debug level. */
+/**
+ * Logs one warning for each round in which statements expired without a quorum. If a round has several such statements, the
+ * details of each are logged at the debug level.
+ */
 export function logMissedQuorums(missed: readonly MissedQuorum[], context: MissedQuorumContext): void {
   const { logger } = context
   for (const [round, statements] of Map.groupBy(missed, ({ statement }) => statement.round)) {
     const closest = statements.reduce((best, next) => (next.signatures.size > best.signatures.size ? next : best))
-    const facts = { ...getLogFields(closest), round }
+    const fields = { ...getLogFields(closest), round }
     if (statements.length === 1) {
-      logger.warn(explainStatement(closest, context), facts)
+      logger.warn(explainStatement(closest, context), fields)
       continue
     }
+
     for (const statement of statements) logger.debug(explainStatement(statement, context), getLogFields(statement))
-    logger.warn(explainRound(statements, closest, context), facts)
+    logger.warn(explainRound(statements, closest, context), fields)
   }
 }
 
@@ -52,7 +56,8 @@ function explainStatement({ statement, signatures, refusals }: MissedQuorum, con
     name: formatSignerLabel(constants, signer, 10),
   }))
   const count = `${signatures.size} of ${constants.at(statement.round).minimumSigners} signers`
-  return `no quorum for ${describeStatement(statement, constants)}: ${count}; ${listCauses(formatAbsences(refused), context)}`
+  const causes = formatCauses(formatAbsences(refused), context)
+  return `no quorum for ${describeStatement(statement, constants)}: ${count}; ${causes}`
 }
 
 /** @param closest - the statement with the most signatures */
@@ -61,29 +66,29 @@ function explainRound(missed: readonly MissedQuorum[], closest: MissedQuorum, co
   const { round } = closest.statement
   const formatName = (signer: Address): string => formatSignerLabel(constants, signer, 10)
 
-  const pairs = listDistinct(missed.map(({ statement }) => statement.pair))
-  const proposers = listDistinct(missed.map(({ statement }) => formatName(statement.proposer)))
+  const pairs = formatDistinct(missed.map(({ statement }) => statement.pair))
+  const proposers = formatDistinct(missed.map(({ statement }) => formatName(statement.proposer)))
   const count = `at most ${closest.signatures.size} of ${constants.at(round).minimumSigners} signers`
 
   // Refusals are grouped by reason and not by price, so that the line stays short in a large network.
   const refusals = missed.flatMap((statement) => [...statement.refusals.values()])
   const refusalsByReason = Map.groupBy(refusals, ({ refusal }) => refusal.reason)
   const absences = Array.from(refusalsByReason, ([reason, group]) => {
-    return `${REFUSAL_DESCRIPTIONS[reason]}: ${listDistinct(group.map(({ signer }) => formatName(signer)))}`
+    return `${REFUSAL_DESCRIPTIONS[reason]}: ${formatDistinct(group.map(({ signer }) => formatName(signer)))}`
   })
   const silent = findSilentSigners(missed, constants.signers.getSignersAt(round))
-  if (silent.length > 0) absences.push(`no response: ${listDistinct(silent.map(formatName))}`)
+  if (silent.length > 0) absences.push(`no response: ${formatDistinct(silent.map(formatName))}`)
 
   const subject = `${missed.length} statements of ${pairs} in round ${round}, proposed by ${proposers}`
-  const causes = listCauses(absences.join('; '), context)
+  const causes = formatCauses(absences.join('; '), context)
   return `no quorum for ${subject}: ${count}; ${causes}. For details, run "gossip-price why ${round}"`
 }
 
-function listDistinct(items: readonly string[]): string {
+function formatDistinct(items: readonly string[]): string {
   return formatList([...new Set(items)])
 }
 
-/** The signers that neither co-signed nor refused any of the statements that others proposed. */
+/** Finds the signers that neither co-signed nor refused any of the statements that others proposed. */
 function findSilentSigners(missed: readonly MissedQuorum[], signers: readonly Address[]): readonly Address[] {
   return signers.filter((signer) => {
     const proposedByOthers = missed.filter(({ statement }) => statement.proposer !== signer)
@@ -95,7 +100,7 @@ function findSilentSigners(missed: readonly MissedQuorum[], signers: readonly Ad
 }
 
 /** A connection problem comes first, because it explains more than refusals do. It includes its own advice. */
-function listCauses(absences: string, { connectionProblem }: MissedQuorumContext): string {
+function formatCauses(absences: string, { connectionProblem }: MissedQuorumContext): string {
   const causes = connectionProblem === undefined ? [absences, GENERAL_ADVICE] : [connectionProblem, absences]
   return causes.filter((cause) => cause !== '').join('; ')
 }

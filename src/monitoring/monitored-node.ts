@@ -9,7 +9,7 @@ import type { NodeEvents } from '../core/events.ts'
 import type { LateSignatures } from './late-signatures.ts'
 import type { ReachProblem } from './reachability.ts'
 
-/** What monitoring reads of a gossip node. */
+/** The parts of a gossip node that logs, metrics and views read. */
 export interface MonitoredNode {
   readonly events: NodeEvents
   readonly engine: Engine
@@ -19,12 +19,12 @@ export interface MonitoredNode {
   readonly directory: NodeDirectory
   readonly topics: { readonly prices: Topic; readonly status: Topic; readonly refusals: Topic }
   readonly lateSignatures: Pick<LateSignatures, 'getArrivalTimes'>
-  /** What this node reports in its statuses. */
+  /** Returns the diagnostic information that this node includes in its status messages. */
   report(): NodeReport
-  /** Why a quorum is out of reach; undefined while enough signers can exchange messages with this node. */
+  /** Explains why this node can't exchange messages with enough signers for a quorum. Returns undefined if it can. */
   findReachProblem(): ReachProblem | undefined
-  /** A sentence for each connected peer whose messages this node cannot read or rejected. */
+  /** Returns one sentence for each connected peer whose messages this node rejects or can't read. */
   incompatiblePeers(): readonly string[]
-  /** When the newest price was observed, on the monotonic clock; undefined when there is none. */
+  /** Returns when the latest local price was observed, on the monotonic clock. */
   lastPriceAtMs(): number | undefined
 }

@@ -5,60 +5,75 @@ import type { NodeDisk } from '../db/disk/node-disk.ts'
 import { describeFullDisk, toNodeDiskError } from '../db/disk/sqlite.ts'
 import type { Components } from '../lib/components.ts'
 
-/** The pause after each check, milliseconds. */
-const CHECK_EVERY_MS = 15_000
-/** How often a disk is written without need: each time wears an SD card by a few kilobytes. */
-const WRITE_EVERY_MS = 60_000
-/** Below this a disk counts as full: what a node signs in some hours takes as much, bytes. */
+const CHECK_INTERVAL_MS = 15_000
+/** Test writes are less frequent than the other checks, because each one wears an SD card by a few kilobytes. */
+const TEST_WRITE_INTERVAL_MS = 60_000
+/** A disk with less free space counts as full. A node's signatures take this much within a few hours. */
 const MIN_FREE_BYTES = 1_048_576
 
+export interface DiskWatch {
+  /** Returns the problem that the last check found, if any. */
+  getProblem(): string | undefined
+  /** Checks the disk now, and then regularly. Idempotent. */
+  start(): void
+  /** Resolves when any running check has ended. Idempotent. */
+  stop(): Promise<void>
+}
+
 /**
- * Checks whether a node's own disk can be written, between rounds as well: free space and permissions each time, and by
- * writing once a minute, or each time while something is wrong. SQLite goes on for a while on a full disk, in the space
- * that its journal has already.
+ * Watches whether the data directory is writable, so that a problem is reported before the next round needs the disk.
+ *
+ * Every check looks at free space and permissions, because SQLite keeps working on a full disk for a while, in the space that
+ * its journal already occupies. A test write follows once a minute, or at every check while there is a problem.
  */
 export function createDiskWatch(
   { clock, logger }: Pick<Components, 'clock' | 'logger'>,
   disk: Pick<NodeDisk, 'file' | 'checkWritable'>,
-): { fault(): string | undefined; start(): void; stop(): Promise<void> } {
+): DiskWatch {
   const { file } = disk
   const stopping = new AbortController()
   /** On the monotonic clock. */
-  let writeAtMs = Number.NEGATIVE_INFINITY
-  let fault: string | undefined
+  let nextTestWriteAtMs = Number.NEGATIVE_INFINITY
+  let lastProblem: string | undefined
   let running: Promise<void> | undefined
 
   async function run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const found = await findFault().catch((error: unknown) => toNodeDiskError(error, file).message)
+      const problem = await findProblem().catch((error: unknown) => toNodeDiskError(error, file).message)
       if (signal.aborted) return
-      if (found === undefined && fault !== undefined) logger.info('the disk of GP_DATADIR can be written again')
-      if (found !== undefined && found !== fault) logger.error(`${found}. What is not on the disk is not signed`)
-      fault = found
-      await clock.sleep(CHECK_EVERY_MS, signal).catch(() => undefined)
+      if (problem !== lastProblem) logChange(problem)
+      lastProblem = problem
+      await clock.sleep(CHECK_INTERVAL_MS, signal).catch(() => undefined)
     }
   }
 
-  async function findFault(): Promise<string | undefined> {
-    const { blocks, bavail, bsize } = await statfs(file)
-    // Some file systems do not know their size.
-    if (blocks > 0 && bavail * bsize < MIN_FREE_BYTES) return describeFullDisk(file)
+  function logChange(problem: string | undefined): void {
+    if (problem === undefined) logger.info('the disk of GP_DATADIR is writable again')
+    else logger.error(`${problem}. This node cannot sign anything that it cannot save to disk`)
+  }
+
+  async function findProblem(): Promise<string | undefined> {
+    const { blocks, bavail: availableBlocks, bsize: blockSize } = await statfs(file)
+    // Some file systems don't report their size.
+    const isSizeKnown = blocks > 0
+    if (isSizeKnown && availableBlocks * blockSize < MIN_FREE_BYTES) return describeFullDisk(file)
+
     await access(dirname(file), constants.W_OK)
+
     const nowMs = clock.now().monoMs
-    if (nowMs >= writeAtMs || fault !== undefined) {
+    if (nowMs >= nextTestWriteAtMs || lastProblem !== undefined) {
       disk.checkWritable()
-      writeAtMs = nowMs + WRITE_EVERY_MS
+      nextTestWriteAtMs = nowMs + TEST_WRITE_INTERVAL_MS
     }
     return undefined
   }
 
   return {
-    /** What the last check found, in a sentence; undefined when it found nothing wrong. */
-    fault: (): string | undefined => fault,
-    /** Checks at once, and then regularly; idempotent. */
-    start: (): void => void (running ??= run(stopping.signal)),
-    /** Ends a check that is under way; idempotent. */
-    async stop(): Promise<void> {
+    getProblem: () => lastProblem,
+    start() {
+      running ??= run(stopping.signal)
+    },
+    async stop() {
       stopping.abort()
       await running
     },

@@ -6,11 +6,11 @@ import { type ConstantsByRound, type NetworkConstants, getConstantsAtTime } from
 import { getMaxPriceAgeMs } from '../protocol/price-rules.ts'
 import type { PriceStatement } from '../protocol/statement.ts'
 
-/** Allows for write turns and a busy machine, which matters only with short rounds. */
+/** Extra time for write turns and a busy machine. It only makes a difference with short rounds. */
 export const WRITE_ALLOWANCE_MS = 10_000
 /** A node needs this long to find its peers, however short the rounds are. */
 const STARTUP_MS = 60_000
-/** How often the result is renewed while there is a problem. */
+/** How often the result is refreshed while there is a problem. */
 const REFRESH_WHILE_OVERDUE_MS = 15_000
 /** The table is read at least this often, in case rows disappear after the database has confirmed them. */
 const READ_INTERVAL_MS = 600_000
@@ -32,11 +32,11 @@ export interface OverduePricesOptions {
 }
 
 export interface RefreshOptions {
-  /** Skip the query if the rows that the writer has confirmed are enough. */
+  /** Allows skipping the query, if there is no reason to doubt the rows that the writer has confirmed. */
   readonly mayUseConfirmations?: boolean
 }
 
-/** The age at which a price is overdue: just after clients start to reject it as too old. */
+/** Returns the age at which a price is overdue, which is just after clients start to reject it as too old. */
 export function getOverdueAgeMs(constants: NetworkConstants): number {
   return getMaxPriceAgeMs(constants) + getSourceDelayMs(constants.source) + WRITE_ALLOWANCE_MS
 }
@@ -50,18 +50,19 @@ export function getOverdueAgeMs(constants: NetworkConstants): number {
  */
 export class OverduePrices {
   readonly #options: OverduePricesOptions
-  /** By pair, on the monotonic clock. */
+  /** When each pair was first watched, on the monotonic clock. */
   #watchedSinceMs = new Map<string, number>()
-  /** By pair, on the wall clock. */
+  /** When each pair's newest price was observed, on the wall clock. */
   #newestAtMs = new Map<string, number>()
   #overdue: readonly OverduePrice[] = []
   #readError: string | undefined
-  /** Both on the monotonic clock. */
+  /** On the monotonic clock. */
   #nextReadAtMs: number
+  /** On the monotonic clock. */
   #nextRefreshAtMs = Number.POSITIVE_INFINITY
-  /** Since the last query, the table has gained a row whose pair and time this node doesn't know. */
+  /** Whether the table has gained a row since the last query whose pair and time this node doesn't know. */
   #hasUnknownRows = false
-  /** A query found a price overdue although the writer had confirmed a newer row, and the problem has lasted since. */
+  /** Set when a query finds a price overdue although the writer had confirmed a newer row. Cleared when the problem ends. */
   #areConfirmationsWrong = false
 
   constructor(options: OverduePricesOptions) {
@@ -75,7 +76,7 @@ export class OverduePrices {
     return this.#overdue
   }
 
-  /** Why the last query failed, although the writer reports no outage. */
+  /** Why the last query failed. It is not set during an outage that the writer reports. */
   get readError(): string | undefined {
     return this.#readError
   }
@@ -96,19 +97,23 @@ export class OverduePrices {
   needsRefresh(): boolean {
     this.#updatePairs()
     const isNewlyOverdue = this.#findOverdue().some(({ pair }) => !this.#isReported(pair))
-    return isNewlyOverdue || this.#options.clock.now().monoMs >= Math.min(this.#nextRefreshAtMs, this.#nextReadAtMs)
+    const isRefreshDue = this.#options.clock.now().monoMs >= Math.min(this.#nextRefreshAtMs, this.#nextReadAtMs)
+    return isNewlyOverdue || isRefreshDue
   }
 
   /** Updates {@link overdue} and {@link readError}. Never rejects. */
   async refresh({ mayUseConfirmations = false }: RefreshOptions = {}): Promise<void> {
     const { clock } = this.#options
     const isInDoubt = this.#hasUnknownRows || this.#areConfirmationsWrong || this.#readError !== undefined
-    if (!mayUseConfirmations || isInDoubt || clock.now().monoMs >= this.#nextReadAtMs) await this.#readTable()
+    const isReadDue = clock.now().monoMs >= this.#nextReadAtMs
+    if (!mayUseConfirmations || isInDoubt || isReadDue) await this.#readTable()
+
     this.#updatePairs()
     this.#overdue = this.#findOverdue()
-    const isCurrent = this.#overdue.length === 0 && this.#readError === undefined
-    if (isCurrent) this.#areConfirmationsWrong = false
-    this.#nextRefreshAtMs = isCurrent ? Number.POSITIVE_INFINITY : clock.now().monoMs + REFRESH_WHILE_OVERDUE_MS
+
+    const isHealthy = this.#overdue.length === 0 && this.#readError === undefined
+    if (isHealthy) this.#areConfirmationsWrong = false
+    this.#nextRefreshAtMs = isHealthy ? Number.POSITIVE_INFINITY : clock.now().monoMs + REFRESH_WHILE_OVERDUE_MS
   }
 
   async #readTable(): Promise<void> {
@@ -118,9 +123,9 @@ export class OverduePrices {
       if (!isTableDown()) {
         this.#hasUnknownRows = false
         const latest = await prices.getLatestRounds({})
-        const expected = new Set(this.#findOverdue().map(({ pair }) => pair))
+        const expectedOverdue = new Set(this.#findOverdue().map(({ pair }) => pair))
         this.#newestAtMs = new Map(latest.map(({ pair, price }) => [pair, price.attestation.statement.observedAt]))
-        this.#areConfirmationsWrong ||= this.#findOverdue().some(({ pair }) => !expected.has(pair))
+        this.#areConfirmationsWrong ||= this.#findOverdue().some(({ pair }) => !expectedOverdue.has(pair))
       }
       this.#readError = undefined
     } catch (error) {
@@ -142,13 +147,16 @@ export class OverduePrices {
   #findOverdue(): readonly OverduePrice[] {
     const { clock, constants } = this.#options
     const { monoMs, wallMs } = clock.now()
-    const limitMs = getOverdueAgeMs(getConstantsAtTime(constants, wallMs))
-    return [...this.#watchedSinceMs].flatMap(([pair, sinceMonoMs]) => {
-      const watchedSinceMs = wallMs - (monoMs - sinceMonoMs)
+    const maxAgeMs = getOverdueAgeMs(getConstantsAtTime(constants, wallMs))
+
+    const overdue: OverduePrice[] = []
+    for (const [pair, watchedSinceMonoMs] of this.#watchedSinceMs) {
+      const watchedSinceMs = wallMs - (monoMs - watchedSinceMonoMs)
       const newestAtMs = this.#newestAtMs.get(pair)
-      const hasHadPrice = newestAtMs !== undefined && newestAtMs >= watchedSinceMs
-      const dueAtMs = hasHadPrice ? newestAtMs + limitMs : watchedSinceMs + Math.max(limitMs, STARTUP_MS)
-      return wallMs > dueAtMs ? [{ pair, newestAtMs, watchedSinceMs }] : []
-    })
+      const hasPriceSinceWatched = newestAtMs !== undefined && newestAtMs >= watchedSinceMs
+      const dueAtMs = hasPriceSinceWatched ? newestAtMs + maxAgeMs : watchedSinceMs + Math.max(maxAgeMs, STARTUP_MS)
+      if (wallMs > dueAtMs) overdue.push({ pair, newestAtMs, watchedSinceMs })
+    }
+    return overdue
   }
 }

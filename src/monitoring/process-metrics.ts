@@ -1,44 +1,55 @@
-import { createHistogram } from 'node:perf_hooks'
-import { type Registry, Gauge, collectDefaultMetrics } from 'prom-client'
+import { type RecordableHistogram, createHistogram } from 'node:perf_hooks'
+import { type GaugeConfiguration, type Registry, Gauge, collectDefaultMetrics } from 'prom-client'
 import { MAX_TIMER_MS } from '../lib/async.ts'
 
-const SAMPLE_MS = 5_000
-/** A later timer counts as this late, nanoseconds. */
-const LAG_LIMIT_NS = 60e9
+const SAMPLE_INTERVAL_MS = 5_000
+/** A longer lag is recorded as this value. */
+const MAX_LAG_NS = 60e9
 
-const NAMES = ['min', 'max', 'mean', 'stddev', 'p50', 'p90', 'p99'].map(
-  (name) => `nodejs_eventloop_lag_${name}_seconds`,
-)
+const LAG_STATISTICS = ['min', 'max', 'mean', 'stddev', 'p50', 'p90', 'p99']
 
 /**
- * Measures memory, CPU, garbage collection and how late timers fire.
+ * Registers the process's metrics: memory, CPU time, garbage collection and event loop lag.
  *
- * For the last, prom-client has a timer that fires 100 times a second, which took most of the processor time of an idle
- * node. Its gauges are replaced by those of a timer that fires every few seconds.
+ * prom-client measures the lag with a timer that fires 100 times a second, which would account for most of an idle node's CPU
+ * time. We disable that timer, and replace its gauges with our own, which are sampled every few seconds.
  */
 export function measureProcess(registry: Registry): void {
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: MAX_TIMER_MS })
-  // The default takes 360 KB.
-  const lag = createHistogram({ highest: LAG_LIMIT_NS, figures: 2 })
-  let dueAt = performance.now() + SAMPLE_MS
-  setInterval(() => {
-    const now = performance.now()
-    // A histogram takes whole numbers from 1.
-    lag.record(Math.min(LAG_LIMIT_NS, Math.max(1, Math.round((now - dueAt) * 1e6))))
-    dueAt = now + SAMPLE_MS
-  }, SAMPLE_MS).unref()
+  const lag = startSamplingLag()
 
-  const gauges = NAMES.map((name, index) => {
-    const { help } = registry.getSingleMetric(name) as unknown as { readonly help: string }
-    registry.removeSingleMetric(name)
-    return new Gauge({ name, help, registers: [registry], ...(index === 0 && { collect }) })
-  })
-  /** For all gauges, when the first is read. */
-  function collect(): void {
+  const gauges: Gauge[] = []
+  const updateAllGauges = (): void => {
     if (lag.count === 0) return
-    const { min, max, mean, stddev } = lag
-    const values = [min, max, mean, stddev, lag.percentile(50), lag.percentile(90), lag.percentile(99)]
+    // These are in the order of LAG_STATISTICS.
+    const values = [lag.min, lag.max, lag.mean, lag.stddev, lag.percentile(50), lag.percentile(90), lag.percentile(99)]
     for (const [index, nanoseconds] of values.entries()) gauges[index]?.set(nanoseconds / 1e9)
     lag.reset()
   }
+
+  for (const statistic of LAG_STATISTICS) {
+    const name = `nodejs_eventloop_lag_${statistic}_seconds`
+    const { help } = registry.getSingleMetric(name) as unknown as { readonly help: string }
+    registry.removeSingleMetric(name)
+
+    const config: GaugeConfiguration<string> = { name, help, registers: [registry] }
+    // The registry reads the first gauge first, so that is when all of them are updated.
+    if (gauges.length === 0) config.collect = updateAllGauges
+    gauges.push(new Gauge(config))
+  }
+}
+
+/** Starts a timer, and returns a histogram of how many nanoseconds late it fires. */
+function startSamplingLag(): RecordableHistogram {
+  // With the default range and precision, the histogram would take 360 KB.
+  const lag = createHistogram({ highest: MAX_LAG_NS, figures: 2 })
+  let dueAtMs = performance.now() + SAMPLE_INTERVAL_MS
+  setInterval(() => {
+    const nowMs = performance.now()
+    // The histogram accepts only positive integers.
+    const lagNs = Math.max(1, Math.round((nowMs - dueAtMs) * 1e6))
+    lag.record(Math.min(MAX_LAG_NS, lagNs))
+    dueAtMs = nowMs + SAMPLE_INTERVAL_MS
+  }, SAMPLE_INTERVAL_MS).unref()
+  return lag
 }

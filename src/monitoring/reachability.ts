@@ -6,11 +6,13 @@ import type { Address } from '../protocol/address.ts'
 import { type ConstantsByRound, formatSignerLabel } from '../protocol/network.ts'
 import { getRoundAt } from '../protocol/statement.ts'
 
-/** Signers that are named in a sentence; the others are counted. */
+/** A message lists at most this many signers, and counts the rest. */
 const MAX_LISTED_SIGNERS = 3
 
 const CHECK_BOOTSTRAP =
   'check that GP_BOOTSTRAPADDR points to a running node, and that no firewall blocks the connection'
+const CHECK_SIGNERS =
+  'check that enough signers are running with the same GP_NETWORK and can connect to their GP_BOOTSTRAPADDR'
 const OPEN_A_PORT =
   "open the port of one node to all the others and set that node's GP_ANNOUNCEADDR to its public address"
 
@@ -19,110 +21,151 @@ export function isReachableSigner({ listed, state, connection }: ApiJson<'Node'>
   return listed && state !== 'gone' && connection !== 'none'
 }
 
-/** Why this node can exchange messages with fewer signers than a quorum takes. */
+/** Why this node can't exchange messages with enough signers for a quorum. */
 export interface ReachProblem {
-  /** Changes when the cause does. */
+  /** An opaque key that changes whenever the cause does. */
   readonly about: string
-  /** The cause, and what to do. */
+  /** The cause, and what to do about it. */
   readonly reason: string
 }
 
 export interface ReachabilityOptions {
   readonly directory: Pick<NodeDirectory, 'getNodes'>
-  /** Peer ids, bootstrap nodes included. */
+  /** Returns the ids of all connected peers, including bootstrap nodes. */
   readonly connectedPeers: () => readonly string[]
-  /** The number of peers that receive prices from this node. */
+  /** Returns the number of peers that receive this node's price messages. */
   readonly topicPeers: () => number
   readonly clock: Clock
   readonly constants: ConstantsByRound
-  /** The only peers that this node connects to, by their ids. @default any */
+  /** The peer ids in GP_ALLOWPEERS. If there are none, any peer is allowed. */
   readonly allowedPeers?: readonly string[] | undefined
-  /** The signer of this node. */
   readonly localSigner: Address
 }
 
-/** Returns a function that checks whether enough signers for a quorum can be reached; undefined while they can. */
+/** This node's connections to the other signers, at a time when they aren't enough for a quorum. */
+interface Connectivity {
+  /** How many other signers a quorum requires. */
+  readonly required: number
+  readonly hasConnections: boolean
+  readonly hasTopicPeers: boolean
+  /** The signers that are connected directly or through other nodes. */
+  readonly reached: readonly KnownNode[]
+  /** The signers that have sent a status, but to which there is no path. */
+  readonly unconnected: readonly KnownNode[]
+  /** The signers from which there is no status. */
+  readonly offline: readonly Address[]
+}
+
+/** Returns a function that explains why this node can't reach a quorum of signers, or returns undefined if it can. */
 export function createReachCheck(options: ReachabilityOptions): () => ReachProblem | undefined {
-  const { directory, connectedPeers, topicPeers, clock, constants, allowedPeers = [], localSigner: own } = options
+  const { directory, connectedPeers, topicPeers, clock, constants, localSigner } = options
   const { signers, intervalMs } = constants
   return () => {
     const round = getRoundAt(clock.now().wallMs, intervalMs)
-    const wanted = constants.at(round).minimumSigners - (signers.allows(own, round) ? 1 : 0)
-    const connected = new Set(connectedPeers())
+    const { minimumSigners } = constants.at(round)
+    const required = signers.allows(localSigner, round) ? minimumSigners - 1 : minimumSigners
     const hasTopicPeers = topicPeers() > 0
+    // Connections are of no use as long as no peer receives this node's prices.
+    const isEnough = (reachable: readonly KnownNode[]): boolean => (hasTopicPeers ? reachable.length : 0) >= required
+
+    // Usually enough signers are connected directly, so there is no need to search for indirect paths.
+    const connected = new Set(connectedPeers())
     const nodes = directory.getNodes()
-    const others = nodes.filter(({ signer, listed }) => listed && signer !== own)
-    const suffice = (reachable: readonly KnownNode[]): boolean => (hasTopicPeers ? reachable.length : 0) >= wanted
-    // Usually enough are connected directly, and nothing else needs to be found out.
-    if (suffice(others.filter(({ status }) => connected.has(status.peerId)))) return undefined
-    const peers = findReachablePeers(connected, nodes)
-    const { reached = [], unconnected = [] } = Object.groupBy(others, ({ status }) =>
-      peers.has(status.peerId) ? 'reached' : 'unconnected',
-    )
-    if (suffice(reached)) return undefined
-    const known = new Set(others.map(({ signer }) => signer))
-    const absent = signers.getSignersAt(round).filter((signer) => signer !== own && !known.has(signer))
-    const about = [connected.size > 0, hasTopicPeers, reached.length, unconnected.length, absent.length].join(' ')
-    const because = (reason: string): ReachProblem => ({ about, reason })
-    if (connected.size === 0) return because(`this node is not connected to any other node: ${CHECK_BOOTSTRAP}`)
-    if (!hasTopicPeers && reached.length > 0) {
-      const whom = `the ${formatCount(reached.length, 'signer')} it is connected to`
-      return because(`this node is not exchanging messages with ${whom}: if this continues, check their logs`)
+    const otherSigners = nodes.filter(({ signer, listed }) => listed && signer !== localSigner)
+    if (isEnough(otherSigners.filter(({ status }) => connected.has(status.peerId)))) return undefined
+
+    const reachablePeers = findReachablePeers(connected, nodes)
+    const reached = otherSigners.filter(({ status }) => reachablePeers.has(status.peerId))
+    if (isEnough(reached)) return undefined
+
+    const unconnected = otherSigners.filter(({ status }) => !reachablePeers.has(status.peerId))
+    const online = new Set(otherSigners.map(({ signer }) => signer))
+    const offline = signers.getSignersAt(round).filter((signer) => signer !== localSigner && !online.has(signer))
+    const hasConnections = connected.size > 0
+    return {
+      about: [hasConnections, hasTopicPeers, reached.length, unconnected.length, offline.length].join(' '),
+      reason: explainConnectivity({ required, hasConnections, hasTopicPeers, reached, unconnected, offline }, options),
     }
-    const head =
-      reached.length === 0
-        ? 'this node cannot reach any other signer'
-        : `this node can reach only ${formatCount(reached.length, 'other signer')}`
-    const offline = absent.length === 0 ? [] : [`${signersText(constants, absent)} not online`]
-    if (unconnected.length === 0) {
-      const start =
-        'check that enough signers are running with the same GP_NETWORK and can connect to their GP_BOOTSTRAPADDR'
-      // Without a signer set a bootstrap node forwards no statuses: nodes behind NAT do not even know each other.
-      const port = reached.length === 0 ? [`if all nodes are behind NAT or firewalls, ${OPEN_A_PORT}`] : []
-      return because(`${head}: ${[...offline, start, ...port].join('; ')}`)
-    }
-    const wouldSuffice = reached.length + unconnected.length >= wanted
-    const signersKnown = unconnected.map(({ signer }) => signer)
-    const who = [`${signersText(constants, signersKnown)} known but not connected`, ...(wouldSuffice ? [] : offline)]
-    const excluded = unconnected
-      .map(({ status }) => status.peerId)
-      .filter((peerId) => allowedPeers.length > 0 && !allowedPeers.includes(peerId))
-    const remedy =
-      excluded.length === 0
-        ? `${OPEN_A_PORT}, or upgrade all nodes so that the bootstrap node can relay messages between them`
-        : `GP_ALLOWPEERS on this node excludes the peer ids of some signers: add ${excluded.slice(0, MAX_LISTED_SIGNERS).join(',')}, and check that their GP_ALLOWPEERS includes this node`
-    return because(`${head}: ${who.join(', and ')}; ${remedy}`)
   }
 }
 
-/** Signers with the verb: `0x12345678 is`, `0x12345678, 0x23456789 and 3 more are`. */
-function signersText(constants: ConstantsByRound, signers: readonly Address[]): string {
+function explainConnectivity(connectivity: Connectivity, options: ReachabilityOptions): string {
+  const { hasConnections, hasTopicPeers, reached, unconnected } = connectivity
+  if (!hasConnections) return `this node is not connected to any other node: ${CHECK_BOOTSTRAP}`
+  if (!hasTopicPeers && reached.length > 0) {
+    const signers = `the ${formatCount(reached.length, 'signer')} it is connected to`
+    return `this node is not exchanging messages with ${signers}: if this continues, check their logs`
+  }
+
+  let summary = 'this node cannot reach any other signer'
+  if (reached.length > 0) summary = `this node can reach only ${formatCount(reached.length, 'other signer')}`
+
+  if (unconnected.length === 0) return `${summary}: ${explainOfflineSigners(connectivity, options)}`
+  return `${summary}: ${explainUnconnectedSigners(connectivity, options)}`
+}
+
+function explainOfflineSigners({ reached, offline }: Connectivity, { constants }: ReachabilityOptions): string {
+  const clauses: string[] = []
+  if (offline.length > 0) clauses.push(describeSigners(constants, offline, 'not online'))
+  clauses.push(CHECK_SIGNERS)
+  // In an open network, a bootstrap node forwards no statuses, so nodes behind NAT don't even know about each other.
+  if (reached.length === 0) clauses.push(`if all nodes are behind NAT or firewalls, ${OPEN_A_PORT}`)
+  return clauses.join('; ')
+}
+
+function explainUnconnectedSigners(connectivity: Connectivity, options: ReachabilityOptions): string {
+  const { required, reached, unconnected, offline } = connectivity
+  const { constants, allowedPeers = [] } = options
+
+  const unconnectedSigners = unconnected.map(({ signer }) => signer)
+  let cause = describeSigners(constants, unconnectedSigners, 'known but not connected')
+  const areOfflineSignersNeeded = reached.length + unconnected.length < required
+  if (areOfflineSignersNeeded && offline.length > 0)
+    cause += `, and ${describeSigners(constants, offline, 'not online')}`
+
+  const unconnectedPeers = unconnected.map(({ status }) => status.peerId)
+  const excludedPeers = unconnectedPeers.filter((peerId) => allowedPeers.length > 0 && !allowedPeers.includes(peerId))
+  if (excludedPeers.length === 0) {
+    return `${cause}; ${OPEN_A_PORT}, or upgrade all nodes so that the bootstrap node can relay messages between them`
+  }
+
+  const peerIds = excludedPeers.slice(0, MAX_LISTED_SIGNERS).join(',')
+  return `${cause}; GP_ALLOWPEERS on this node excludes the peer ids of some signers: add ${peerIds}, and check that their GP_ALLOWPEERS includes this node`
+}
+
+/** Returns a clause such as `0x12345678 and 0x23456789 are not online`. */
+function describeSigners(constants: ConstantsByRound, signers: readonly Address[], state: string): string {
   const names = signers.map((signer) => formatSignerLabel(constants, signer, 10))
-  return `${formatList(names, MAX_LISTED_SIGNERS)} ${names.length === 1 ? 'is' : 'are'}`
+  const verb = names.length === 1 ? 'is' : 'are'
+  return `${formatList(names, MAX_LISTED_SIGNERS)} ${verb} ${state}`
 }
 
 /**
- * The nodes that can exchange messages with this one: its connections, and theirs in turn, as statuses report them. A peer
- * without a status, such as a bootstrap node, forwards nothing.
+ * Finds the ids of all peers that can exchange messages with this node, by following the connections that their statuses
+ * report. A peer without a status, such as a bootstrap node, forwards nothing.
  *
- * @param connected - peer ids of this node's connections
- * @returns peer ids
+ * @param connected - the ids of this node's direct peers
  */
 export function findReachablePeers(
   connected: Iterable<string>,
   nodes: readonly Pick<KnownNode, 'status'>[],
 ): ReadonlySet<string> {
   const reached = new Set<string>()
-  const named = new Set(connected)
-  for (let known = -1; known !== reached.size + named.size;) {
-    known = reached.size + named.size
+  /** The peers that this node or a reached node lists as a connection. */
+  const neighbors = new Set(connected)
+
+  let hasGrown = true
+  while (hasGrown) {
+    const previousSize = reached.size + neighbors.size
     for (const { status } of nodes) {
       const { peers } = status.report
-      // A status names only some of many connections: the other end may name this one.
-      if (!named.has(status.peerId) && !peers.some((peer) => reached.has(peer))) continue
+      // A status lists only some of a node's connections if it has many, so it is enough if either end lists the other.
+      const isAdjacent = neighbors.has(status.peerId) || peers.some((peer) => reached.has(peer))
+      if (!isAdjacent) continue
       reached.add(status.peerId)
-      for (const peer of peers) named.add(peer)
+      for (const peer of peers) neighbors.add(peer)
     }
+    hasGrown = reached.size + neighbors.size > previousSize
   }
   return reached
 }

@@ -5,17 +5,20 @@ import { formatSource } from '../sources/exchanges.ts'
 import { type ConstantsByRound, type NetworkConstants, getConstantsAtTime } from '../protocol/network.ts'
 import type { MonitoredNode } from './monitored-node.ts'
 
-/** After a start, connections may be missing for this time, and prices after that of a round, milliseconds. */
+/** How long a node may take to connect after startup, and to receive a price after the start of a round. */
 const GRACE_MS = 60_000
-/** Shorter rounds are over before. After two of them, a price that is late by this may still arrive, milliseconds. */
-const SHORT_GRACE_MS = 10_000
-/** Turns to write, and the longest wait between two tries, are far shorter, milliseconds. */
-const OLD_ROW_MS = 300_000
+/** If rounds are shorter than {@link GRACE_MS}, a price counts as missing after two rounds plus this margin. */
+const SHORT_ROUND_MARGIN_MS = 10_000
+/** A row that has waited this long is a problem. Write turns and the longest retry delay are both much shorter. */
+const MAX_ROW_WAIT_MS = 300_000
 
-/** Why a node cannot do its work now. */
+type PeerProblemCode = 'peers' | 'mesh' | 'signers'
+type LocalProblemCode = 'price' | 'clock' | 'disk' | 'signer' | 'shared-key' | 'table' | 'waiting-row'
+
+/** A reason why a node can't do its work right now. */
 export interface ReadinessProblem {
-  readonly code: 'peers' | 'mesh' | 'signers' | keyof ReturnType<typeof ownFaults>
-  /** A change of it makes another fault. Measured values change all the time, and are only in the reason. */
+  readonly code: PeerProblemCode | LocalProblemCode
+  /** Distinguishes problems that have the same code. The reason can't, because it contains measurements that keep changing. */
   readonly about?: string | number
   readonly reason: string
 }
@@ -25,84 +28,117 @@ export interface ReadinessOptions {
     readonly signer: Pick<MonitoredNode['signer'], 'getProblem'>
     readonly topics: { readonly prices: Pick<MonitoredNode['topics']['prices'], 'countPeers' | 'countMeshPeers'> }
   }
-  /** Why this node's own disk cannot be written now; undefined when it can, as far as is known. */
+  /** Explains why the data directory is not writable, if it is known not to be. */
   readonly getDiskProblem: () => string | undefined
-  /** Why there are no signatures of this node now; undefined when there are, as far as is known. */
+  /** Explains why the remote signer is failing, if it is known to be. The result follows the words "the remote signer". */
   readonly getSigningProblem: () => string | undefined
-  /** Why the settings of this node allow no prices with these constants. */
+  /** Explains why this node's configuration can't provide prices for these network settings, if it can't. */
   readonly getSourceProblem: (constants: NetworkConstants) => string | undefined
   readonly clock: Clock
   readonly constants: ConstantsByRound
 }
 
-/** Returns a function that checks whether a gossip node can do its work; it returns nothing when it can. */
+/** Returns a function that lists everything that keeps a gossip node from doing its work. An empty list means it is ready. */
 export function createReadinessCheck(options: ReadinessOptions): () => readonly ReadinessProblem[] {
   const startedAtMs = options.clock.now().monoMs
-  return () => [
-    ...peerFaults(options, options.clock.now().monoMs - startedAtMs > GRACE_MS),
-    ...Object.entries(ownFaults(options, startedAtMs)).flatMap(([code, reason]) =>
-      reason ? [{ code: code as ReadinessProblem['code'], reason, ...(code === 'table' && { about: reason }) }] : [],
-    ),
-  ]
+  return () => {
+    const peerProblem = findPeerProblem(options, startedAtMs)
+    const localProblems = listLocalProblems(options, startedAtMs)
+    return peerProblem === undefined ? localProblems : [peerProblem, ...localProblems]
+  }
 }
 
-/** The reason for each code that has nothing to do with peers; false or undefined where nothing is wrong. */
-function ownFaults(options: ReadinessOptions, startedAtMs: number) {
-  const {
-    node,
-    getDiskProblem: diskFault,
-    getSigningProblem: signingFault,
-    getSourceProblem: sourceFault,
-    clock,
-    constants,
-  } = options
+function findPeerProblem(options: ReadinessOptions, startedAtMs: number): ReadinessProblem | undefined {
+  const { node, clock, constants } = options
   const { monoMs, wallMs } = clock.now()
-  const lastPriceAtMs = node.lastPriceAtMs()
-  const sincePriceMs = monoMs - (lastPriceAtMs ?? startedAtMs)
-  const lastWallMs = lastPriceAtMs === undefined ? undefined : wallMs - sincePriceMs
+  const { minimumSigners } = getConstantsAtTime(constants, wallMs)
+  const { prices: topic } = node.topics
+  const peerCount = topic.countPeers()
+
+  const reachProblem = node.findReachProblem()
+  if (reachProblem !== undefined) {
+    const isStartupOver = monoMs - startedAtMs > GRACE_MS
+    if (isStartupOver) {
+      const reason = `a quorum requires ${formatCount(minimumSigners, 'signer')}, but ${reachProblem.reason}`
+      return { code: 'signers', about: reachProblem.about, reason }
+    }
+
+    // Until the first statuses arrive, we don't know which peers are signers, so all we can do is count them.
+    const requiredPeers = minimumSigners - 1
+    if (peerCount < requiredPeers) {
+      const reason = `this node is connected to ${formatCount(peerCount, 'other node')}, but a quorum requires ${formatCount(requiredPeers, 'other signer')}`
+      return { code: 'peers', about: peerCount, reason }
+    }
+  }
+
+  if (peerCount > 0 && topic.countMeshPeers() === 0) {
+    const reason = 'this node is not exchanging messages with any peer yet: its gossipsub mesh is empty'
+    return { code: 'mesh', reason }
+  }
+  return undefined
+}
+
+/** Lists the problems that have nothing to do with peers. */
+function listLocalProblems(options: ReadinessOptions, startedAtMs: number): readonly ReadinessProblem[] {
+  const { node, clock, getDiskProblem, getSigningProblem } = options
+  const problems: ReadinessProblem[] = []
+  const addIfPresent = (code: LocalProblemCode, reason: string | undefined): void => {
+    if (reason) problems.push({ code, reason })
+  }
+
+  addIfPresent('price', findPriceProblem(options, startedAtMs))
+  addIfPresent('clock', node.clockMonitor.getProblem())
+  addIfPresent('disk', getDiskProblem())
+
+  const signingProblem = getSigningProblem()
+  if (signingProblem)
+    problems.push({ code: 'signer', reason: `this node cannot sign: the remote signer ${signingProblem}` })
+  addIfPresent('shared-key', node.signer.getProblem())
+
+  const tableProblem = node.writer.getProblem()
+  if (tableProblem !== undefined) {
+    const reason = `the database table cannot be written: ${tableProblem}`
+    problems.push({ code: 'table', reason, about: reason })
+  }
+
+  const oldestWaitMs = node.writer.getOldestWaitMs() ?? 0
+  if (oldestWaitMs > MAX_ROW_WAIT_MS) {
+    const since = formatUtcTime(clock.now().wallMs - oldestWaitMs)
+    const reason = `a price has been waiting to be written to the database since ${since}`
+    problems.push({ code: 'waiting-row', reason })
+  }
+  return problems
+}
+
+function findPriceProblem(options: ReadinessOptions, startedAtMs: number): string | undefined {
+  const { node, clock, constants, getSourceProblem } = options
+  const { monoMs, wallMs } = clock.now()
   const current = getConstantsAtTime(constants, wallMs)
-  const isPriceMissing = sincePriceMs > priceLimitMs(constants, lastWallMs) + getSourceDelayMs(current.source)
-  const missing = `no price has been received from ${formatSource(current.source)} since ${formatUtcTime(wallMs - sincePriceMs)}`
-  const signing = signingFault()
-  const table = node.writer.getProblem()
-  const oldestRowMs = node.writer.getOldestWaitMs() ?? 0
-  return {
-    price: sourceFault(current) ?? (isPriceMissing && missing),
-    clock: node.clockMonitor.getProblem(),
-    disk: diskFault(),
-    signer: signing && `this node signs nothing: the remote signer ${signing}`,
-    'shared-key': node.signer.getProblem(),
-    table: table !== undefined && `the database table cannot be written: ${table}`,
-    'waiting-row':
-      oldestRowMs > OLD_ROW_MS &&
-      `a price has been waiting to be written to the database since ${formatUtcTime(wallMs - oldestRowMs)}`,
-  }
+  const sourceProblem = getSourceProblem(current)
+  if (sourceProblem !== undefined) return sourceProblem
+
+  const lastPriceAtMs = node.lastPriceAtMs()
+  const waitedMs = monoMs - (lastPriceAtMs ?? startedAtMs)
+  const waitingSinceMs = wallMs - waitedMs
+  const lastPriceWallMs = lastPriceAtMs === undefined ? undefined : waitingSinceMs
+  const maxWaitMs = getMaxPriceWaitMs(constants, lastPriceWallMs) + getSourceDelayMs(current.source)
+  if (waitedMs <= maxWaitMs) return undefined
+
+  return `no price has been received from ${formatSource(current.source)} since ${formatUtcTime(waitingSinceMs)}`
 }
 
-/** How long after a price the next one is missing. @param lastWallMs - when it came; undefined before the first one */
-function priceLimitMs({ intervalMs }: ConstantsByRound, lastWallMs: number | undefined): number {
-  const isFirst = lastWallMs === undefined
-  if (intervalMs < GRACE_MS) return Math.max(2 * intervalMs + SHORT_GRACE_MS, isFirst ? GRACE_MS : 0)
-  return GRACE_MS + (isFirst ? 0 : intervalMs - (lastWallMs % intervalMs))
-}
+/**
+ * Returns how long a node may wait for its next price before that price counts as missing.
+ *
+ * @param lastPriceWallMs - when the previous price arrived, or undefined if the node is waiting for its first one
+ */
+function getMaxPriceWaitMs({ intervalMs }: ConstantsByRound, lastPriceWallMs: number | undefined): number {
+  if (intervalMs < GRACE_MS) {
+    const maxWaitMs = 2 * intervalMs + SHORT_ROUND_MARGIN_MS
+    return lastPriceWallMs === undefined ? Math.max(maxWaitMs, GRACE_MS) : maxWaitMs
+  }
 
-function peerFaults({ node, clock, constants }: ReadinessOptions, isSettled: boolean): readonly ReadinessProblem[] {
-  const { minimumSigners } = getConstantsAtTime(constants, clock.now().wallMs)
-  const { prices } = node.topics
-  const peers = prices.countPeers()
-  const wanted = minimumSigners - 1
-  const fault = node.findReachProblem()
-  if (fault !== undefined && isSettled) {
-    const reason = `a quorum requires ${formatCount(minimumSigners, 'signer')}, but ${fault.reason}`
-    return [{ code: 'signers', about: fault.about, reason }]
-  }
-  // Until the first statuses arrive, nobody knows which peers are signers.
-  if (fault !== undefined && peers < wanted) {
-    const reason = `this node is connected to ${formatCount(peers, 'other node')}, but a quorum requires ${formatCount(wanted, 'other signer')}`
-    return [{ code: 'peers', about: peers, reason }]
-  }
-  if (peers === 0 || prices.countMeshPeers() > 0) return []
-  return [
-    { code: 'mesh', reason: 'this node is not exchanging messages with any peer yet: its gossipsub mesh is empty' },
-  ]
+  if (lastPriceWallMs === undefined) return GRACE_MS
+  const untilNextRoundMs = intervalMs - (lastPriceWallMs % intervalMs)
+  return untilNextRoundMs + GRACE_MS
 }

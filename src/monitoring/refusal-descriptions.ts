@@ -5,7 +5,7 @@ import { formatPrice } from '../protocol/price.ts'
 import type { Refusal, RefusalReason } from '../protocol/refusal.ts'
 import type { PriceStatement } from '../protocol/statement.ts'
 
-/** What a signer did that refused a statement, to follow its name. */
+/** Explains each refusal reason with a phrase that follows the signer's name, as in "alice observed another price". */
 export const REFUSAL_DESCRIPTIONS: Readonly<Record<RefusalReason, string>> = {
   deviation: 'observed another price',
   'outside-window': 'considered the statement too old or too new, according to its own clock',
@@ -18,18 +18,19 @@ export const REFUSAL_DESCRIPTIONS: Readonly<Record<RefusalReason, string>> = {
 }
 
 /**
- * Whether a signer refused a price only because it is at the edge of the round's proposals. That has no refusal reason of
- * its own, which released nodes wouldn't know: it is a `deviation` from a local price that is within the allowed deviation.
+ * Whether a signer refused a price only because it is at the edge of the round's proposals. There is no separate refusal reason
+ * for that, because older releases wouldn't know it. It shows as a `deviation` whose local price is within the allowed deviation.
  */
 export function isEdgeRefusal({ ownPrice }: Refusal, statement: PriceStatement, constants: ConstantsByRound): boolean {
   const { maxDeviation } = constants.at(statement.round)
   return ownPrice !== undefined && !exceedsDeviation(statement.price, { price: ownPrice, maxDeviation })
 }
 
-/** Why a signer refused a statement, to follow its name. */
+/** Explains a refusal with a phrase that follows the signer's name. It includes the signer's local price, if that is known. */
 export function describeRefusal(refusal: Refusal, statement: PriceStatement, constants: ConstantsByRound): string {
   const { reason, ownPrice } = refusal
   if (ownPrice === undefined) return REFUSAL_DESCRIPTIONS[reason]
+
   const observed = `observed ${formatPrice(ownPrice)}`
   if (isEdgeRefusal(refusal, statement, constants)) {
     return `${observed} and found this price at the edge of the round's proposals`
@@ -37,8 +38,19 @@ export function describeRefusal(refusal: Refusal, statement: PriceStatement, con
   return `${observed} (deviation ${formatDeviation(statement.price, ownPrice)})`
 }
 
-/** What signers did instead of signing, and who: `had no price of its own: 0x12…, 0x34…; no response: 0x56…`. */
-export function formatAbsences(absences: readonly { readonly did: string; readonly name: string }[]): string {
-  const groups = Map.groupBy(absences, ({ did }) => did)
-  return Array.from(groups, ([did, those]) => `${did}: ${formatList(those.map(({ name }) => name))}`).join('; ')
+/** A signer that didn't sign a statement. */
+interface Absence {
+  readonly name: string
+  /** What the signer did instead of signing. */
+  readonly did: string
+}
+
+/** Groups signers by what they did, for example `had no price of its own: 0x12… and 0x34…; no response: 0x56…`. */
+export function formatAbsences(absences: readonly Absence[]): string {
+  const clauses: string[] = []
+  for (const [action, group] of Map.groupBy(absences, ({ did }) => did)) {
+    const names = formatList(group.map(({ name }) => name))
+    clauses.push(`${action}: ${names}`)
+  }
+  return clauses.join('; ')
 }

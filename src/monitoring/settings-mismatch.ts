@@ -16,18 +16,19 @@ const MAX_WARNINGS = 4
  * missing a pair, for example, it never learns that the others are signing that pair without it.
  */
 export function listSettingsMismatches(nodes: readonly KnownNode[], constants: ConstantsByRound): readonly string[] {
-  const signersByMismatch = Map.groupBy(
-    nodes.filter(({ listed }) => listed),
-    // Settings can change from one round to the next, so use those that applied when the status was sent.
-    ({ status }) =>
-      describeConstantDifferences(
-        toAgreedConstants(getConstantsAtTime(constants, status.sentAt)),
-        status.constants,
-      ).join('; '),
-  )
+  const signerNodes = nodes.filter(({ listed }) => listed)
+  const signersByMismatch = Map.groupBy(signerNodes, (node) => describeMismatch(node, constants))
+  // The signers whose settings match are grouped under an empty description.
   signersByMismatch.delete('')
+
   return [...signersByMismatch].slice(0, MAX_WARNINGS).map(([mismatch, signers]) => {
     const names = formatList(signers.map(({ signer }) => formatSignerLabel(constants, signer)))
     return `The network settings of ${names} differ from this node's: ${mismatch}. Use the same settings on all nodes.`
   })
+}
+
+function describeMismatch({ status }: KnownNode, constants: ConstantsByRound): string {
+  // Settings can change from one round to the next, so use those that applied when the status was sent.
+  const localConstants = toAgreedConstants(getConstantsAtTime(constants, status.sentAt))
+  return describeConstantDifferences(localConstants, status.constants).join('; ')
 }

@@ -7,6 +7,7 @@ import { formatCount, formatUtcTime } from '../lib/text.ts'
 import { formatSource } from '../sources/exchanges.ts'
 import {
   type ConstantsByRound,
+  type NetworkConstants,
   getConstantsAtTime,
   isSimulatedNetwork,
   formatSignerLabel,
@@ -14,80 +15,105 @@ import {
 import type { NetworkVersion } from '../protocol/members/network-version.ts'
 import { getRecordSizeWarning } from '../protocol/days/record-size.ts'
 import { isDisputePossible, getMaxSignerCount } from '../protocol/signer-set.ts'
-import { getRoundAt } from '../protocol/statement.ts'
+import { type Round, getRoundAt } from '../protocol/statement.ts'
 
 interface StartLogOptions extends Pick<Components, 'logger' | 'clock'> {
   readonly signer: Signer
   readonly constants: ConstantsByRound
 }
 
-/** Logs what a node takes part in, and warns of settings that an operator should reconsider. */
-export function logStart({ logger, clock, signer, constants }: StartLogOptions): void {
+/** Logs a node's network and its role in it at startup, and warns about settings that the operator should reconsider. */
+export function logStart(options: StartLogOptions): void {
+  const { logger, clock, signer, constants } = options
   const { wallMs } = clock.now()
-  const { network, pairs, source, signers, minimumSigners, intervalMs, quietPeriodMs } = getConstantsAtTime(
-    constants,
-    wallMs,
-  )
+  const current = getConstantsAtTime(constants, wallMs)
+  const round = getRoundAt(wallMs, current.intervalMs)
+
+  logNetworkSettings(logger, current)
+  logNetworkRisks(logger, current, round)
+  if (current.signers.allows(signer.address, round)) logSignerRole(options, wallMs)
+  else logObserverRole(options, current, round)
+}
+
+function logNetworkSettings(logger: Logger, constants: NetworkConstants): void {
+  const { network, pairs, source, minimumSigners, intervalMs, quietPeriodMs } = constants
   logger.info(
     `network ${network}: ${pairs.join(', ')} from ${formatSource(source)}, a round every ${intervalMs / 1_000} s, quorum ${minimumSigners}, quiet period ${quietPeriodMs / 1_000} s`,
   )
-  if (isSimulatedNetwork(network)) logger.warn('prices of this network are simulated: use them only to try things out')
-  const round = getRoundAt(wallMs, intervalMs)
-  const size = getMaxSignerCount(signers, round)
+  if (isSimulatedNetwork(network)) logger.warn("this network's prices are simulated: use them only to try things out")
+}
+
+function logNetworkRisks(logger: Logger, constants: NetworkConstants, round: Round): void {
+  const { network, pairs, signers, minimumSigners, intervalMs } = constants
+  const maxSignerCount = getMaxSignerCount(signers, round)
   if (signers.open) {
     logger.warn(
       'this network is open: anybody can create enough signers for a quorum. Set GP_SIGNERS to the addresses you trust',
     )
-  } else if (isDisputePossible(minimumSigners, size)) {
-    const safeQuorum = getMinSafeQuorum(size)
-    const remedy = size > 1 ? `A quorum of ${safeQuorum} prevents` : 'More signers prevent'
-    logger.warn(
-      `with ${formatCount(size, 'signer')} and a quorum of ${minimumSigners}, one dishonest proposer can bring two statements of one slot to a quorum; such slots are marked as disputed. ${remedy} that`,
-    )
+  } else {
+    if (isDisputePossible(minimumSigners, maxSignerCount)) warnAboutDisputes(logger, maxSignerCount, minimumSigners)
+    logger.info(formatFaultTolerance(signers.getSizeAt(round), minimumSigners))
   }
-  if (!signers.open) logger.info(formatFaultTolerance(signers.getSizeAt(round), minimumSigners))
+
   // An open network has at least as many signers as its quorum.
-  const signerCount = signers.open ? minimumSigners : size
+  const signerCount = signers.open ? minimumSigners : maxSignerCount
   const sizeWarning = getRecordSizeWarning({ network, intervalMs, pairs, signerCount })
   if (sizeWarning !== undefined) logger.warn(sizeWarning)
-  if (!signers.allows(signer.address, round)) {
-    const own = signers.entries.filter(({ address }) => address === signer.address)
-    const begins = own.flatMap(({ fromRound = 0 }) => (fromRound > round ? fromRound * intervalMs : []))
-    if (begins.length > 0) {
-      logger.info(`${signer.address} becomes a signer of this network at ${formatUtcTime(Math.min(...begins))}`)
-    } else {
-      const state = 'this node collects and writes, and signs nothing until it is one'
-      const since = own.length === 0 ? 'is no signer of this network' : 'was removed from the signers of this network'
-      logger.warn(`observing only: ${signer.address} ${since}, so ${state}`)
-    }
+}
+
+function warnAboutDisputes(logger: Logger, signerCount: number, quorum: number): void {
+  const remedy = signerCount > 1 ? `A quorum of ${getMinSafeQuorum(signerCount)} prevents` : 'More signers prevent'
+  logger.warn(
+    `with ${formatCount(signerCount, 'signer')} and a quorum of ${quorum}, one dishonest proposer can get a quorum for two different prices in the same round; both are then marked as disputed. ${remedy} that`,
+  )
+}
+
+function logSignerRole({ logger, signer, constants }: StartLogOptions, wallMs: number): void {
+  logger.info(`signing as ${formatSignerLabel(constants, signer.address)}`)
+  if (signer.completeFromMs <= wallMs) return
+
+  const { intervalMs } = constants
+  const firstRoundStart = new Date(Math.ceil(signer.completeFromMs / intervalMs) * intervalMs).toISOString()
+  logger.warn(
+    `GP_DATADIR contains no complete signing history for this key: signing starts with the round at ${firstRoundStart}`,
+  )
+}
+
+function logObserverRole({ logger, signer }: StartLogOptions, constants: NetworkConstants, round: Round): void {
+  const { address } = signer
+  const entries = constants.signers.entries.filter((entry) => entry.address === address)
+  const futureStartRounds = entries.map(({ fromRound = 0 }) => fromRound).filter((fromRound) => fromRound > round)
+  if (futureStartRounds.length > 0) {
+    const startMs = Math.min(...futureStartRounds) * constants.intervalMs
+    logger.info(`${address} becomes a signer of this network at ${formatUtcTime(startMs)}`)
     return
   }
-  logger.info(`signing as ${formatSignerLabel(constants, signer.address)}`)
-  if (signer.completeFromMs > wallMs) {
-    const firstRoundMs = Math.ceil(signer.completeFromMs / intervalMs) * intervalMs
-    logger.warn(
-      `no complete signing history of this key found in GP_DATADIR: signing starts with the round at ${new Date(firstRoundMs).toISOString()}`,
-    )
-  }
+
+  const status =
+    entries.length === 0 ? 'is not a signer of this network' : 'was removed from the signers of this network'
+  logger.warn(`observing only: ${address} ${status}, so this node collects and writes prices, but does not sign them`)
 }
 
 /** Tells the founder what the settings of a new network mean, while they are still easy to change. */
 export function logPlannedNetwork(logger: Logger, { network, interval, pairs, minimum }: NetworkVersion): void {
   logger.info(formatPlannedFaultTolerance(minimum))
-  // The smallest network in which a member can be offline.
+  // Assume the smallest network in which one member can be offline.
   const sizeWarning = getRecordSizeWarning({ network, intervalMs: interval, pairs, signerCount: minimum + 1 })
   if (sizeWarning !== undefined) logger.warn(sizeWarning)
 }
 
-/** A node that is started in a wrong directory finds neither its key nor its network there, and begins anew. */
+/**
+ * Logs that a node is starting for the first time. That may be a mistake: a node that is started in the wrong directory finds
+ * neither its key nor its network there, and starts from scratch.
+ */
 export function logFirstStart(
   { logger, constants: { network, signers } }: Pick<StartLogOptions, 'logger' | 'constants'>,
   { directory, isNewKey }: { readonly directory: string; readonly isNewKey: boolean },
 ): void {
-  const key = isNewKey ? ' and a new signing key' : ''
-  // Others are chosen by variables or an invitation.
+  const newKeyNote = isNewKey ? ' and a new signing key' : ''
+  // An open network is the default. Any other network was chosen deliberately, with variables or an invitation.
   const level = signers.open ? 'warn' : 'info'
   logger[level](
-    `first start in the network ${network}, with the directory ${resolve(directory)}${key}. If this node has run before, check the working directory, GP_DATADIR and GP_NETWORK`,
+    `first start in the network ${network}, with the directory ${resolve(directory)}${newKeyNote}. If this node has run before, check the working directory, GP_DATADIR and GP_NETWORK`,
   )
 }

@@ -12,67 +12,72 @@ import type { Secp256k1 } from '../protocol/signature.ts'
 import type { Metrics } from '../monitoring/metrics.ts'
 import type { Shutdown } from './shutdown.ts'
 
-/** What every node is started with. */
+/** The dependencies that the caller provides when it starts a node. */
 export interface NodeComponents extends Components {
-  /** For `/metrics` and the metrics of libp2p; undefined for none. */
+  /** Without this, the node serves no `/metrics` and collects no libp2p metrics. */
   readonly metrics?: Pick<Metrics, 'registry' | 'text' | 'contentType'> | undefined
-  /** Called when the node cannot go on and must be stopped. */
+  /** Called when the node can't continue and must be stopped. */
   readonly onFatal: (error: Error) => void
-  /** Called with the URL of each HTTP server that this node starts. */
+  /** Called with the URL of each HTTP server that the node starts. */
   readonly onHttp?: (url: string) => Promise<void>
-  /** Aborted when the node is to stop, also while it starts: it may have to wait for the founding of its network. */
+  /** Aborts when the node should stop. It also interrupts startup, which may be waiting for a new network's first version. */
   readonly stopping?: AbortSignal | undefined
 }
 
-/** What all parts of a node share from its start on. */
+/** What all components of a node share from the beginning of its startup. */
 export interface NodeContext extends NodeComponents {
   readonly config: Config
   readonly curve: Secp256k1
   readonly verifier: SignatureVerifier
-  /** What is opened first is closed last. */
+  /** Each resource registers its cleanup here when it is opened. */
   readonly shutdown: Shutdown
-  /** Whether the process is overloaded, in which case work that can wait should wait. By default it never is. */
-  readonly isBusy?: (() => boolean) | undefined
 }
 
-/** The same once the network is known, for the parts that the simulator runs, too. */
+/** The context once the network's settings are known. It has no `config`, so that the simulator can provide it too. */
 export interface NetworkContext extends Omit<NodeContext, 'config'> {
   readonly constants: ConstantsByRound
 }
 
-/** The arithmetic of signatures, as fast as this machine has it; which one it is, is said. */
+/** Loads the fastest secp256k1 implementation that works on this machine, and logs which one it is. */
 export function loadCurve({ clock, logger, counters }: Components): Pick<NodeContext, 'curve' | 'verifier'> {
-  const { curve, fallback: fault } = loadSecp256k1()
+  const { curve, fallback } = loadSecp256k1()
   const { implementation } = curve
   counters.add('gp_secp256k1_loaded_total', { implementation })
-  if (fault === undefined) logger.info(`signatures are verified by ${implementation}`)
-  else if (fault.code === 'not-loaded') {
-    logger.info(`signatures are verified by ${implementation}, slower than libsecp256k1: ${fault.reason}`)
-  } else logger.warn(`libsecp256k1 gives wrong answers here (${fault.reason}): ${implementation} is used instead`)
-  return { curve, verifier: new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, nextTurn) }) }
+
+  if (fallback === undefined) {
+    logger.info(`signatures are verified by ${implementation}`)
+  } else if (fallback.code === 'not-loaded') {
+    logger.info(`signatures are verified by ${implementation}, which is slower than libsecp256k1: ${fallback.reason}`)
+  } else {
+    logger.warn(
+      `libsecp256k1 returns wrong results on this machine (${fallback.reason}): using ${implementation} instead`,
+    )
+  }
+
+  const verifier = new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, nextTurn) })
+  return { curve, verifier }
 }
 
-/** The table that a node writes to. */
+/** The database that a node writes its rows to. */
 export interface TableBackend {
   readonly table: PriceTable
-  /** The database, for people. */
+  /** A description of the database for log messages. */
   readonly name: string
-  /** Whether other nodes may write to it, so that nodes take turns. */
+  /** Whether other nodes may write to the same database, in which case they take turns. */
   readonly isShared: boolean
-  /** The committed history, to compare it with that of peers. */
+  /** The committed rows, in the form in which they are compared with those of peers. */
   readonly history: PriceHistory
-  /** Must be called with every event of the table's writer. */
+  /** Must be called with every event that the table writer emits. */
   readonly onEvent?: ((event: TableEvent) => void) | undefined
 }
 
 export interface RunningNode {
   readonly peerId: string
-  /** Multiaddrs at which it can be reached, with its peer id. */
+  /** The multiaddrs at which the node can be reached, including its peer id. */
   readonly addresses: readonly string[]
-  /** `http://HOST:PORT`; undefined when it serves no HTTP. */
+  /** Has the form `http://HOST:PORT`, and is undefined if the HTTP server is turned off. */
   readonly httpUrl: string | undefined
-  /** Why it cannot do its work now, a sentence each. */
-  readiness(): readonly string[]
+  /** Lists the reasons why the node can't do its work right now. An empty list means that it is ready. */
   /** Idempotent. */
   stop(): Promise<void>
 }

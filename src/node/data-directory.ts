@@ -8,36 +8,37 @@ import type { Components } from '../lib/components.ts'
 import type { Logger } from '../lib/logger.ts'
 import type { Address } from '../protocol/address.ts'
 
-/** A node that was killed a moment ago may still be ending, milliseconds. */
-const WAIT_MS = 2_000
+/** How long to wait for the lock, because a node that was just killed may still be exiting. */
+const LOCK_WAIT_MS = 2_000
 
 /**
- * Keeps a data directory for one node. Two nodes on one directory, a bootstrap node and a signer for instance, would have
- * one peer id, and could connect neither to each other nor to the same peers.
+ * Reserves a data directory for one node. Two nodes that share a directory, such as a bootstrap node and a signer, would have
+ * the same peer id, and could connect neither to each other nor to the same peers.
  *
- * @returns releases the directory
- * @throws {ConfigError} when another node runs on it
+ * @returns a function that releases the lock
+ * @throws {ConfigError} if another node is using the directory
  */
 export function lockNodeDirectory({ logger }: { readonly logger: Logger }, directory: string): () => void {
   let release: (() => void) | undefined
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 })
-    release = lockFile(join(directory, 'node.lock'), { waitMs: WAIT_MS })
+    release = lockFile(join(directory, 'node.lock'), { waitMs: LOCK_WAIT_MS })
   } catch (error) {
-    // A bootstrap node needs to read its directory, not to write there.
+    // This isn't fatal, because a bootstrap node can run with a read-only directory.
     logger.warn('GP_DATADIR cannot be locked: make sure that no other node uses it', { directory, error })
     return () => undefined
   }
   if (release !== undefined) return release
+
   const expected =
-    'a directory of its own for each node, and another node is running on this one: stop that node, or set GP_DATADIR to another directory'
+    'a separate directory for each node, but another node is running on this one: stop that node, or set GP_DATADIR to another directory'
   throw new ConfigError([{ variable: 'GP_DATADIR', value: directory, expected }])
 }
 
 /**
- * Makes what a signing node needs in its data directory before its first start, unless it is there: a key, and with it
- * the memory of what the key has signed. Made together, they let the node sign at once; a key found without a memory
- * has to wait for a full round. A node that runs has both, and is left alone.
+ * Creates a signing key and its signing history in a data directory, unless they already exist. If both are created together,
+ * the node can sign immediately, whereas a key without a history has to wait for a full round. The directory of a running
+ * node already has both, and is left untouched.
  *
  * @returns the signer's address
  */
@@ -53,8 +54,10 @@ export async function provisionSigner(
     disk.openSigningHistory(address, { isNew })
     return address
   } catch (error) {
-    const runs = error instanceof NodeDiskError && error.code === 'in-use'
-    const key = runs ? await findSigningKey(source, components.logger) : undefined
+    const isNodeRunning = error instanceof NodeDiskError && error.code === 'in-use'
+    if (!isNodeRunning) throw error
+
+    const key = await findSigningKey(source, components.logger)
     if (key === undefined) throw error
     return key.address
   } finally {

@@ -25,51 +25,88 @@ import { Shutdown } from './shutdown.ts'
 
 export interface NodeKey {
   readonly key: TypedDataSigner
-  /** Its keystore, where that is in the data directory; files that the operator named are never changed. */
+  /** The path of the keystore, if it is in the data directory. A keystore that the operator specified is never modified. */
   readonly ownKeystore?: string | undefined
 }
 
-/** Its configuration has what the invitation and the versions of the network say. */
+/** The context of a node that knows its network. Its `config` reflects the invitation and the signed network versions. */
 export interface EnteredContext extends NodeContext, NetworkContext {
   /** Undefined in an open network, which has no members. */
   readonly ledger: NetworkLedger | undefined
   readonly versions: () => VersionChain
 }
 
+/** A bootstrap node passes no key. */
+interface EnterOptions extends Partial<NodeKey> {
+  readonly entry?: EntryOptions | undefined
+}
+
 /**
- * Finds out what the constants of the network are. While it is being founded, this waits for its first version.
+ * Determines which network a node belongs to, and loads that network's settings. If the network is still being created, this
+ * waits until its members have signed the first version.
  *
- * @param options - no key where nothing is signed
- * @throws {ConfigError} when the data directory or the key belongs to another network
+ * @throws {ConfigError} if the data directory or the key belongs to another network
  */
-export async function enterNetwork(
-  context: NodeContext,
-  { key, ownKeystore, entry }: Partial<NodeKey> & { readonly entry?: EntryOptions | undefined } = {},
-): Promise<EnteredContext> {
+export async function enterNetwork(context: NodeContext, options: EnterOptions = {}): Promise<EnteredContext> {
   const { config, curve, clock, shutdown } = context
+  const { key, ownKeystore, entry } = options
+  const hasKey = key !== undefined
+
   const saved = await findNetwork({ config, curve, localSigner: key?.address, entry })
   if (saved === undefined) {
     if (ownKeystore !== undefined) requireNoNetwork(ownKeystore)
-    if (key !== undefined) await openControlSocket(context, config.constants.network, undefined)
+    if (hasKey) await openControlSocket(context, config.constants.network, undefined)
     return { ...context, constants: createFixedConstants(config.constants), ledger: undefined, versions: () => [] }
   }
-
-  const logger = context.logger.child('members')
-  if (ownKeystore !== undefined && entry?.createsNetwork === true)
+  if (ownKeystore !== undefined && entry?.createsNetwork === true) {
     requireNewNetwork(ownKeystore, saved.network, config.dataDir)
-  const save = async (network: SavedNetwork): Promise<void> => {
-    if (ownKeystore !== undefined) await requireSameNetwork(ownKeystore, network, config.dataDir)
-    await writeNetwork(config.dataDir, network)
-    if (ownKeystore !== undefined) await saveNetworkInKeystore(logger, ownKeystore, network)
   }
-  const ledger = new NetworkLedger(
+
+  const membersContext = { ...context, logger: context.logger.child('members') }
+  const ledger = createLedger(membersContext, saved, options)
+  if (hasKey) registerDecisionMetrics(context.gauges, () => ledger.getOpenDecisions())
+
+  // A bootstrap node that already knows its network doesn't need to write to its directory.
+  const mustSave = isAwaitingFirstVersion(saved) || (hasKey && !isStaticallyConfigured(saved))
+  if (mustSave) await saveNetwork(membersContext, saved, ownKeystore)
+
+  if (hasKey) await openControlSocket(context, saved.network, ledger)
+  // The ledger must stop before the control socket, whose requests may be waiting for it.
+  shutdown.add('ledger', () => ledger.stop())
+
+  let { listenAddresses } = config
+  if (isAwaitingFirstVersion(saved)) {
+    const constants = { ...config.constants, network: saved.network }
+    const waitingConfig = { ...applyInvitation(config, saved), constants }
+    const waitingContext = { ...membersContext, config: waitingConfig, shutdown: new Shutdown() }
+    listenAddresses = await waitForFirstVersion(waitingContext, ledger, { saved, entry })
+  }
+
+  const versions = (): VersionChain => ledger.chain
+  const settings = getNetworkSettings(saved, {
+    config: { ...config, listenAddresses },
+    chain: versions,
+    nowMs: clock.now().wallMs,
+  })
+  if (ledger.chain.length > 0) {
+    warnAboutIgnoredVariables(membersContext.logger, {
+      configured: config.constants,
+      current: settings.config.constants,
+    })
+  }
+  return { ...context, ...settings, ledger, versions }
+}
+
+function createLedger(context: NodeContext, saved: SavedNetwork, options: EnterOptions): NetworkLedger {
+  const { config } = context
+  const { key, ownKeystore, entry } = options
+  return new NetworkLedger(
     {
       ...context,
-      logger,
       key,
       async save(network) {
         try {
-          await save(network)
+          await saveNetwork(context, network, ownKeystore)
         } catch (error) {
           if (error instanceof ConfigError) context.onFatal(error)
           throw error
@@ -81,32 +118,25 @@ export async function enterNetwork(
     },
     saved,
   )
-  if (key !== undefined) registerDecisionMetrics(context.gauges, () => ledger.getOpenDecisions())
-  // A bootstrap node that knows its network need not write to its directory.
-  if (isAwaitingFirstVersion(saved) || (key !== undefined && !isStaticallyConfigured(saved))) await save(saved)
-  if (key !== undefined) await openControlSocket(context, saved.network, ledger)
-  // Before the control socket, whose requests may wait for it.
-  shutdown.add('ledger', () => ledger.stop())
-  let { listenAddresses } = config
-  if (isAwaitingFirstVersion(saved)) {
-    const invited = { ...applyInvitation(config, saved), constants: { ...config.constants, network: saved.network } }
-    const founding = { ...context, logger, config: invited, shutdown: new Shutdown() }
-    listenAddresses = await waitForFirstVersion(founding, ledger, { saved, entry })
-  }
-  const versions = (): VersionChain => ledger.chain
-  const opened = getNetworkSettings(saved, {
-    config: { ...config, listenAddresses },
-    chain: versions,
-    nowMs: clock.now().wallMs,
-  })
-  if (ledger.chain.length > 0) {
-    warnAboutIgnoredVariables(logger, { configured: config.constants, current: opened.config.constants })
-  }
-  return { ...context, ...opened, ledger, versions }
 }
 
 /**
- * Makes a signing node visible to commands on this machine.
+ * Writes network.json, and records the network in the node's keystore.
+ *
+ * @throws {ConfigError} if the key belongs to a different network with the same name
+ */
+async function saveNetwork(
+  { config, logger }: NodeContext,
+  network: SavedNetwork,
+  keystore: string | undefined,
+): Promise<void> {
+  if (keystore !== undefined) await requireSameNetwork(keystore, network, config.dataDir)
+  await writeNetwork(config.dataDir, network)
+  if (keystore !== undefined) await saveNetworkInKeystore(logger, keystore, network)
+}
+
+/**
+ * Opens the socket through which commands on this machine talk to a signing node.
  *
  * @param ledger - undefined in an open network
  */
@@ -123,10 +153,10 @@ async function openControlSocket(
 }
 
 /**
- * Connects to nodes of the network for nothing but its members, until they have signed a version.
+ * Runs a temporary libp2p node that only takes part in the membership protocol, until the members have signed a version.
  *
- * @param context - with a shutdown of its own, which is run at the end
- * @returns the addresses to listen on afterwards
+ * @param context - must have a separate `shutdown`, which this function runs when it is done
+ * @returns the addresses on which the real node should listen afterwards
  */
 async function waitForFirstVersion(
   context: NodeContext,
@@ -140,32 +170,39 @@ async function waitForFirstVersion(
     const network = await openLibp2pNetwork({ ...context, metrics: undefined })
     ledger.connect(network.members)
     network.start()
-    const next =
-      saved.draft !== undefined
-        ? 'see who asks to join with gossip-price members, and name the first members with gossip-price members add'
-        : 'its members see the request of this node with gossip-price members'
-    const state = `waiting for a signed version of the network ${saved.network}: ${next}`
-    await serveWaitingRoom(context, { reason: state, membership: () => ledger.getMembership() })
+
+    const reason = `waiting for a signed version of the network ${saved.network}: ${describeNextStep(saved)}`
+    await serveWaitingRoom(context, { reason, membership: () => ledger.getMembership() })
     entry?.onInvitation?.((await ledger.getMembership()).invitation)
-    logger.info(state)
+    logger.info(reason)
     if (saved.draft !== undefined) logPlannedNetwork(logger, saved.draft)
+
     await ledger.waitForVersion()
-    return keepPorts(config.listenAddresses, network.addresses)
+    return config.listenAddresses.map((address) => pinAssignedPort(address, network.addresses))
   } finally {
     stopping?.removeEventListener('abort', onStop)
     await shutdown.run(context)
   }
 }
 
-/** `listen` with the ports that were chosen for port 0, since others know them by now. */
-function keepPorts(listen: readonly string[], actual: readonly string[]): readonly string[] {
-  return listen.map((address) => {
-    const [, port] = /\/tcp\/(\d+)/.exec(actual.find((each) => kindOf(each) === kindOf(address)) ?? '') ?? []
-    return port === undefined ? address : address.replace(/\/tcp\/0(?=\/|$)/, `/tcp/${port}`)
-  })
+function describeNextStep({ draft }: SavedNetwork): string {
+  const isFounder = draft !== undefined
+  if (isFounder) {
+    return 'list the join requests with gossip-price members, and choose the first members with gossip-price members add'
+  }
+  return "its members can see this node's join request with gossip-price members"
 }
 
-/** The address family, and whether it is a WebSocket. */
-function kindOf(address: string): string {
-  return `${address.split('/')[1]} ${address.includes('/ws')}`
+/** Replaces port 0 in a listen address with the port that the system assigned, because other nodes know that port by now. */
+function pinAssignedPort(listenAddress: string, actualAddresses: readonly string[]): string {
+  const actual = actualAddresses.find((address) => getTransportKey(address) === getTransportKey(listenAddress))
+  const port = actual?.match(/\/tcp\/(?<port>\d+)/)?.groups?.['port']
+  if (port === undefined) return listenAddress
+  return listenAddress.replace(/\/tcp\/0(?=\/|$)/, `/tcp/${port}`)
+}
+
+/** Two multiaddrs have the same key if they have the same address family, and both or neither use WebSockets. */
+function getTransportKey(multiaddr: string): string {
+  const [, family] = multiaddr.split('/')
+  return `${family} ${multiaddr.includes('/ws')}`
 }

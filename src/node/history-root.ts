@@ -6,51 +6,69 @@ import { type UtcDayHash, computeHistoryRoot } from '../protocol/history.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import type { TableBackend } from './components.ts'
 
-/** A root that could not be confirmed for this time is not reported any more, milliseconds. */
-const KEPT_MS = 600_000
-/** After a read the database is left alone for so many times as long as that took, milliseconds at least. */
-const REST = { times: 20, leastMs: 10_000 }
+/** A root that couldn't be confirmed for this long is no longer reported. */
+const MAX_ROOT_AGE_MS = 600_000
+/** To limit the load on the database, each read is followed by a pause that is this many times as long as the read took. */
+const READ_PAUSE_FACTOR = 20
+const MIN_READ_PAUSE_MS = 10_000
+
+interface HistoryRootOptions {
+  readonly constants: ConstantsByRound
+  /** How far back the history goes. */
+  readonly historyMs: number
+}
+
+interface CachedRoot {
+  readonly days: readonly UtcDayHash[]
+  readonly root: Hex
+  /** On the monotonic clock. */
+  readonly confirmedAtMs: number
+}
 
 /**
- * Reports the Merkle root over this node's history, which its statuses carry. That costs no query, unless the history is
- * not in memory: then it is read in the background, for the next report.
+ * Provides the history root for this node's status messages: the Merkle root of all statements in its table. That needs no
+ * query while the history is in memory. Otherwise the history is read in the background, in time for a later call.
  *
- * @param options - `historyMs`: how far back history goes, milliseconds
- * @returns a function that gives the root; undefined while it is not known, or when the node has no history
+ * @returns a function that returns the root, or undefined if it is not known or the node keeps no history
  */
 export function createHistoryRoot(
   { history, clock, logger }: Pick<TableBackend, 'history'> & Pick<Components, 'clock' | 'logger'>,
-  { constants, historyMs }: { readonly constants: ConstantsByRound; readonly historyMs: number },
+  { constants, historyMs }: HistoryRootOptions,
 ): () => Hex | undefined {
-  // Where anybody may sign there is no history to agree on.
+  // In an open network, anybody can sign, so there is no history to agree on.
   if (historyMs === 0 || constants.signers.open) return () => undefined
-  let last: { readonly days: readonly UtcDayHash[]; readonly root: Hex; readonly atMs: number } | undefined
-  let restsUntilMs = Number.NEGATIVE_INFINITY
 
-  const note = (days: readonly UtcDayHash[]): void => {
-    // Every status that arrives asks for the root, and days that have not changed come as the same array.
-    last = { days, root: days === last?.days ? last.root : computeHistoryRoot(days), atMs: clock.now().monoMs }
+  let cached: CachedRoot | undefined
+  let nextReadAtMs = Number.NEGATIVE_INFINITY
+
+  function updateRoot(days: readonly UtcDayHash[]): void {
+    // The root is needed for every incoming status. Unchanged days come as the same array, so we can skip the hashing.
+    const root = days === cached?.days ? cached.root : computeHistoryRoot(days)
+    cached = { days, root, confirmedAtMs: clock.now().monoMs }
   }
 
-  const read = async (): Promise<void> => {
-    const startedMs = clock.now().monoMs
-    restsUntilMs = Number.POSITIVE_INFINITY
+  async function readFromDatabase(): Promise<void> {
+    const startedAtMs = clock.now().monoMs
+    nextReadAtMs = Number.POSITIVE_INFINITY
     try {
-      note(await history.readDays(getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs })))
+      const range = getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs })
+      updateRoot(await history.readDays(range))
     } catch (error) {
       if (error instanceof TableUnavailableError) return
-      logger.error('the root of history could not be computed; please report this', { error })
+      logger.error('failed to compute the history root; please report this', { error })
     } finally {
       const { monoMs } = clock.now()
-      restsUntilMs = monoMs + Math.max(REST.leastMs, REST.times * (monoMs - startedMs))
+      nextReadAtMs = monoMs + Math.max(MIN_READ_PAUSE_MS, READ_PAUSE_FACTOR * (monoMs - startedAtMs))
     }
   }
 
   return () => {
     const { monoMs, wallMs } = clock.now()
     const days = history.getCachedDays(getHistoryRange(constants, { wallMs, historyMs }))
-    if (days !== undefined) note(days)
-    else if (monoMs >= restsUntilMs) void read()
-    return last === undefined || monoMs - last.atMs > KEPT_MS ? undefined : last.root
+    if (days !== undefined) updateRoot(days)
+    else if (monoMs >= nextReadAtMs) void readFromDatabase()
+
+    if (cached === undefined || monoMs - cached.confirmedAtMs > MAX_ROOT_AGE_MS) return undefined
+    return cached.root
   }
 }

@@ -7,25 +7,26 @@ import type { PriceReader } from '../db/read/price-reader.ts'
 import type { Libp2pNetwork } from './libp2p-network.ts'
 import type { NodeContext, RunningNode } from './components.ts'
 
-/** How many ports are tried when any free one will do. */
+/** How many consecutive ports are tried if the configuration asks for the first free one. */
 const PORTS_TO_TRY = 200
 const HTTP_STOP_MS = 1_500
 
-/** Serves health, metrics and the waiting room while there is nothing else, since `reason`. */
+/** Serves health checks, metrics and a waiting page while the node waits for its network's first version. */
 export async function serveWaitingRoom(
   context: NodeContext,
-  founding: Pick<WaitingRoomComponents, 'reason' | 'membership'>,
+  waitingRoom: Pick<WaitingRoomComponents, 'reason' | 'membership'>,
 ): Promise<void> {
   const { httpAddress, httpHosts: hosts } = context.config
   if (httpAddress.kind === 'off') return
-  const [{ startWaitingRoomServer: startFoundingServer }, { loadAssets }] = await loadServer()
-  const parts = { ...context, ...founding, files: await loadAssets() }
-  const server = await startFoundingServer(parts, { address: toListenAddress(httpAddress), hosts })
+
+  const [{ startWaitingRoomServer }, { loadAssets }] = await importServerModules()
+  const components = { ...context, ...waitingRoom, files: await loadAssets() }
+  const server = await startWaitingRoomServer(components, { address: toListenAddress(httpAddress), hosts })
   context.shutdown.add('HTTP server', () => server.close())
   await context.onHttp?.(server.url)
 }
 
-/** Starts the HTTP server of a node at the configured address, unless it is turned off. */
+/** Starts a node's HTTP server, unless it is turned off, and returns the handle for the running node. */
 export async function serveNode(
   context: NodeContext,
   network: Libp2pNetwork,
@@ -35,22 +36,26 @@ export async function serveNode(
   const { peerId, addresses } = network
   const node = { peerId, addresses, readiness: () => view.getReadinessFailures(), stop: () => shutdown.run(context) }
   if (config.httpAddress.kind === 'off') return { ...node, httpUrl: undefined }
+
   const logger = context.logger.child('http')
-  const [{ startApiServer }, { listLargeFiles: findLargeFiles, loadAssets }] = await loadServer()
-  const files = [...(await loadAssets()), ...(await findLargeFiles())]
+  const [{ startApiServer }, { listLargeFiles, loadAssets }] = await importServerModules()
+  const files = [...(await loadAssets()), ...(await listLargeFiles())]
   const server = await startApiServer(
     { ...context, logger, view, prices, files },
     { address: toListenAddress(config.httpAddress), hosts: config.httpHosts, bootId: randomBytes(6).toString('hex') },
   )
   shutdown.add('HTTP server', () => server.close(), { atMostMs: HTTP_STOP_MS })
+
   await context.onHttp?.(server.url)
   server.forwardWebSockets(network.acceptWebSockets(server.url))
   logger.info(`dashboard at ${server.url}, health at ${server.url}/healthz`)
   return { ...node, httpUrl: server.url }
 }
 
-/** Only when it is used, for its memory. */
-const loadServer = () => Promise.all([import('../api/api-server.ts'), import('../web/assets.ts')])
+/** These modules are loaded on demand, which saves memory on a node without an HTTP server. */
+function importServerModules() {
+  return Promise.all([import('../api/api-server.ts'), import('../web/assets.ts')])
+}
 
 function toListenAddress({ kind, host, port }: Exclude<Config['httpAddress'], { kind: 'off' }>): ListenAddress {
   return { host, port, tries: kind === 'first-free' ? PORTS_TO_TRY : 1 }

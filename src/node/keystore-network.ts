@@ -1,3 +1,6 @@
+// A node records in its keystore which network the key belongs to. If the key is later restored from a backup without the rest
+// of the data directory, these checks keep it from signing for the wrong network.
+
 import { existsSync } from 'node:fs'
 import { lstat } from 'node:fs/promises'
 import { ConfigError } from '../config/problem.ts'
@@ -8,89 +11,114 @@ import { type SavedNetwork, forgetInvitation } from '../members/saved-network.ts
 import { toChecksumAddress } from '../protocol/address.ts'
 import { type TrustRoot, validateChain } from '../protocol/members/version-chain.ts'
 
-/** A member of the keystore in a data directory. Other programs ignore it, as they do the `x-ethers` of ethers. */
-const MEMBER = 'x-gossip-price'
+/** Our field in the keystore. Other programs ignore it, just as they ignore the `x-ethers` field that ethers adds. */
+const NETWORK_FIELD = 'x-gossip-price'
 
-type Keystore = Readonly<Record<string, unknown>> & { readonly [MEMBER]?: KeyNetwork }
+type Keystore = Readonly<Record<string, unknown>> & { readonly [NETWORK_FIELD]?: KeyNetwork }
+
+type SignedTrustRoot = Exclude<TrustRoot, { readonly kind: 'configured' }>
 
 /** The network that a key belongs to. */
 interface KeyNetwork {
   readonly network: string
-  /** What tells it from others of its name; undefined in older keystores, and where variables describe the network. */
-  readonly root?: Exclude<TrustRoot, { readonly kind: 'configured' }> | undefined
-}
-
-/** A key that was restored without the rest of its directory must not sign for another network. @throws {ConfigError} */
-export function requireNoNetwork(keystore: string): void {
-  const known = readKeyNetwork(keystore)
-  if (known === undefined) return
-  const expected = `an invitation to ${known.network}: the key in ${keystore} belongs to that network, which is described in network.json, and that file is missing. First stop every other node that has this key. Then run gossip-price network invite on the node of another member, and gossip-price join INVITATION here`
-  throw new ConfigError([{ variable: 'GP_JOIN', expected }])
-}
-
-/** A restored key must not found a second network of the same name. @throws {ConfigError} */
-export function requireNewNetwork(keystore: string, network: string, dataDir: string): void {
-  const known = readKeyNetwork(keystore)
-  if (known?.network !== network || existsSync(getNetworkFilePath(dataDir))) return
-  throw createOtherNetworkError(keystore, known, dataDir)
+  /** Distinguishes networks that have the same name. It is missing in older keystores and in statically configured networks. */
+  readonly root?: SignedTrustRoot | undefined
 }
 
 /**
- * What a key signs in one network is valid in another one of the same name, too.
+ * Call this before signing in an open network.
  *
- * @throws {ConfigError} and forgets the invitation that led to the other network
+ * @throws {ConfigError} if the key belongs to any network
  */
-export async function requireSameNetwork(keystore: string, network: SavedNetwork, dataDir: string): Promise<void> {
-  const known = readKeyNetwork(keystore)
-  if (known?.network !== network.network || known.root === undefined) return
-  const { root, chain } = network
-  const isOther =
-    chain.length > 0
-      ? validateChain(chain, known.root) !== undefined
-      : root.kind === 'founder' && known.root.kind === 'founder' && root.founder !== known.root.founder
-  if (!isOther) return
-  await forgetInvitation(dataDir)
-  throw createOtherNetworkError(keystore, known, dataDir)
+export function requireNoNetwork(keystore: string): void {
+  const recorded = readKeyNetwork(keystore)
+  if (recorded === undefined) return
+
+  const expected =
+    `an invitation to ${recorded.network}: the key in ${keystore} belongs to that network, but its network.json is missing. ` +
+    'First stop every other node that has this key. ' +
+    "Then run gossip-price network invite on another member's node, and gossip-price join INVITATION here"
+  throw new ConfigError([{ variable: 'GP_JOIN', expected }])
 }
 
-/** With the key, so that its backup says where it belongs. */
+/**
+ * Call this before creating a network.
+ *
+ * @throws {ConfigError} if the key was restored without its network, and would create a second network with the same name
+ */
+export function requireNewNetwork(keystore: string, network: string, dataDir: string): void {
+  const recorded = readKeyNetwork(keystore)
+  if (recorded?.network !== network || existsSync(getNetworkFilePath(dataDir))) return
+  throw createOtherNetworkError(keystore, recorded, dataDir)
+}
+
+/**
+ * Call this before saving a network. A signature covers only the network's name, so whatever the key signed in one network
+ * would also be valid in another with the same name.
+ *
+ * @throws {ConfigError} if the key belongs to a different network with this name. The invitation that led here is deleted
+ */
+export async function requireSameNetwork(keystore: string, network: SavedNetwork, dataDir: string): Promise<void> {
+  const recorded = readKeyNetwork(keystore)
+  if (recorded?.network !== network.network || recorded.root === undefined) return
+  if (!isDifferentNetwork(network, recorded.root)) return
+
+  await forgetInvitation(dataDir)
+  throw createOtherNetworkError(keystore, recorded, dataDir)
+}
+
+function isDifferentNetwork({ root, chain }: SavedNetwork, recordedRoot: SignedTrustRoot): boolean {
+  if (chain.length > 0) return validateChain(chain, recordedRoot) !== undefined
+  // Until there is a signed version, only the founders can be compared.
+  return root.kind === 'founder' && recordedRoot.kind === 'founder' && root.founder !== recordedRoot.founder
+}
+
+/** Records the network in the keystore, so that a backup of the key includes it. A failure is logged and not thrown. */
 export async function saveNetworkInKeystore(
   logger: Logger,
   keystore: string,
   { network, root }: SavedNetwork,
 ): Promise<void> {
   try {
-    const before = readKeyNetwork(keystore)
-    const isSame = before?.network === network
-    if (isSame && (before.root !== undefined || root.kind === 'configured')) return
-    const changed: Keystore = { ...read(keystore), [MEMBER]: { network, ...(root.kind !== 'configured' && { root }) } }
-    // A link leads to a file that somebody else manages.
-    if (!(await lstat(keystore)).isSymbolicLink()) {
-      await writeFileAtomically(keystore, `${JSON.stringify(changed)}\n`, { mode: 0o600 })
-    }
-    const advice = `the key in ${keystore} belongs to the network ${network} now, which the file says: renew its backup`
-    if (isSame || before === undefined) logger.info(advice)
-    else logger.warn(`${advice}. Before, it belonged to ${before.network}`)
+    const previous = readKeyNetwork(keystore)
+    const hasSameName = previous?.network === network
+    const isUpToDate = hasSameName && (previous.root !== undefined || root.kind === 'configured')
+    if (isUpToDate) return
+
+    const keyNetwork: KeyNetwork = root.kind === 'configured' ? { network } : { network, root }
+    const updated: Keystore = { ...readKeystore(keystore), [NETWORK_FIELD]: keyNetwork }
+    // A symbolic link points to a file that someone else manages, so leave it alone.
+    const stats = await lstat(keystore)
+    if (!stats.isSymbolicLink()) await writeFileAtomically(keystore, `${JSON.stringify(updated)}\n`, { mode: 0o600 })
+
+    const message = `the key in ${keystore} now belongs to the network ${network}, and the file records this: update its backup`
+    if (hasSameName || previous === undefined) logger.info(message)
+    else logger.warn(`${message}. It previously belonged to ${previous.network}`)
   } catch (error) {
-    logger.warn(`cannot write the name of the network into ${keystore}: write it down with the backup`, { error })
+    logger.warn(`failed to record the network's name in ${keystore}: write it down and keep it with the backup`, {
+      error,
+    })
   }
 }
 
-function createOtherNetworkError(keystore: string, { network, root }: KeyNetwork, dataDir: string): ConfigError {
-  const which =
-    root === undefined
-      ? network
-      : `${network} ${root.kind === 'founder' ? `that ${toChecksumAddress(root.founder)} founded` : `with the version ${root.id}`}`
-  const expected = `another directory, where the node gets a new key: that in ${keystore} belongs to the network ${which}. To return to that one, run gossip-price network invite on the node of another of its members, and gossip-price join INVITATION here`
+function createOtherNetworkError(keystore: string, recorded: KeyNetwork, dataDir: string): ConfigError {
+  const expected =
+    `a different directory, in which the node will create a new key: the key in ${keystore} belongs to the network ${describeKeyNetwork(recorded)}. ` +
+    "To return to that network, run gossip-price network invite on another member's node, and gossip-price join INVITATION here"
   return new ConfigError([{ variable: 'GP_DATADIR', value: dataDir, expected }])
 }
 
-/** The network that a key belongs to, which its backup tells, too. @returns undefined when that is not known */
-function readKeyNetwork(keystoreFile: string): KeyNetwork | undefined {
-  const known = read(keystoreFile)[MEMBER]
-  return typeof known?.network === 'string' ? known : undefined
+function describeKeyNetwork({ network, root }: KeyNetwork): string {
+  if (root === undefined) return network
+  if (root.kind === 'founder') return `${network} that ${toChecksumAddress(root.founder)} created`
+  return `${network} with the version ${root.id}`
 }
 
-function read(keystoreFile: string): Keystore {
-  return JSON.parse(readTextFile(keystoreFile))
+function readKeyNetwork(keystore: string): KeyNetwork | undefined {
+  const recorded = readKeystore(keystore)[NETWORK_FIELD]
+  return typeof recorded?.network === 'string' ? recorded : undefined
+}
+
+function readKeystore(file: string): Keystore {
+  return JSON.parse(readTextFile(file))
 }

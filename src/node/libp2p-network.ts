@@ -17,39 +17,39 @@ import { AGENT_VERSION, BOOTSTRAP_AGENT } from '../version.ts'
 import type { NodeContext } from './components.ts'
 import type { ConnectOptions, PeerNetwork } from './peers.ts'
 
-/** Other nodes find a bootstrap node, which needs only a few connections to return to its network after a restart. */
+/** Other nodes connect to a bootstrap node on their own. It needs only a few connections to rejoin after a restart. */
 const BOOTSTRAP_GOAL: PeerGoal = { targetPeers: 4, requiredPeers: [] }
-/** For commands that connect without knowing the signers. */
+/** The goal for commands that connect without knowing the signers. */
 const DEFAULT_GOAL: PeerGoal = { targetPeers: MIN_TARGET_PEERS, requiredPeers: [] }
-/** Peers are told that this node ends; those that do not answer are not waited for, milliseconds. */
+/** How long shutdown waits for peers to acknowledge that their connections are closing. */
 const HOST_STOP_MS = 2_000
 
+/** The real implementation of {@link PeerNetwork}, with the additional protocols that the simulator doesn't need. */
 export interface Libp2pNetwork extends PeerNetwork {
-  /** Multiaddrs at which this node listens, with its peer id. */
+  /** The multiaddrs on which this node listens, including its peer id. */
   readonly addresses: readonly string[]
   readonly peerList: PeerList
   readonly syncStreams: RequestStreams
-  /** For the ledger of the members; nobody is known to be online. */
+  /** The connection for the network ledger. It reports no signers as online, so callers that know better override that. */
   readonly members: LedgerConnection
-  /** Requests about signed days. */
+  /** The streams for requests about signed days. */
   readonly dayStreams: RequestStreams
-  /** Announces the HTTP server of this node at `url`. @returns takes the WebSockets that peers open there */
+  /** Announces this node's HTTP server as a WebSocket address, and returns the handler for the connections that arrive there. */
   acceptWebSockets(url: string): AcceptWebSocket
 }
 
-/** Starts the libp2p node. @param options - `savedPeers`: those of earlier runs. @default none are saved */
-export async function openLibp2pNetwork(
-  context: NodeContext,
-  {
-    access,
-    receivesFrom,
-    getPeerGoal,
-    savedPeers,
-  }: Partial<ConnectOptions> & { readonly savedPeers?: SavedPeers } = {},
-): Promise<Libp2pNetwork> {
+interface Libp2pOptions extends Partial<ConnectOptions> {
+  /** The store of peers from earlier runs. Without it, no peers are remembered. */
+  readonly savedPeers?: SavedPeers
+}
+
+/** Creates the libp2p host and starts listening. The node doesn't dial anyone until `start` is called on the result. */
+export async function openLibp2pNetwork(context: NodeContext, options: Libp2pOptions = {}): Promise<Libp2pNetwork> {
+  const { access, receivesFrom, getPeerGoal, savedPeers } = options
   const { config, logger, metrics, shutdown } = context
   const { bootstrap, constants, allowedPeers } = config
   const topics = getTopicNames(constants.network)
+
   const host = await createHost(withChildLogger(context, 'libp2p'), {
     privateKey: await loadPeerKey(config.dataDir, logger.child('keys')),
     listen: config.listenAddresses,
@@ -65,32 +65,39 @@ export async function openLibp2pNetwork(
     },
   })
   shutdown.add('libp2p node', () => host.stop(), { atMostMs: HOST_STOP_MS })
+
   const peerList = host.services.connectedPeers
-  const on = (part: string) => ({ ...withChildLogger(context, part), host })
+  const getComponents = (loggerName: string) => ({ ...withChildLogger(context, loggerName), host })
   const peerManager = new PeerManager(
-    { ...on('peers'), savedPeers },
+    { ...getComponents('peers'), savedPeers },
     {
       bootstrapAddresses: config.dialAddresses,
-      getGoal: () => (bootstrap ? BOOTSTRAP_GOAL : (getPeerGoal?.() ?? DEFAULT_GOAL)),
-      isAllowed: (peerId) =>
-        (allowedPeers.length === 0 || allowedPeers.includes(peerId)) && access?.isBanned(peerId) !== true,
+      getGoal() {
+        if (bootstrap) return BOOTSTRAP_GOAL
+        return getPeerGoal?.() ?? DEFAULT_GOAL
+      },
+      isAllowed(peerId) {
+        const passesAllowList = allowedPeers.length === 0 || allowedPeers.includes(peerId)
+        return passesAllowList && access?.isBanned(peerId) !== true
+      },
     },
   )
   shutdown.add('peer manager', () => peerManager.stop())
+
   const addresses = host.getMultiaddrs().map(String)
   return {
     peerId: host.peerId.toString(),
     peerList,
     addresses,
     members: {
-      streams: createRequestStreams(on('members'), MEMBERS_PROTOCOL),
+      streams: createRequestStreams(getComponents('members'), MEMBERS_PROTOCOL),
       addresses,
       getOnlineSigners: () => new Map(),
       dialer: peerManager,
     },
-    openTopic: (name) => createTopic({ ...on('gossip'), receivesFrom }, name),
-    syncStreams: createRequestStreams(on('sync')),
-    dayStreams: createRequestStreams(on('days'), DAYS_PROTOCOL),
+    openTopic: (name) => createTopic({ ...getComponents('gossip'), receivesFrom }, name),
+    syncStreams: createRequestStreams(getComponents('sync')),
+    dayStreams: createRequestStreams(getComponents('days'), DAYS_PROTOCOL),
     acceptWebSockets: (url) => acceptWebSockets(host, url),
     connectedPeers: () => [...peerList.connections().keys()],
     hangUp: (peerId) => peerList.disconnect(peerId),

@@ -13,7 +13,7 @@ const BUSY_UTILIZATION = 0.4
  * processes saturate the machine. The check has no timer: it averages since its last sample, and the peer manager calls
  * it every second.
  *
- * @param readActiveMs - the total time for which the event loop has been active
+ * @param readActiveMs - returns the total time for which the event loop has been active
  */
 export function createBusyCheck(
   clock: Clock,
@@ -26,6 +26,7 @@ export function createBusyCheck(
     const nowMs = clock.now().monoMs
     const elapsedMs = nowMs - sampledAtMs
     if (elapsedMs < WINDOW_MS) return isBusy
+
     const activeMs = readActiveMs()
     isBusy = (activeMs - sampledActiveMs) / elapsedMs > BUSY_UTILIZATION
     sampledAtMs = nowMs

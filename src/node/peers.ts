@@ -22,24 +22,26 @@ export interface ConnectOptions {
   readonly getPeerGoal: () => PeerGoal
 }
 
-/** Nothing is sent or received before it is started. */
+/** A node's connection to its peers, through either libp2p or the simulator. Nothing is sent or received before `start`. */
 export interface PeerNetwork {
-  /** This node's own. */
+  /** This node's peer id. */
   readonly peerId: string
   openTopic(name: string): Topic
-  /** Requests to peers, beside gossip. */
+  /** The streams for sync requests, which go to individual peers rather than through gossip. */
   readonly syncStreams?: RequestStreams
   connectedPeers(): readonly string[]
-  /** What is known of the connected peers beside their ids. */
+  /** Details about the connected peers, such as their software. */
   readonly peerList?: Pick<PeerList, 'peers'>
+  /** Closes all connections to a peer. */
   hangUp(peerId: string): void
-  /** Starts to look for peers. */
+  /** Starts looking for peers. */
   start(): void
 }
 
+/** A {@link PeerNetwork} together with the gossip topics and everything that tracks its peers. */
 export interface JoinedNetwork<Network extends PeerNetwork = PeerNetwork> {
   readonly peers: Network
-  /** The newest status of each node. */
+  /** The latest status of each node. */
   readonly directory: NodeDirectory
   readonly scores: PeerScores
   readonly incompatiblePeers: IncompatiblePeers
@@ -48,10 +50,8 @@ export interface JoinedNetwork<Network extends PeerNetwork = PeerNetwork> {
 }
 
 /**
- * Joins the peer-to-peer network. Scores decide who may connect, a ban ends connections, and statuses tell which peers are
- * signers': network, scores and directory need each other.
- *
- * @param options - `isBootstrap`: without a signer set, a bootstrap node only knows of its own connections
+ * Joins the peer-to-peer network. The network, the peer scores and the node directory are created together because they depend
+ * on each other: scores decide who may connect, a ban closes connections, and the directory knows which peers are signers.
  */
 export async function joinPeers<Network extends PeerNetwork>(
   context: NetworkContext,
@@ -59,19 +59,15 @@ export async function joinPeers<Network extends PeerNetwork>(
   { isBootstrap }: { readonly isBootstrap: boolean },
 ): Promise<JoinedNetwork<Network>> {
   const { clock, constants } = context
-  const ofPeers = withChildLogger(context, 'peers')
+  const peersContext = withChildLogger(context, 'peers')
+  // This stays undefined until `connect` resolves, but the callbacks below can be called before that.
   let peers: Network | undefined
   const connectedPeers = (): readonly string[] => peers?.connectedPeers() ?? []
-  const { open } = constants.signers
-  const directory = new NodeDirectory(
-    { clock },
-    isBootstrap
-      ? { open: false, isConnected: open ? (peerId) => connectedPeers().includes(peerId) : undefined }
-      : { open },
-  )
+
+  const directory = createDirectory(context, isBootstrap, connectedPeers)
   const scores = new PeerScores(
     {
-      ...ofPeers,
+      ...peersContext,
       getPeerSigners: (peerId) => directory.getSigners(peerId),
       wasSignerPeer: (peerId) => directory.wasSignerPeer(peerId),
       connectedPeers,
@@ -79,6 +75,7 @@ export async function joinPeers<Network extends PeerNetwork>(
     },
     () => getTrafficLimits(getConstantsAtTime(constants, clock.now().wallMs)),
   )
+
   const getPeerGoal = (): PeerGoal => {
     const signerCount = constants.signers.getSizeAt(getRoundAt(clock.now().wallMs, constants.intervalMs))
     const signerPeers = directory.getSignerPeers().filter((peerId) => peerId !== peers?.peerId)
@@ -89,19 +86,33 @@ export async function joinPeers<Network extends PeerNetwork>(
     receivesFrom: (peerId, author) => directory.receivesFrom(peerId, author),
     getPeerGoal,
   })
-  const summaries = (): readonly PeerSummary[] =>
+
+  const listPeers = (): readonly PeerSummary[] =>
     peers.peerList?.peers() ?? connectedPeers().map((peerId) => ({ peerId }))
-  const incompatiblePeers = new IncompatiblePeers({ ...ofPeers, peers: summaries, scores }, constants)
-  const names = getTopicNames(constants.network)
+  const incompatiblePeers = new IncompatiblePeers({ ...peersContext, peers: listPeers, scores }, constants)
+
+  const topicNames = getTopicNames(constants.network)
   const topics = {
-    prices: peers.openTopic(names.prices),
-    status: peers.openTopic(names.status),
-    refusals: peers.openTopic(names.refusals),
+    prices: peers.openTopic(topicNames.prices),
+    status: peers.openTopic(topicNames.status),
+    refusals: peers.openTopic(topicNames.refusals),
   }
-  const createInbox: JoinedNetwork['createInbox'] = (label, validator) =>
-    new Inbox(
-      { ...withChildLogger(context, 'inbox'), scores, incompatiblePeers },
-      { topic: topics[label], label, validator },
-    )
+  const createInbox = (label: TopicLabel, validator: Validator): Inbox => {
+    const components = { ...withChildLogger(context, 'inbox'), scores, incompatiblePeers }
+    return new Inbox(components, { topic: topics[label], label, validator })
+  }
   return { peers, directory, scores, incompatiblePeers, topics, createInbox }
+}
+
+function createDirectory(
+  { clock, constants }: NetworkContext,
+  isBootstrap: boolean,
+  connectedPeers: () => readonly string[],
+): NodeDirectory {
+  const { open } = constants.signers
+  if (isBootstrap && open) {
+    // Without a signer list, a bootstrap node only keeps track of the nodes that are directly connected to it.
+    return new NodeDirectory({ clock }, { open: false, isConnected: (peerId) => connectedPeers().includes(peerId) })
+  }
+  return new NodeDirectory({ clock }, { open })
 }

@@ -14,32 +14,33 @@ import { Shutdown } from './shutdown.ts'
 import { openTable } from './table.ts'
 
 const SHUTDOWN_LIMITS = { allMs: 9_000, stepMs: 4_000 }
-/** How long to wait for the first peer, and for more of them, milliseconds. */
-const FIRST_PEER_MS = 30_000
-const MORE_PEERS_MS = 3_000
-const POLL_PEERS_MS = 250
-/** Before a peer whose session stopped is asked again, milliseconds, and how often in a row without a row. */
-const RETRY_MS = 2_000
+const FIRST_PEER_TIMEOUT_MS = 30_000
+/** After all connected peers are done, wait this long in case more of them connect. */
+const MORE_PEERS_TIMEOUT_MS = 3_000
+const PEER_POLL_INTERVAL_MS = 250
+/** The pause before retrying a peer whose session was interrupted. */
+const RETRY_DELAY_MS = 2_000
+/** We give up on a peer after this many interrupted sessions. A session that brings new rows restarts the count. */
 const MAX_ATTEMPTS = 3
 
-/** What came of one peer in the end, with all that was taken over from it. */
+/** The final outcome for one peer, with row counts that are summed over all of its sessions. */
 export interface PeerResult extends Omit<HistorySyncResult, 'outcome'> {
-  /** `lied`: it gave a response that is provably false, for `reason`. */
+  /** `lied` means that the peer sent a provably invalid response. `reason` has the details. */
   readonly outcome: HistorySyncResult['outcome'] | 'lied'
 }
 
 export interface ResyncReport {
-  /** By peer id. */
+  /** The results by peer id. */
   readonly peers: ReadonlyMap<string, PeerResult>
-  /** What the history has now, as far back as was requested. */
+  /** The size of the local history after the resync, within the requested period. */
   readonly history: { readonly rows: number; readonly days: number }
 }
 
-/** Called before each peer: how many there are, and how many of them are done. */
+/** Called before each session, with the number of connected peers and how many of them are done. */
 type OnPeer = (peerId: string, count: { readonly done: number; readonly all: number }) => void
 
 export interface ResyncOptions {
-  /** How far back, milliseconds; Infinity is all of it. */
+  /** How far back to sync. Infinity means the whole history. */
   readonly historyMs: number
   readonly signal: AbortSignal
   readonly onPeer: OnPeer
@@ -47,25 +48,25 @@ export interface ResyncOptions {
 }
 
 /**
- * Takes over committed history from the peers of a node that does not run, until it agrees with all that are connected.
- * What has come into the table stays there, however this ends.
+ * Fills the database of a stopped node with its peers' committed rows, until it agrees with every connected peer. Rows that
+ * have been written stay in the table, even if the resync fails or is aborted.
  *
- * @throws when that cannot be done, with a message that says what to do instead; the reason of the signal
+ * @throws the signal's reason when it aborts, or an error that explains why a resync is impossible and what to do instead
  */
 export async function resync(
   components: NodeComponents,
-  configured: Config,
+  localConfig: Config,
   options: ResyncOptions,
 ): Promise<ResyncReport> {
   const common = withChildLogger(components, 'sync')
   const { clock } = common
   const { curve, verifier } = loadCurve(common)
-  const settings = await readLastSettings({ curve, clock }, configured)
-  if (settings === undefined) {
-    throw new Error('the members of the network have not signed its first version yet')
-  }
+  const settings = await readLastSettings({ curve, clock }, localConfig)
+  if (settings === undefined) throw new Error('the members of the network have not signed its first version yet')
+
   const { config, constants } = settings
   assertCanResync(config, options)
+
   const { historyMs, signal, onPeer, onProgress } = options
   const shutdown = new Shutdown({ clock, ...SHUTDOWN_LIMITS })
   const context = { ...components, config, curve, verifier, shutdown }
@@ -74,30 +75,41 @@ export async function resync(
     shutdown.add('disk', () => disk.close())
     const { table, history, onEvent } = await openTable(context)
     const writer = new TableWriter({ ...components, constants, table, onEvent })
-    /** Throws the reason why the table cannot be asked. */
-    const checkTable = (): Promise<unknown> => writer.countMissing({ from: 0 as Round, before: 0 as Round })
-    // It also makes the tables of an empty database, and shows which peers have the same one.
-    await checkTable()
 
-    const liars = new Set<string>()
-    const access = { isBanned: (peerId: string) => liars.has(peerId) }
+    // This queries an empty range of rounds, just to throw if the database is unavailable.
+    const checkDatabase = (): Promise<unknown> => writer.countMissing({ from: 0 as Round, before: 0 as Round })
+    // The first query also creates the tables in an empty database, and identifies the server to peers that share it.
+    await checkDatabase()
+
+    const dishonestPeers = new Set<string>()
+    const access = { isBanned: (peerId: string) => dishonestPeers.has(peerId) }
     const network = await openLibp2pNetwork(context, { savedPeers: disk.peers, access })
     network.start()
     const { syncStreams: streams } = network
-
     const penalize = (peerId: string): void => {
-      liars.add(peerId)
+      dishonestPeers.add(peerId)
       network.hangUp(peerId)
     }
-    const parts = { ...common, constants, streams, penalize, history, table: writer, verifier, budget: undefined }
-    const historySync = new HistorySync(parts, historyMs)
+
+    const syncComponents = {
+      ...common,
+      constants,
+      streams,
+      penalize,
+      history,
+      table: writer,
+      verifier,
+      budget: undefined,
+    }
+    const historySync = new HistorySync(syncComponents, historyMs)
     const sync = async (peerId: string): Promise<PeerResult> => {
-      const result = await historySync.sync(new SyncPeer(parts, peerId, signal), { onProgress })
+      const result = await historySync.sync(new SyncPeer(syncComponents, peerId, signal), { onProgress })
       signal.throwIfAborted()
-      if (result.reason === 'table') await checkTable()
-      return liars.has(peerId) ? { ...result, outcome: 'lied' } : result
+      if (result.reason === 'table') await checkDatabase()
+      return dishonestPeers.has(peerId) ? { ...result, outcome: 'lied' } : result
     }
     const peers = await syncWithPeers({ peers: () => streams.peers(), clock, sync, onPeer }, signal)
+
     const days = await history.readDays(getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs }))
     const rows = days.reduce((sum, { leaves }) => sum + leaves, 0)
     return { peers, history: { rows, days: days.length } }
@@ -110,74 +122,83 @@ function assertCanResync({ bootstrap, constants }: Config, { historyMs }: Resync
   if (bootstrap) throw new Error('a bootstrap node has no database to fill: unset GP_BOOTSTRAP')
   if (constants.signers.open) {
     throw new Error(
-      `${constants.network} is an open network, where anybody could make a history: name its signers in GP_SIGNERS`,
+      `${constants.network} is an open network, in which anybody could forge a history: list its signers in GP_SIGNERS`,
     )
   }
-  if (historyMs === 0) {
-    throw new Error('GP_HISTORY is off: say with --from DATE how far back, or set it to all')
-  }
+  if (historyMs === 0) throw new Error('GP_HISTORY is off: specify a start date with --from DATE, or set it to all')
 }
 
-/** Nobody else may use the data directory: peers know a node by its peer id. */
+/** A resync uses the node's peer id, so the node must not be running at the same time. */
 function openDisk({ clock, logger }: NodeComponents, { dataDir, syncIntervalMs }: Config): NodeDisk {
   try {
     return new NodeDisk({ clock, logger }, { directory: dataDir })
   } catch (cause) {
-    if (!(cause instanceof NodeDiskError) || cause.code !== 'in-use') throw cause
+    const isNodeRunning = cause instanceof NodeDiskError && cause.code === 'in-use'
+    if (!isNodeRunning) throw cause
     throw new Error(
-      `the node of ${dataDir} is running, and synchronises with a peer every ${syncIntervalMs / 1_000} s by itself (GP_SYNCINTERVAL); stop it to do that here`,
+      `the node in ${dataDir} is running, and already syncs with a peer every ${syncIntervalMs / 1_000} s (GP_SYNCINTERVAL); stop it first if you want to resync manually`,
       { cause },
     )
   }
 }
 
 export interface PeersToSync {
-  /** Those that are connected. */
+  /** Returns the ids of the connected peers. */
   readonly peers: () => readonly string[]
   readonly clock: Clock
+  /** Runs one sync session with a peer. */
   readonly sync: (peerId: string) => Promise<PeerResult>
   readonly onPeer?: OnPeer
 }
 
 /**
- * Synchronises with one connected peer after another until none is left. Those whose session stopped are asked again, in
- * turn.
+ * Syncs with one connected peer after another until all are done. Peers whose session was interrupted take turns to be retried.
  *
- * @throws what `sync` throws, and the reason of the signal
+ * @throws any error from `sync`, or the signal's reason when it aborts
  */
 export async function syncWithPeers(
   { peers, clock, sync, onPeer }: PeersToSync,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, PeerResult>> {
   const results = new Map<string, PeerResult>()
-  /** Sessions in a row that brought no row. */
   const attempts = new Map<string, number>()
-  const attemptsOf = (peerId: string): number => attempts.get(peerId) ?? 0
+  const getAttempts = (peerId: string): number => attempts.get(peerId) ?? 0
   const isDone = (peerId: string): boolean => {
     const outcome = results.get(peerId)?.outcome
-    return outcome !== undefined && (outcome !== 'stopped' || attemptsOf(peerId) >= MAX_ATTEMPTS)
+    if (outcome === undefined) return false
+    return outcome !== 'stopped' || getAttempts(peerId) >= MAX_ATTEMPTS
   }
-  let lastMs = clock.now().monoMs
+
+  let idleSinceMs = clock.now().monoMs
   for (;;) {
     signal.throwIfAborted()
     const connected = peers()
-    const [next] = connected.filter((peerId) => !isDone(peerId)).toSorted((a, b) => attemptsOf(a) - attemptsOf(b))
-    if (next === undefined) {
-      if (clock.now().monoMs - lastMs >= (results.size === 0 ? FIRST_PEER_MS : MORE_PEERS_MS)) return results
-      await clock.sleep(POLL_PEERS_MS, signal)
+    const remaining = connected.filter((peerId) => !isDone(peerId))
+    const [peerId] = remaining.toSorted((a, b) => getAttempts(a) - getAttempts(b))
+    if (peerId === undefined) {
+      const timeoutMs = results.size === 0 ? FIRST_PEER_TIMEOUT_MS : MORE_PEERS_TIMEOUT_MS
+      if (clock.now().monoMs - idleSinceMs >= timeoutMs) return results
+      await clock.sleep(PEER_POLL_INTERVAL_MS, signal)
       continue
     }
-    if (attempts.has(next)) await clock.sleep(RETRY_MS, signal)
-    onPeer?.(next, { done: connected.filter(isDone).length, all: connected.length })
-    const result = await sync(next)
-    attempts.set(next, result.written + result.disputed > 0 ? 1 : attemptsOf(next) + 1)
-    const { written = 0, present = 0, disputed = 0 } = results.get(next) ?? {}
-    results.set(next, {
-      ...result,
-      written: result.written + written,
-      present: result.present + present,
-      disputed: result.disputed + disputed,
-    })
-    lastMs = clock.now().monoMs
+
+    if (attempts.has(peerId)) await clock.sleep(RETRY_DELAY_MS, signal)
+    onPeer?.(peerId, { done: connected.length - remaining.length, all: connected.length })
+    const result = await sync(peerId)
+
+    const hasMadeProgress = result.written + result.disputed > 0
+    attempts.set(peerId, hasMadeProgress ? 1 : getAttempts(peerId) + 1)
+    results.set(peerId, addPreviousCounts(result, results.get(peerId)))
+    idleSinceMs = clock.now().monoMs
+  }
+}
+
+function addPreviousCounts(result: PeerResult, previous: PeerResult | undefined): PeerResult {
+  if (previous === undefined) return result
+  return {
+    ...result,
+    written: result.written + previous.written,
+    present: result.present + previous.present,
+    disputed: result.disputed + previous.disputed,
   }
 }

@@ -2,32 +2,43 @@ import { waitAtMost } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
 
-/** How long letting go may take, milliseconds: all of it, and each step that does not say otherwise. */
 interface ShutdownLimits {
   readonly clock: Clock
+  /** The timeout for the whole shutdown. */
   readonly allMs: number
+  /** The timeout for each step that doesn't set its own. */
   readonly stepMs: number
 }
 
-/** What must be let go of, the last taken first. */
+interface StepOptions {
+  /** The timeout for this step. It is ignored if the shutdown has no limits. */
+  readonly atMostMs?: number
+}
+
+interface Step extends StepOptions {
+  /** What log messages call the resource, after the word "the". */
+  readonly name: string
+  readonly release: () => unknown
+}
+
+/** A stack of cleanup steps. Resources are released in the reverse order in which they were added. */
 export class Shutdown {
   readonly #limits: ShutdownLimits | undefined
-  readonly #steps: { readonly what: string; readonly release: () => unknown; readonly atMostMs?: number }[] = []
+  readonly #steps: Step[] = []
   #running: Promise<void> | undefined
 
-  /** @param limits - without them each step is waited for, however long it takes */
+  /** Without limits, the shutdown waits for each step however long it takes. */
   constructor(limits?: ShutdownLimits) {
     this.#limits = limits
   }
 
-  /** @param options - `atMostMs`: how long this step may take, where there are limits at all */
-  add(what: string, release: () => unknown, options: { readonly atMostMs?: number } = {}): void {
-    this.#steps.push({ what, release, ...options })
+  add(name: string, release: () => unknown, options: StepOptions = {}): void {
+    this.#steps.push({ name, release, ...options })
   }
 
   /**
-   * Runs every step in turn, once. One that fails is reported; one that takes too long is, too, and goes on by itself.
-   * Neither holds up the others: every step is begun, even when the time for all is over.
+   * Runs the steps one after another. A step that fails or times out is logged and doesn't hold up the rest, and one that timed
+   * out keeps running in the background. Every step is started, even after the overall timeout. Idempotent.
    */
   run({ logger }: { readonly logger: Logger }): Promise<void> {
     this.#running ??= this.#run(logger)
@@ -37,20 +48,23 @@ export class Shutdown {
   async #run(logger: Logger): Promise<void> {
     const limits = this.#limits
     const startedAtMs = limits?.clock.now().monoMs ?? 0
-    for (const { what, release, atMostMs } of this.#steps.toReversed()) {
+    for (const { name, release, atMostMs } of this.#steps.toReversed()) {
       try {
         const releasing = Promise.resolve(release())
         if (limits === undefined) {
           await releasing
           continue
         }
+
         const leftMs = startedAtMs + limits.allMs - limits.clock.now().monoMs
-        const waitMs = Math.max(0, Math.min(atMostMs ?? limits.stepMs, leftMs))
-        if ((await waitAtMost(limits.clock, waitMs, releasing)) !== 'timeout') continue
-        logger.warn(`stopping the ${what} takes too long: it is not waited for`)
-        releasing.catch((error: unknown) => logger.debug(`stopping the ${what} failed, late`, { error }))
+        const timeoutMs = Math.max(0, Math.min(atMostMs ?? limits.stepMs, leftMs))
+        const result = await waitAtMost(limits.clock, timeoutMs, releasing)
+        if (result === 'timeout') {
+          logger.warn(`timed out stopping the ${name}: continuing without it`)
+          releasing.catch((error: unknown) => logger.debug(`failed to stop the ${name} after the timeout`, { error }))
+        }
       } catch (error) {
-        logger.error(`stopping the ${what} failed`, { error })
+        logger.error(`failed to stop the ${name}`, { error })
       }
     }
   }

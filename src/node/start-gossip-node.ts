@@ -4,7 +4,7 @@ import { DayLedger } from '../days/day-ledger.ts'
 import { DayTimestamper, type TimestampTable } from '../days/day-timestamper.ts'
 import { openRemoteSigner } from '../keys/remote-signer.ts'
 import { loadSigningKey } from '../keys/signing-key.ts'
-import { createLocalSigner } from '../keys/typed-data-signer.ts'
+import { type TypedDataSigner, createLocalSigner } from '../keys/typed-data-signer.ts'
 import { withChildLogger } from '../lib/components.ts'
 import { createDiskWatch } from '../monitoring/node-disk-watch.ts'
 import { NodeDisk } from '../db/disk/node-disk.ts'
@@ -18,9 +18,9 @@ import { getConstantsAtTime, isSimulatedNetwork } from '../protocol/network.ts'
 import { createDurableDayTable } from '../days/durable-day-table.ts'
 import { IncompleteRoundsMonitor } from '../days/incomplete-rounds.ts'
 import type { ExpectedRules } from '../verify/validate-row.ts'
-import { createGossipNode } from './gossip-node.ts'
+import { type GossipNode, createGossipNode } from './gossip-node.ts'
 import { serveNode } from './http-server.ts'
-import { openLibp2pNetwork } from './libp2p-network.ts'
+import { type Libp2pNetwork, openLibp2pNetwork } from './libp2p-network.ts'
 import { measureGossipNode, measureNode, measureStatements } from '../monitoring/node-metrics.ts'
 import { createGossipNodeView } from '../views/gossip-node-view.ts'
 import { type EnteredContext, type NodeKey, enterNetwork } from './enter-network.ts'
@@ -28,106 +28,90 @@ import { assertRpcConfigured, openUniswapPool } from './uniswap-pool.ts'
 import type { NodeContext, RunningNode } from './components.ts'
 import { joinPeers } from './peers.ts'
 import { logFirstStart } from '../monitoring/start-log.ts'
-import { createAudit, createVersionWriter, openTable } from './table.ts'
+import { type PostgresTable, createAudit, createVersionWriter, openTable } from './table.ts'
 
-/** How long the start waits for a remote signer whose address is not configured, milliseconds. */
-const REMOTE_SIGNER_MS = 30_000
+/** How long startup waits for a remote signer to report its key's address, if that address isn't configured. */
+const REMOTE_SIGNER_TIMEOUT_MS = 30_000
 
-/** Starts a gossip node on libp2p, Postgres, a price source and its own disk. */
-export async function startGossipNode(starting: NodeContext, entry: EntryOptions | undefined): Promise<RunningNode> {
-  const { clock, gauges, shutdown } = starting
-  const logger = starting.logger.child('node')
-  const { rpc, dataDir: directory } = starting.config
+/** Opens a gossip node's real backends (its disk, key, database, price source and libp2p), wires them up and starts it. */
+export async function startGossipNode(
+  initialContext: NodeContext,
+  entry: EntryOptions | undefined,
+): Promise<RunningNode> {
+  const { clock, gauges, shutdown } = initialContext
+  const logger = initialContext.logger.child('node')
+  const { rpc, dataDir: directory } = initialContext.config
 
-  const { pool, fault: rpcFault } = await openUniswapPool(rpc, clock, logger)
-  if (rpcFault !== undefined) logger.warn(rpcFault)
+  const { pool, fault: rpcWarning } = await openUniswapPool(rpc, clock, logger)
+  if (rpcWarning !== undefined) logger.warn(rpcWarning)
+
+  // Open the disk and the key, and find out which network they belong to.
   const disk = new NodeDisk({ clock, logger }, { directory })
   shutdown.add('disk', () => disk.close())
-  const { key, isNew, ownKeystore } = await openKey(withChildLogger(starting, 'keys'))
-  // Together with the key, or the node would have to wait before it signs.
+  const { key, isNew, ownKeystore } = await openKey(withChildLogger(initialContext, 'keys'))
+  // A new key's history must be created right away. Otherwise it would count as incomplete, and the node would wait to sign.
   disk.openSigningHistory(key.address, { isNew })
-  const context = await enterNetwork(starting, { key, ownKeystore, entry })
+  const context = await enterNetwork(initialContext, { key, ownKeystore, entry })
   const { config, constants, ledger, versions } = context
   const common = { ...context, logger }
-  // That may have taken long, and the key may have signed elsewhere meanwhile: a history that is not complete begins now.
+
+  // Entering the network can take long, and the key may have signed elsewhere meanwhile, so an incomplete history restarts now.
   const signingHistory = disk.openSigningHistory(key.address, { isNew: false })
-  if (isNew || disk.quorums.load(constants.network).length === 0) {
-    logFirstStart(common, { directory, isNewKey: isNew })
-  }
-  const sources = createNetworkSource(withChildLogger(context, 'feed'), { ...config, pool, constants })
+  const isFirstStart = isNew || disk.quorums.load(constants.network).length === 0
+  if (isFirstStart) logFirstStart(common, { directory, isNewKey: isNew })
+
+  // Open the remaining backends, and build the node on them.
+  const priceSource = createNetworkSource(withChildLogger(context, 'feed'), { ...config, pool, constants })
   assertRpcConfigured(logger, config)
   const { quietPeriodMs } = getConstantsAtTime(constants, clock.now().wallMs)
   const table = await openTable(context, { signer: key.address, durationMs: quietPeriodMs })
-  const expected = createExpectedRules(context, disk)
+  const expectedRules = createExpectedRules(context, disk)
   const network = await joinPeers(
     context,
     (options) => openLibp2pNetwork(context, { ...options, savedPeers: disk.peers }),
     { isBootstrap: false },
   )
+  const hasSignedVersions = ledger !== undefined && ledger.chain.length > 0
   const backends = {
     key,
     signingHistory,
     pendingRows: disk.pendingRows,
     evidence: createEvidenceStore(common, getEvidenceDirectory(directory)),
-    priceSource: sources,
+    priceSource,
     table,
     network,
     instance: toHex(randomBytes(16)),
-    ready: ledger?.chain.length ? () => ledger.waitForFirstSync() : undefined,
+    ready: hasSignedVersions ? () => ledger.waitForFirstSync() : undefined,
   }
   const node = createGossipNode(context, backends, config)
-  const audit = createAudit(context, {
+
+  // Add the services that run alongside the price pipeline.
+  const notifyAudit = createAudit(context, {
     url: table.url,
-    expected,
+    expected: expectedRules,
     network: constants.network,
     keep: (row) => node.settle(row, { kind: 'present' }),
   })
-  // Before the engine, which waits for signatures.
+  // The key must stop before the engine, which would otherwise wait for pending signatures.
   shutdown.add('signing key', () => key.stop())
   const { peers } = network
-  ledger?.connect({
-    ...peers.members,
-    getOnlineSigners() {
-      const known = new Map(peers.peerList.peers().map((peer) => [peer.peerId, peer.addresses]))
-      return new Map(node.directory.getNodes().map(({ signer, status }) => [signer, known.get(status.peerId) ?? []]))
-    },
-  })
-  const ofDays = { ...withChildLogger(context, 'days'), table: table.table }
-  const lastingDays = createDurableDayTable({
-    ...ofDays,
-    disk: disk.openCompleteDays(constants.network),
-    countMissing: (rounds) => node.writer.countMissing(rounds),
-  })
-  const days = constants.signers.open
-    ? undefined
-    : new DayLedger({
-        ...ofDays,
-        key,
-        table: lastingDays,
-        signingHistory: disk.openSignedDays({ signer: key.address, network: constants.network }),
-        signsFromMs: () => (node.signer.getProblem() === undefined ? node.signer.completeFromMs : Infinity),
-      })
-  const incompleteRounds = days && new IncompleteRoundsMonitor({ ...ofDays, days, historyMs: config.historyMs })
-  if (days !== undefined) {
-    shutdown.add('incomplete rounds', () => incompleteRounds?.stop())
-    shutdown.add('signed days', () => days.stop())
-    days.start(peers.dayStreams)
-  }
-  const stamper = startStamper(ofDays, days)
-  shutdown.add('timestamps', () => stamper?.stop())
-  const saveVersions = createVersionWriter(logger, table.table, versions)
+  ledger?.connect({ ...peers.members, getOnlineSigners: () => getSignerAddresses(node, peers) })
+  const { days, incompleteRounds, timestamper } = startSignedDays(context, { node, key, disk, table, peers })
+  const notifyVersionWriter = createVersionWriter(logger, table.table, versions)
   node.events.subscribe((activity) => {
     if (activity.kind !== 'table') return
-    audit(activity.event)
-    saveVersions(activity.event)
-    if (activity.event.kind !== 'server') return
-    days?.reload()
-    incompleteRounds?.compareSoon()
+    notifyAudit(activity.event)
+    notifyVersionWriter(activity.event)
+    if (activity.event.kind === 'server') {
+      days?.reload()
+      incompleteRounds?.compareSoon()
+    }
   })
 
+  // Add monitoring and the HTTP API.
   const diskWatch = createDiskWatch(common, disk)
   shutdown.add('disk check', () => diskWatch.stop())
-  const decisions = (): OpenDecisions => ledger?.getOpenDecisions() ?? NO_OPEN_DECISIONS
+  const getOpenDecisions = (): OpenDecisions => ledger?.getOpenDecisions() ?? NO_OPEN_DECISIONS
   const prices = createPostgresPriceReader(withChildLogger(context, 'postgres'), {
     url: table.url.reveal(),
     network: constants.network,
@@ -140,21 +124,22 @@ export async function startGossipNode(starting: NodeContext, entry: EntryOptions
     peerList: peers.peerList,
     days,
     incompleteRounds,
-    timestamper: stamper,
+    timestamper,
     stampRoots: config.stampRoots,
-    openDecisions: decisions,
+    openDecisions: getOpenDecisions,
     isPrivate: config.networkKey !== undefined,
-    sources: () => sources.getLatestPrices(),
-    getSourceProblem: sources.faultOf,
-    getDiskProblem: () => diskWatch.fault(),
+    sources: () => priceSource.getLatestPrices(),
+    getSourceProblem: priceSource.faultOf,
+    getDiskProblem: () => diskWatch.getProblem(),
     getSigningProblem: () => key.getFailureReason(),
   })
   shutdown.add('view', () => view.stop())
+
   measureNode(gauges, node.topics, view)
   measureGossipNode(node, view, context)
   gauges.watch('gp_incomplete_rounds', () => incompleteRounds?.getRounds().length ?? 0)
-  if (ledger === undefined) registerDecisionMetrics(gauges, decisions)
-  measureStatements({ events: node.events, own: key.address }, context)
+  if (ledger === undefined) registerDecisionMetrics(gauges, getOpenDecisions)
+  measureStatements({ events: node.events, localSigner: key.address }, context)
 
   const running = await serveNode(context, peers, { view, prices })
 
@@ -165,54 +150,109 @@ export async function startGossipNode(starting: NodeContext, entry: EntryOptions
   return running
 }
 
-/** @returns `isNew`: whether the key was generated now, so that nothing can have been signed with it before */
+/** Opens the signing key. `isNew` is true if the key was just generated, so that it can't have signed anything yet. */
 async function openKey(context: NodeContext): Promise<NodeKey & { readonly isNew: boolean }> {
   const { curve, logger } = context
   const source = context.config.keySource
   if (source.kind === 'remote-signer') {
     logger.info(`the signing key is in the remote signer ${source.url.reveal().host}`)
-    return { key: await openRemoteSigner(context, source, { curve, retryForMs: REMOTE_SIGNER_MS }), isNew: false }
+    const key = await openRemoteSigner(context, source, { curve, retryForMs: REMOTE_SIGNER_TIMEOUT_MS })
+    return { key, isNew: false }
   }
+
   const { isNew, file, ...key } = await loadSigningKey(source, logger)
   return { key: createLocalSigner(curve, key), isNew, ownKeystore: source.kind === 'data-dir' ? file : undefined }
 }
 
-/** Undefined without a server, or without anything to stamp. */
-function startStamper(
+/** Maps each online signer to the multiaddrs of its peer. The list is empty if this node isn't connected to that peer. */
+function getSignerAddresses(node: GossipNode, peers: Libp2pNetwork) {
+  const addressesByPeer = new Map(peers.peerList.peers().map((peer) => [peer.peerId, peer.addresses]))
+  const nodes = node.directory.getNodes()
+  return new Map(nodes.map(({ signer, status }) => [signer, addressesByPeer.get(status.peerId) ?? []]))
+}
+
+interface SignedDaysBackends {
+  readonly node: GossipNode
+  readonly key: TypedDataSigner
+  readonly disk: NodeDisk
+  readonly table: PostgresTable
+  readonly peers: Libp2pNetwork
+}
+
+/** An open network signs no days, so it has none of these. */
+interface SignedDaysServices {
+  readonly days: DayLedger | undefined
+  readonly incompleteRounds: IncompleteRoundsMonitor | undefined
+  readonly timestamper: DayTimestamper | undefined
+}
+
+/** Starts signing a record of each day, checking signed days against the database, and requesting timestamps for them. */
+function startSignedDays(context: EnteredContext, backends: SignedDaysBackends): SignedDaysServices {
+  const { config, constants, shutdown } = context
+  const { node, key, disk, table, peers } = backends
+  const daysContext = { ...withChildLogger(context, 'days'), table: table.table }
+  const durableTable = createDurableDayTable({
+    ...daysContext,
+    disk: disk.openCompleteDays(constants.network),
+    countMissing: (rounds) => node.writer.countMissing(rounds),
+  })
+
+  let days: DayLedger | undefined
+  let incompleteRounds: IncompleteRoundsMonitor | undefined
+  if (!constants.signers.open) {
+    days = new DayLedger({
+      ...daysContext,
+      key,
+      table: durableTable,
+      signingHistory: disk.openSignedDays({ signer: key.address, network: constants.network }),
+      signsFromMs: () => (node.signer.getProblem() === undefined ? node.signer.completeFromMs : Infinity),
+    })
+    incompleteRounds = new IncompleteRoundsMonitor({ ...daysContext, days, historyMs: config.historyMs })
+    shutdown.add('check for incomplete rounds', () => incompleteRounds?.stop())
+    shutdown.add('day ledger', () => days?.stop())
+    days.start(peers.dayStreams)
+  }
+
+  const timestamper = startTimestamper(daysContext, days)
+  shutdown.add('timestamper', () => timestamper?.stop())
+  return { days, incompleteRounds, timestamper }
+}
+
+/** Returns undefined if no timestamp server is configured, or if there is nothing to timestamp. */
+function startTimestamper(
   { clock, random, logger, config, constants, table }: EnteredContext & { readonly table: TimestampTable },
   days: DayLedger | undefined,
 ): DayTimestamper | undefined {
   const { stampServers: servers, stampRoots: roots } = config
   if (servers.length === 0) return undefined
-  if (isSimulatedNetwork(constants.network))
+  if (isSimulatedNetwork(constants.network)) {
     logger.warn('GP_TIMESTAMPURL is not used: simulated prices are not timestamped')
-  else if (days === undefined) logger.warn('GP_TIMESTAMPURL is not used: without GP_SIGNERS, no days are signed')
-  else
-    return new DayTimestamper({
-      clock,
-      random,
-      logger,
-      table,
-      servers,
-      roots,
-      getSignedDays: () => days.getSignedDays(),
-    })
-  return undefined
+    return undefined
+  }
+  if (days === undefined) {
+    logger.warn('GP_TIMESTAMPURL is not used: without GP_SIGNERS, no days are signed')
+    return undefined
+  }
+  return new DayTimestamper({ clock, random, logger, table, servers, roots, getSignedDays: () => days.getSignedDays() })
 }
 
 /**
- * What the audit expects of a row. Before the first signed version, variables say what a quorum is, and only since this
- * start: for earlier statements, this node's disk knows what they said before.
+ * Returns the rules that the table audit applies to each row.
+ *
+ * For rounds before the first signed version, the quorum came from GP_* variables, which may have had other values in earlier
+ * runs. The node's disk therefore keeps a history of the quorum, to which this function adds the current value.
  */
 function createExpectedRules({ clock, constants, versions }: EnteredContext, { quorums }: NodeDisk): ExpectedRules {
   const nowMs = clock.now().wallMs
-  const before = quorums.load(constants.network)
-  const history = addQuorumChange(before, { ...getConstantsAtTime(constants, nowMs), nowMs })
-  if (history !== before) quorums.replace(constants.network, history)
+  const savedHistory = quorums.load(constants.network)
+  const history = addQuorumChange(savedHistory, { ...getConstantsAtTime(constants, nowMs), nowMs })
+  if (history !== savedHistory) quorums.replace(constants.network, history)
+
   return ({ network, round, observedAt }) => {
     if (network !== constants.network) return undefined
-    const firstRound = versions()[0]?.version.firstRound ?? Infinity
-    const minimumSigners = round < firstRound ? getQuorumAt(history, observedAt) : constants.at(round).minimumSigners
+    const firstVersionRound = versions()[0]?.version.firstRound ?? Infinity
+    const isBeforeVersions = round < firstVersionRound
+    const minimumSigners = isBeforeVersions ? getQuorumAt(history, observedAt) : constants.at(round).minimumSigners
     return { signers: constants.signers, minimumSigners }
   }
 }

@@ -14,38 +14,31 @@ import { createBusyCheck } from './load-monitor.ts'
 import { joinPeers } from './peers.ts'
 import { Shutdown } from './shutdown.ts'
 
-/** A node is killed ten seconds after SIGTERM: the time for all steps of a shutdown, and for one, milliseconds. */
+/** A node is killed ten seconds after SIGTERM, so the whole shutdown has to finish before that. */
 const SHUTDOWN_LIMITS = { allMs: 9_000, stepMs: 500 }
 
 /**
- * Starts the node that the configuration describes.
+ * Starts either a gossip node or a bootstrap node, depending on the configuration.
  *
- * @param entry - how it enters a network that it does not know yet. @default as the configuration says
- * @throws with a message for operators when it cannot start; everything is closed again then
+ * @param entry - how the node joins or creates a network that it doesn't know yet. By default, the configuration decides
+ * @throws an error with a message for operators if the node can't start. Everything that was opened has been closed by then
  */
 export async function startNode(
   components: NodeComponents,
   config: Config,
   entry?: EntryOptions,
 ): Promise<RunningNode> {
-  try {
-    // A configured address must be free, before anything is created on disk.
-    if (config.httpAddress.kind === 'exact') {
-      const { assertAddressAvailable: requireAddress } = await import('../api/server/http-server.ts')
-      await requireAddress(config.httpAddress)
-    }
-  } catch (error) {
-    // What uses the address may be the node that runs on this directory, and then that is the mistake.
-    if (existsSync(config.dataDir)) lockNodeDirectory(components, config.dataDir)()
-    throw error
-  }
+  await assertHttpAddressAvailable(components, config)
+
   const shutdown = new Shutdown({ clock: components.clock, ...SHUTDOWN_LIMITS })
-  shutdown.add('lock of the directory', lockNodeDirectory(components, config.dataDir))
+  const unlockDirectory = lockNodeDirectory(components, config.dataDir)
+  shutdown.add('data directory lock', unlockDirectory)
   try {
     const isBusy = createBusyCheck(components.clock)
     const context = { ...components, ...loadCurve(withChildLogger(components, 'node')), config, shutdown, isBusy }
     if (config.bootstrap) return await startBootstrapNode(withChildLogger(context, 'node'))
-    // A bootstrap node does not load Postgres, price feeds and the rest.
+
+    // The import is dynamic, so that a bootstrap node doesn't load the code for Postgres, price sources and signing.
     const { startGossipNode } = await import('./start-gossip-node.ts')
     return await startGossipNode(context, entry)
   } catch (error) {
@@ -54,19 +47,37 @@ export async function startNode(
   }
 }
 
+/** Fails early if an explicitly configured HTTP address is taken, before anything has been created on disk. */
+async function assertHttpAddressAvailable(components: NodeComponents, { httpAddress, dataDir }: Config): Promise<void> {
+  if (httpAddress.kind !== 'exact') return
+  try {
+    const { assertAddressAvailable } = await import('../api/server/http-server.ts')
+    await assertAddressAvailable(httpAddress)
+  } catch (error) {
+    // The address may be held by a node that is using the same directory. If so, locking throws the more helpful error.
+    if (existsSync(dataDir)) {
+      const unlock = lockNodeDirectory(components, dataDir)
+      unlock()
+    }
+    throw error
+  }
+}
+
 /**
- * Starts a node that others join the network by. It serves the DHT, relays connections and receives statuses. It receives
- * no prices, publishes nothing, and needs neither a database nor a signing key.
+ * Starts a bootstrap node, through which other nodes join the network. It serves the DHT, relays connections and receives
+ * statuses. It receives no prices, publishes nothing, and needs neither a database nor a signing key.
  */
-async function startBootstrapNode(starting: NodeContext): Promise<RunningNode> {
-  const context = await enterNetwork(starting)
+async function startBootstrapNode(initialContext: NodeContext): Promise<RunningNode> {
+  const context = await enterNetwork(initialContext)
   const { config, constants, ledger, logger, shutdown } = context
   const network = await joinPeers(context, (options) => openLibp2pNetwork(context, options), { isBootstrap: true })
   const { peers, directory, topics } = network
   const { peerList, addresses } = peers
+
   const receiver = new StatusReceiver({ ...context, directory })
   const inbox = network.createInbox('status', receiver)
-  shutdown.add('topic of status', () => inbox.stop())
+  shutdown.add('status topic', () => inbox.stop())
+
   const isPrivate = config.networkKey !== undefined
   const view = createBootstrapView({ ...context, receiver, directory, peerList, isPrivate })
   shutdown.add('view', () => view.stop())
@@ -77,9 +88,10 @@ async function startBootstrapNode(starting: NodeContext): Promise<RunningNode> {
   view.start()
   inbox.start()
   peers.start()
+
   if (constants.signers.open) {
     logger.info('GP_SIGNERS is not set: each node is shown as it describes itself, and no status is forwarded')
   }
-  logger.info('the bootstrap node listens; others join by any of these addresses', { addresses })
+  logger.info('the bootstrap node is listening; other nodes can join through any of these addresses', { addresses })
   return node
 }

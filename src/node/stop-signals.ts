@@ -2,112 +2,124 @@ import { isatty } from 'node:tty'
 import type { Clock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
 
-/** Exit codes. */
 export const EXIT_CODES = {
-  /** An error that may not happen again. */
+  /** An error that may not recur, so a restart can help. */
   failed: 1,
-  /** Rows could not be verified, which does not mean that one is false. */
+  /** Rows could not be verified, which doesn't mean that any of them is invalid. */
   notVerified: 2,
   /**
-   * Starting again does not help before the configuration, the disk or an address is corrected: EX_CONFIG.
+   * A restart won't help until the configuration, the disk or an address has been fixed. This is `EX_CONFIG`.
    *
    * @see https://man.openbsd.org/sysexits.3
    */
   configuration: 78,
 } as const
 
-/** Ctrl-C reaches a process from the terminal and once more through npm: that is one request, milliseconds. */
-const SAME_REQUEST_MS = 500
-
-/** How often a process that npm started looks whether npm is still there, milliseconds. */
+/** Ctrl-C reaches a process twice, from the terminal and through npm. Signals within this time count as one request. */
+const DUPLICATE_SIGNAL_MS = 500
+/** How often a process that npm started checks whether npm is still running. */
 const PARENT_CHECK_MS = 1_000
 
-const SIGNALS = ['SIGINT', 'SIGTERM'] as const
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const
 
-/** Why a process is to stop. */
 type StopReason = { readonly kind: 'asked' } | { readonly kind: 'fatal'; readonly error: Error }
 
 export interface StopRequest {
-  /** Resolves with the first reason to stop: a signal, the end of the process that started this one, or `fail`. */
+  /** Resolves with the first reason to stop, which is a signal, the exit of the parent process, or a call to `fail`. */
   readonly reason: Promise<StopReason>
-  /** Aborted at the same time: with the error of `fail`, or with one that only says that the process is stopping. */
+  /** Aborts at the same time. Its reason is the error that was passed to `fail`, or else a generic error. */
   readonly signal: AbortSignal
+  /** Requests a stop because of a fatal error. */
   readonly fail: (error: Error) => void
-  /** Watches no more: a process whose start failed must not live on for this alone. */
+  /** Stops watching the parent process, which would otherwise keep this process alive after a failed startup. */
   readonly end: () => void
 }
 
 /**
- * Whether the end of a terminal concerns this process. `nohup` replaces it, on Linux also as the input. That it ignores
- * SIGHUP cannot be seen: Node.js resets that when it starts.
+ * Whether this process is attached to a terminal, and should therefore stop when the terminal closes.
+ *
+ * `nohup` ignores SIGHUP, but we can't detect that, because Node.js resets signal handlers at startup. What we can detect is
+ * that it redirects stdout and stderr, and on Linux also stdin.
  */
 function hasTerminal(): boolean {
   return isatty(1) || isatty(2) || (process.platform === 'linux' && isatty(0))
 }
 
 /**
- * Watches for reasons to stop this process. From the first one on its time is counted: what has not ended after
- * `deadlineMs`, or when a second signal comes, is ended there and then.
+ * Watches for reasons to stop this process. After the first one, the process has `deadlineMs` to shut down gracefully. It exits
+ * immediately when that time is up, or when it receives a second signal.
  */
 export function watchForStop(
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
   { deadlineMs }: { readonly deadlineMs: number },
 ): StopRequest {
-  const { promise: reason, resolve } = Promise.withResolvers<StopReason>()
+  const { promise: firstReason, resolve } = Promise.withResolvers<StopReason>()
   const stopping = new AbortController()
-  // When npm is killed, its child processes go on.
-  const stopWithParent = process.env['npm_lifecycle_event'] !== undefined
   let stoppingSinceMs: number | undefined
+  let cancelParentCheck: (() => void) | undefined
 
-  const stop = (why: StopReason): void => {
+  function beginStop(reason: StopReason): void {
     stoppingSinceMs = clock.now().monoMs
     clock.after(deadlineMs, () => {
-      logger.error('stopping took too long: ending at once; what is on the disk is taken up at the next start')
+      logger.error('shutdown timed out: exiting immediately; the next start resumes from what is saved on disk')
       process.exit(EXIT_CODES.failed)
     })
-    stopping.abort(why.kind === 'fatal' ? why.error : new Error('stopped'))
-    resolve(why)
+    stopping.abort(reason.kind === 'fatal' ? reason.error : new Error('stopped'))
+    resolve(reason)
   }
-  const ask = (who: string): void => {
+
+  function requestStop(cause: string): void {
     if (stoppingSinceMs === undefined) {
-      logger.info(`stopping: ${who}`)
-      stop({ kind: 'asked' })
-    } else if (clock.now().monoMs - stoppingSinceMs >= SAME_REQUEST_MS) {
-      logger.warn('asked to stop a second time: ending at once')
+      logger.info(`stopping: ${cause}`)
+      beginStop({ kind: 'asked' })
+    } else if (clock.now().monoMs - stoppingSinceMs >= DUPLICATE_SIGNAL_MS) {
+      logger.warn('received a second request to stop: exiting immediately')
       process.exit(EXIT_CODES.failed)
     }
   }
-  let cancelLook: (() => void) | undefined
-  const watchParent = (): void => {
-    const parent = process.ppid
-    const look = (): void => {
-      if (process.ppid === parent) cancelLook = clock.after(PARENT_CHECK_MS, look)
-      else ask('the process that started this one is gone')
+
+  /** When a parent exits, its children are adopted by another process, so their parent's pid changes. */
+  function watchParent(): void {
+    const parentPid = process.ppid
+    const check = (): void => {
+      if (process.ppid === parentPid) cancelParentCheck = clock.after(PARENT_CHECK_MS, check)
+      else requestStop('the parent process has exited')
     }
-    look()
+    check()
   }
-  if (stopWithParent) watchParent()
-  for (const signal of SIGNALS) process.on(signal, () => ask(signal))
-  // A terminal that was closed is none any more.
+
+  // If npm is killed, its child processes keep running, so they have to notice that themselves.
+  const isStartedByNpm = process.env['npm_lifecycle_event'] !== undefined
+  if (isStartedByNpm) watchParent()
+
+  for (const signal of STOP_SIGNALS) process.on(signal, () => requestStop(signal))
+
+  // Check this now, because by the time SIGHUP arrives, the terminal is already gone.
   const isOnTerminal = hasTerminal()
   process.on('SIGHUP', () => {
-    if (isOnTerminal) return ask('SIGHUP')
-    logger.info('continuing after SIGHUP, since no terminal is used; SIGTERM stops this process')
-    if (!stopWithParent) return
-    // npm ends at this signal.
-    cancelLook?.()
-    cancelLook = clock.after(PARENT_CHECK_MS, watchParent)
+    if (isOnTerminal) {
+      requestStop('SIGHUP')
+      return
+    }
+
+    logger.info('ignoring SIGHUP because this process has no terminal; send SIGTERM to stop it')
+    if (!isStartedByNpm) return
+    // npm exits on SIGHUP, which must not stop this process. Start watching the new parent once npm is gone.
+    cancelParentCheck?.()
+    cancelParentCheck = clock.after(PARENT_CHECK_MS, watchParent)
   })
-  // A node of a cluster whose parent was killed must not live on without it.
-  if (process.connected) process.once('disconnect', () => ask('the cluster that started this node is gone'))
+
+  // A node in a cluster must not outlive its supervisor, even if the supervisor is killed.
+  if (process.connected) process.once('disconnect', () => requestStop('the cluster that started this node has exited'))
+
   return {
-    reason,
+    reason: firstReason,
     signal: stopping.signal,
-    fail: (error) => {
-      if (stoppingSinceMs === undefined) stop({ kind: 'fatal', error })
+    fail(error) {
+      if (stoppingSinceMs === undefined) beginStop({ kind: 'fatal', error })
     },
     end() {
-      cancelLook?.()
+      cancelParentCheck?.()
       process.channel?.unref()
     },
   }

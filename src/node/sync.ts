@@ -13,53 +13,60 @@ import { formatSignerLabel } from '../protocol/network.ts'
 import type { NetworkContext, TableBackend } from './components.ts'
 import type { JoinedNetwork } from './peers.ts'
 
-/** Time for verifying history while the node does its other work. */
-const HISTORY_TIME: TimeBudgetOptions = { burstMs: 500, share: 0.5 }
+/** The CPU time for verifying history from peers. It leaves half of a core for the node's other work. */
+const HISTORY_VERIFICATION_TIME: TimeBudgetOptions = { burstMs: 500, share: 0.5 }
 
-interface SyncParts {
+interface SyncComponents {
   readonly network: Pick<JoinedNetwork, 'directory' | 'scores' | 'incompatiblePeers'>
   readonly streams: RequestStreams
   readonly pool: PoolView
   readonly writer: Pick<TableWriter, 'write' | 'server'>
   readonly table: Pick<TableBackend, 'name' | 'history'>
-  /** Of price messages. */
+  /** The inbox of the prices topic, which also validates the statements in sync responses. */
   readonly inbox: Pick<Inbox, 'receive'>
 }
 
-/** Serves the requests of peers from now on. @returns what sends requests to them, once it is started */
+/**
+ * Sets up both sides of the sync protocol, with which nodes catch up on statements and rows that they have missed. The server
+ * side starts immediately. The returned client side sends no requests until it is started.
+ */
 export function createSync(
   context: Omit<NetworkContext, 'curve' | 'shutdown'>,
-  { network: { directory, scores, incompatiblePeers }, streams, pool, writer, table, inbox }: SyncParts,
+  { network, streams, pool, writer, table, inbox }: SyncComponents,
   options: Pick<Config, 'syncIntervalMs' | 'historyMs'>,
 ): PeerSync {
   const { constants } = context
+  const { directory, scores, incompatiblePeers } = network
   const common = { ...withChildLogger(context, 'sync'), table: writer, pending: pool }
-  // In an open network anybody could make up a history.
+
+  // In an open network, anybody could forge a history, so none is synced.
   const historyMs = constants.signers.open ? 0 : options.historyMs
   const history = historyMs === 0 ? undefined : table.history
-  if (constants.signers.open && Number.isFinite(options.historyMs) && options.historyMs > 0) {
-    common.logger.info('GP_HISTORY has no effect: an open network has no history to synchronise')
+  const hasExplicitHistoryLimit = Number.isFinite(options.historyMs) && options.historyMs > 0
+  if (constants.signers.open && hasExplicitHistoryLimit) {
+    common.logger.info('GP_HISTORY has no effect: an open network has no history to sync')
   }
-  const blame: typeof scores.penalize = (peerId, fault) => {
-    incompatiblePeers.recordProblem(peerId, { source: 'sync', code: fault.code })
-    scores.penalize(peerId, fault)
-  }
-  const signersOf = (peerId: string): readonly string[] => directory.getSigners(peerId)
-  streams.serve(createSyncServer({ ...common, history, getSigners: signersOf, scores, penalize: blame }, historyMs))
 
-  const nameOf = (peerId: string): string => {
+  const penalize: typeof scores.penalize = (peerId, violation) => {
+    incompatiblePeers.recordProblem(peerId, { source: 'sync', code: violation.code })
+    scores.penalize(peerId, violation)
+  }
+  const getSigners = (peerId: string): readonly string[] => directory.getSigners(peerId)
+  streams.serve(createSyncServer({ ...common, history, getSigners, scores, penalize }, historyMs))
+
+  const formatPeer = (peerId: string): string => {
     const [signer] = directory.getSigners(peerId)
     return signer === undefined ? `peer ${peerId}` : formatSignerLabel(constants, signer)
   }
-  const budget = new TimeBudget(common, HISTORY_TIME)
+  const budget = new TimeBudget(common, HISTORY_VERIFICATION_TIME)
   return new PeerSync(
     {
       ...common,
       streams,
-      penalize: blame,
+      penalize,
       receive: (data, peerId) => inbox.receive(data, peerId),
       history: history && new HistorySync({ ...common, history, budget }, historyMs),
-      onServer: watchDatabaseCopies({ ...common, database: table.name, formatPeer: nameOf }),
+      onServer: watchDatabaseCopies({ ...common, database: table.name, formatPeer }),
       isBanned: (peerId) => scores.isBanned(peerId),
     },
     { intervalMs: options.syncIntervalMs },

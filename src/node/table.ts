@@ -18,38 +18,31 @@ import { TableAudit } from '../verify/table-audit.ts'
 import { type ExpectedRules, rowToAttestation } from '../verify/validate-row.ts'
 import type { NetworkContext, NodeContext, TableBackend } from './components.ts'
 
-/** Embedded Postgres ends by itself with its last user, so a node need not wait long for it, milliseconds. */
+/** The embedded Postgres stops by itself when its last user exits, so a node doesn't need to wait long for it. */
 const POSTGRES_STOP_MS = 4_000
-const CLOCK_TOLERANCE_S = 30
+const MAX_DATABASE_CLOCK_OFFSET_SECONDS = 30
 const AUDIT_QUERY_TIMEOUT_MS = 30_000
 
 export interface PostgresTable extends TableBackend {
   readonly table: PostgresPriceTable
-  /** Of its database. */
+  /** The database's connection URL. */
   readonly url: SecretValue<string>
 }
 
-/** Opens the table in the configured database, or in an embedded Postgres of this node's own. */
+/** Opens the `prices` table in the configured database. If none is configured, it starts an embedded Postgres first. */
 export async function openTable(context: NodeContext, quietPeriod?: SignerQuietPeriod): Promise<PostgresTable> {
   const components = withChildLogger(context, 'postgres')
-  const { config, logger, shutdown } = components
+  const { config, shutdown } = components
   const { network, intervalMs } = config.constants
   const url = config.databaseUrl?.reveal() ?? (await startNodePostgres(components))
+
   const database = { url, network, intervalMs }
   const table = new PostgresPriceTable(components, { ...database, quietPeriod })
   shutdown.add('table', () => table.close())
   const history = new PostgresPriceHistory(components, database)
   shutdown.add('history', () => history.close())
-  const closing = new AbortController()
-  const build = (): Promise<void> =>
-    buildIndexes({ logger }, { url, signal: closing.signal }).catch((error: unknown) => {
-      if (!closing.signal.aborted) logger.warn('indexes are missing, so some queries are slow', { error })
-    })
-  let indexes = Promise.resolve()
-  shutdown.add('indexes', async () => {
-    closing.abort()
-    await indexes
-  })
+  const scheduleIndexBuild = createIndexBuilder(components, url)
+
   return {
     url: new SecretValue(url),
     table,
@@ -58,65 +51,92 @@ export async function openTable(context: NodeContext, quietPeriod?: SignerQuietP
     history,
     onEvent(event: TableEvent): void {
       history.handle(event)
-      // Before the table has answered there may be none.
+      // The tables may not exist before the database's first response.
       if (event.kind === 'server') {
-        indexes = indexes.then(build)
+        scheduleIndexBuild()
         void compareClocks(components, table)
       }
     },
   }
 }
 
-/** Views tell by the clock of the database which prices are final, and how old they are. */
+/** Returns a function that builds any missing indexes in the background. Builds run one at a time, and end on shutdown. */
+function createIndexBuilder({ logger, shutdown }: NodeContext, url: string): () => void {
+  const stopping = new AbortController()
+  let lastBuild = Promise.resolve()
+  shutdown.add('index build', async () => {
+    stopping.abort()
+    await lastBuild
+  })
+
+  const build = (): Promise<void> =>
+    buildIndexes({ logger }, { url, signal: stopping.signal }).catch((error: unknown) => {
+      if (!stopping.signal.aborted) logger.warn('failed to build indexes, so some queries will be slow', { error })
+    })
+  return () => {
+    lastBuild = lastBuild.then(build)
+  }
+}
+
+/** Warns if the database's clock is off. The SQL views use it to decide which prices are final, and how old they are. */
 export async function compareClocks(
   { clock, logger }: Pick<NodeContext, 'clock' | 'logger'>,
   table: Pick<PostgresPriceTable, 'nowMs'>,
 ): Promise<void> {
-  // Without an answer there is nothing to compare; the writer of the table reports an outage.
-  const nowMs = await table.nowMs().catch(() => Number.NaN)
-  const seconds = Math.round((nowMs - clock.now().wallMs) / 1_000)
-  if (!(Math.abs(seconds) > CLOCK_TOLERANCE_S)) return
+  // If the query fails, there is nothing to compare. The table writer reports the outage.
+  const databaseNowMs = await table.nowMs().catch(() => Number.NaN)
+  if (Number.isNaN(databaseNowMs)) return
+
+  const offsetSeconds = Math.round((databaseNowMs - clock.now().wallMs) / 1_000)
+  if (Math.abs(offsetSeconds) <= MAX_DATABASE_CLOCK_OFFSET_SECONDS) return
+
+  const direction = offsetSeconds > 0 ? 'ahead of' : 'behind'
   logger.warn(
-    `the clock of the database is ${Math.abs(seconds)} s ${seconds > 0 ? 'ahead of' : 'behind'} that of this machine: ` +
-      'synchronise both, or views show prices as final too early or too late',
+    `the database's clock is ${Math.abs(offsetSeconds)} s ${direction} this machine's: ` +
+      'synchronize both clocks, or the SQL views will show prices as final too early or too late',
   )
 }
 
+/** Starts the node's embedded Postgres, and returns its URL. */
 async function startNodePostgres({ config, clock, logger, shutdown }: NodeContext): Promise<string> {
   clearPgVariables()
   const directory = join(config.dataDir, 'postgres')
   const postgres = await startEmbeddedPostgres({ clock, logger }, { directory, database: 'prices' })
   shutdown.add('embedded Postgres', () => postgres.stop(), { atMostMs: POSTGRES_STOP_MS })
+
   await connectionFile.write(config.dataDir, postgres.url)
   shutdown.add('connection file', () => connectionFile.remove(config.dataDir))
-  logger.info(`rows go to a Postgres of this node's own, on port ${postgres.port}: gossip-price prices shows them`)
+  logger.info(`writing rows to an embedded Postgres on port ${postgres.port}; run gossip-price prices to see them`)
   return postgres.url
 }
 
-/** Stores new versions of the network in the table, whenever it answers. */
+/** Returns a handler for table events that stores the network's signed versions in the database whenever they have changed. */
 export function createVersionWriter(
   logger: Logger,
   table: Pick<PostgresPriceTable, 'saveVersions'>,
-  versions: () => VersionChain,
+  getVersions: () => VersionChain,
 ): (event: TableEvent) => void {
-  let saved: VersionChain = []
+  let savedChain: VersionChain = []
   let hasWarned = false
-  const save = async (chain: VersionChain): Promise<void> => {
+
+  async function save(chain: VersionChain): Promise<void> {
     try {
       await table.saveVersions(chain)
       hasWarned = false
     } catch (error) {
-      saved = []
-      if (!hasWarned) logger.warn('the versions of the network are not in the database yet', { error })
+      savedChain = []
+      if (!hasWarned) logger.warn('failed to store the network versions in the database; will retry', { error })
       hasWarned = true
     }
   }
+
   return ({ kind }) => {
-    // It may lack them.
-    if (kind === 'server') saved = []
-    const chain = versions()
-    if (chain.length === 0 || chain === saved) return
-    saved = chain
+    // After a failover or a restore, the database may have lost the versions.
+    if (kind === 'server') savedChain = []
+
+    const chain = getVersions()
+    if (chain.length === 0 || chain === savedChain) return
+    savedChain = chain
     void save(chain)
   }
 }
@@ -125,11 +145,15 @@ interface AuditOptions {
   readonly url: SecretValue<string>
   readonly expected: ExpectedRules
   readonly network: string
-  /** Takes the valid rows of {@link ROW_RETENTION_MS}. */
+  /** Called with each valid row of this network from the last {@link ROW_RETENTION_MS}, so that the node can keep a copy. */
   readonly keep: (row: PriceRow) => void
 }
 
-/** Reads the whole table slowly, again and again, and reports invalid rows. This node keeps the others. */
+/**
+ * Creates the background audit, which slowly reads the whole table over and over, and reports invalid rows.
+ *
+ * @returns a handler for table events, which starts the audit once the database has responded
+ */
 export function createAudit(
   context: Omit<NetworkContext, 'verifier' | 'constants'>,
   { url, expected, network, keep }: AuditOptions,
@@ -137,16 +161,19 @@ export function createAudit(
   const components = withChildLogger(context, 'audit')
   const { clock, counters, shutdown } = components
   const reader = createRowReader(components, { url: url.reveal(), queryTimeoutMs: AUDIT_QUERY_TIMEOUT_MS })
-  shutdown.add('connection of the audit', () => reader.close())
+  shutdown.add('audit connection', () => reader.close())
+
   const audit = new TableAudit(
     {
       ...components,
       source: reader,
       onInvalidRow({ faults }) {
-        for (const code of new Set(faults.map((fault) => fault.code))) counters.add('gp_false_rows_total', { code })
+        const codes = new Set(faults.map(({ code }) => code))
+        for (const code of codes) counters.add('gp_false_rows_total', { code })
       },
       onValidRow(row) {
-        if (row.network !== network || Number(row.observedMs) < clock.now().wallMs - ROW_RETENTION_MS) return
+        const isRecent = Number(row.observedMs) >= clock.now().wallMs - ROW_RETENTION_MS
+        if (row.network !== network || !isRecent) return
         keep({ attestation: rowToAttestation(row), lastSignedAtMs: Number(row.lastSignedMs) })
       },
     },
@@ -154,8 +181,9 @@ export function createAudit(
   )
   components.gauges.watch('gp_audited_rows', () => audit.validatedRowCount)
   shutdown.add('audit', () => audit.stop())
+
   return (event) => {
-    // Before the table has answered there may be none.
+    // The tables may not exist before the database's first response.
     if (event.kind === 'server') audit.start()
   }
 }

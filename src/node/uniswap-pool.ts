@@ -4,41 +4,51 @@ import { OtherChainError, PoolReader } from '../chain/pool-reader.ts'
 import type { Config } from '../config/config.ts'
 import { ConfigError } from '../config/problem.ts'
 import type { Clock } from '../lib/clock.ts'
+import { getErrorMessage } from '../lib/errors.ts'
 import type { Logger } from '../lib/logger.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 
+interface OpenedPool {
+  /** Undefined if GP_RPC is not set. */
+  readonly pool?: PoolReader
+  /** Why the test request failed. The pool is returned anyway, because the endpoint may recover. */
+  readonly fault?: string
+}
+
 /**
- * Reads the pool of `uniswap-v3` through the server of GP_RPC, which is asked once to find mistakes.
+ * Creates the reader for the source `uniswap-v3`, and sends one test request to GP_RPC to catch mistakes early.
  *
- * @param logger - of a node, which reloads `GP_RPC=@FILE` while it runs
- * @returns `fault`: why it does not answer now
- * @throws {ConfigError} when it is of another chain
+ * @param logger - pass this in a running node, which then reloads `GP_RPC=@FILE` when the file changes
+ * @throws {ConfigError} if the RPC endpoint serves a different chain
  */
-export async function openUniswapPool(
-  rpc: Config['rpc'],
-  clock: Clock,
-  logger?: Logger,
-): Promise<{ readonly pool?: PoolReader; readonly fault?: string }> {
+export async function openUniswapPool(rpc: Config['rpc'], clock: Clock, logger?: Logger): Promise<OpenedPool> {
   if (rpc === undefined) return {}
-  const pool = new PoolReader(new ChainClient(rpc, clock, { name: 'the server of GP_RPC', send: lightFetch, logger }))
+  const client = new ChainClient(rpc, clock, { name: 'the GP_RPC endpoint', send: lightFetch, logger })
+  const pool = new PoolReader(client)
   try {
     await pool.getNewestBlock()
     return { pool }
   } catch (error) {
-    if (!(error instanceof OtherChainError)) return { pool, fault: (error as Error).message }
+    if (!(error instanceof OtherChainError)) return { pool, fault: getErrorMessage(error) }
     throw new ConfigError([{ variable: 'GP_RPC', place: error.message, expected: 'another URL in GP_RPC' }])
   }
 }
 
 /**
- * Checks the variables of a node whose network may have chosen its source by a version.
+ * Checks that a node can fetch prices from Uniswap, if that is its network's source. This can't be checked when the variables
+ * are parsed, because a signed network version may determine the source.
  *
- * @throws {ConfigError} when it lacks GP_RPC, unless it takes part in the founding, where others wait for its signature
+ * @throws {ConfigError} if GP_RPC is needed and missing
  */
 export function assertRpcConfigured(logger: Logger, { constants, rpc, priceUrl, join }: Config): void {
   if (constants.source !== UNISWAP.source) return
   if (rpc !== undefined && priceUrl !== undefined) logger.warn('GP_PRICEURL has no effect, since GP_RPC is set')
-  if (rpc !== undefined || priceUrl !== undefined || 'founder' in (join?.reveal().pin ?? {})) return
-  const expected = `the URL of an Ethereum server, since the source of the network is ${UNISWAP.source}`
+  if (rpc !== undefined || priceUrl !== undefined) return
+
+  // A founding member must keep running even without prices, because the others are waiting for its signature.
+  const isFoundingMember = join !== undefined && 'founder' in join.reveal().pin
+  if (isFoundingMember) return
+
+  const expected = `the URL of an Ethereum RPC endpoint, since the network's source is ${UNISWAP.source}`
   throw new ConfigError([{ variable: 'GP_RPC', expected }])
 }

@@ -26,26 +26,33 @@ export interface WaitForPeersOptions {
  *
  * @throws the signal's reason when it aborts
  */
-export async function waitForPeers({
-  clock,
-  countPeers,
-  minimumSigners,
-  signerCount,
-  signal,
-}: WaitForPeersOptions): Promise<void> {
-  const mostSigners = signerCount > MAX_FULL_MESH_SIZE ? 0 : Math.floor((2 * (signerCount - 1)) / 3)
-  const wantedPeers = Math.max(minimumSigners - 1, mostSigners)
+export async function waitForPeers(options: WaitForPeersOptions): Promise<void> {
+  const { clock, countPeers, signal } = options
+  const wantedPeers = getWantedPeerCount(options)
   const patienceMs = Math.max(MIN_PATIENCE_MS, wantedPeers * PATIENCE_PER_PEER_MS)
+
   const startedAtMs = clock.now().monoMs
   let lastProgressMs = startedAtMs
-  let mostPeers = 0
-  for (let peers = countPeers(); peers < wantedPeers; peers = countPeers()) {
+  // Only a new maximum counts as progress, so a peer that keeps reconnecting can't prolong the wait.
+  let maxPeerCount = 0
+  for (let peerCount = countPeers(); peerCount < wantedPeers; peerCount = countPeers()) {
     const nowMs = clock.now().monoMs
-    if (peers > mostPeers) {
-      mostPeers = peers
+    if (peerCount > maxPeerCount) {
+      maxPeerCount = peerCount
       lastProgressMs = nowMs
     }
-    if (nowMs - lastProgressMs >= patienceMs || nowMs - startedAtMs >= MAX_WAIT_MS) return
+
+    const hasStalled = nowMs - lastProgressMs >= patienceMs
+    if (hasStalled || nowMs - startedAtMs >= MAX_WAIT_MS) return
     await clock.sleep(POLL_MS, signal)
   }
+}
+
+function getWantedPeerCount({ minimumSigners, signerCount }: WaitForPeersOptions): number {
+  const peersForQuorum = minimumSigners - 1
+  // In a larger network, nodes don't try to connect to every signer.
+  if (signerCount > MAX_FULL_MESH_SIZE) return peersForQuorum
+
+  const twoThirdsOfOthers = Math.floor((2 * (signerCount - 1)) / 3)
+  return Math.max(peersForQuorum, twoThirdsOfOthers)
 }

@@ -1,5 +1,6 @@
 import type { Components } from '../../lib/components.ts'
 import type { Instant } from '../../lib/clock.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../lib/time.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
@@ -9,22 +10,23 @@ import { getCoSignWindowState } from './timing.ts'
 
 /** A comparison with a single signer can't show which of the two clocks is wrong. */
 const MIN_COMPARED_SIGNERS = 2
-/** Clocks that are further away are ignored, unless too few are near. */
-const NEAR_MS = 600_000
-/** Smaller offsets are harmless, and can't be told from the normal delay of a status. */
-const WARN_MS = 1_000
-const CORRECT_AGAIN_MS = 500
+/** Clocks that differ from the local one by more than this are ignored, unless too few signers would be left. */
+const MAX_PLAUSIBLE_OFFSET_MS = 600_000
+/** Smaller offsets are harmless, and can't be distinguished from the normal delay of a status. */
+const WARNING_THRESHOLD_MS = 1_000
+/** This is lower than the warning threshold, so that an offset near the threshold doesn't flood the log. */
+const RECOVERY_THRESHOLD_MS = 500
 
 interface ClockMonitorOptions {
-  /** The signer of this node, whose statuses are ignored. A node without a signer logs nothing. */
+  /** This node's signer, whose statuses are ignored. A node without a signer logs no warnings. */
   readonly localSigner: Address | undefined
   readonly constants: ConstantsByRound
-  /** How long a signer's samples count after its latest status. */
+  /** How long a signer's samples remain valid after its latest status. */
   readonly lifetimeMs: () => number
 }
 
 export interface ClockOffset {
-  /** Positive when this machine is ahead. */
+  /** Positive if the local clock is ahead. */
   readonly ms: number
   /** The number of signers that the clock was compared with. */
   readonly signers: number
@@ -39,10 +41,10 @@ interface SignerClock {
 }
 
 /**
- * Compares the wall clock of this machine with the statuses of the other signers, and warns when it differs.
+ * Compares the local wall clock with the timestamps in other signers' status messages, and warns when it is wrong.
  *
  * A delayed status makes the local clock look ahead, but never behind. A clock that is behind is therefore reported
- * immediately, and one that is ahead only when the statuses of several intervals agree (see {@link ClockSamples}). Nothing
+ * immediately, and a clock that is ahead only when several consecutive statuses agree (see {@link ClockSamples}). Nothing
  * is measured in an open network, where anybody can create signers.
  */
 export class ClockMonitor {
@@ -50,9 +52,9 @@ export class ClockMonitor {
   readonly #options: ClockMonitorOptions
   /** Entries are never removed, so that a replay of an older status is always recognized. */
   readonly #signerClocks = new Map<Address, SignerClock>()
-  /** The offset in the last warning; undefined while the clock is correct. */
-  #warnedMs: number | undefined
-  #hasWarnedOfStop = false
+  /** The offset that the last warning reported, or undefined while the clock is correct. */
+  #warnedOffsetMs: number | undefined
+  #hasWarnedOfSuspendedProposals = false
 
   constructor(components: Pick<Components, 'clock' | 'counters' | 'logger'>, options: ClockMonitorOptions) {
     this.#components = components
@@ -60,63 +62,75 @@ export class ClockMonitor {
   }
 
   /**
-   * Records a status, and logs it if the local clock has become wrong or correct.
+   * Records a status, and logs a message if the local clock has become wrong or has been corrected.
    *
-   * @param signed - a status of an allowed signer whose signature was verified
-   * @param receivedAt - when the status arrived, before it waited for validation
+   * @param signed - a verified status from an allowed signer
+   * @param receivedAt - when the status arrived, before it was queued for validation
    */
   update(signed: Pick<SignedStatus, 'signer' | 'status'>, receivedAt: Instant): void {
-    if (!this.recordStatus(signed, receivedAt) || this.#options.localSigner === undefined) return
+    const wasRecorded = this.recordStatus(signed, receivedAt)
+    if (!wasRecorded || this.#options.localSigner === undefined) return
+
     const offset = this.getOffset()
     if (offset === undefined) return
-    if (Math.abs(offset.ms) >= WARN_MS) this.#warn(offset)
-    else if (Math.abs(offset.ms) < CORRECT_AGAIN_MS) this.#logRecovery(offset)
+    if (Math.abs(offset.ms) >= WARNING_THRESHOLD_MS) this.#warn(offset)
+    else if (Math.abs(offset.ms) < RECOVERY_THRESHOLD_MS) this.#logRecovery(offset)
   }
 
-  /** @returns whether the status was recorded, which requires that it is the newest of its signer */
+  /**
+   * Records a status without logging anything.
+   *
+   * @returns false if the status was ignored, for example because a newer one from the same signer is known
+   */
   recordStatus({ signer, status }: Pick<SignedStatus, 'signer' | 'status'>, receivedAt: Instant): boolean {
-    const { localSigner: own, constants } = this.#options
-    if (constants.signers.open || signer === own) return false
+    const { localSigner, constants } = this.#options
+    if (constants.signers.open || signer === localSigner) return false
+
     const { sequence, sentAt } = status
     const known = this.#signerClocks.get(signer)
     if (known !== undefined && known.sequence >= sequence) return false
+
     const samples = known !== undefined && this.#isFresh(known, receivedAt) ? known.samples : new ClockSamples()
     samples.add(sentAt, receivedAt)
     this.#signerClocks.set(signer, { sequence, receivedAtMs: receivedAt.monoMs, samples })
     return true
   }
 
-  /** The current offset of the local clock. It is undefined while too few statuses arrive, or delay could explain it. */
+  /** Returns the offset of the local clock, or undefined if there are too few statuses or their delay could explain it. */
   getOffset(): ClockOffset | undefined {
     const ranges = this.#selectRanges()
     if (ranges === undefined) return undefined
+
     const signers = ranges.length
     const atMostMs = computeMedianWithLocalClock(ranges.map((range) => range.atMostMs))
-    if (atMostMs < WARN_MS) return { ms: atMostMs, signers }
+    if (atMostMs < WARNING_THRESHOLD_MS) return { ms: atMostMs, signers }
+
     // No overload delays statuses this long, and waiting is costly: a signer that has proposed for a round far in the
     // future refuses the current rounds after its clock is corrected.
-    if (atMostMs > NEAR_MS) return { ms: atMostMs, signers }
+    if (atMostMs > MAX_PLAUSIBLE_OFFSET_MS) return { ms: atMostMs, signers }
+
     const atLeastMs = computeMedianWithLocalClock(ranges.map((range) => range.atLeastMs))
-    return atLeastMs >= WARN_MS ? { ms: atLeastMs, signers } : undefined
+    return atLeastMs >= WARNING_THRESHOLD_MS ? { ms: atLeastMs, signers } : undefined
   }
 
-  /** How far the others' clocks are ahead, which is the sign that statuses, metrics and the API use. */
+  /** Returns how far the other signers' clocks are ahead. Statuses, metrics and the API all report the offset this way. */
   getOthersAheadMs(): number | undefined {
     const offset = this.getOffset()
+    // Unlike a unary minus, the subtraction never results in -0.
     return offset && 0 - offset.ms
   }
 
   /**
-   * Why the others would not sign a price that was observed at `observedAtMs` on the local clock. It is undefined if they
-   * would, or if the offset is unknown.
+   * Explains why other signers would refuse a price that was observed at `observedAtMs` on the local clock. Returns
+   * undefined if they would accept the timestamp, or if the offset is unknown.
    */
   getProblem(observedAtMs: number = this.#components.clock.now().wallMs): string | undefined {
     const offset = this.getOffset()
     if (offset === undefined || !this.#wouldBeRefused(offset, observedAtMs)) return undefined
-    return `${describeOffset(offset)}: nobody would sign what this node proposes`
+    return `${describeOffset(offset)}: nobody would sign this node's proposals`
   }
 
-  /** The offsets from the signers that the clock is compared with; undefined if there are too few. */
+  /** Returns one offset range for each signer that the clock is compared with, or undefined if there are too few. */
   #selectRanges(): readonly OffsetRange[] | undefined {
     const { constants } = this.#options
     const now = this.#components.clock.now()
@@ -125,9 +139,11 @@ export class ClockMonitor {
     const ranges = [...this.#signerClocks.values()]
       .filter((signerClock) => this.#isFresh(signerClock, now))
       .map(({ samples }) => samples.estimateOffset(now.wallMs - now.monoMs))
-    // With enough signers near for a quorum, those who are far away are no reason to doubt the clock.
-    const near = ranges.filter(({ atMostMs }) => Math.abs(atMostMs) <= NEAR_MS)
-    const selected = near.length >= Math.max(1, minimumSigners - 1) ? near : ranges
+
+    // If the signers with similar clocks make up a quorum together with this node, outliers are no reason to doubt it.
+    const plausible = ranges.filter(({ atMostMs }) => Math.abs(atMostMs) <= MAX_PLAUSIBLE_OFFSET_MS)
+    const selected = plausible.length >= Math.max(1, minimumSigners - 1) ? plausible : ranges
+
     // Require a quorum of other signers, but not so many that dishonest ones could disable the check by staying silent.
     const otherSigners = constants.signers.getSizeAt(round) - 1
     const required = Math.min(minimumSigners, otherSigners - Math.floor(otherSigners / 3))
@@ -140,27 +156,34 @@ export class ClockMonitor {
 
   #warn(offset: ClockOffset): void {
     const { clock, counters, logger } = this.#components
-    const stopsProposing = this.#wouldBeRefused(offset, clock.now().wallMs)
-    const hasChanged =
-      this.#warnedMs === undefined ||
-      Math.abs(offset.ms - this.#warnedMs) >= Math.max(WARN_MS, Math.abs(this.#warnedMs) / 2)
-    if (!hasChanged && (!stopsProposing || this.#hasWarnedOfStop)) return
-    this.#warnedMs = offset.ms
-    this.#hasWarnedOfStop ||= stopsProposing
+    const suspendsProposals = this.#wouldBeRefused(offset, clock.now().wallMs)
+    const isNewlySuspended = suspendsProposals && !this.#hasWarnedOfSuspendedProposals
+    if (!isNewlySuspended && !this.#differsFromLastWarning(offset)) return
+
+    this.#warnedOffsetMs = offset.ms
+    this.#hasWarnedOfSuspendedProposals ||= suspendsProposals
     counters.add('gp_clock_warnings_total')
-    const consequence = stopsProposing
-      ? 'Until it is correct this node proposes nothing, since nobody would sign it'
-      : 'Prices observed by a clock that is 10 s ahead or 60 s behind are not signed'
-    logger.warn(`${describeOffset(offset)}: check its time synchronisation. ${consequence}`, {
+
+    let consequence = 'Signers refuse prices from a clock that is 10 s ahead or 60 s behind'
+    if (suspendsProposals) {
+      consequence = 'This node proposes no prices until the clock is corrected, because nobody would sign them'
+    }
+    logger.warn(`${describeOffset(offset)}: check its time synchronization (NTP). ${consequence}`, {
       clockOffsetMs: Math.round(0 - offset.ms),
     })
   }
 
+  #differsFromLastWarning({ ms }: ClockOffset): boolean {
+    if (this.#warnedOffsetMs === undefined) return true
+    const significantChangeMs = Math.max(WARNING_THRESHOLD_MS, Math.abs(this.#warnedOffsetMs) / 2)
+    return Math.abs(ms - this.#warnedOffsetMs) >= significantChangeMs
+  }
+
   #logRecovery(offset: ClockOffset): void {
-    if (this.#warnedMs === undefined) return
-    this.#warnedMs = undefined
-    this.#hasWarnedOfStop = false
-    const message = `the clock of this machine is correct again, by the median of ${offset.signers} signers`
+    if (this.#warnedOffsetMs === undefined) return
+    this.#warnedOffsetMs = undefined
+    this.#hasWarnedOfSuspendedProposals = false
+    const message = `the clock of this machine is correct again, according to the median of ${offset.signers} signers`
     this.#components.logger.info(message, { clockOffsetMs: Math.round(0 - offset.ms) })
   }
 
@@ -181,7 +204,8 @@ function describeOffset({ ms, signers }: ClockOffset): string {
 }
 
 function formatDuration(ms: number): string {
-  if (ms < 120_000) return `${(ms / 1_000).toFixed(1)} s`
-  if (ms < 7_200_000) return `${Math.round(ms / 60_000)} min`
-  return ms < 172_800_000 ? `${Math.round(ms / 3_600_000)} h` : `${Math.round(ms / 86_400_000)} days`
+  if (ms < 2 * MINUTE_MS) return `${(ms / 1_000).toFixed(1)} s`
+  if (ms < 2 * HOUR_MS) return `${Math.round(ms / MINUTE_MS)} min`
+  if (ms < 2 * DAY_MS) return `${Math.round(ms / HOUR_MS)} h`
+  return `${Math.round(ms / DAY_MS)} days`
 }

@@ -2,8 +2,8 @@ import type { Instant } from '../../lib/clock.ts'
 import { STATUS_INTERVAL_MS } from '../../protocol/status.ts'
 
 /**
- * How many of the latest samples determine the offset. More would bridge a longer overload, but a wrong clock must show in all of
- * them within a minute, and statuses are up to 21 s apart in the largest networks.
+ * The number of recent samples that determine the offset. More samples would ride out a longer overload, but a wrong clock
+ * must show in all of them within a minute, and statuses are up to 21 s apart in the largest networks.
  */
 const OFFSET_SAMPLES = 3
 /** The latest samples can agree by chance, so the jitter is also measured over a longer period. */
@@ -12,9 +12,9 @@ const JITTER_SAMPLES = 8
 const SAMPLE_SPACING_MS = STATUS_INTERVAL_MS / 2
 /** The delay of statuses varies by this much on a healthy network. */
 const NORMAL_JITTER_MS = 200
-/** Even the fastest of a few statuses may have been delayed by many times as much as their delays differ. */
+/** Even the fastest of a few statuses may be delayed. We assume a delay of up to this many times the excess jitter. */
 const DELAY_PER_JITTER = 10
-/** A status counts as punctual if the time in it is this close to the local wall clock when it arrives. */
+/** A status counts as punctual if its timestamp is this close to the local wall clock when it arrives. */
 const PUNCTUAL_MS = 1_000
 
 interface Sample {
@@ -34,39 +34,46 @@ export interface OffsetRange {
 }
 
 /**
- * The recent readings of one signer's clock. A status shows the sum of the clock offset and its own delay. The two can be
- * told apart because an offset is the same in every status, while the delay on an overloaded machine keeps changing.
+ * The recent readings of one signer's clock, taken from its status messages. Each reading is the sum of the clock offset and
+ * the message's delay. The two can be told apart because the offset is the same in every status, while the delay on an
+ * overloaded machine keeps changing.
  */
 export class ClockSamples {
   /** Oldest first. */
   #samples: readonly Sample[] = []
 
-  /** @param sentAtMs - the time in the status, on the signer's wall clock */
+  /** @param sentAtMs - the timestamp in the status, which comes from the signer's wall clock */
   add(sentAtMs: number, receivedAt: Instant): void {
     const receivedAtMs = receivedAt.monoMs
     const wasPunctual = Math.abs(receivedAt.wallMs - sentAtMs) < PUNCTUAL_MS
     const wallMinusMonoMs = sentAtMs - receivedAtMs
     const latest = this.#samples.at(-1)
+
     if (latest === undefined || receivedAtMs - latest.receivedAtMs >= SAMPLE_SPACING_MS) {
       this.#samples = [...this.#samples, { receivedAtMs, wallMinusMonoMs, wasPunctual }].slice(-JITTER_SAMPLES)
     } else if (wallMinusMonoMs > latest.wallMinusMonoMs) {
+      // This status belongs to the latest sample, and was delayed less than the others in it.
       this.#samples = [...this.#samples.slice(0, -1), { ...latest, wallMinusMonoMs, wasPunctual }]
     }
   }
 
-  /** @param localWallMinusMonoMs - the current difference between the two local clocks */
+  /** @param localWallMinusMonoMs - the local wall clock minus the local monotonic clock, right now */
   estimateOffset(localWallMinusMonoMs: number): OffsetRange {
     const latest = this.#samples.slice(-OFFSET_SAMPLES)
     const offsets = latest.map(({ wallMinusMonoMs }) => localWallMinusMonoMs - wallMinusMonoMs)
     const atMostMs = Math.min(...offsets)
+
     // A punctual status was not delayed. If it shows an offset now, the local clock has been set since it arrived.
     if (latest.some(({ wasPunctual }) => wasPunctual)) return { atMostMs, atLeastMs: atMostMs }
     if (latest.length < OFFSET_SAMPLES) return { atMostMs, atLeastMs: Number.NEGATIVE_INFINITY }
-    const jitterMs = Math.max(Math.max(...offsets) - atMostMs, this.#measureTypicalJitterMs())
-    return { atMostMs, atLeastMs: atMostMs - DELAY_PER_JITTER * Math.max(0, jitterMs - NORMAL_JITTER_MS) }
+
+    const spreadMs = Math.max(...offsets) - atMostMs
+    const jitterMs = Math.max(spreadMs, this.#measureTypicalJitterMs())
+    const possibleDelayMs = DELAY_PER_JITTER * Math.max(0, jitterMs - NORMAL_JITTER_MS)
+    return { atMostMs, atLeastMs: atMostMs - possibleDelayMs }
   }
 
-  /** The median change from one sample to the next. Unlike the spread, it ignores that the signer's clock was set once. */
+  /** Returns the median change between consecutive samples. Unlike the spread, it ignores a single jump of the clock. */
   #measureTypicalJitterMs(): number {
     const readings = this.#samples.map(({ wallMinusMonoMs }) => wallMinusMonoMs)
     const changes = readings.slice(1).map((reading, index) => Math.abs(reading - (readings[index] ?? reading)))

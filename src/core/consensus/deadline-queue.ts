@@ -1,73 +1,86 @@
-interface Item<Key> {
+interface Deadline<Key> {
   readonly atMs: number
   readonly key: Key
 }
 
-/** At most one deadline a key, the earliest first: a binary min-heap in which an item that was moved earlier goes stale. */
+/**
+ * A priority queue with at most one deadline per key, earliest first.
+ *
+ * It is a binary min-heap with lazy deletion: a deadline that was canceled or replaced stays in the heap as a stale entry,
+ * and is dropped when it reaches the top.
+ */
 export class DeadlineQueue<Key> {
-  readonly #heap: Item<Key>[] = []
-  readonly #atMs = new Map<Key, number>()
+  readonly #heap: Deadline<Key>[] = []
+  /** The current deadline of each key. Heap entries that don't match it are stale. */
+  readonly #deadlineByKey = new Map<Key, number>()
 
-  /** Wakes `key` at `atMs`, or earlier if that was asked for before: who wakes early asks again. */
+  /**
+   * Sets the deadline of `key`, unless it already has an earlier one. A caller that is woken too early as a result must
+   * schedule the key again.
+   */
   schedule(key: Key, atMs: number): void {
-    const before = this.#atMs.get(key)
-    if (before !== undefined && before <= atMs) return
-    this.#atMs.set(key, atMs)
-    this.#rise({ atMs, key })
+    const currentMs = this.#deadlineByKey.get(key)
+    if (currentMs !== undefined && currentMs <= atMs) return
+    this.#deadlineByKey.set(key, atMs)
+    this.#siftUp({ atMs, key })
   }
 
   cancel(key: Key): void {
-    this.#atMs.delete(key)
-    this.#dropStale()
+    this.#deadlineByKey.delete(key)
+    this.#dropStaleEntries()
   }
 
-  /** The earliest deadline, milliseconds; undefined when there is none. */
   getNextDeadlineMs(): number | undefined {
     return this.#heap[0]?.atMs
   }
 
-  /** Takes the earliest key due at or before `nowMs`; undefined when none is. */
+  /** Removes and returns the key with the earliest deadline, if that deadline is at or before `nowMs`. */
   popDue(nowMs: number): Key | undefined {
     const first = this.#heap[0]
     if (first === undefined || first.atMs > nowMs) return undefined
-    this.#atMs.delete(first.key)
-    this.#dropStale()
+    this.#deadlineByKey.delete(first.key)
+    this.#dropStaleEntries()
     return first.key
   }
 
-  #dropStale(): void {
+  #dropStaleEntries(): void {
     for (let first = this.#heap[0]; first !== undefined; first = this.#heap[0]) {
-      if (this.#atMs.get(first.key) === first.atMs) return
+      const isCurrent = this.#deadlineByKey.get(first.key) === first.atMs
+      if (isCurrent) return
       const last = this.#heap.pop()
-      if (last !== undefined && this.#heap.length > 0) this.#sink(last)
+      if (last !== undefined && this.#heap.length > 0) this.#siftDown(last)
     }
   }
 
-  #rise(item: Item<Key>): void {
+  /** Appends an entry to the heap and moves it up to its position. */
+  #siftUp(entry: Deadline<Key>): void {
     const heap = this.#heap
-    let i = heap.length
-    while (i > 0) {
-      const parent = (i - 1) >> 1
-      const above = heap[parent]
-      if (above === undefined || above.atMs <= item.atMs) break
-      heap[i] = above
-      i = parent
+    let index = heap.length
+    while (index > 0) {
+      const parentIndex = (index - 1) >> 1
+      const parent = heap[parentIndex]
+      if (parent === undefined || parent.atMs <= entry.atMs) break
+      heap[index] = parent
+      index = parentIndex
     }
-    heap[i] = item
+    heap[index] = entry
   }
 
-  #sink(item: Item<Key>): void {
+  /** Replaces the top of the heap with an entry and moves it down to its position. */
+  #siftDown(entry: Deadline<Key>): void {
     const heap = this.#heap
-    let i = 0
+    let index = 0
     for (;;) {
-      const left = heap[2 * i + 1]
-      const right = heap[2 * i + 2]
-      const smaller = left !== undefined && right !== undefined && right.atMs < left.atMs ? 2 * i + 2 : 2 * i + 1
-      const below = heap[smaller]
-      if (below === undefined || below.atMs >= item.atMs) break
-      heap[i] = below
-      i = smaller
+      const leftIndex = 2 * index + 1
+      const left = heap[leftIndex]
+      const right = heap[leftIndex + 1]
+      const isRightEarlier = left !== undefined && right !== undefined && right.atMs < left.atMs
+      const childIndex = isRightEarlier ? leftIndex + 1 : leftIndex
+      const child = heap[childIndex]
+      if (child === undefined || child.atMs >= entry.atMs) break
+      heap[index] = child
+      index = childIndex
     }
-    heap[i] = item
+    heap[index] = entry
   }
 }

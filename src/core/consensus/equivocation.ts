@@ -17,20 +17,20 @@ export interface SignedStatement {
   readonly signature: Signature
 }
 
-/** Two statements of one slot that one signer signed. An honest signer never does that. */
+/** Proof that one signer signed two different statements for the same slot, which an honest signer never does. */
 export interface Equivocation {
   readonly signer: Address
   readonly slot: Slot
-  /** In ascending order of their ids, so that all nodes store the same. */
+  /** Sorted by id, so that all nodes store identical proofs. */
   readonly statements: readonly [SignedStatement, SignedStatement]
 }
 
-/** Stores proofs against dishonest signers. */
+/** Stores equivocation proofs as evidence against dishonest signers. */
 export interface EvidenceStore {
   save(equivocation: Equivocation): void | Promise<void>
 }
 
-/** The order of the two does not matter. */
+/** Creates an equivocation proof from two conflicting statements, which may be given in either order. */
 export function createEquivocation(signer: Address, signed: readonly [SignedStatement, SignedStatement]): Equivocation {
   const [a, b] = signed
   const { network, pair, round, proposer } = a.statement
@@ -42,13 +42,13 @@ export function isByProposer({ signer, slot }: Equivocation): boolean {
   return signer === slot.proposer
 }
 
-export type EquivocationFault = 'same-statement' | 'other-slot' | 'wrong-id' | 'bad-signature' | 'other-signer'
+export type InvalidEquivocationCode = 'same-statement' | 'other-slot' | 'wrong-id' | 'bad-signature' | 'other-signer'
 
-/** Why an equivocation proves nothing; undefined when its signer did sign both statements. */
+/** Checks that the accused signer really signed two different statements for the slot. */
 export function validateEquivocation(
   curve: Secp256k1,
   { signer, slot, statements }: Equivocation,
-): Err<EquivocationFault> | undefined {
+): Err<InvalidEquivocationCode> | undefined {
   for (const { id, statement, signature } of statements) {
     if (getSlotKey(statement) !== getSlotKey(slot)) return { error: 'other-slot' }
     if (computeStatementId(statement) !== id) return { error: 'wrong-id' }
@@ -56,5 +56,8 @@ export function validateEquivocation(
     if (isErr(recovered)) return { error: 'bad-signature' }
     if (recovered.signer !== signer) return { error: 'other-signer' }
   }
-  return statements[0].id === statements[1].id ? { error: 'same-statement' } : undefined
+
+  const [first, second] = statements
+  if (first.id === second.id) return { error: 'same-statement' }
+  return undefined
 }

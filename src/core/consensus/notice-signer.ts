@@ -3,7 +3,10 @@ import type { Refusal, SignedRefusal } from '../../protocol/refusal.ts'
 import type { NodeStatus, SignedStatus } from '../../protocol/status.ts'
 import { getRefusalDataToSign, getStatusDataToSign } from '../../protocol/typed-data.ts'
 
-/** Signs statuses and refusals. It takes no digest from outside, so it can never sign a statement. */
+/**
+ * Signs notices, which are status messages and refusals. It computes every digest itself, so it can't be misused to sign a
+ * price statement behind the back of the `Signer`.
+ */
 export class NoticeSigner {
   readonly #key: TypedDataSigner
 
@@ -13,11 +16,13 @@ export class NoticeSigner {
 
   /** @throws {SigningError} */
   async signStatus(status: NodeStatus): Promise<SignedStatus> {
-    return { status, signer: this.#key.address, signature: await this.#key.sign(getStatusDataToSign(status)) }
+    const signature = await this.#key.sign(getStatusDataToSign(status))
+    return { status, signer: this.#key.address, signature }
   }
 
   /** @throws {SigningError} */
   async signRefusal(refusal: Refusal): Promise<SignedRefusal> {
-    return { refusal, signer: this.#key.address, signature: await this.#key.sign(getRefusalDataToSign(refusal)) }
+    const signature = await this.#key.sign(getRefusalDataToSign(refusal))
+    return { refusal, signer: this.#key.address, signature }
   }
 }

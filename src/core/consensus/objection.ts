@@ -2,12 +2,16 @@ import type { Price } from '../../protocol/price.ts'
 import type { Refusal, RefusalReason } from '../../protocol/refusal.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 
-/** Why this node does not sign a statement; `message` explains it. */
+/**
+ * This node's reason for not signing a statement, with a `message` for the log. An objection stays local, whereas a refusal
+ * is the signed message that reports it to the network.
+ */
 export type Objection = { readonly message: string } & (
   | {
       readonly code: 'deviation'
+      /** The price that this node observed. The name matches the field of a refusal. */
       readonly ownPrice: Price
-      /** The statement is merely at the edge of a round that has a price, which is no cause for a warning. */
+      /** Set if the statement is merely at the edge of a round that has a price, which is no cause for a warning. */
       readonly isRoutine?: boolean
     }
   | { readonly code: 'slot-signed'; readonly signedInstead: StatementId }
@@ -15,18 +19,16 @@ export type Objection = { readonly message: string } & (
 )
 
 /**
- * The refusal that tells the network about an objection. It is undefined if this node may not sign anyway, or can't sign a
- * refusal either.
- *
- * @param about - `refusedAt`: this node's wall clock, milliseconds since the Unix epoch
+ * Converts an objection to the refusal that reports it to the network. Returns undefined if this node is not a signer, or
+ * is unable to sign anything, including a refusal.
  */
 export function toRefusal(
   objection: Objection,
-  about: Pick<Refusal, 'network' | 'statement' | 'refusedAt'>,
+  fields: Pick<Refusal, 'network' | 'statement' | 'refusedAt'>,
 ): Refusal | undefined {
   if (objection.code === 'not-a-signer' || objection.code === 'no-signature') return undefined
   return {
-    ...about,
+    ...fields,
     reason: objection.code,
     ownPrice: objection.code === 'deviation' ? objection.ownPrice : undefined,
     signedInstead: objection.code === 'slot-signed' ? objection.signedInstead : undefined,

@@ -1,4 +1,5 @@
 import type { Components } from '../../lib/components.ts'
+import { type Result, isErr } from '../../lib/result.ts'
 import { DAY_MS } from '../../lib/time.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
@@ -6,42 +7,55 @@ import { type StatementId, isQuorum, getRoundAt } from '../../protocol/statement
 import { computeStatementId } from '../../protocol/typed-data.ts'
 import type { PriceRow, WriteOutcome } from './price-rows.ts'
 
-/** How long nodes keep the rows that the table has, in case that it loses them, milliseconds before the newest one. */
+/** How long a node keeps written rows in case the database loses them, counted back from the newest row. */
 export const ROW_RETENTION_MS = 14 * DAY_MS
+/** Additional signatures for a stored row are collected this long before they are saved, unless they are published first. */
+export const STORE_DELAY_MS = 500
+/** Written rows are collected this long before they are saved. There are thousands when a node first reads the table. */
+export const RELEASE_DELAY_MS = 1_000
+/** A failed disk write is retried after this time, or earlier if there is another change. */
+export const RETRY_MS = 5_000
+/** While the disk keeps failing, the error is logged this often. */
+const REMINDER_MS = 60_000
+/** If the database has lost more rows than this, they are restored in several steps. */
+export const MAX_LOST_ROWS_PER_QUERY = 2_000
 
 /**
- * The statements that this node knows at quorum: those that the table has not answered for yet, and those of the last two
- * weeks that it has. On the node's own disk, so that they survive a restart, and the loss of the database.
+ * The node's on-disk copy of the statements that reached a quorum, which lets them survive both a restart and the loss of
+ * the database. Each row is in one of three states:
+ *
+ * - *waiting*: it has not been written to the database yet
+ * - *released*: the database has confirmed it, and it is kept for {@link ROW_RETENTION_MS}
+ * - *parked*: the database rejected it permanently, or it is unreadable. It is kept with the reason, and never retried
  */
 export interface PendingRowStore {
-  /** Rows to write, of any network, in order of observation. */
+  /** Loads the waiting rows of all networks, ordered by observation time. */
   loadWaiting(): PriceRow[]
-  /** The first `limit` rows of a time that the table has answered for, and that are not among `present`, oldest first. */
-  findLost(time: ObservedTimeRange, present: ReadonlySet<StatementId>, limit: number): PriceRow[]
-  /** The number of rows that the database refused for good or that cannot be read: kept with the reason, never retried. */
+  /** Finds up to `limit` released rows in a time range that are not in `present`, oldest first. */
+  findLost(range: ObservedTimeRange, present: ReadonlySet<StatementId>, limit: number): PriceRow[]
   countParked(): number
   /**
-   * All changes or none; on disk when it returns.
+   * Applies the changes atomically. They are on disk when this returns.
    *
-   * @throws when the disk fails: everything is then as it was
+   * @throws if the disk fails, in which case nothing has changed
    */
   write(changes: PendingRowChanges): void
 }
 
-/** When the statements of a network were observed: from `fromMs` on and before `untilMs`, milliseconds since the Unix epoch. */
+/** Selects a network's statements by observation time, from `fromMs` (inclusive) to `untilMs` (exclusive). */
 export interface ObservedTimeRange {
   readonly network: string
   readonly fromMs: number
   readonly untilMs: number
 }
 
-/** `release` and `park` may name rows that are kept at the same time. */
+/** One batch of changes. A row in `keep` may also appear in `release` or `park`, which then decides its state. */
 export interface PendingRowChanges {
-  /** Rows to write; one that is there already takes the new signatures. */
+  /** Rows to store as waiting. A row that is already stored gets the new signatures. */
   readonly keep: readonly PriceRow[]
-  /** Rows that the table has. They wait no more, and are kept for {@link ROW_RETENTION_MS}. */
+  /** Rows that the database has confirmed. */
   readonly release: readonly PriceRow[]
-  /** Rows that the database refused for good, with its reason. */
+  /** Rows that the database rejected permanently, each with the reason. */
   readonly park: ReadonlyMap<StatementId, string>
 }
 
@@ -49,143 +63,147 @@ interface PendingRowsComponents extends Pick<Components, 'clock' | 'counters' | 
   readonly store: PendingRowStore
 }
 
-/** Further signatures of a stored row gather for so long, milliseconds, unless they are sent before. */
-export const STORE_DELAY_MS = 500
-/** The same for rows that the table has: there are thousands when this node first reads them. */
-export const RELEASE_DELAY_MS = 1_000
-/** A failed write is repeated after this time, and with the next change, milliseconds. */
-export const RETRY_MS = 5_000
-const REMINDER_MS = 60_000
-
-/** A table that has lost more gets them back in several steps. */
-export const MAX_LOST_ROWS_PER_QUERY = 2_000
-
 /**
- * Stores rows on this node's disk, so that a quorum survives a restart, and for two weeks the loss of the database. Changes
- * that come together share one write. Rows are written to the table even if the disk fails; that is logged and retried.
+ * Batches changes to the {@link PendingRowStore}, so that changes that arrive together share one disk write.
+ *
+ * A failed disk write is logged and retried. It doesn't stop rows from being written to the database.
  */
 export class PendingRows {
   readonly #components: PendingRowsComponents
-  #keep = new Map<StatementId, PriceRow>()
-  #release = new Map<StatementId, PriceRow>()
-  #park = new Map<StatementId, string>()
-  /** Rows that wait for the table, without those that were there at the start. */
-  readonly #waiting = new Set<StatementId>()
-  readonly #writing: ScheduledTask
-  /** Whether there are changes that no write was tried for. */
-  #isChanged = false
+  #toKeep = new Map<StatementId, PriceRow>()
+  #toRelease = new Map<StatementId, PriceRow>()
+  #toPark = new Map<StatementId, string>()
+  /** The rows that are waiting for the database, except those that were restored at startup. */
+  readonly #waitingIds = new Set<StatementId>()
+  readonly #writeTask: ScheduledTask
+  /** Whether anything has changed since the last attempt to write. */
+  #isDirty = false
   #failureLoggedAtMs: number | undefined
-  #stopped = false
+  #isStopped = false
 
   constructor(components: PendingRowsComponents) {
     this.#components = components
-    this.#writing = new ScheduledTask(components, () => this.#write())
+    this.#writeTask = new ScheduledTask(components, () => this.#write())
   }
 
-  /** The rows that waited when the node ended, as far as the constants allow them now. */
+  /** Loads the rows that were waiting when the node last stopped, and returns those that are still valid. */
   restore(constants: ConstantsByRound): readonly PriceRow[] {
     const { store, counters, logger } = this.#components
-    const checked = store.loadWaiting().map((row) => revalidatePendingRow(row, constants))
-    const rows = checked.filter((each) => typeof each !== 'string')
-    const faults = checked.filter((each) => typeof each === 'string')
+    const rows: PriceRow[] = []
+    const skippedByReason = new Map<string, number>()
+    for (const stored of store.loadWaiting()) {
+      const result = revalidatePendingRow(stored, constants)
+      if (isErr(result)) skippedByReason.set(result.error, (skippedByReason.get(result.error) ?? 0) + 1)
+      else rows.push(result)
+    }
+
     if (rows.length > 0) {
       counters.add('gp_outbox_restored_total', {}, rows.length)
-      logger.info('rows that waited for Postgres when this node ended are written after a quiet period', {
+      logger.info('restored unwritten rows from disk; they will be written to Postgres after a quiet period', {
         rows: rows.length,
       })
     }
-    for (const [why, those] of Map.groupBy(faults, (each) => each)) {
-      logger.warn(`rows on the disk of this node are not written, and stay there: ${why}`, { rows: those.length })
+    for (const [reason, count] of skippedByReason) {
+      logger.warn(`some rows on this node's disk will stay there and not be written: ${reason}`, { rows: count })
     }
-    const parked = store.countParked()
-    if (parked > 0) {
+
+    const parkedCount = store.countParked()
+    if (parkedCount > 0) {
       const message =
-        'the disk of this node holds rows that the database refused for good, or that cannot be read; report their reasons'
-      logger.warn(message, { rows: parked })
+        "this node's disk contains rows that are unreadable or that the database rejected permanently; please report the reasons that are stored with them in node.sqlite"
+      logger.warn(message, { rows: parkedCount })
     }
     return rows
   }
 
-  /** Stores a row, or its new signatures; {@link flush} waits for the disk. */
+  /** Schedules a new row, or a row's new signatures, to be saved. Call {@link flush} to save it immediately. */
   keep(row: PriceRow): void {
     const { id } = row.attestation
-    this.#release.delete(id)
-    this.#keep.set(id, row)
-    this.#schedule(this.#waiting.has(id) ? STORE_DELAY_MS : 0)
-    this.#waiting.add(id)
+    this.#toRelease.delete(id)
+    this.#toKeep.set(id, row)
+    this.#scheduleWrite(this.#waitingIds.has(id) ? STORE_DELAY_MS : 0)
+    this.#waitingIds.add(id)
   }
 
-  /** Takes the table's answer for a row; one that the database refuses for good is kept with the reason. */
+  /** Records the outcome of writing a row to the database, by either releasing or parking the row. */
   settle(row: PriceRow, outcome: WriteOutcome): void {
     const { id } = row.attestation
-    if (outcome.kind === 'refused') {
-      // It may be one that the table had before.
-      this.#keep.set(id, row)
-      this.#park.set(id, outcome.reason)
-      this.#components.counters.add('gp_outbox_parked_total')
-    } else {
-      this.#release.set(id, row)
+    this.#waitingIds.delete(id)
+    if (outcome.kind !== 'refused') {
+      this.#toRelease.set(id, row)
+      this.#scheduleWrite(RELEASE_DELAY_MS)
+      return
     }
-    this.#waiting.delete(id)
-    this.#schedule(outcome.kind === 'refused' ? 0 : RELEASE_DELAY_MS)
+
+    // The row isn't necessarily stored as waiting: it may be a released row that the database lost and now rejects.
+    this.#toKeep.set(id, row)
+    this.#toPark.set(id, outcome.reason)
+    this.#components.counters.add('gp_outbox_parked_total')
+    this.#scheduleWrite(0)
   }
 
-  /** Rows of a time that the table had, as this node knows, and that are not among those that it has now. */
-  findLost(time: ObservedTimeRange, present: ReadonlySet<StatementId>): readonly PriceRow[] {
-    const rows = this.#components.store.findLost(time, present, MAX_LOST_ROWS_PER_QUERY)
-    // The disk may be damaged, and does not know yet what was refused just now.
-    return rows.filter(
-      ({ attestation: { id, statement } }) => computeStatementId(statement) === id && !this.#park.has(id),
-    )
+  /** Finds the rows in a time range that the database once confirmed, but that are missing from `present`. */
+  findLost(range: ObservedTimeRange, present: ReadonlySet<StatementId>): readonly PriceRow[] {
+    const rows = this.#components.store.findLost(range, present, MAX_LOST_ROWS_PER_QUERY)
+    return rows.filter(({ attestation: { id, statement } }) => {
+      const isIntact = computeStatementId(statement) === id
+      // The store doesn't know yet about rows that were rejected since the last write.
+      return isIntact && !this.#toPark.has(id)
+    })
   }
 
-  /** Writes pending changes now. */
+  /** Saves all new changes to disk now. */
   flush(): void {
-    if (this.#isChanged) this.#write()
+    if (this.#isDirty) this.#write()
   }
 
-  /** Writes what is left, and logs what cannot be written. Idempotent. */
+  /** Saves the remaining changes, and logs an error if rows would be lost. Idempotent. */
   stop(): void {
-    if (this.#stopped) return
+    if (this.#isStopped) return
     this.#write()
-    this.#stopped = true
-    this.#writing.cancel()
-    const rows = this.#keep.size
-    if (rows === 0) return
+    this.#isStopped = true
+    this.#writeTask.cancel()
+
+    if (this.#toKeep.size === 0) return
     this.#components.logger.error(
-      'stopped with rows that are neither in the table nor on disk; another node writes them if it holds them, too',
-      { rows },
+      'stopped with rows that are neither in the database nor on disk; they are lost unless another node has them',
+      { rows: this.#toKeep.size },
     )
   }
 
-  #schedule(delayMs: number): void {
-    if (this.#stopped) return
-    this.#isChanged = true
-    this.#writing.runWithin(delayMs)
+  #scheduleWrite(delayMs: number): void {
+    if (this.#isStopped) return
+    this.#isDirty = true
+    this.#writeTask.runWithin(delayMs)
   }
 
   #write(): void {
-    const { store, counters } = this.#components
-    this.#writing.cancel()
-    this.#isChanged = false
+    const { store, logger } = this.#components
+    this.#writeTask.cancel()
+    this.#isDirty = false
     try {
-      store.write({ keep: [...this.#keep.values()], release: [...this.#release.values()], park: this.#park })
+      store.write({ keep: [...this.#toKeep.values()], release: [...this.#toRelease.values()], park: this.#toPark })
     } catch (error) {
-      counters.add('gp_outbox_failures_total')
-      // The table has them, and memory is limited.
-      for (const id of this.#release.keys()) this.#keep.delete(id)
-      if (this.#keep.size > 0) this.#logFailure(error)
-      this.#writing.runWithin(RETRY_MS)
+      this.#onWriteFailure(error)
       return
     }
-    // Without rows to keep, a write also succeeds on a full disk: it proves nothing.
-    if (this.#keep.size > 0 && this.#failureLoggedAtMs !== undefined) {
+
+    // A write that adds no rows succeeds even on a full disk, so it doesn't show that the disk has recovered.
+    if (this.#toKeep.size > 0 && this.#failureLoggedAtMs !== undefined) {
       this.#failureLoggedAtMs = undefined
-      this.#components.logger.info('GP_DATADIR can be written again')
+      logger.info('GP_DATADIR is writable again')
     }
-    this.#keep = new Map()
-    this.#release = new Map()
-    this.#park = new Map()
+    this.#toKeep = new Map()
+    this.#toRelease = new Map()
+    this.#toPark = new Map()
+  }
+
+  #onWriteFailure(error: unknown): void {
+    this.#components.counters.add('gp_outbox_failures_total')
+    // Rows that have reached the database in the meantime are safe, and memory is limited.
+    for (const id of this.#toRelease.keys()) this.#toKeep.delete(id)
+    if (this.#toKeep.size > 0) this.#logFailure(error)
+    this.#writeTask.runWithin(RETRY_MS)
   }
 
   #logFailure(error: unknown): void {
@@ -194,38 +212,40 @@ export class PendingRows {
     if (this.#failureLoggedAtMs !== undefined && nowMs - this.#failureLoggedAtMs < REMINDER_MS) return
     this.#failureLoggedAtMs = nowMs
     logger.error(
-      'rows that wait for Postgres are only in memory: writing to GP_DATADIR failed; free disk space or repair the directory before the node ends',
-      { error, rows: this.#keep.size },
+      'failed to write to GP_DATADIR, so the rows that are waiting for Postgres are only in memory; free disk space or repair the directory before the node stops',
+      { error, rows: this.#toKeep.size },
     )
   }
 }
 
 /**
- * Validates a row of the store under the present configuration.
+ * Validates a stored row against the current network settings, which may have changed since the row was stored.
  *
- * @returns the row without signatures of signers that are no longer allowed, or why such rows cannot be written
+ * @returns the row without the signatures of signers that are no longer allowed. An error is worded in the plural, because
+ *   it is logged once for all rows with the same problem
  */
-export function revalidatePendingRow(
-  { attestation: { id, statement, signatures }, lastSignedAtMs }: PriceRow,
-  constants: ConstantsByRound,
-): PriceRow | string {
-  const { network, intervalMs, signers } = constants
+export function revalidatePendingRow(row: PriceRow, constants: ConstantsByRound): Result<PriceRow> {
+  const { id, statement, signatures } = row.attestation
   const { proposer, round } = statement
+  const { network, intervalMs, signers } = constants
   const { pairs, source, minimumSigners } = constants.at(round)
-  if (statement.network !== network) return 'they belong to another GP_NETWORK'
-  if (!pairs.includes(statement.pair)) return 'their pair is not in GP_PAIRS any more'
-  if (statement.source !== source) return 'they have another GP_SOURCE'
-  if (getRoundAt(statement.observedAt, intervalMs) !== round)
-    return 'their rounds have another length than GP_FETCHPRICEINTERVAL'
-  if (computeStatementId(statement) !== id)
-    return 'they differ from what was signed; check the disk, and please report this'
-  const allowed = new Map(
-    [...signatures]
-      .filter(([signer]) => signers.allows(signer, round))
-      // The proposer first: a maximum that was lowered since must not leave it out.
-      .toSorted(([a], [b]) => Number(b === proposer) - Number(a === proposer)),
-  )
-  if (!isQuorum(allowed, statement, minimumSigners))
-    return 'they have no quorum under the present GP_SIGNERS and GP_MINIMUMSIGNERCOUNT'
-  return { attestation: { id, statement, signatures: allowed }, lastSignedAtMs }
+
+  if (statement.network !== network) return { error: 'they belong to a different GP_NETWORK' }
+  if (!pairs.includes(statement.pair)) return { error: 'their pair is no longer in GP_PAIRS' }
+  if (statement.source !== source) return { error: 'they come from a different GP_SOURCE' }
+  if (getRoundAt(statement.observedAt, intervalMs) !== round) {
+    return { error: 'their round length differs from GP_FETCHPRICEINTERVAL' }
+  }
+  if (computeStatementId(statement) !== id) {
+    return { error: 'they differ from what was signed; check the disk for corruption, and please report this' }
+  }
+
+  const allowed = [...signatures].filter(([signer]) => signers.allows(signer, round))
+  // Put the proposer first, so that its signature isn't dropped if the maximum number of signers has been lowered.
+  const proposerFirst = new Map(allowed.toSorted(([a], [b]) => Number(b === proposer) - Number(a === proposer)))
+  if (!isQuorum(proposerFirst, statement, minimumSigners)) {
+    return { error: 'they have no quorum under the current GP_SIGNERS and GP_MINIMUMSIGNERCOUNT' }
+  }
+
+  return { attestation: { id, statement, signatures: proposerFirst }, lastSignedAtMs: row.lastSignedAtMs }
 }

@@ -21,23 +21,28 @@ export interface ObservationPeriod {
   readonly withinMs: number
 }
 
+/** A search for a local price that is close enough to a proposal, after the nearest local price was too far from it. */
 export interface RecheckRequest extends ObservationPeriod {
+  /** Whether an observation is close enough to the proposal. */
   readonly fits: (observation: Observation) => boolean
-  /** Ends the requests. If it is already aborted, only stored observations are searched. */
+  /** Ends the search. If it is already aborted, only stored observations are searched. */
   readonly signal: AbortSignal
 }
 
-/** The prices that this node observes itself. A source with one price per round gives that of the round of `observedAtMs`. */
+/**
+ * The prices that this node observes itself. If the source has only one price per round, both methods use the price of the
+ * round that contains `observedAtMs`.
+ */
 export interface LocalObservations {
   /**
-   * The observation of `pair` that is nearest to `observedAtMs`. If the period has none, the price is fetched now, with
-   * retries until the wall clock reaches `untilMs`.
+   * Returns the observation of `pair` that is nearest to `observedAtMs`. If there is none in the period, it fetches the price
+   * now, and retries until the wall clock reaches `untilMs`.
    */
   getNearest(
     pair: string,
     options: ObservationPeriod & { readonly untilMs: number },
   ): Promise<Observation | { readonly reason: string }>
-  /** Any observation of the period that fits. Keeps fetching new ones until one fits or the signal aborts. */
+  /** Returns an observation in the period that fits. It keeps fetching prices until one fits or the signal aborts. */
   recheck(pair: string, options: RecheckRequest): Promise<Observation | undefined>
 }
 
@@ -53,14 +58,14 @@ export interface PriceCheck {
   /** The local price that is nearest in time to the statement. */
   readonly localPrice: Price
   readonly getProposals: () => RoundProposals
-  /** False once the statement can't be signed whatever its price, which ends all waiting. */
+  /** Returns false once the statement can't be signed regardless of its price, which ends all waiting. */
   readonly isSignable: () => boolean
   readonly signal?: AbortSignal | undefined
 }
 
 export const LATE_OBJECTION: Objection = {
   code: 'outside-window',
-  message: 'it was observed after the round already had a price',
+  message: 'the price was observed after the round already had a price',
 }
 
 /**
@@ -68,23 +73,29 @@ export const LATE_OBJECTION: Objection = {
  * In a calm market neither step waits for more than the next proposal.
  *
  * @returns undefined if the price may be signed
- * @throws the reason of the signal when it aborts
+ * @throws the signal's reason when it aborts
  */
 export async function checkPrice(components: PriceCheckComponents, check: PriceCheck): Promise<Objection | undefined> {
-  const { statement, constants, localPrice: ownPrice, getProposals } = check
+  const { statement, constants, localPrice, getProposals } = check
   const { maxDeviation } = constants
   const verdict = await waitForRangeVerdict(components, check)
   if (verdict === 'late') return LATE_OBJECTION
 
-  const isFarFromOwnPrice = exceedsDeviation(statement.price, { price: ownPrice, maxDeviation })
-  if (verdict === 'pass' && (!isFarFromOwnPrice || (await recheckLocalPrice(components, check)))) return undefined
+  const isFarFromLocalPrice = exceedsDeviation(statement.price, { price: localPrice, maxDeviation })
+  if (verdict === 'pass') {
+    if (!isFarFromLocalPrice) return undefined
+    // In a fast market, a price that this node observes a few seconds earlier or later may be close enough.
+    const hasClosePrice = await recheckLocalPrice(components, check)
+    if (hasClosePrice) return undefined
+  }
 
-  const comparison = `proposed ${formatPrice(statement.price)}, observed here ${formatPrice(ownPrice)}`
-  const cause = isFarFromOwnPrice
-    ? `${formatDeviation(statement.price, ownPrice)} apart, more than ${formatPercent(maxDeviation)}`
-    : "at the edge of this round's proposals"
+  const comparison = `proposed ${formatPrice(statement.price)}, observed here ${formatPrice(localPrice)}`
+  let cause = "at the edge of this round's proposals"
+  if (isFarFromLocalPrice) {
+    cause = `${formatDeviation(statement.price, localPrice)} apart, more than ${formatPercent(maxDeviation)}`
+  }
   const isRoutine = verdict === 'edge' && isNearSignedPrice(statement, getProposals(), constants)
-  return { code: 'deviation', message: `${comparison}: ${cause}`, ownPrice, isRoutine }
+  return { code: 'deviation', message: `${comparison}: ${cause}`, ownPrice: localPrice, isRoutine }
 }
 
 async function waitForRangeVerdict(
@@ -99,16 +110,17 @@ async function waitForRangeVerdict(
   const startedAtMs = clock.now().monoMs
   for (;;) {
     const { monoMs, wallMs } = clock.now()
-    const time = { waitedMs: monoMs - startedAtMs, leftMs: isSignable() ? deadlineMs - wallMs : 0 }
-    const verdict = judgeRange(statement, getProposals(), constants, time)
+    const waitedMs = monoMs - startedAtMs
+    const leftMs = isSignable() ? deadlineMs - wallMs : 0
+    const verdict = judgeRange(statement, getProposals(), constants, { waitedMs, leftMs })
     if (verdict.kind !== 'wait') return verdict.kind
     await changes.waitForChange(statement, verdict.forMs, signal)
   }
 }
 
 /**
- * Waits until the round has started by the local clock or by that of an honest proposer. Otherwise a signer could use up
- * the others' patience by proposing before the round, when no honest proposal can exist yet.
+ * Waits until the round has started according to the local clock or an honest proposer's clock. Otherwise a signer could run
+ * down the others' wait for supporting proposals by proposing before the round, when no honest proposal can exist yet.
  */
 async function waitForRoundStart(
   { changes, clock }: PriceCheckComponents,
@@ -121,7 +133,10 @@ async function waitForRoundStart(
   }
 }
 
-/** Whether any local observation is close to the statement's price. New ones are fetched only while the round has no price. */
+/**
+ * Checks whether any local observation is close to the statement's price. New prices are fetched only as long as the round
+ * has no price yet.
+ */
 async function recheckLocalPrice(
   { observations, changes, clock }: PriceCheckComponents,
   { statement, constants, getProposals, isSignable, signal }: PriceCheck,
@@ -129,15 +144,17 @@ async function recheckLocalPrice(
   const { maxDeviation, intervalMs } = constants
   const leftMs = getDecisionDeadline(statement, intervalMs) - clock.now().wallMs
   const search = new AbortController()
-  const endIfUnnecessary = (): void => {
-    if (leftMs <= 0 || !isSignable() || getProposals().withQuorum.length > 0) search.abort()
+  const abortIfPointless = (): void => {
+    const roundHasPrice = getProposals().withQuorum.length > 0
+    if (leftMs <= 0 || !isSignable() || roundHasPrice) search.abort()
   }
-  endIfUnnecessary()
+  abortIfPointless()
   signal?.throwIfAborted()
-  const unsubscribe = changes.subscribe(statement, endIfUnnecessary)
+
+  const unsubscribe = changes.subscribe(statement, abortIfPointless)
   try {
-    const observation = await withTimeout({ clock, ms: leftMs, signal }, (ended) => {
-      ended.addEventListener('abort', () => search.abort())
+    const observation = await withTimeout({ clock, ms: leftMs, signal }, (timeoutSignal) => {
+      timeoutSignal.addEventListener('abort', () => search.abort())
       return observations.recheck(statement.pair, {
         observedAtMs: statement.observedAt,
         withinMs: MAX_CO_SIGN_AGE_MS,

@@ -2,65 +2,68 @@ import { CodedError } from '../../lib/errors.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import type { Attestation, Round, StatementId } from '../../protocol/statement.ts'
 
-/** A row to write: a statement with its quorum. */
+/** A row to be written to the `prices` table: a statement with a quorum of signatures. */
 export interface PriceRow {
   readonly attestation: Attestation
-  /** The writer's wall clock when the last signature was added, milliseconds since the Unix epoch. */
+  /** When the last signature was added, on the wall clock of the node that writes the row. */
   readonly lastSignedAtMs: number
 }
 
 /**
- * What became of a row:
- * - `written`: this call inserted it
- * - `present`: the row was there already
- * - `slot-taken`: another statement holds the slot; this one is kept in `equivocations`, the slot is disputed
- * - `refused`: the row violates one of our own constraints, so it can never be stored; `reason` says which
+ * The final outcome of writing a row:
+ * - `written`: this call inserted the row
+ * - `present`: the row was already in the table
+ * - `slot-taken`: another statement occupies the slot. This one is stored in `equivocations`, and the slot is disputed
+ * - `refused`: the row violates one of our own constraints, so it can never be stored. `reason` identifies the constraint
  */
 export type WriteOutcome =
   | { readonly kind: 'written' | 'present' | 'slot-taken' }
   | { readonly kind: 'refused'; readonly reason: string }
 
 /**
- * The result of an attempt to write a row. `deferred` is not an outcome yet: the database rejected the row for a reason that an
- * operator can fix, such as a user's failing trigger. `reason` is a complete message with the cause and the fix.
+ * The result of one attempt to write a row. `deferred` is not final: the database rejected the row for a reason that an
+ * operator can fix, such as a user's failing trigger. Its `reason` is a complete message with the cause and the fix.
  */
 export type WriteResult = WriteOutcome | { readonly kind: 'deferred'; readonly reason: string }
 
-/** Rounds from `from` on and before `before`. */
+/** A range of rounds that includes `from` and excludes `before`. */
 export interface RoundRange {
   readonly from: Round
   readonly before: Round
 }
 
-/** Which statements of some rounds a database has. */
+/** The statements that a database stores for a range of rounds, along with markers that reveal whether it has lost data. */
 export interface TableContents {
-  /** In `prices`, and in `equivocations`. */
+  /** The statements in the table `prices`. */
   readonly committed: ReadonlySet<StatementId>
+  /** The statements in the table `equivocations`. */
   readonly disputed: ReadonlySet<StatementId>
   /**
-   * Names the running server and its tables, 0x and 32 hexadecimal digits: another one after a failover, and when a backup
-   * was restored. The first 16 digits name the database, and are the same for physical copies, such as standbys.
+   * Identifies the running server and its tables with 32 hex digits, which change after a failover or a restore. The first 16
+   * digits identify the database, and are the same for physical copies such as standbys.
    */
   readonly server: Hex
-  /** Changes whenever rows, signed days or versions of any network may have been changed or removed. */
+  /** An opaque value that changes whenever rows, signed days or versions of any network may have been changed or removed. */
   readonly removals: string
-  /** How many of them were ever inserted. There are fewer than before when the server went back in time. */
+  /** The total number of rows, signed days and versions ever inserted. It decreases if the server is rolled back. */
   readonly insertions: number
 }
 
-/** The table of committed prices. */
+/** The database table of committed prices, as the core sees it. */
 export interface PriceTable {
   /**
-   * Writes rows with one insert; idempotent. Every row has a result of its own.
+   * Writes rows with a single insert, and returns a result for each row. Idempotent.
    *
-   * @throws {TableUnavailableError} when the database is unavailable: nothing is known about any row then
+   * @throws {TableUnavailableError} in which case any of the rows may or may not have been written
    */
   write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>>
   /**
-   * What it has of these rounds. Throws the same errors as {@link write}, also when only writing is impossible.
+   * Lists the statements that are stored for a range of rounds.
+   *
+   * @throws {TableUnavailableError} even if the table is readable and only writes would fail
    */
   readContents(rounds: RoundRange): Promise<TableContents>
-  /** Has `onLost` called whenever the connection breaks that {@link readContents} uses. */
+  /** Registers a callback that is called whenever the connection used by {@link readContents} is lost. */
   watch?(onLost: () => void): void
 }
 
@@ -72,17 +75,17 @@ export type TableUnavailableCode =
   | 'not-migrated'
   /** A table with one of our names belongs to another program. */
   | 'foreign-table'
-  /** It has prices of our network at another interval: round numbers count intervals, and would have another meaning. */
+  /** The table contains this network's prices with a different round length, so its round numbers mean something else. */
   | 'other-interval'
   | 'other'
 
-/** With these, this node must not write, also later. */
+/** After an error with one of these codes, the node must never write to the table, so it doesn't retry. */
 export const FATAL_TABLE_ERROR_CODES: ReadonlySet<string> = new Set<TableUnavailableCode>([
   'foreign-table',
   'other-interval',
 ])
 
-/** The database is unavailable. The message says why, and what to do. */
+/** The database is unavailable. The message explains why, and what to do about it. */
 export class TableUnavailableError extends CodedError<TableUnavailableCode> {
   override readonly name = 'TableUnavailableError'
 }

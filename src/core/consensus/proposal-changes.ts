@@ -32,14 +32,14 @@ export class ProposalChanges {
   /**
    * Waits for the next change, but no longer than `timeoutMs`.
    *
-   * @throws the reason of the signal when it aborts
+   * @throws the signal's reason when it aborts
    */
   async waitForChange(subject: PairAndRound, timeoutMs: number, signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted()
     const { promise: woken, resolve: wake } = Promise.withResolvers<void>()
     const unsubscribe = this.subscribe(subject, wake)
-    await withTimeout({ clock: this.#clock, ms: timeoutMs, signal }, (ended) => {
-      ended.addEventListener('abort', () => wake())
+    await withTimeout({ clock: this.#clock, ms: timeoutMs, signal }, (timeoutSignal) => {
+      timeoutSignal.addEventListener('abort', () => wake())
       return woken
     })
     unsubscribe()

@@ -16,28 +16,28 @@ import {
 } from '../../protocol/statement.ts'
 import { toPriceTypedData } from '../../protocol/typed-data.ts'
 import type { Objection } from './objection.ts'
-import { MAX_CO_SIGN_AGE_MS, MAX_CLOCK_SKEW_MS, getCollectWindowEndMs, getOldestOpenRound } from './timing.ts'
+import { MAX_CLOCK_SKEW_MS, getCoSignDeadlineMs, getCollectWindowEndMs, getOldestOpenRound } from './timing.ts'
 
-/** What one key has signed, on this node's own disk. It prevents that a restart makes it sign two statements of a slot. */
+/** The on-disk record of what one key has signed. It keeps a node from signing two statements for a slot across restarts. */
 export interface SigningHistory {
   /**
-   * From when on this history is complete, milliseconds since the Unix epoch: earlier rounds may have been signed with this
-   * key from another disk. 0 when key and history were created together.
+   * The wall-clock time from which this history is complete. Earlier rounds may have been signed with the same key from
+   * another data directory. It is 0 if the key and the history were created together.
    */
   readonly completeFromMs: number
-  /** What was signed in a slot; undefined when nothing is recorded. */
+  /** Returns the id of the statement that was signed for a slot, if any. */
   findSignedInSlot(slot: Slot): StatementId | undefined
-  /** The last round that is not signed any more for this proposer and pair; −1 when there is none. */
+  /** Returns the newest round that was deleted from the history for this proposer and pair, or -1 if there is none. */
   getLowWaterMark(slot: Omit<Slot, 'round'>): Round
   /**
-   * Records statements with the signatures held over them, this signer's included. All or none; on disk when it returns.
+   * Atomically records statements with all their known signatures, including this key's. They are on disk when this returns.
    *
-   * @throws when the disk fails: the signatures must not be used then
+   * @throws if the disk fails, in which case the signatures must not be used
    */
   record(attestations: readonly Attestation[]): void
-  /** What was signed in this round or later, to be published again after a restart. */
+  /** Loads everything that was signed in this round or later, so that it can be republished after a restart. */
   loadSince(network: string, round: Round): Attestation[]
-  /** Deletes rounds before this one, and raises the low-water marks to them. */
+  /** Deletes all rounds before this one, and raises the low-water marks so that those rounds can't be signed again. */
   forgetBefore(network: string, round: Round): void
 }
 
@@ -45,31 +45,31 @@ interface SignerComponents extends Pick<Components, 'clock' | 'logger'> {
   readonly history: SigningHistory
 }
 
-/** The signature of this node, or why there is none. */
+/** Either this node's signature, or its reason for not signing. */
 export type SignResult = { readonly signer: Address; readonly signature: Signature } | { readonly objection: Objection }
-
-/** A statement with the signatures held over it; they are stored together with the own one. */
-interface Candidate {
-  readonly id: StatementId
-  readonly statement: PriceStatement
-  readonly held: SignatureSet
-}
 
 type IdentifiedStatement = Pick<Attestation, 'id' | 'statement'>
 
+interface SignRequest extends IdentifiedStatement {
+  /** The signatures that the statement already has. They are stored together with the new one. */
+  readonly held: SignatureSet
+}
+
 interface QueuedWrite {
   readonly attestation: Attestation
-  /** Called with the reason when it could not be written. */
+  /** Called with undefined once the attestation is on disk, or with an objection if the write failed. */
   readonly resolve: (objection: Objection | undefined) => void
 }
 
 /**
- * Signs at most one statement of a slot, ever. A signature is returned once it is on disk with its statement. What a key
- * outside this process is asked to sign is on disk before, too. Writes that are requested together are one.
+ * Signs price statements, and guarantees that the key never signs two different statements for the same slot.
  *
- * Another process may have the same key: a copy, or the original of one. A signer that finds a signature which it does not
- * know signs nothing until it has listened to a full round. When it finds that the other process runs now, it stops for
- * good: after a restart it listens again.
+ * A signature is returned only after it is on disk together with its statement. With a remote signer, the statement is also
+ * written to disk before the request is sent. Concurrent requests share one disk write.
+ *
+ * Another process may have the same key, for example after a data directory was copied. If the signer sees a signature by its
+ * key that is not in its history, it signs nothing until a full round has passed without another one. If it finds that the
+ * other process is running right now, it stops signing until it is restarted.
  */
 export class Signer {
   readonly address: Address
@@ -79,17 +79,17 @@ export class Signer {
   readonly #key: TypedDataSigner
   readonly #intervalMs: number
   readonly #startedAt: Instant
-  /** Whether the history began in this start, by the same clock. */
-  readonly #beganAnew: boolean
-  /** Until when to listen, since the key has signed elsewhere; wall clock, milliseconds. */
-  #listensUntilMs = 0
-  #hasAskedPeers = false
-  #isUsedElsewhere = false
-  /** What is being signed, by slot. */
-  readonly #underWay = new Map<string, { readonly id: StatementId; readonly answer: Promise<SignResult> }>()
-  readonly #writes: QueuedWrite[] = []
-  /** The last write failed, and that was logged. */
-  #isFailing = false
+  /** Whether this process created the history for an existing key, so that `completeFromMs` is based on our own clock. */
+  readonly #isHistoryNew: boolean
+  /** Rounds that start before this wall-clock time are not signed, because the key was recently used elsewhere. */
+  #pausedUntilMs = 0
+  #hasSyncedWithPeer = false
+  #isKeyUsedElsewhere = false
+  /** The requests that are currently being signed, by slot. */
+  readonly #inFlight = new Map<string, { readonly id: StatementId; readonly result: Promise<SignResult> }>()
+  readonly #writeQueue: QueuedWrite[] = []
+  /** Whether the last write failed. An outage is logged only when it begins and when it ends. */
+  #isDiskFailing = false
 
   constructor(
     { history, clock, logger }: SignerComponents,
@@ -102,212 +102,244 @@ export class Signer {
     this.address = key.address
     this.#intervalMs = intervalMs
     this.#startedAt = clock.now()
+
+    // A new history counts as complete from MAX_CLOCK_SKEW_MS after its creation. The extra millisecond allows for rounding.
     const completeInMs = history.completeFromMs - this.#startedAt.wallMs
-    this.#beganAnew = completeInMs > 0 && completeInMs < MAX_CLOCK_SKEW_MS + 1
+    this.#isHistoryNew = completeInMs > 0 && completeInMs < MAX_CLOCK_SKEW_MS + 1
   }
 
   /**
-   * From when on the signing history is complete, milliseconds since the Unix epoch. It moves along when a clock that was
-   * far behind at the start is set: that must not make the history complete.
+   * The wall-clock time from which the signing history is complete. If the clock was behind when the history was created and
+   * is later set forward, this time moves with it, so that the correction doesn't make the history look complete.
    */
   get completeFromMs(): number {
     const { completeFromMs } = this.#history
-    const setForwardMs = this.#beganAnew ? Math.max(0, this.#startedMs - this.#startedAt.wallMs) : 0
-    return Math.max(completeFromMs + setForwardMs, this.#listensUntilMs)
+    const clockCorrectionMs = this.#isHistoryNew ? Math.max(0, this.#getStartTimeMs() - this.#startedAt.wallMs) : 0
+    return Math.max(completeFromMs + clockCorrectionMs, this.#pausedUntilMs)
   }
 
-  /** Why this node signs nothing any more; undefined while it may sign. */
+  /** Explains why this node has stopped signing. Returns undefined if it hasn't. */
   getProblem(): string | undefined {
-    return this.#isUsedElsewhere ? describeSharedKey(this.address) : undefined
+    return this.#isKeyUsedElsewhere ? describeSharedKey(this.address) : undefined
   }
 
-  /** When this process started, by what the wall clock says now. */
-  get #startedMs(): number {
-    const { wallMs, monoMs } = this.#clock.now()
-    return wallMs - (monoMs - this.#startedAt.monoMs)
+  hasSigned(slot: Slot): boolean {
+    return this.#history.findSignedInSlot(slot) !== undefined
   }
 
-  /** Why a statement cannot be signed whatever its price; undefined when it can. */
+  /** Returns the reason why a statement can't be signed regardless of its price, if there is one. */
   findObjection(id: StatementId, statement: PriceStatement): Objection | undefined {
-    if (this.#isUsedElsewhere) {
-      return { code: 'no-signature', message: 'another process signs with the key of this node' }
+    if (this.#isKeyUsedElsewhere) {
+      return { code: 'no-signature', message: "another process is signing with this node's key" }
     }
-    if (statement.round * this.#intervalMs < this.completeFromMs) {
-      return {
-        code: 'no-memory',
-        message: 'the signing history of this key is not complete; signing starts with the next full round',
-      }
-    }
-    if (this.#beganAnew && !this.#hasAskedPeers) {
-      const message =
-        'the signing history of this key is not complete, and no peer has said yet what the key has signed'
+
+    const roundStartMs = statement.round * this.#intervalMs
+    if (roundStartMs < this.completeFromMs) {
+      const message = "this key's signing history is incomplete; signing starts with the next full round"
       return { code: 'no-memory', message }
     }
-    const signed = this.#history.findSignedInSlot(statement) ?? this.#underWay.get(getSlotKey(statement))?.id
-    if (signed !== undefined && signed !== id) {
-      const message = `another statement of this slot is signed already: ${signed}`
-      return { code: 'slot-signed', message, signedInstead: signed }
+    if (this.#isHistoryNew && !this.#hasSyncedWithPeer) {
+      const message = "this key's signing history is incomplete, and no peer has reported yet what the key has signed"
+      return { code: 'no-memory', message }
+    }
+
+    const signedId = this.#history.findSignedInSlot(statement) ?? this.#inFlight.get(getSlotKey(statement))?.id
+    if (signedId !== undefined && signedId !== id) {
+      const message = `this node has already signed a different statement for this slot: ${signedId}`
+      return { code: 'slot-signed', message, signedInstead: signedId }
     }
     if (statement.round <= this.#history.getLowWaterMark(statement)) {
-      return { code: 'old-round', message: 'a round this old is not signed any more' }
+      return { code: 'old-round', message: 'the round is too old to be signed' }
     }
     return undefined
   }
 
-  async sign(candidate: Candidate): Promise<SignResult> {
-    const { id, statement } = candidate
+  /** Signs a statement unless there is an objection. Concurrent requests for the same statement share one result. */
+  async sign(request: SignRequest): Promise<SignResult> {
+    const { id, statement } = request
     const objection = this.findObjection(id, statement)
     if (objection !== undefined) return { objection }
-    const slot = getSlotKey(statement)
-    const underWay = this.#underWay.get(slot)
-    if (underWay !== undefined) return underWay.answer
-    const answer = this.#sign(candidate)
-    this.#underWay.set(slot, { id, answer })
+
+    const slotKey = getSlotKey(statement)
+    const inFlight = this.#inFlight.get(slotKey)
+    if (inFlight !== undefined) return inFlight.result
+
+    const result = this.#signAndRecord(request)
+    this.#inFlight.set(slotKey, { id, result })
     try {
-      return await answer
+      return await result
     } finally {
-      this.#underWay.delete(slot)
+      this.#inFlight.delete(slotKey)
     }
   }
 
-  async #sign({ id, statement, held }: Candidate): Promise<SignResult> {
-    const before = this.#signedBefore(id, statement)
-    if (before !== undefined) return { signer: this.address, signature: before }
+  /** Call this once a peer has sent all the statements that it holds, or if there is no peer to sync with. */
+  recordFirstSync(): void {
+    this.#hasSyncedWithPeer = true
+  }
+
+  /**
+   * Checks a statement that carries this key's signature and came from a peer or a restored row. If it is missing from the
+   * history, signing is paused, or stopped if the signature was made after this process started.
+   */
+  checkSeenSignature({ id, statement }: IdentifiedStatement): void {
+    if (this.#isCoveredByHistory({ id, statement })) return
+    if (this.isForeign({ id, statement })) {
+      this.#stopSigning()
+      return
+    }
+
+    // Wait until the end of the following round, to see whether the other process signs again.
+    const pausedUntilMs = (statement.round + 2) * this.#intervalMs
+    if (pausedUntilMs <= this.#clock.now().wallMs) return
+    if (this.#pausedUntilMs === 0) {
+      this.#logger.warn(
+        'this key has signed a price that is missing from the signing history in GP_DATADIR: signing is paused until a full round passes without another such signature',
+        { id, round: statement.round },
+      )
+    }
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, pausedUntilMs)
+  }
+
+  /**
+   * Checks a status that another process signed with this key. Of the two processes, the one with an incomplete history has
+   * to stop, so this signer carries on if its history is complete.
+   */
+  checkForeignStatus({ sentAt }: { readonly sentAt: number }): void {
+    const isHistoryIncomplete = this.#clock.now().wallMs < this.completeFromMs
+    if (isHistoryIncomplete && this.#isAfterStartup(sentAt)) this.#stopSigning()
+  }
+
+  /** Whether this key's signature on the statement must have been made by another process while this one was running. */
+  isForeign({ id, statement }: IdentifiedStatement): boolean {
+    const roundStartMs = statement.round * this.#intervalMs
+    return this.#isAfterStartup(roundStartMs) && !this.#isCoveredByHistory({ id, statement })
+  }
+
+  /** Loads the statements that were signed before a restart, are still collecting signatures, and match the settings. */
+  loadUnfinished(constants: ConstantsByRound): readonly Attestation[] {
+    const { network, signers } = constants
+    const oldestOpenRound = getOldestOpenRound(this.#clock.now().wallMs, this.#intervalMs)
+
+    const unfinished: Attestation[] = []
+    for (const { id, statement, signatures } of this.#history.loadSince(network, oldestOpenRound)) {
+      const { pairs, source } = constants.at(statement.round)
+      if (!pairs.includes(statement.pair) || statement.source !== source) continue
+      // Our signature is missing if the statement was sent to a remote signer that never responded.
+      if (!signatures.has(this.address)) continue
+
+      const allowed = [...signatures].filter(([signer]) => signers.allows(signer, statement.round))
+      unfinished.push({ id, statement, signatures: new Map(allowed) })
+    }
+    return unfinished
+  }
+
+  /** Deletes all rounds before this one from the signing history. */
+  forgetBefore(network: string, round: Round): void {
+    try {
+      this.#history.forgetBefore(network, round)
+    } catch (error) {
+      // Pruning can wait. A failing disk is logged as an error when there is something to sign.
+      this.#logger.debug('failed to delete old rounds from the signing history', { error })
+    }
+  }
+
+  async #signAndRecord({ id, statement, held }: SignRequest): Promise<SignResult> {
+    // Reuse an existing signature, because not every key produces the same signature twice.
+    const recordedSignature = this.#findRecordedSignature(id, statement)
+    if (recordedSignature !== undefined) return { signer: this.address, signature: recordedSignature }
+
+    // A remote signer may sign even if we never get its response, so the slot must be reserved on disk first.
     if (this.#key.isRemote) {
       const objection = await this.#record({ id, statement, signatures: held })
       if (objection !== undefined) return { objection }
     }
+
     let signature: Signature
     try {
       signature = await this.#key.sign(
         { digest: id, typedData: () => toPriceTypedData(statement) },
-        { retryForMs: this.#usefulForMs(statement) },
+        { retryForMs: this.#getTimeLeftMs(statement) },
       )
     } catch (error) {
       if (!(error instanceof SigningError)) throw error
       return { objection: { code: 'no-signature', message: error.message } }
     }
-    const objection = await this.#record({ id, statement, signatures: new Map(held).set(this.address, signature) })
-    return objection === undefined ? { signer: this.address, signature } : { objection }
+
+    const signatures = new Map(held).set(this.address, signature)
+    const objection = await this.#record({ id, statement, signatures })
+    if (objection !== undefined) return { objection }
+    return { signer: this.address, signature }
   }
 
+  /** Queues an attestation for the next disk write, and resolves with an objection if that write fails. */
   #record(attestation: Attestation): Promise<Objection | undefined> {
     return new Promise((resolve) => {
-      this.#writes.push({ attestation, resolve })
-      if (this.#writes.length === 1) this.#clock.after(0, () => this.#flush())
+      this.#writeQueue.push({ attestation, resolve })
+      if (this.#writeQueue.length === 1) this.#clock.after(0, () => this.#flushWriteQueue())
     })
   }
 
-  #flush(): void {
-    const writes = this.#writes.splice(0)
+  #flushWriteQueue(): void {
+    const writes = this.#writeQueue.splice(0)
     let objection: Objection | undefined
     try {
       this.#history.record(writes.map(({ attestation }) => attestation))
-      if (this.#isFailing) this.#logger.info('signing again: GP_DATADIR can be written')
-      this.#isFailing = false
+      if (this.#isDiskFailing) this.#logger.info('signing has resumed: GP_DATADIR is writable again')
+      this.#isDiskFailing = false
     } catch (error) {
-      if (!this.#isFailing) {
-        this.#logger.error('cannot sign: writing to GP_DATADIR failed; free disk space or repair the directory', {
-          error,
-        })
+      if (!this.#isDiskFailing) {
+        const message = 'cannot sign: failed to write to GP_DATADIR; free disk space or repair the directory'
+        this.#logger.error(message, { error })
       }
-      this.#isFailing = true
-      objection = { code: 'disk', message: 'writing to GP_DATADIR failed' }
+      this.#isDiskFailing = true
+      objection = { code: 'disk', message: 'failed to write to GP_DATADIR' }
     }
     for (const { resolve } of writes) resolve(objection)
   }
 
-  /** Not every key makes the same signature again. */
-  #signedBefore(id: StatementId, statement: PriceStatement): Signature | undefined {
+  #findRecordedSignature(id: StatementId, statement: PriceStatement): Signature | undefined {
     if (this.#history.findSignedInSlot(statement) !== id) return undefined
     const recorded = this.#history.loadSince(statement.network, statement.round)
-    return recorded.find((each) => each.id === id)?.signatures.get(this.address)
+    return recorded.find((attestation) => attestation.id === id)?.signatures.get(this.address)
   }
 
-  /** For how long others take a signature of this node; nobody co-signs a proposal that is older than a minute. */
-  #usefulForMs({ round, observedAt, proposer }: PriceStatement): number {
-    const endMs = getCollectWindowEndMs(round, this.#intervalMs)
-    const untilMs = proposer === this.address ? Math.min(endMs, observedAt + MAX_CO_SIGN_AGE_MS) : endMs
-    return untilMs - this.#clock.now().wallMs
+  /** Returns how much longer a signature is of any use. A proposal becomes useless sooner, once it is too old to co-sign. */
+  #getTimeLeftMs(statement: PriceStatement): number {
+    const { wallMs } = this.#clock.now()
+    if (statement.proposer === this.address) return getCoSignDeadlineMs(statement, this.#intervalMs) - wallMs
+    return getCollectWindowEndMs(statement.round, this.#intervalMs) - wallMs
   }
 
-  /** Whether a statement of the slot is signed already. */
-  hasSigned(slot: Slot): boolean {
-    return this.#history.findSignedInSlot(slot) !== undefined
+  /** Returns when this process started according to the current wall clock, which may have been set since then. */
+  #getStartTimeMs(): number {
+    const { wallMs, monoMs } = this.#clock.now()
+    return wallMs - (monoMs - this.#startedAt.monoMs)
   }
 
-  /** A peer has sent all statements that it holds, or there is nobody to ask. */
-  recordFirstSync(): void {
-    this.#hasAskedPeers = true
+  /** Whether a time on another machine's clock is after this process started, even allowing for clock skew. */
+  #isAfterStartup(remoteWallMs: number): boolean {
+    return remoteWallMs >= this.#getStartTimeMs() + MAX_CLOCK_SKEW_MS
   }
 
-  /** Takes a statement that this key has signed, from a peer or from a row that waits for the table. */
-  checkSeenSignature({ id, statement }: IdentifiedStatement): void {
-    if (this.#isKnown({ id, statement })) return
-    if (this.isForeign({ id, statement })) {
-      this.#stop()
-      return
-    }
-    const listensUntilMs = (statement.round + 2) * this.#intervalMs
-    if (listensUntilMs <= this.#clock.now().wallMs) return
-    if (this.#listensUntilMs === 0) {
-      this.#logger.warn(
-        'this key has signed a price that is not in the signing history of GP_DATADIR: signing starts after a full round without such signatures',
-        { id, round: statement.round },
-      )
-    }
-    this.#listensUntilMs = Math.max(this.#listensUntilMs, listensUntilMs)
+  /** Whether the history contains the statement, or may have contained it before its round was deleted. */
+  #isCoveredByHistory({ id, statement }: IdentifiedStatement): boolean {
+    if (this.#history.findSignedInSlot(statement) === id) return true
+    return statement.round <= this.#history.getLowWaterMark(statement)
   }
 
-  /** Takes a status that another process has signed with this key. While the history is complete, that one has to stop. */
-  checkForeignStatus({ sentAt }: { readonly sentAt: number }): void {
-    const isListening = this.#clock.now().wallMs < this.completeFromMs
-    if (isListening && sentAt >= this.#startedMs + MAX_CLOCK_SKEW_MS) this.#stop()
-  }
-
-  /** Whether another process has signed a statement with this key since this one started. */
-  isForeign({ id, statement }: IdentifiedStatement): boolean {
-    const beganMs = statement.round * this.#intervalMs
-    return beganMs >= this.#startedMs + MAX_CLOCK_SKEW_MS && !this.#isKnown({ id, statement })
-  }
-
-  #isKnown({ id, statement }: IdentifiedStatement): boolean {
-    return (
-      this.#history.findSignedInSlot(statement) === id || statement.round <= this.#history.getLowWaterMark(statement)
-    )
-  }
-
-  #stop(): void {
-    if (this.#isUsedElsewhere) return
-    this.#isUsedElsewhere = true
+  #stopSigning(): void {
+    if (this.#isKeyUsedElsewhere) return
+    this.#isKeyUsedElsewhere = true
     this.#logger.error(describeSharedKey(this.address))
-  }
-
-  /** What was signed before a restart and is still being collected, as far as the constants allow it now. */
-  loadUnfinished(constants: ConstantsByRound): readonly Attestation[] {
-    const { network, signers } = constants
-    const oldest = getOldestOpenRound(this.#clock.now().wallMs, this.#intervalMs)
-    return this.#history.loadSince(network, oldest).flatMap(({ id, statement, signatures }) => {
-      const { pairs, source } = constants.at(statement.round)
-      if (!pairs.includes(statement.pair) || statement.source !== source) return []
-      // Recorded before a remote signer was asked, which has not answered.
-      if (!signatures.has(this.address)) return []
-      const allowed = [...signatures].filter(([signer]) => signers.allows(signer, statement.round))
-      return { id, statement, signatures: new Map(allowed) }
-    })
-  }
-
-  /** Deletes older rounds from the signing history. */
-  forgetBefore(network: string, round: Round): void {
-    try {
-      this.#history.forgetBefore(network, round)
-    } catch (error) {
-      // A disk that fails is logged when something is to be signed; this can wait.
-      this.#logger.debug('old rounds were not deleted from the signing history', { error })
-    }
   }
 }
 
 function describeSharedKey(address: Address): string {
-  return `this node signs nothing any more, since another process signs with its key, ${address}. Stop this node; or stop the other process, then restart this node. If you started no other, the key is stolen: start a node with a new GP_DATADIR, and have its key replace this one with gossip-price members replace, or in GP_SIGNERS`
+  return (
+    `this node has stopped signing because another process is signing with its key, ${address}. ` +
+    'Either stop this node, or stop the other process and then restart this node. ' +
+    'If you did not start another process, the key was stolen: start a node with a new GP_DATADIR, ' +
+    'and replace the old key with the new one using gossip-price members replace or GP_SIGNERS'
+  )
 }

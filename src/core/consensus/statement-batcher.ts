@@ -1,12 +1,12 @@
 import type { Clock } from '../../lib/clock.ts'
 
-/** A batch ends when no statement has arrived for this long, so a signer that is offline costs no more than this. */
+/** A batch ends when no statement has arrived for this long, so an offline signer delays it by no more than this. */
 export const BATCH_PAUSE_MS = 200
-/** A batch lasts at most this long for each expected signer, which with seven or fewer is no longer than one pause. */
+/** A batch may last this long per expected signer. With up to seven signers, that adds up to less than one pause. */
 const MAX_BATCH_MS_PER_SIGNER = 28
 const MAX_BATCH_MS = 1_000
 
-/** What the other signers are expected to propose in a round. */
+/** The number of other signers and of pairs. A round is expected to bring one statement for each combination. */
 export interface ExpectedStatements {
   readonly signers: number
   readonly pairs: number
@@ -14,6 +14,7 @@ export interface ExpectedStatements {
 
 interface Batch {
   readonly ended: Promise<void>
+  /** Ends the batch early, because all expected statements have arrived. */
   readonly complete: () => void
   missingStatements: number
   lastArrivalMs: number
@@ -34,7 +35,7 @@ export class StatementBatcher {
   }
 
   /**
-   * Adds a statement to the current batch, and resolves when the batch ends: immediately if it was the last one expected.
+   * Adds a statement to the current batch, and resolves when the batch ends. The last expected statement ends it immediately.
    *
    * @throws the signal's reason when it aborts
    */
@@ -52,6 +53,7 @@ export class StatementBatcher {
     const startedAtMs = this.#clock.now().monoMs
     const deadlineMs = startedAtMs + Math.min(MAX_BATCH_MS, signers * MAX_BATCH_MS_PER_SIGNER)
     const { promise: completed, resolve: complete } = Promise.withResolvers<void>()
+
     const waitForPause = async (): Promise<void> => {
       let waitMs = BATCH_PAUSE_MS
       while (waitMs > 0) {
@@ -59,6 +61,7 @@ export class StatementBatcher {
         waitMs = Math.min(deadlineMs, batch.lastArrivalMs + BATCH_PAUSE_MS) - this.#clock.now().monoMs
       }
     }
+
     const ended = Promise.race([completed, waitForPause()]).finally(() => {
       this.#batch = undefined
     })

@@ -15,44 +15,56 @@ import type { SignedStatement } from './equivocation.ts'
 import { type LeftOutReason, type RangeRules, type RoundProposals, findLeftOutReason } from './honest-range.ts'
 import type { PriceRow } from './price-rows.ts'
 
-/** The constants of its round that decide what becomes of a statement. */
+/** The network settings that govern a statement's lifecycle. They are those of the statement's round. */
 export type StatementRules = RangeRules & Pick<NetworkConstants, 'quietPeriodMs' | 'maximumSigners'>
 
-/** The rules of a network that decide which statements are held, and what becomes of them. */
+/** The network settings that the consensus engine needs. */
 export interface EngineRules {
   readonly intervalMs: number
-  /** Distinct signers whose signatures and refusals are kept in one round; Infinity where a signer set limits them. */
+  /** The maximum number of distinct signers that are tracked per round. It is Infinity if the network has a signer list. */
   readonly signersPerRound: number
   at(round: Round): StatementRules
 }
 
 /**
- * The phases of a statement. `committed`, `disputed` and `parked` are the table's answers; a statement stays in them until
- * its collect window ends, so that it is not taken for a new one.
+ * The phases of a statement:
+ * - `collecting`: it has no quorum yet
+ * - `quorum`: it has a quorum, and still accepts signatures
+ * - `closed`: it accepts no more signatures, and is waiting to be written to the database
+ * - `committed`: its row is in the database
+ * - `disputed`: another statement occupies its slot in the database
+ * - `parked`: the database rejected its row permanently
+ * - `expired`: its collect window ended without a quorum
+ *
+ * A statement that is committed, disputed or parked is *settled*. It stays in the pool until its collect window ends, so that
+ * it isn't mistaken for a new statement if a peer sends it again.
  */
 export type Phase = 'collecting' | 'quorum' | 'closed' | 'committed' | 'disputed' | 'parked' | 'expired'
 
-/** Why a signature was not added. */
+/** Why a signature was not added to the pool. */
 export type NotAddedReason = 'stale' | 'early' | 'settled' | 'late' | 'slot-full' | 'round-full'
 
-/** All that is held of one statement. */
+/** A copy of everything that the node knows about one statement. */
 export interface StatementSnapshot extends Attestation {
   readonly phase: Phase
-  /** When each signature was added, wall clock in milliseconds; restored ones are missing. */
+  /** The wall-clock time at which each signature was added. Signatures that were restored from disk have no entry. */
   readonly signedAtMs: ReadonlyMap<Address, number>
-  /** Signatures that came after the set had closed. */
+  /** Signatures that arrived after the statement had closed. */
   readonly setAside: SignatureSet
   readonly refusals: ReadonlyMap<Address, SignedRefusal>
-  /** Until the row is due unless somebody signs meanwhile; undefined without a quorum, or when it is in the table. */
+  /** The time until the row is due, unless another signature arrives. Only set in the phases `quorum` and `closed`. */
   readonly quietEndsInMs: number | undefined
-  /** Until the set takes no more signatures; likewise. */
+  /** The time until the statement stops accepting signatures. Only set in the phases `quorum` and `closed`. */
   readonly closesInMs: number | undefined
   /** Set if the statement has no quorum for a normal reason, in a round that has a price. */
   readonly leftOut: LeftOutReason | undefined
 }
 
-/** In an open network keys cost nothing: the first so many signers are kept in a round. */
+/** Anyone can create keys in an open network, so each round tracks only the first signers that appear, up to this number. */
 export const MAX_OPEN_NETWORK_SIGNERS = 64
+
+/** As long as a statement has no quorum, it is republished at these times after its first publication. */
+export const REPEAT_AFTER_MS: readonly number[] = [5_000, 15_000, 45_000]
 
 export function createEngineRules(constants: ConstantsByRound): EngineRules {
   return {
@@ -62,10 +74,7 @@ export function createEngineRules(constants: ConstantsByRound): EngineRules {
   }
 }
 
-/** Below quorum, a published statement is published again this long after the first time, milliseconds. */
-export const REPEAT_AFTER_MS: readonly number[] = [5_000, 15_000, 45_000]
-
-/** A statement as everybody but the engine uses it: for reading. */
+/** A live, read-only view of a statement. Only the engine may change the statement itself. */
 export type StatementView = Pick<
   StatementState,
   | 'statement'
@@ -87,32 +96,32 @@ interface NewStatement extends Pick<Attestation, 'id' | 'statement'> {
   readonly siblings: ReadonlySet<StatementState>
 }
 
-/** One statement: the only place where its signatures and its phase change. */
+/** The state machine of one statement. Its signatures and its {@link Phase} change only through this class. */
 export class StatementState {
   readonly id: StatementId
   readonly statement: PriceStatement
+  /** Whether the statement was restored after a restart, in which case its age is unknown. */
+  isRestored = false
   readonly #rules: StatementRules
   readonly #siblings: ReadonlySet<StatementState>
-  readonly #heldSinceMs: number
+  readonly #createdAtMs: number
   readonly #signatures = new Map<Address, Signature>()
   readonly #signedAtMs = new Map<Address, number>()
   readonly #setAside = new Map<Address, Signature>()
   readonly #refusals = new Map<Address, SignedRefusal>()
-  /** It was held before a restart: nobody knows since when. */
-  isRestored = false
   #phase: Phase = 'collecting'
-  #lastAdded: Instant
+  #lastSignatureAt: Instant
   #quorumAtMs = Number.POSITIVE_INFINITY
-  #handedOut = false
-  #published: { readonly firstAtMs: number; repeats: number } | undefined
+  #hasStartedCommit = false
+  #publications: { readonly firstAtMs: number; repeats: number } | undefined
 
   constructor(rules: StatementRules, { id, statement, now, siblings }: NewStatement) {
     this.#rules = rules
     this.#siblings = siblings
     this.id = id
     this.statement = statement
-    this.#heldSinceMs = now.monoMs
-    this.#lastAdded = now
+    this.#createdAtMs = now.monoMs
+    this.#lastSignatureAt = now
   }
 
   get phase(): Phase {
@@ -123,7 +132,7 @@ export class StatementState {
     return this.#signatures
   }
 
-  /** Signatures that came after the set had closed; they can still prove an equivocation. */
+  /** Signatures that arrived after the statement had closed. They aren't part of the row, but can prove an equivocation. */
   get setAside(): SignatureSet {
     return this.#setAside
   }
@@ -132,40 +141,47 @@ export class StatementState {
     return this.#refusals
   }
 
-  /** Whether the set takes signatures. */
+  /** Whether the statement still accepts signatures. */
   get isOpen(): boolean {
     return this.#phase === 'collecting' || this.#phase === 'quorum'
   }
 
-  /** At quorum, and not in the table yet. */
+  /** Whether the statement has a quorum and is not in the database yet. */
   get hasQuorum(): boolean {
     return this.#phase === 'quorum' || this.#phase === 'closed'
   }
 
+  /** Whether the database has reported an outcome for the statement. */
   get isSettled(): boolean {
     return !this.isOpen && this.#phase !== 'closed'
   }
 
-  /** As many refusals as there may be signatures are enough to explain a missing quorum. */
+  /** How many more refusals can be stored. They have the same limit as signatures, which is enough to explain any failure. */
   get roomForRefusals(): number {
     return this.#rules.maximumSigners - this.#refusals.size
   }
 
-  /** Undefined after a restart. */
+  /** Returns how long the statement has been in the pool, or undefined if it was restored after a restart. */
   getAgeMs(now: Instant): number | undefined {
-    return this.isRestored ? undefined : now.monoMs - this.#heldSinceMs
+    return this.isRestored ? undefined : now.monoMs - this.#createdAtMs
   }
 
-  /** Adds a verified signature: to the set, or beside it when it is closed. Undefined when it is there already. */
+  /**
+   * Adds a verified signature.
+   *
+   * @returns `late` if the signature was set aside, and undefined if this signer has already signed
+   */
   add(signer: Address, signature: Signature, now: Instant): 'added' | 'late' | undefined {
     if (this.findSignedBy(signer) !== undefined) return undefined
+
     this.#refusals.delete(signer)
     if (!this.isOpen || this.#isFull()) {
       this.#setAside.set(signer, signature)
       return 'late'
     }
+
     this.#signatures.set(signer, signature)
-    this.#lastAdded = now
+    this.#lastSignatureAt = now
     return 'added'
   }
 
@@ -173,22 +189,27 @@ export class StatementState {
     this.#signedAtMs.set(signer, wallMs)
   }
 
-  /** This statement with the signature of `signer`, in the set or beside it. */
+  /** Returns this statement with one signer's signature, including a signature that was set aside. */
   findSignedBy(signer: Address): SignedStatement | undefined {
     const signature = this.#signatures.get(signer) ?? this.#setAside.get(signer)
     return signature && { id: this.id, statement: this.statement, signature }
   }
 
-  /** Keeps the first refusal of a signer that has not signed, while there is room; false when it is not kept. */
+  /**
+   * Stores a refusal, unless there is no room or its signer has already signed or refused.
+   *
+   * @returns whether the refusal was stored
+   */
   addRefusal(refusal: SignedRefusal): boolean {
     const { signer } = refusal
-    if (this.roomForRefusals === 0 || this.#refusals.has(signer) || this.findSignedBy(signer) !== undefined)
-      return false
+    const hasResponded = this.#refusals.has(signer) || this.findSignedBy(signer) !== undefined
+    if (hasResponded || this.roomForRefusals === 0) return false
+
     this.#refusals.set(signer, refusal)
     return true
   }
 
-  /** Moves on after signatures were added; returns the phases entered, in order. */
+  /** Updates the phase after signatures were added, and returns the phases that were entered, in order. */
   advance(now: Instant): Phase[] {
     const entered: Phase[] = []
     if (this.#phase === 'collecting' && isQuorum(this.#signatures, this.statement, this.#rules.minimumSigners)) {
@@ -203,48 +224,51 @@ export class StatementState {
     return entered
   }
 
-  /** Closes the set two quiet periods after quorum, or one after the last signature; whether it has closed just now. */
+  /**
+   * Closes the statement one quiet period after its last signature, or at the latest two quiet periods after its quorum.
+   *
+   * @returns whether this call closed it
+   */
   closeIfDue(now: Instant): boolean {
-    if (this.#phase !== 'quorum' || now.monoMs < Math.min(this.#closesAtMs(), this.#commitAtMs())) return false
+    if (this.#phase !== 'quorum' || now.monoMs < this.#getCloseTimeMs()) return false
     this.#phase = 'closed'
     return true
   }
 
-  /** Whether the row is to be written now: once, one quiet period after the last signature. */
+  /** Returns true if the row must be written now, which is one quiet period after the last signature. */
   startCommitIfDue(now: Instant): boolean {
-    if (this.#phase !== 'closed' || now.monoMs < this.#commitAtMs()) return false
-    this.#handedOut = true
+    if (this.#phase !== 'closed' || now.monoMs < this.#getCommitTimeMs()) return false
+    this.#hasStartedCommit = true
     return true
   }
 
   recordPublished(now: Instant): void {
-    this.#published ??= { firstAtMs: now.monoMs, repeats: 0 }
+    this.#publications ??= { firstAtMs: now.monoMs, repeats: 0 }
   }
 
-  /** The number of the repeated publication that is due now, from 1; undefined when none is. */
+  /** If the statement must be republished now, returns the number of that repeat, counting from 1. */
   startRepeatIfDue(now: Instant): number | undefined {
-    if (this.#published === undefined || now.monoMs < this.#repeatAtMs()) return undefined
-    this.#published.repeats += 1
-    return this.#published.repeats
+    if (this.#publications === undefined || now.monoMs < this.#getRepeatTimeMs()) return undefined
+    this.#publications.repeats += 1
+    return this.#publications.repeats
   }
 
   settle(phase: 'committed' | 'disputed' | 'parked'): void {
     this.#phase = phase
-    // Others may have written it before it had a quorum here.
-    this.#handedOut = true
+    // Another node may have written the row before it was due here. It must not be committed again.
+    this.#hasStartedCommit = true
   }
 
-  /** A copy of what is held now. */
+  /** Returns the statement with a copy of its current signatures. */
   toAttestation(): Attestation {
     return { id: this.id, statement: this.statement, signatures: new Map(this.#signatures) }
   }
 
-  /** The row as it would be written now. */
+  /** Returns the row as it would be written now. */
   toRow(): PriceRow {
-    return { attestation: this.toAttestation(), lastSignedAtMs: this.#lastAdded.wallMs }
+    return { attestation: this.toAttestation(), lastSignedAtMs: this.#lastSignatureAt.wallMs }
   }
 
-  /** A copy of all that is held now. */
   snapshot(now: Instant): StatementSnapshot {
     return {
       ...this.toAttestation(),
@@ -252,49 +276,55 @@ export class StatementState {
       signedAtMs: new Map(this.#signedAtMs),
       setAside: new Map(this.#setAside),
       refusals: new Map(this.#refusals),
-      quietEndsInMs: this.hasQuorum ? Math.max(0, this.#commitAtMs() - now.monoMs) : undefined,
-      closesInMs: this.hasQuorum ? (this.isOpen ? Math.max(0, this.#closesAtMs() - now.monoMs) : 0) : undefined,
+      quietEndsInMs: this.hasQuorum ? Math.max(0, this.#getCommitTimeMs() - now.monoMs) : undefined,
+      closesInMs: this.#getClosesInMs(now),
       leftOut: this.#findLeftOutReason(),
     }
+  }
+
+  /** Returns the monotonic time of the next repeat, close or commit, or Infinity if nothing is left to do. */
+  getNextDeadlineMs(): number {
+    if (this.#phase === 'collecting') return this.#getRepeatTimeMs()
+    if (this.#phase === 'quorum') return this.#getCloseTimeMs()
+    return this.#hasStartedCommit ? Number.POSITIVE_INFINITY : this.#getCommitTimeMs()
   }
 
   #findLeftOutReason(): LeftOutReason | undefined {
     if (this.#phase !== 'collecting') return undefined
     const wasRefusedForPrice = [...this.#refusals.values()].some(({ refusal }) => refusal.reason === 'deviation')
-    return findLeftOutReason(
-      { statement: this.statement, wasRefusedForPrice },
-      toProposals(this.#siblings),
-      this.#rules,
-    )
-  }
-
-  /** The next monotonic time at which something is due, milliseconds; Infinity when nothing is. */
-  getNextDeadlineMs(): number {
-    if (this.#phase === 'collecting') return this.#repeatAtMs()
-    if (this.#phase === 'quorum') return Math.min(this.#closesAtMs(), this.#commitAtMs())
-    return this.#handedOut ? Number.POSITIVE_INFINITY : this.#commitAtMs()
+    const proposals = toProposals(this.#siblings)
+    return findLeftOutReason({ statement: this.statement, wasRefusedForPrice }, proposals, this.#rules)
   }
 
   #isFull(): boolean {
     return this.#signatures.size >= this.#rules.maximumSigners
   }
 
-  #commitAtMs(): number {
-    return this.#lastAdded.monoMs + this.#rules.quietPeriodMs
+  #getCommitTimeMs(): number {
+    return this.#lastSignatureAt.monoMs + this.#rules.quietPeriodMs
   }
 
-  #closesAtMs(): number {
+  #getLatestCloseTimeMs(): number {
     return this.#quorumAtMs + 2 * this.#rules.quietPeriodMs
   }
 
-  #repeatAtMs(): number {
-    if (this.#phase !== 'collecting' || this.#published === undefined) return Number.POSITIVE_INFINITY
-    const { firstAtMs, repeats } = this.#published
+  #getCloseTimeMs(): number {
+    return Math.min(this.#getLatestCloseTimeMs(), this.#getCommitTimeMs())
+  }
+
+  #getClosesInMs(now: Instant): number | undefined {
+    if (this.#phase === 'quorum') return Math.max(0, this.#getLatestCloseTimeMs() - now.monoMs)
+    return this.#phase === 'closed' ? 0 : undefined
+  }
+
+  #getRepeatTimeMs(): number {
+    if (this.#phase !== 'collecting' || this.#publications === undefined) return Number.POSITIVE_INFINITY
+    const { firstAtMs, repeats } = this.#publications
     return firstAtMs + (REPEAT_AFTER_MS[repeats] ?? Number.POSITIVE_INFINITY)
   }
 }
 
-/** @param states - all statements for one pair and round */
+/** Summarizes all statements for one pair and round, as input for the range check. */
 export function toProposals(states: Iterable<StatementState>): RoundProposals {
   const all: PriceStatement[] = []
   const withQuorum: PriceStatement[] = []

@@ -1,25 +1,25 @@
 import { field, message, string, uint32 } from '../../lib/protobuf.ts'
 
-/** The version of the messages on all topics that this node speaks. */
+/** The wire format version that this node reads and writes on all topics. */
 export const WIRE_VERSION = 1
 
-/** What every message begins with, that of the sync protocol too. */
+/** The first two protobuf fields of every gossip message and sync message. */
 export const HEADER = { version: field(1, uint32), network: field(2, string) } as const
 
 const Version = message({ version: HEADER.version })
 const Network = message({ network: HEADER.network })
 
 /**
- * The version of a message, 0 when it names none. Later versions may have other limits and fields, so it is checked
- * before anything else is read.
+ * Reads only a message's version, which is 0 if the field is missing. Later versions may have different fields and limits, so
+ * the version must be checked before anything else is decoded.
  *
- * @throws {MalformedMessageError} when the bytes are no protobuf at all
+ * @throws {MalformedMessageError} if the bytes are not valid protobuf
  */
 export function readMessageVersion(bytes: Uint8Array): number {
   return Version.decodeLeniently(bytes).message.version
 }
 
-/** The network that a message names; the message was decoded before. */
+/** Reads only the network name of a message that is already known to be well formed. */
 export function readMessageNetwork(bytes: Uint8Array): string {
   return Network.decode(bytes).network
 }

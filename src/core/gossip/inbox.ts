@@ -1,3 +1,4 @@
+import { FairQueue } from './fair-queue.ts'
 import type { IncompatiblePeers, TopicLabel } from './incompatible-peers.ts'
 import type { PeerScores, Sender } from './peer-scores.ts'
 import type { Topic } from './topics.ts'
@@ -7,54 +8,55 @@ import type { Instant } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
 import { type LenientlyDecoded, MalformedMessageError, type MessageType } from '../../lib/protobuf.ts'
 
-/** Messages of a topic that wait for validation. */
+/** The maximum number of messages per topic that can wait for validation. */
 export const MAX_QUEUED_MESSAGES = 256
 
-/**
- * Validates the messages of one topic that have this node's version. What counts in a message has been delivered when its
- * result is there.
- */
+/** Validates the messages of one topic. It only sees messages with this node's wire version. */
 export interface Validator {
-  /** A message of the topic is at most this long, bytes. */
+  /** Larger messages are rejected without being decoded. */
   readonly maxBytes: number
-  /** Reads encodings that the validator rejects and other protobuf libraries accept. */
+  /** The topic's message type, which the inbox uses to convert non-canonical encodings to the canonical one. */
   readonly encoding: Pick<MessageType<unknown>, 'decodeLeniently' | 'encode'>
   /**
+   * Validates a message, and delivers its valid content to the node before returning the result.
+   *
    * @param receivedAt - when the message arrived, before it waited in the queue
-   * @throws {MalformedMessageError} when the bytes are no message of the topic
+   * @throws {MalformedMessageError} if the bytes can't be decoded
    */
   validate(data: Uint8Array, sender: Sender, receivedAt: Instant): ValidationResult | Promise<ValidationResult>
 }
 
 interface InboxComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly scores: PeerScores
-  /** Is told of every result. */
   readonly incompatiblePeers: Pick<IncompatiblePeers, 'recordValidation'>
 }
 
 export interface InboxOptions {
   readonly topic: Topic
-  /** Names the topic in metrics. */
+  /** The topic's name in metrics. */
   readonly label: TopicLabel
   readonly validator: Validator
 }
 
-interface Message {
+interface QueuedMessage {
   readonly data: Uint8Array
+  /** The id of the peer that sent or forwarded the message. */
   readonly from: string
   readonly receivedAt: Instant
   readonly resolve: (result: ValidationResult) => void
 }
 
 /**
- * The way of a message from a topic to its result: size limit, rate limit, queue, validation. Messages of one topic are
- * validated one at a time, so what one brings is known to the next. It never throws.
+ * Receives the messages of one gossip topic, and takes each through the size limit, the rate limit, a queue and validation.
+ *
+ * Messages are validated one at a time, so each validation sees the content that the previous one delivered. Errors during
+ * validation are logged and never thrown.
  */
 export class Inbox {
   readonly #components: InboxComponents
   readonly #options: InboxOptions
-  readonly #queue = new FairQueue<Message>(MAX_QUEUED_MESSAGES)
-  #isBusy = false
+  readonly #queue = new FairQueue<QueuedMessage>(MAX_QUEUED_MESSAGES)
+  #isDraining = false
 
   constructor(components: InboxComponents, options: InboxOptions) {
     this.#components = components
@@ -65,8 +67,8 @@ export class Inbox {
     const { topic } = this.#options
     topic.start(async (data, from) => {
       const result = await this.receive(data, from)
-      const copy = result.kind === 'ignore' ? result.encoding?.copy : undefined
-      if (copy !== undefined) await topic.publish(copy)
+      const canonicalCopy = result.kind === 'ignore' ? result.encoding?.copy : undefined
+      if (canonicalCopy !== undefined) await topic.publish(canonicalCopy)
       return result
     })
   }
@@ -75,11 +77,12 @@ export class Inbox {
     this.#options.topic.stop()
   }
 
-  /** Validates a message that the peer `from` sent, by whatever way. */
+  /** Validates a message from the peer `from`, whether it arrived on the topic or in a sync response. */
   async receive(data: Uint8Array, from: string): Promise<ValidationResult> {
     const { scores, incompatiblePeers, counters } = this.#components
     const { label } = this.#options
-    const result = await this.#admit(data, from)
+    const result = await this.#enqueue(data, from)
+
     const code = result.kind === 'accept' ? 'new' : result.code
     counters.add('gp_messages_received_total', { topic: label, verdict: result.kind, code })
     incompatiblePeers.recordValidation(from, { source: label, data, verdict: result })
@@ -87,44 +90,51 @@ export class Inbox {
     return result
   }
 
-  #admit(data: Uint8Array, from: string): ValidationResult | Promise<ValidationResult> {
+  #enqueue(data: Uint8Array, from: string): ValidationResult | Promise<ValidationResult> {
     const { scores, clock } = this.#components
     const { validator, label } = this.#options
     if (data.length > validator.maxBytes) return reject('oversize')
-    // By its status an unknown peer becomes known, so there the others must not be in its way.
+
+    // Unknown peers normally share one rate limit and one turn in the queue. Statuses are exempt, because a status is how a
+    // signer's peer becomes known, and other unknown peers must not be able to block that.
     const isShared = label !== 'status'
     if (!scores.admitsMessage(from, { bytes: data.length, isShared })) return ignore('flood')
+
     const { promise, resolve } = Promise.withResolvers<ValidationResult>()
     const message = { data, from, receivedAt: clock.now(), resolve }
-    const dropped = this.#queue.push(isShared ? scores.getQueueKey(from) : from, message)
+    const queueKey = isShared ? scores.getQueueKey(from) : from
+    const dropped = this.#queue.push(queueKey, message)
     dropped?.resolve(ignore('overload'))
-    if (!this.#isBusy) void this.#work()
+
+    if (!this.#isDraining) void this.#drainQueue()
     return promise
   }
 
-  async #work(): Promise<void> {
-    this.#isBusy = true
-    for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
-      next.resolve(await this.#validate(next))
+  async #drainQueue(): Promise<void> {
+    this.#isDraining = true
+    for (let message = this.#queue.shift(); message !== undefined; message = this.#queue.shift()) {
+      message.resolve(await this.#validate(message))
     }
-    this.#isBusy = false
+    this.#isDraining = false
   }
 
-  async #validate(message: Message): Promise<ValidationResult> {
+  async #validate(message: QueuedMessage): Promise<ValidationResult> {
     const { scores, logger } = this.#components
     try {
       if (scores.isBanned(message.from)) return ignore('flood')
-      return await this.#validateNormalized(message, await this.#read(message))
+      const result = await this.#runValidator(message)
+      return await this.#retryInCanonicalEncoding(message, result)
     } catch (error) {
-      logger.error('a message could not be validated; please report this', { error })
+      logger.error('unexpected error while validating a message; please report this', { error })
       return ignore('internal-error')
     }
   }
 
-  async #read({ data, from, receivedAt }: Message): Promise<ValidationResult> {
+  async #runValidator({ data, from, receivedAt }: QueuedMessage): Promise<ValidationResult> {
     try {
       if (readMessageVersion(data) !== WIRE_VERSION) return ignore('version')
-      return await this.#options.validator.validate(data, this.#components.scores.createSender(from), receivedAt)
+      const sender = this.#components.scores.createSender(from)
+      return await this.#options.validator.validate(data, sender, receivedAt)
     } catch (error) {
       if (error instanceof MalformedMessageError) return reject('malformed')
       throw error
@@ -132,65 +142,35 @@ export class Inbox {
   }
 
   /**
-   * Validates what standard protobuf libraries read in a message that was not accepted, if that is something else: who
-   * forwards it means well. Older nodes would ban this node for it, so it is forwarded in the usual encoding.
+   * Gives a message a second chance if it may have failed only because of its encoding. Standard protobuf libraries accept
+   * more encodings than our strict decoder, so the peer that forwarded it may have acted in good faith. Older nodes would ban
+   * us for forwarding the original bytes, so a valid message is republished in the canonical encoding instead.
    */
-  async #validateNormalized(message: Message, first: ValidationResult): Promise<ValidationResult> {
-    // A message field in several parts can be well formed and not be what was signed. Then its signer is unknown.
-    if (first.kind === 'accept' || (first.kind === 'ignore' && first.code !== 'signer-not-allowed')) return first
+  async #retryInCanonicalEncoding(message: QueuedMessage, original: ValidationResult): Promise<ValidationResult> {
+    // If a nested message is split into several parts, the strict decoder reads only the last part. That can be well formed
+    // and yet differ from what was signed, in which case the recovered signer is an unknown address.
+    const hasUnknownSigner = original.kind === 'ignore' && original.code === 'signer-not-allowed'
+    if (original.kind !== 'reject' && !hasUnknownSigner) return original
+
     const { encoding } = this.#options.validator
-    const read = decodeAny(encoding, message.data)
-    if (read === undefined || read.differences.size === 0) return first
-    const bytes = encoding.encode(read.message)
-    const second = await this.#read({ ...message, data: bytes })
-    if (second.kind === 'reject' || (first.kind === 'ignore' && second.kind === 'ignore')) return first
-    if (wasDroppedUnvalidated(second)) return second
-    const copy = second.kind === 'accept' ? bytes : undefined
-    return { kind: 'ignore', code: 'encoding', encoding: { differences: [...read.differences], copy } }
+    const decoded = tryDecodeLeniently(encoding, message.data)
+    if (decoded === undefined || decoded.differences.size === 0) return original
+
+    const canonicalBytes = encoding.encode(decoded.message)
+    const retried = await this.#runValidator({ ...message, data: canonicalBytes })
+    const isNoBetter = retried.kind === 'reject' || (original.kind === 'ignore' && retried.kind === 'ignore')
+    if (isNoBetter) return original
+    if (wasDroppedUnvalidated(retried)) return retried
+
+    const copy = retried.kind === 'accept' ? canonicalBytes : undefined
+    return { kind: 'ignore', code: 'encoding', encoding: { differences: [...decoded.differences], copy } }
   }
 }
 
-function decodeAny(type: Validator['encoding'], data: Uint8Array): LenientlyDecoded<unknown> | undefined {
+function tryDecodeLeniently(type: Validator['encoding'], data: Uint8Array): LenientlyDecoded<unknown> | undefined {
   try {
     return type.decodeLeniently(data)
   } catch {
     return undefined
-  }
-}
-
-/** Items that wait by sender. Senders take turns, so one that sends much only waits longer itself. */
-export class FairQueue<T> {
-  readonly #limit: number
-  /** In the order of their turns; none is empty. */
-  readonly #senders = new Map<string, T[]>()
-  #size = 0
-
-  constructor(limit: number) {
-    this.#limit = limit
-  }
-
-  /** @returns the item that is dropped when the queue is full: the newest of the sender that has most */
-  push(sender: string, item: T): T | undefined {
-    const own = this.#senders.get(sender) ?? []
-    own.push(item)
-    this.#senders.set(sender, own)
-    this.#size += 1
-    if (this.#size <= this.#limit) return undefined
-    let longest = own
-    for (const items of this.#senders.values()) if (items.length > longest.length) longest = items
-    if (own.length === 1 && longest === own) this.#senders.delete(sender)
-    this.#size -= 1
-    return longest.pop()
-  }
-
-  shift(): T | undefined {
-    const [next] = this.#senders
-    if (next === undefined) return undefined
-    const [sender, items] = next
-    this.#senders.delete(sender)
-    const item = items.shift()
-    if (items.length > 0) this.#senders.set(sender, items)
-    this.#size -= 1
-    return item
   }
 }

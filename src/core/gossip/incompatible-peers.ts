@@ -6,154 +6,175 @@ import type { ShapeRules } from './price-message.ts'
 import { type NonCanonicalEncoding, type ValidationResult, wasDroppedUnvalidated } from './validation-result.ts'
 import { WIRE_VERSION, readMessageNetwork, readMessageVersion } from './header.ts'
 
-/** Peers whose problems are remembered. */
 const MAX_TRACKED_PEERS = 512
-/** Peers that are listed at a time. */
 const MAX_LISTED_PEERS = 5
-/** New peer ids are free and must not fill the log. Peers of signers have as many warnings of their own. */
-const WARNINGS: BucketOptions = { capacity: 16, refillPerSecond: 1 / 60 }
+/** Anyone can create new peer ids, so warnings are rate-limited. Signers' peers have a separate bucket of the same size. */
+const WARNING_RATE: BucketOptions = { capacity: 16, refillPerSecond: 1 / 60 }
 
-/** What peers send: messages of a topic, by its label, or sync requests and responses. */
-const CONTENT = { prices: 'prices', status: 'statuses', refusals: 'refusals', sync: 'questions or answers' } as const
-type Source = keyof typeof CONTENT
-export type TopicLabel = Exclude<Source, 'sync'>
+/** What the log calls the messages from each source. A source is either a gossip topic or the sync protocol. */
+const MESSAGE_NOUNS = { prices: 'prices', status: 'statuses', refusals: 'refusals', sync: 'sync messages' } as const
 
-/** What is known of a connected peer. */
+type MessageSource = keyof typeof MESSAGE_NOUNS
+export type TopicLabel = Exclude<MessageSource, 'sync'>
+
 export interface PeerSummary {
   readonly peerId: string
-  /** Name and version of its software. */
+  /** The name and version of the peer's software. */
   readonly agent?: string | undefined
-  /** Milliseconds since the Unix epoch. */
+  /** On the wall clock. */
   readonly connectedAtMs?: number
 }
 
 interface IncompatiblePeersComponents extends Pick<Components, 'clock' | 'logger'> {
+  /** Returns the connected peers. */
   readonly peers: () => readonly PeerSummary[]
   readonly scores: Pick<PeerScores, 'isSignerPeer'>
 }
 
 interface Incompatibility {
-  readonly source: Source
+  readonly source: MessageSource
   readonly code: string
-  /** The bytes of the message, where they are at hand. */
+  /** The offending message, if it is available. */
   readonly data?: Uint8Array | undefined
   readonly encoding?: NonCanonicalEncoding | undefined
 }
 
 interface Problem {
   readonly code: string
-  readonly text: string
-  /** Wall clock. */
+  /** Completes the phrase "peer X sends". */
+  readonly description: string
+  /** On the wall clock. */
   readonly atMs: number
 }
 
+interface PeerRecord {
+  readonly loggedCodes: Set<string>
+  readonly problems: Map<MessageSource, Problem>
+}
+
 /**
- * The peers whose messages this node cannot read or rejects. For each peer and code there is one warning in the log, and
- * a sentence for explanations until the peer disconnects or sends a valid message from the same source.
+ * Tells the operator about peers whose messages this node rejects or can't read, which usually means that their settings or
+ * software differ.
+ *
+ * It logs one warning per peer and validation code. It also lists the problem in {@link describeProblems} until the peer
+ * disconnects or sends a valid message of the same kind.
  */
 export class IncompatiblePeers {
   readonly #components: IncompatiblePeersComponents
   readonly #rules: ShapeRules
-  readonly #records = new RecentMap<
-    string,
-    { readonly loggedCodes: Set<string>; readonly problems: Map<Source, Problem> }
-  >({ limit: MAX_TRACKED_PEERS })
-  /** By whether a peer is that of a signer. */
-  readonly #warnings = new TokenBuckets<boolean>({ ...WARNINGS, limit: 2 })
-  #suppressed = 0
+  readonly #records = new RecentMap<string, PeerRecord>({ limit: MAX_TRACKED_PEERS })
+  /** Keyed by whether the peer belongs to a signer. */
+  readonly #warningBuckets = new TokenBuckets<boolean>({ ...WARNING_RATE, limit: 2 })
+  #suppressedWarnings = 0
 
   constructor(components: IncompatiblePeersComponents, rules: ShapeRules) {
     this.#components = components
     this.#rules = rules
   }
 
-  /** Records the result of a validation. */
+  /** Records a problem if the result points to one, and clears the peer's previous problem if the message was fine. */
   recordValidation(
     peerId: string,
-    message: { readonly source: Source; readonly data: Uint8Array; readonly verdict: ValidationResult },
+    message: { readonly source: MessageSource; readonly data: Uint8Array; readonly verdict: ValidationResult },
   ): void {
     const { source, data, verdict } = message
-    // Those that this node cannot read, or only just.
-    const isUnusual = verdict.kind === 'ignore' && (verdict.code === 'version' || verdict.code === 'encoding')
-    if (verdict.kind === 'reject' || isUnusual) {
+    const hasOtherFormat = verdict.kind === 'ignore' && (verdict.code === 'version' || verdict.code === 'encoding')
+    if (verdict.kind === 'reject' || hasOtherFormat) {
       this.recordProblem(peerId, { source, data, ...verdict })
     } else if (!wasDroppedUnvalidated(verdict)) {
       this.#records.get(peerId)?.problems.delete(source)
     }
   }
 
-  /** Records a fault of a peer. */
-  recordProblem(peerId: string, fault: Incompatibility): void {
-    const { source, code } = fault
-    const record = this.#records.get(peerId) ?? { loggedCodes: new Set(), problems: new Map<Source, Problem>() }
-    const text = `${CONTENT[source]} ${describe(fault, this.#rules)}`
-    record.problems.set(source, { code, text, atMs: this.#components.clock.now().wallMs })
+  recordProblem(peerId: string, incompatibility: Incompatibility): void {
+    const { source, code } = incompatibility
+    const description = `${MESSAGE_NOUNS[source]} ${describeIncompatibility(incompatibility, this.#rules)}`
+    const problem = { code, description, atMs: this.#components.clock.now().wallMs }
+
+    const record: PeerRecord = this.#records.get(peerId) ?? { loggedCodes: new Set(), problems: new Map() }
+    record.problems.set(source, problem)
     this.#records.set(peerId, record)
-    if (!record.loggedCodes.has(code) && this.#warn(peerId, { code, text })) record.loggedCodes.add(code)
+
+    if (record.loggedCodes.has(code)) return
+    const wasLogged = this.#warn(peerId, problem)
+    if (wasLogged) record.loggedCodes.add(code)
   }
 
-  /** A sentence for each connected peer with a problem: peers of signers first, then the latest, five at most. */
+  /** Describes the problems of a few connected peers, in one sentence each. Signers' peers come first, then the most recent. */
   describeProblems(): readonly string[] {
     const { peers, scores } = this.#components
-    if ([...this.#records.values()].every(({ problems }) => problems.size === 0)) return []
-    return peers()
-      .flatMap((peer) => {
-        const [latest] = [...(this.#records.get(peer.peerId)?.problems.values() ?? [])]
-          // Messages in an unusual encoding are read.
-          .filter(({ code, atMs }) => code !== 'encoding' && atMs >= (peer.connectedAtMs ?? 0))
-          .toSorted((a, b) => b.atMs - a.atMs)
-        return latest === undefined ? [] : [{ peer, ...latest, rank: scores.isSignerPeer(peer.peerId) ? 0 : 1 }]
-      })
-      .toSorted((a, b) => a.rank - b.rank || b.atMs - a.atMs)
+    const hasProblems = [...this.#records.values()].some(({ problems }) => problems.size > 0)
+    if (!hasProblems) return []
+
+    const entries: { peer: PeerSummary; problem: Problem; isSigner: boolean }[] = []
+    for (const peer of peers()) {
+      const problem = this.#findLatestProblem(peer)
+      if (problem !== undefined) entries.push({ peer, problem, isSigner: scores.isSignerPeer(peer.peerId) })
+    }
+
+    return entries
+      .toSorted((a, b) => Number(b.isSigner) - Number(a.isSigner) || b.problem.atMs - a.problem.atMs)
       .slice(0, MAX_LISTED_PEERS)
-      .map(({ peer, text }) => `Peer ${nameOf(peer)} sends ${text}.`)
+      .map(({ peer, problem }) => `Peer ${formatPeer(peer)} sends ${problem.description}.`)
   }
 
-  #warn(peerId: string, { code, text }: Pick<Problem, 'code' | 'text'>): boolean {
+  #findLatestProblem({ peerId, connectedAtMs = 0 }: PeerSummary): Problem | undefined {
+    const problems = [...(this.#records.get(peerId)?.problems.values() ?? [])]
+    // A non-canonical encoding doesn't keep this node from reading the messages, so it can't explain missing prices.
+    const relevant = problems.filter(({ code, atMs }) => code !== 'encoding' && atMs >= connectedAtMs)
+    return relevant.toSorted((a, b) => b.atMs - a.atMs)[0]
+  }
+
+  /** Logs a warning, and returns false if the rate limit suppressed it. */
+  #warn(peerId: string, { code, description }: Problem): boolean {
     const { clock, logger, peers, scores } = this.#components
-    if (!this.#warnings.take(scores.isSignerPeer(peerId), 1, clock.now().monoMs)) {
-      this.#suppressed += 1
+    const mayLog = this.#warningBuckets.take(scores.isSignerPeer(peerId), 1, clock.now().monoMs)
+    if (!mayLog) {
+      this.#suppressedWarnings += 1
       return false
     }
-    const peer = peers().find((each) => each.peerId === peerId) ?? { peerId }
-    const more = this.#suppressed === 0 ? '' : `; ${this.#suppressed} more messages of other peers are not listed here`
-    logger.warn(`peer ${nameOf(peer)} sends ${text}${more}`, { code })
-    this.#suppressed = 0
+
+    const peer = peers().find((connected) => connected.peerId === peerId) ?? { peerId }
+    let message = `peer ${formatPeer(peer)} sends ${description}`
+    if (this.#suppressedWarnings > 0) message += `; ${this.#suppressedWarnings} similar warnings were suppressed`
+    logger.warn(message, { code })
+    this.#suppressedWarnings = 0
     return true
   }
 }
 
-/** What is wrong with the messages of a peer, and what to do about it. */
-function describe({ code, data = new Uint8Array(), encoding }: Incompatibility, rules: ShapeRules): string {
+/** Describes what is wrong with a peer's messages and how to fix it. The result follows a plural noun, such as "prices". */
+function describeIncompatibility(incompatibility: Incompatibility, rules: ShapeRules): string {
+  const { code, data = new Uint8Array(), encoding } = incompatibility
   const { network, intervalMs, maximumSigners } = rules
   switch (code) {
     case 'version':
-      return versionPhrase(readMessageVersion(data))
+      return describeVersionMismatch(readMessageVersion(data))
     case 'encoding':
-      return `encoded with ${encoding?.differences.join(', ')}, for which older nodes ban it: this node reads them and sends them on in the usual encoding; update the software that wrote them`
+      return `in a non-canonical encoding (${encoding?.differences.join(', ')}), for which older nodes would ban it: this node accepts them and forwards them re-encoded; update the software that produced them`
     case 'wrong-network':
-      return `of the network ${networkPhrase(readMessageNetwork(data))}, and this is ${network}: set the same GP_NETWORK on both`
+      return `for ${describeRemoteNetwork(readMessageNetwork(data))}, but this node is in ${network}: set the same GP_NETWORK on both nodes`
     case 'bad-round':
-      return `that this node rejects: the round does not follow from the time with rounds of ${intervalMs / 1_000} s, as here; set the same GP_FETCHPRICEINTERVAL on both`
+      return `that this node rejects: their round does not match their timestamp at this node's round length of ${intervalMs / 1_000} s; set the same GP_FETCHPRICEINTERVAL on both nodes`
     case 'too-many-signatures':
-      return `that this node rejects: they have more than ${maximumSigners} signatures; set the same GP_MAXIMUMSIGNERCOUNT on both`
+      return `that this node rejects: they have more than ${maximumSigners} signatures; set the same GP_MAXIMUMSIGNERCOUNT on both nodes`
     default:
-      return `that this node rejects: ${code}, see docs/protocol.md; update the software there, or report this to its developers`
+      return `that this node rejects: ${code}, see docs/protocol.md; update the peer's software, or report this to its developers`
   }
 }
 
-function versionPhrase(version: number): string {
-  if (version === 0)
-    return `without a wire version, and this node reads version ${WIRE_VERSION}: the software there must name the version`
-  const outdated = version > WIRE_VERSION ? 'this node' : 'the node there'
-  return `of wire version ${version}, and this node reads version ${WIRE_VERSION}: update ${outdated}`
+function describeVersionMismatch(version: number): string {
+  const expected = `but this node reads version ${WIRE_VERSION}`
+  if (version === 0) return `without a wire version, ${expected}: the peer's software must set the version field`
+  const outdated = version > WIRE_VERSION ? 'this node' : 'the peer'
+  return `of wire version ${version}, ${expected}: update ${outdated}`
 }
 
-/** Text of an unknown peer, for logs and terminals. */
-function networkPhrase(name: string): string {
-  return /^[\w.-]{1,64}$/.test(name) ? name : 'of another name'
+/** The name comes from an untrusted peer, so it is included only if it is safe to print in logs and terminals. */
+function describeRemoteNetwork(name: string): string {
+  return /^[\w.-]{1,64}$/.test(name) ? `the network ${name}` : 'a different network'
 }
 
-function nameOf({ peerId, agent }: PeerSummary): string {
+function formatPeer({ peerId, agent }: PeerSummary): string {
   return agent === undefined ? peerId : `${peerId} (${agent})`
 }

@@ -2,189 +2,219 @@ import type { Components } from '../../lib/components.ts'
 import { memoize } from '../../lib/memoize.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import { type BucketOptions, TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
-import { TimeBudget } from './signature-verifier.ts'
+import { TimeBudget, type TimeBudgetOptions } from './signature-verifier.ts'
 import type { TrafficLimits } from './traffic-limits.ts'
 import type { Severity } from './validation-result.ts'
 
-/** Peers whose limits are kept at a time, and bans that are remembered. */
+/** The maximum number of peers for which rate limits, penalty points and bans are remembered. */
 const MAX_TRACKED_PEERS = 4_096
 
-/** A peer is banned when it gets more penalty points than these; they are forgiven within ten minutes. */
-const POINTS: BucketOptions = { capacity: 20, refillPerSecond: 20 / 600 }
-const POINTS_OF: Readonly<Record<Severity, number>> = { mild: 2, grave: 5 }
-/** For a request that is refused as one too many: correct software waits for seconds after each. */
-const POINTS_OF_REQUEST = 20 / 128
+/** A peer is banned when its penalty points exceed this capacity. All points are forgiven within ten minutes. */
+const PENALTY_ALLOWANCE: BucketOptions = { capacity: 20, refillPerSecond: 20 / 600 }
+const POINTS_BY_SEVERITY: Readonly<Record<Severity, number>> = { mild: 2, grave: 5 }
+/** 128 rate-limited requests in quick succession lead to a ban. Correct software waits several seconds after each one. */
+const POINTS_PER_EXCESS_REQUEST = 20 / 128
 
-/** How long a ban lasts, the first time and at most, milliseconds; each is twice as long as the one before. */
+/** Each further ban of the same peer lasts twice as long as the previous one, up to the maximum. */
 const FIRST_BAN_MS = 10 * 60_000
 const MAX_BAN_MS = 4 * 60 * 60_000
-const LOG_EVERY_MS = 10_000
-/** Below all thresholds of gossipsub. */
+/** Anyone can create new peer ids, so at most one ban is logged in this time. */
+const BAN_LOG_INTERVAL_MS = 10_000
+/** This is below all of gossipsub's score thresholds. */
 const BANNED_SCORE = -1_000
 
-/** A message counts once for every so many bytes. */
-const BYTES_OF_ONE = 8_192
+/** A large message uses one token of the rate limit for every this many bytes. */
+const BYTES_PER_TOKEN = 8_192
 
-/** Peer ids are free, so unknown peers have these limits together. Time for verifying what they send: */
-const UNKNOWN_PEERS_TIME = { burstMs: 400, share: 0.2 }
-/** Their connections: a cluster that starts needs them at once. */
-const UNKNOWN_PEERS_LIMIT = 200
-const UNKNOWN_CONNECTIONS: BucketOptions = { capacity: 64, refillPerSecond: 10 }
-/** A ban of one costs so many of these: who comes back under new peer ids gets in once in four seconds. */
-const CONNECTIONS_OF_BAN = 40
+// Anyone can create new peer ids, so all unknown peers share the following limits.
 
-/** Who sent a message, as validators need it. */
+/** The CPU time for verifying their signatures. */
+const UNKNOWN_PEERS_VERIFICATION_TIME: TimeBudgetOptions = { burstMs: 400, share: 0.2 }
+const MAX_UNKNOWN_PEERS = 200
+/** The rate of new connections. The burst is large enough for a cluster whose nodes all start at the same time. */
+const UNKNOWN_CONNECTION_RATE: BucketOptions = { capacity: 64, refillPerSecond: 10 }
+/** A ban uses up this many connections, so an attacker that returns with new peer ids gets in once every four seconds. */
+const CONNECTION_COST_OF_BAN = 40
+
+/** The peer that sent a message, as a validator sees it. */
 export interface Sender {
   readonly peerId: string
-  /** Time for verifying what it sends; undefined when there is no limit. */
+  /** The CPU time that is available for verifying this peer's signatures. Undefined means unlimited. */
   readonly budget: TimeBudget | undefined
-  /** Takes note that a signature was verified which does not count. */
+  /** Records that the peer made this node verify a signature that turned out not to count. */
   recordWastedSignature(): void
 }
 
 export interface PeerScoresComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
-  /** The allowed signers whose newest status names a peer. Any signer can name the peer of another. */
+  /** Returns the allowed signers whose latest status claims this peer id. A dishonest signer can claim another's peer id. */
   readonly getPeerSigners: (peerId: string) => readonly string[]
-  /** Whether one did since this node started. */
+  /** Whether any allowed signer has claimed this peer id since this node started. */
   readonly wasSignerPeer: (peerId: string) => boolean
   readonly connectedPeers: () => readonly string[]
   /** Closes all connections to a peer. */
   readonly hangUp: (peerId: string) => void
 }
 
-/** What peers may still send under these limits. */
-interface Allowance {
-  readonly messages: TokenBuckets<string>
-  readonly unknownMessages: TokenBucket
+interface MessageBuckets {
+  readonly byPeer: TokenBuckets<string>
+  readonly sharedByUnknownPeers: TokenBucket
 }
 
 interface Ban {
   readonly untilMs: number
+  /** How many times the peer has been banned, including this time. */
   readonly count: number
 }
 
+interface BanCause {
+  /** A metric label. */
+  readonly reason: 'flood' | 'waste' | 'lies'
+  readonly message: string
+}
+
+const WASTED_SIGNATURES_CAUSE: BanCause = { reason: 'waste', message: 'it sends signatures that do not count' }
+
 /**
- * Limits what peers can make this node do. A peer that sends more than a whole network needs, or collects penalty points
- * for invalid messages, is banned. Peers of signers are limited one by one; all others, the unknown peers, also together.
+ * Limits how much work peers can cause this node. A peer is banned if it sends more messages than the whole network needs, or
+ * collects too many penalty points for invalid ones.
+ *
+ * Every peer has individual limits. *Unknown peers*, which no allowed signer claims in its status, also share common limits.
  */
 export class PeerScores {
   readonly #components: PeerScoresComponents
-  readonly #limits: () => TrafficLimits
-  /** A change of the limits is rare, and everybody begins anew with it. */
-  readonly #allowanceOf = memoize(({ messages }: TrafficLimits): Allowance => ({
-    messages: new TokenBuckets({ ...messages, limit: MAX_TRACKED_PEERS }),
-    unknownMessages: new TokenBucket(messages, this.#nowMs()),
+  readonly #getLimits: () => TrafficLimits
+  /** The limits rarely change. When they do, all peers start over with full buckets. */
+  readonly #getMessageBuckets = memoize(({ messages }: TrafficLimits): MessageBuckets => ({
+    byPeer: new TokenBuckets({ ...messages, limit: MAX_TRACKED_PEERS }),
+    sharedByUnknownPeers: new TokenBucket(messages, this.#nowMs()),
   }))
-  readonly #unknownTime: TimeBudget
+  readonly #unknownPeersBudget: TimeBudget
   readonly #unknownConnections: TokenBucket
-  readonly #points = new TokenBuckets<string>({ ...POINTS, limit: MAX_TRACKED_PEERS })
+  readonly #penaltyAllowances = new TokenBuckets<string>({ ...PENALTY_ALLOWANCE, limit: MAX_TRACKED_PEERS })
   readonly #bans = new RecentMap<string, Ban>({ limit: MAX_TRACKED_PEERS })
-  #loggedAtMs = Number.NEGATIVE_INFINITY
-  #notLogged = 0
+  #banLoggedAtMs = Number.NEGATIVE_INFINITY
+  #unloggedBans = 0
 
-  /** @param limits - those of now: the same object until they change */
-  constructor(components: PeerScoresComponents, limits: () => TrafficLimits) {
+  /** @param getLimits - returns the current limits, which must be the same object for as long as they don't change */
+  constructor(components: PeerScoresComponents, getLimits: () => TrafficLimits) {
     this.#components = components
-    this.#limits = limits
-    this.#unknownTime = new TimeBudget(components, UNKNOWN_PEERS_TIME)
-    this.#unknownConnections = new TokenBucket(UNKNOWN_CONNECTIONS, components.clock.now().monoMs)
+    this.#getLimits = getLimits
+    this.#unknownPeersBudget = new TimeBudget(components, UNKNOWN_PEERS_VERIFICATION_TIME)
+    this.#unknownConnections = new TokenBucket(UNKNOWN_CONNECTION_RATE, components.clock.now().monoMs)
   }
 
   isBanned(peerId: string): boolean {
-    return this.#nowMs() < (this.#bans.get(peerId)?.untilMs ?? Number.NEGATIVE_INFINITY)
+    const ban = this.#bans.get(peerId)
+    return ban !== undefined && this.#nowMs() < ban.untilMs
   }
 
-  /** Whether the newest status of an allowed signer names a peer. */
+  /** Whether the latest status of an allowed signer claims this peer id. */
   isSignerPeer(peerId: string): boolean {
     return this.#components.getPeerSigners(peerId).length > 0
   }
 
-  /** What this node adds to gossipsub's own score of a peer. */
+  /** Returns the application-specific part of a peer's gossipsub score. */
   getScore(peerId: string): number {
     return this.isBanned(peerId) ? BANNED_SCORE : 0
   }
 
-  /** Whether a peer that connects may stay. */
+  /** Decides whether to keep a new connection, and counts it against the limits for unknown peers. */
   admitsConnection(peerId: string): boolean {
     if (this.isBanned(peerId)) return false
     const { wasSignerPeer, connectedPeers } = this.#components
     if (this.isSignerPeer(peerId) || wasSignerPeer(peerId)) return true
-    const unknown = connectedPeers().filter((other) => !this.isSignerPeer(other))
-    return unknown.length < UNKNOWN_PEERS_LIMIT && this.#unknownConnections.take(1, this.#nowMs())
+
+    const unknownPeers = connectedPeers().filter((other) => !this.isSignerPeer(other))
+    if (unknownPeers.length >= MAX_UNKNOWN_PEERS) return false
+    return this.#unknownConnections.take(1, this.#nowMs())
   }
 
   /**
-   * Whether a message is to be validated.
-   *
-   * @param options - `isShared`: whether it counts for all unknown peers together as well
+   * Counts a message against the rate limits, and decides whether to validate it. A peer that exceeds its own limit is banned.
+   * If `isShared` is set, a message from an unknown peer also counts against the limit that all unknown peers share.
    */
   admitsMessage(peerId: string, { bytes, isShared }: { readonly bytes: number; readonly isShared: boolean }): boolean {
     if (this.isBanned(peerId)) return false
-    const count = Math.max(1, Math.ceil(bytes / BYTES_OF_ONE))
-    const { messages, unknownMessages } = this.#allowanceOf(this.#limits())
-    if (!messages.take(peerId, count, this.#nowMs())) {
-      this.#ban(peerId, { reason: 'flood', why: 'it sends more than the whole network needs' })
+
+    const tokens = Math.max(1, Math.ceil(bytes / BYTES_PER_TOKEN))
+    const { byPeer, sharedByUnknownPeers } = this.#getMessageBuckets(this.#getLimits())
+    const isWithinPeerLimit = byPeer.take(peerId, tokens, this.#nowMs())
+    if (!isWithinPeerLimit) {
+      this.#ban(peerId, { reason: 'flood', message: 'it sends more messages than the whole network needs' })
       return false
     }
-    return !isShared || this.isSignerPeer(peerId) || unknownMessages.take(count, this.#nowMs())
+
+    // Don't penalize a peer for exceeding the limit that all unknown peers share.
+    if (!isShared || this.isSignerPeer(peerId)) return true
+    return sharedByUnknownPeers.take(tokens, this.#nowMs())
   }
 
-  /** Messages wait in one queue for each of these. */
+  /** Returns the key under which a peer's messages wait for validation. All unknown peers share one key, and so one turn. */
   getQueueKey(peerId: string): string {
     return this.isSignerPeer(peerId) ? peerId : 'unknown peers'
   }
 
   createSender(peerId: string): Sender {
-    const cause = { reason: 'waste', why: 'it sends signatures that do not count' }
     return {
       peerId,
-      budget: this.isSignerPeer(peerId) ? undefined : this.#unknownTime,
-      recordWastedSignature: () => this.#penalize(peerId, getWastedSignaturePoints(this.#limits()), cause),
+      budget: this.isSignerPeer(peerId) ? undefined : this.#unknownPeersBudget,
+      recordWastedSignature: () => {
+        this.#addPenalty(peerId, getWastedSignaturePoints(this.#getLimits()), WASTED_SIGNATURES_CAUSE)
+      },
     }
   }
 
-  /** Takes note that a peer sent something invalid. */
+  /** Penalizes a peer for an invalid message. */
   penalize(peerId: string, { code, severity }: { readonly code: string; readonly severity: Severity }): void {
-    this.#penalize(peerId, POINTS_OF[severity], { reason: 'lies', why: `it sends invalid messages, as ${code}` })
+    const message = `it sends invalid messages (${code})`
+    this.#addPenalty(peerId, POINTS_BY_SEVERITY[severity], { reason: 'lies', message })
   }
 
-  /** Takes note that a peer made one request too many. */
+  /** Penalizes a peer for a request that exceeded its rate limit. */
   penalizeRequest(peerId: string): void {
-    this.#penalize(peerId, POINTS_OF_REQUEST, { reason: 'flood', why: 'it makes more requests than it needs' })
+    this.#addPenalty(peerId, POINTS_PER_EXCESS_REQUEST, { reason: 'flood', message: 'it sends too many requests' })
   }
 
-  /** Points count for the signer of a peer, whatever peer id it uses next. Of several signers the first pays that can. */
-  #penalize(peerId: string, points: number, cause: { readonly reason: string; readonly why: string }): void {
+  /**
+   * Charges penalty points to the peer's signer, so that a new peer id doesn't reset them. If several signers claim the peer,
+   * the first one with enough allowance left is charged, and the peer is banned only if there is none.
+   */
+  #addPenalty(peerId: string, points: number, cause: BanCause): void {
     const signers = this.#components.getPeerSigners(peerId)
-    const payers = signers.length > 0 ? signers : [peerId]
-    if (!payers.some((payer) => this.#points.take(payer, points, this.#nowMs()))) this.#ban(peerId, cause)
+    const accounts = signers.length > 0 ? signers : [peerId]
+    for (const account of accounts) {
+      const wasCharged = this.#penaltyAllowances.take(account, points, this.#nowMs())
+      if (wasCharged) return
+    }
+    this.#ban(peerId, cause)
   }
 
-  /** @param cause - `reason`: a metric label */
-  #ban(peerId: string, { reason, why }: { readonly reason: string; readonly why: string }): void {
+  #ban(peerId: string, { reason, message }: BanCause): void {
     if (this.isBanned(peerId)) return
     const { counters, hangUp } = this.#components
     const nowMs = this.#nowMs()
+
     const count = (this.#bans.get(peerId)?.count ?? 0) + 1
-    const forMs = Math.min(FIRST_BAN_MS * 2 ** (count - 1), MAX_BAN_MS)
-    this.#bans.set(peerId, { untilMs: nowMs + forMs, count })
-    if (!this.isSignerPeer(peerId)) this.#unknownConnections.charge(CONNECTIONS_OF_BAN, nowMs)
+    const durationMs = Math.min(FIRST_BAN_MS * 2 ** (count - 1), MAX_BAN_MS)
+    this.#bans.set(peerId, { untilMs: nowMs + durationMs, count })
+    if (!this.isSignerPeer(peerId)) this.#unknownConnections.charge(CONNECTION_COST_OF_BAN, nowMs)
+
     counters.add('gp_peers_expelled_total', { reason })
-    this.#log(`peer ${peerId} is banned for ${forMs / 60_000} min: ${why}`)
+    this.#logBan(`peer ${peerId} is banned for ${durationMs / 60_000} min: ${message}`)
     hangUp(peerId)
   }
 
-  /** New peer ids are free, and must not fill the log. */
-  #log(line: string): void {
+  #logBan(message: string): void {
     const nowMs = this.#nowMs()
-    if (nowMs - this.#loggedAtMs < LOG_EVERY_MS) {
-      this.#notLogged += 1
+    if (nowMs - this.#banLoggedAtMs < BAN_LOG_INTERVAL_MS) {
+      this.#unloggedBans += 1
       return
     }
-    const more = this.#notLogged === 0 ? '' : `; ${this.#notLogged} more were banned since the last line`
-    this.#components.logger.warn(line + more)
-    this.#loggedAtMs = nowMs
-    this.#notLogged = 0
+
+    const suffix = this.#unloggedBans === 0 ? '' : `; ${this.#unloggedBans} more were banned since the last warning`
+    this.#components.logger.warn(message + suffix)
+    this.#banLoggedAtMs = nowMs
+    this.#unloggedBans = 0
   }
 
   #nowMs(): number {
@@ -192,7 +222,10 @@ export class PeerScores {
   }
 }
 
-/** The penalty for a signature that does not count. */
-function getWastedSignaturePoints({ wastedSignatures: { capacity, refillPerSecond } }: TrafficLimits): number {
-  return Math.min(POINTS.capacity / capacity, POINTS.refillPerSecond / refillPerSecond)
+/** Scales the penalty for a wasted signature so that a peer within the traffic limits is never banned for them. */
+function getWastedSignaturePoints({ wastedSignatures }: TrafficLimits): number {
+  return Math.min(
+    PENALTY_ALLOWANCE.capacity / wastedSignatures.capacity,
+    PENALTY_ALLOWANCE.refillPerSecond / wastedSignatures.refillPerSecond,
+  )
 }

@@ -1,4 +1,4 @@
-import { type Err, isErr } from '../../lib/result.ts'
+import { type Result, isErr } from '../../lib/result.ts'
 import { ADDRESS_BYTES, bytesToAddress } from '../../protocol/address.ts'
 import { equalBytes, fromHex, toHex } from '../../protocol/hex.ts'
 import { type NetworkConstants, MAX_SIGNATURES } from '../../protocol/network.ts'
@@ -16,14 +16,17 @@ import type { RejectCode } from './validation-result.ts'
 import { HEADER, WIRE_VERSION } from './header.ts'
 import { bytes, field, message, repeated, sparse, string, uint32, uint64 } from '../../lib/protobuf.ts'
 
-/** A message on the topic of prices is at most this long, bytes. */
 export const MAX_PRICE_MESSAGE_BYTES = 65_536
 export const MAX_ATTESTATIONS_PER_MESSAGE = 256
 
-/** No attestation takes more, bytes: one of 64 signatures. A message is full when it has no room for one. */
+/** An upper bound for the size of an attestation with 64 signatures. A message with less room than this counts as full. */
 const MAX_ATTESTATION_BYTES = 4_608
+/** An upper bound for an attestation's fixed-size fields and protobuf framing. */
+const ATTESTATION_OVERHEAD_BYTES = 128
+/** An upper bound for a 65-byte signature with its protobuf framing. */
+const ENCODED_SIGNATURE_BYTES = 68
 
-/** A price below 10^36 units fits in 15 bytes; one more leaves the refusal to the price itself. */
+/** A valid price is below 10^36 units and fits in 15 bytes. This limit is only a cheap guard before the exact range check. */
 const MAX_PRICE_BYTES = 16
 
 const AttestationMessage = message({
@@ -36,113 +39,130 @@ const AttestationMessage = message({
   signatures: repeated(7, bytes, MAX_SIGNATURES),
 })
 
-/** Its schema is in docs/protocol.md. */
+/** The message on the prices topic. Its schema is specified in docs/protocol.md. */
 export const PriceMessage = message({
   ...HEADER,
   attempt: sparse(3, uint32),
   attestations: repeated(4, AttestationMessage, MAX_ATTESTATIONS_PER_MESSAGE),
 })
 
-/** An attestation as it is encoded: nothing in it has been checked. */
+/** An attestation in its wire format. None of its fields have been checked. */
 export type WireAttestation = Readonly<typeof AttestationMessage.absent>
 export type WireMessage = Readonly<typeof PriceMessage.absent>
 
-/** What every attestation of a network must agree with. */
+/** The network settings that determine whether an attestation is well formed. */
 export type ShapeRules = Pick<NetworkConstants, 'network' | 'intervalMs' | 'maximumSigners'>
 
-/** An attestation whose fields are in range and whose signatures are well formed; nothing is verified yet. */
+/** An attestation whose fields are in range and whose signatures are well formed, but not yet verified. */
 export interface UnverifiedAttestation {
   readonly statement: PriceStatement
-  /** The proposer's first. */
+  /** The proposer's signature comes first. */
   readonly signatures: readonly Uint8Array[]
 }
 
 /**
- * Reads the attestations of a message that a peer sent.
+ * Decodes a price message from a peer, and runs all checks that don't require verifying a signature.
  *
- * @returns at least one attestation, or what is invalid without any signature being verified
+ * @returns at least one attestation, or the code with which to reject the message
  * @throws {MalformedMessageError}
  */
 export function parsePriceMessage(
   data: Uint8Array,
   rules: ShapeRules,
-): readonly UnverifiedAttestation[] | Err<RejectCode> {
+): Result<readonly UnverifiedAttestation[], RejectCode> {
   const { network, attestations } = PriceMessage.decode(data)
   if (network !== rules.network) return { error: 'wrong-network' }
   if (attestations.length === 0) return { error: 'empty' }
-  const shaped: UnverifiedAttestation[] = []
+
+  const parsed: UnverifiedAttestation[] = []
   for (const wire of attestations) {
-    const one = parseWireAttestation(wire, rules)
-    if (isErr(one)) return one
-    shaped.push(one)
+    const attestation = parseWireAttestation(wire, rules)
+    if (isErr(attestation)) return attestation
+    parsed.push(attestation)
   }
-  return shaped
+  return parsed
 }
 
-/** Checks the fields of one attestation and converts them. */
+/** Checks the fields of one attestation and converts them from the wire format. */
 export function parseWireAttestation(
   wire: WireAttestation,
   rules: ShapeRules,
-): UnverifiedAttestation | Err<RejectCode> {
+): Result<UnverifiedAttestation, RejectCode> {
   const { pair, source, signatures } = wire
   if (!isPair(pair)) return { error: 'bad-pair' }
   if (!isValidName(source)) return { error: 'bad-source' }
   const price = priceFromBytes(wire.price)
   if (price === undefined) return { error: 'bad-price' }
   if (wire.proposer.length !== ADDRESS_BYTES) return { error: 'bad-proposer' }
+
   if (wire.observedAt > BigInt(Number.MAX_SAFE_INTEGER)) return { error: 'bad-time' }
   const observedAt = Number(wire.observedAt)
   const round = getRoundAt(observedAt, rules.intervalMs)
   if (wire.round !== BigInt(round)) return { error: 'bad-round' }
+
   if (signatures.length === 0) return { error: 'proposer-signature' }
   if (signatures.length > rules.maximumSigners) return { error: 'too-many-signatures' }
   for (const [index, signature] of signatures.entries()) {
     const formatError = validateSignatureFormat(signature)
     if (formatError !== undefined) return formatError
-    if (signatures.some((other, before) => before < index && equalBytes(other, signature))) {
-      return { error: 'duplicate-signer' }
-    }
+    const isDuplicate = signatures.some((other, otherIndex) => otherIndex < index && equalBytes(other, signature))
+    if (isDuplicate) return { error: 'duplicate-signer' }
   }
+
   const proposer = bytesToAddress(wire.proposer)
   return { statement: { network: rules.network, pair, price, round, observedAt, source, proposer }, signatures }
 }
 
-/**
- * The bytes of as few price messages as these attestations fit into.
- *
- * @param options - `attempts`: how often statements were sent before; a message has the largest of its parts. @default 0
- */
-export function encodeAttestations(
-  attestations: readonly Attestation[],
-  { network, attempts }: { readonly network: string; readonly attempts?: ReadonlyMap<StatementId, number> },
-): readonly Uint8Array[] {
-  const batches: { readonly attestations: WireAttestation[]; attempt: number }[] = []
-  let room = 0
-  for (const attestation of attestations) {
-    const wire = toWireAttestation(attestation)
-    let batch = batches.at(-1)
-    if (
-      batch === undefined ||
-      room < MAX_ATTESTATION_BYTES ||
-      batch.attestations.length >= MAX_ATTESTATIONS_PER_MESSAGE
-    ) {
-      batch = { attestations: [], attempt: 0 }
-      batches.push(batch)
-      room = MAX_PRICE_MESSAGE_BYTES - MAX_ATTESTATION_BYTES
-    }
-    batch.attestations.push(wire)
-    batch.attempt = Math.max(batch.attempt, attempts?.get(attestation.id) ?? 0)
-    // No fewer bytes than it takes.
-    room -= 128 + wire.pair.length + wire.source.length + wire.signatures.length * 68
-  }
-  return batches.map((batch) => PriceMessage.encode({ version: WIRE_VERSION, network, ...batch }))
+interface EncodeOptions {
+  readonly network: string
+  /** How often each statement has been repeated, by default 0. A message carries the highest number among its statements. */
+  readonly attempts?: ReadonlyMap<StatementId, number>
 }
 
-/** An attestation as it is sent, the proposer's signature first. */
+interface Batch {
+  readonly attestations: WireAttestation[]
+  attempt: number
+  freeBytes: number
+}
+
+/** Encodes attestations, in order, into as few price messages as the limits allow. */
+export function encodeAttestations(
+  attestations: readonly Attestation[],
+  { network, attempts }: EncodeOptions,
+): readonly Uint8Array[] {
+  const batches: Batch[] = []
+  for (const attestation of attestations) {
+    let batch = batches.at(-1)
+    if (batch === undefined || isFull(batch)) {
+      // The reserve more than covers the message's header.
+      batch = { attestations: [], attempt: 0, freeBytes: MAX_PRICE_MESSAGE_BYTES - MAX_ATTESTATION_BYTES }
+      batches.push(batch)
+    }
+
+    const wire = toWireAttestation(attestation)
+    batch.attestations.push(wire)
+    batch.attempt = Math.max(batch.attempt, attempts?.get(attestation.id) ?? 0)
+    batch.freeBytes -= getMaxEncodedBytes(wire)
+  }
+
+  return batches.map((batch) =>
+    PriceMessage.encode({ version: WIRE_VERSION, network, attempt: batch.attempt, attestations: batch.attestations }),
+  )
+}
+
+function isFull({ freeBytes, attestations }: Batch): boolean {
+  return freeBytes < MAX_ATTESTATION_BYTES || attestations.length >= MAX_ATTESTATIONS_PER_MESSAGE
+}
+
+function getMaxEncodedBytes({ pair, source, signatures }: WireAttestation): number {
+  return ATTESTATION_OVERHEAD_BYTES + pair.length + source.length + signatures.length * ENCODED_SIGNATURE_BYTES
+}
+
+/** Converts an attestation to its wire format. The proposer's signature comes first, and the others are sorted by signer. */
 export function toWireAttestation({ statement, signatures }: Attestation): WireAttestation {
   const { pair, price, round, observedAt, source, proposer } = statement
-  const rank = (signer: string): string => (signer === proposer ? '' : signer)
-  const ordered = [...signatures].toSorted(([a], [b]) => (rank(a) < rank(b) ? -1 : 1))
+  const getSortKey = (signer: string): string => (signer === proposer ? '' : signer)
+  const sorted = [...signatures].toSorted(([a], [b]) => (getSortKey(a) < getSortKey(b) ? -1 : 1))
   return {
     pair,
     price: priceToBytes(price),
@@ -150,19 +170,20 @@ export function toWireAttestation({ statement, signatures }: Attestation): WireA
     observedAt: BigInt(observedAt),
     source,
     proposer: fromHex(proposer),
-    signatures: ordered.map(([, signature]) => signature),
+    signatures: sorted.map(([, signature]) => signature),
   }
 }
 
-/** Reads an unsigned big-endian integer without leading zeros; undefined when it is no price. */
+/** Decodes a price from an unsigned big-endian integer without leading zeros. Returns undefined if it is invalid. */
 export function priceFromBytes(data: Uint8Array): Price | undefined {
   if (data.length === 0 || data.length > MAX_PRICE_BYTES || data[0] === 0) return undefined
   const price = integerToPrice(BigInt(toHex(data)))
   return isPriceParseError(price) ? undefined : price
 }
 
-/** The bytes that {@link priceFromBytes} reads as `price`. */
+/** The inverse of {@link priceFromBytes}. */
 export function priceToBytes(price: Price): Uint8Array {
   const digits = price.toString(16)
-  return fromHex(`0x${digits.length % 2 === 0 ? '' : '0'}${digits}`)
+  const padding = digits.length % 2 === 0 ? '' : '0'
+  return fromHex(`0x${padding}${digits}`)
 }

@@ -7,43 +7,44 @@ import type { Attestation, StatementId } from '../../protocol/statement.ts'
 import type { Topic } from './topics.ts'
 import { encodeAttestations } from './price-message.ts'
 
-/** Statements are collected for this long to share a message, because a message costs more than a statement in it. */
+/** Statements are collected for this long so that they can share a message, which is cheaper than one message each. */
 const PUBLISH_DELAY_MS = 30
 /** A busy node postpones resending, and checks this often whether it is still busy. */
 const BUSY_CHECK_MS = 1_000
 /** Resending is postponed for at most this long, so that a node that is always busy still does it. */
 export const MAX_POSTPONEMENT_MS = 15_000
-/** An announcement includes the signatures of others only while a statement has at most this many. */
+/** An announcement includes other signers' signatures only if the statement has at most this many. */
 export const MAX_ANNOUNCED_SIGNATURES = 4
 
-interface PricePublisherComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
+interface PricePublisherComponents extends Pick<Components, 'clock' | 'counters' | 'logger' | 'isBusy'> {
   readonly topic: Pick<Topic, 'publish'>
   readonly pool: { get(id: StatementId): Pick<StatementView, 'toAttestation' | 'phase'> | undefined }
   readonly pendingRows: Pick<PendingRows, 'flush'>
-  /** Whether the process is overloaded. By default it never is. */
-  readonly isBusy?: (() => boolean) | undefined
 }
 
-/** Publishes statements in as few messages as the limits allow. This node's new signatures take priority over repeats. */
+/**
+ * Publishes statements on the prices topic, in as few messages as the limits allow. An *announcement* publishes a signature
+ * that this node has just made. A *resend* publishes signatures that others may have missed, and has lower priority.
+ */
 export class PricePublisher {
   readonly #components: PricePublisherComponents
   readonly #network: string
-  /** Statements that this node has just signed, with its signer's address. */
+  /** The statements that this node has just signed, each with the address that signed it. */
   readonly #announcements = new Map<StatementId, Address>()
-  /** Statements to send with all of their signatures, and the number of the attempt. */
+  /** The statements to send with all of their signatures, each with its attempt number. */
   readonly #resends = new Map<StatementId, number>()
-  readonly #sending = new Set<Promise<void>>()
-  readonly #flushing: ScheduledTask
+  readonly #inFlight = new Set<Promise<void>>()
+  readonly #flushTask: ScheduledTask
   #lastFlushMs = Number.NEGATIVE_INFINITY
   #postponedSinceMs: number | undefined
 
   constructor(components: PricePublisherComponents, { network }: { readonly network: string }) {
     this.#components = components
     this.#network = network
-    this.#flushing = new ScheduledTask(components, () => this.#flushWhatIsDue())
+    this.#flushTask = new ScheduledTask(components, () => this.#flushOrPostpone())
   }
 
-  /** Publishes the signature that this node has just made: immediately, unless a message was published just now. */
+  /** Publishes a signature that this node has just made. It is sent immediately, unless another message was just sent. */
   announce(id: StatementId, signer: Address): void {
     this.#announcements.set(id, signer)
     this.#scheduleFlush()
@@ -53,7 +54,7 @@ export class PricePublisher {
    * Publishes a statement with all of its signatures, for nodes that may have missed some. A busy node waits first: under
    * load, signatures are usually just late, and sending them again would delay them further.
    *
-   * @param attempt - more than 0 for a repeat, because gossipsub drops identical bytes for two minutes
+   * @param attempt - greater than 0 for a repeat. It makes the bytes differ, because gossipsub drops duplicates for two minutes
    */
   resend(id: StatementId, attempt: number): void {
     this.#resends.set(id, Math.max(attempt, this.#resends.get(id) ?? 0))
@@ -62,21 +63,22 @@ export class PricePublisher {
 
   /** Publishes everything that is waiting. Resolves when all messages have been handed to the network. */
   async flush(): Promise<void> {
-    this.#flushing.cancel()
+    this.#flushTask.cancel()
     this.#publish(this.#takeResends())
-    await Promise.all(this.#sending)
+    await Promise.all(this.#inFlight)
   }
 
   #scheduleFlush(): void {
-    this.#flushing.runWithin(this.#lastFlushMs + PUBLISH_DELAY_MS - this.#components.clock.now().monoMs)
+    this.#flushTask.runWithin(this.#lastFlushMs + PUBLISH_DELAY_MS - this.#components.clock.now().monoMs)
   }
 
-  #flushWhatIsDue(): void {
+  #flushOrPostpone(): void {
     const nowMs = this.#components.clock.now().monoMs
     const mayPostpone = nowMs - (this.#postponedSinceMs ?? nowMs) < MAX_POSTPONEMENT_MS
-    if (this.#resends.size > 0 && mayPostpone && this.#components.isBusy?.() === true) {
+    const shouldPostpone = this.#resends.size > 0 && mayPostpone && this.#components.isBusy?.() === true
+    if (shouldPostpone) {
       this.#postponedSinceMs ??= nowMs
-      this.#flushing.runWithin(BUSY_CHECK_MS)
+      this.#flushTask.runWithin(BUSY_CHECK_MS)
       this.#publish(new Map())
     } else {
       this.#publish(this.#takeResends())
@@ -98,15 +100,19 @@ export class PricePublisher {
     this.#lastFlushMs = clock.now().monoMs
     // A quorum must be on disk before it is sent.
     pendingRows.flush()
+
     const attestations: Attestation[] = []
     for (const id of new Set([...this.#announcements.keys(), ...resends.keys()])) {
       const attestation = pool.get(id)?.toAttestation()
       if (attestation === undefined) continue
+      // A resend includes every signature, so it makes an announcement of the same statement unnecessary.
       const newSigner = resends.has(id) ? undefined : this.#announcements.get(id)
       attestations.push(newSigner === undefined ? attestation : toAnnouncement(attestation, newSigner))
     }
     this.#announcements.clear()
-    for (const data of encodeAttestations(attestations, { network: this.#network, attempts: resends })) this.#send(data)
+
+    const messages = encodeAttestations(attestations, { network: this.#network, attempts: resends })
+    for (const data of messages) this.#send(data)
     counters.add('gp_attestations_published_total', {}, attestations.length)
   }
 
@@ -116,10 +122,10 @@ export class PricePublisher {
     counters.add('gp_published_bytes_total', {}, data.length)
     const sending = topic.publish(data).then(
       () => undefined,
-      (error: unknown) => logger.warn('a message could not be published; its statements are repeated', { error }),
+      (error: unknown) => logger.warn('failed to publish a price message; its statements will be resent', { error }),
     )
-    this.#sending.add(sending)
-    void sending.finally(() => this.#sending.delete(sending))
+    this.#inFlight.add(sending)
+    void sending.finally(() => this.#inFlight.delete(sending))
   }
 }
 

@@ -43,160 +43,194 @@ export interface PriceValidatorComponents {
   readonly verifier: SignatureVerifier
   readonly clock: Clock
   /**
-   * Takes what is valid and new, before the next message is validated. `reemit`: the message is not forwarded as it is,
-   * so its valid parts are to be published.
+   * Receives the valid, new signatures of a message before the next message is validated. `reemit` is set if the message
+   * won't be forwarded, so that this node has to republish its valid parts.
    */
   readonly deliver: (attestations: readonly Attestation[], options: { readonly reemit: boolean }) => void
-  /** The signers that a peer belongs to. */
+  /** Returns the signers whose status claims this peer id. */
   readonly getPeerSigners: (peerId: string) => readonly Address[]
-  /** Whether all of this node's peers receive the messages that a peer publishes. By default that is unknown. */
+  /** Whether all of this node's peers receive what the given peer publishes. By default, they are assumed not to. */
   readonly reachesAllPeers?: ((author: string) => boolean) | undefined
-  /** Is told which peer sent a signature over a statement that takes none any more; it was not verified. */
+  /** Called when a peer sends a new signature for a statement that has closed. The signature is not verified. */
   readonly onLate?: ((id: StatementId, peerId: string) => void) | undefined
 }
 
-/** What is known of a message while its attestations are validated. */
-interface Progress {
+/** The state that accumulates while the attestations of one message are validated. */
+interface MessageContext {
   readonly sender: Sender
-  readonly ids: Set<StatementId>
-  /** Statements in the message that are not held, by slot. */
-  readonly newInSlot: Map<string, number>
+  readonly seenIds: Set<StatementId>
+  /** For each slot, the number of statements in this message that are not in the pool yet. */
+  readonly newStatementsBySlot: Map<string, number>
 }
 
-/** What is new in an attestation, and why the rest of it, or all, is left out or invalid. */
-interface Finding {
+/** An attestation that has passed all checks that don't require verifying a signature. */
+interface PrecheckedAttestation extends UnverifiedAttestation {
+  readonly id: StatementId
+  /** The signer of each signature that is already in the pool, and undefined for each new signature. */
+  readonly knownSigners: readonly (Address | undefined)[]
+}
+
+/** The result for one attestation. Both fields are set if some of its signatures are new and others are ignored. */
+interface AttestationResult {
+  /** The statement with only its valid, new signatures. */
   readonly attestation?: Attestation
   readonly code?: IgnoreCode | RejectCode | undefined
 }
 
-/** Validates messages of prices, cheap checks before expensive ones. */
+const NO_SIGNATURES: SignatureSet = new Map()
+
+/** Creates the validator for the prices topic. It runs cheap checks first, and verifies only signatures that are new. */
 export function createPriceValidator(components: PriceValidatorComponents, rules: MessageRules): Validator {
-  const { pool, verifier, clock, deliver, getPeerSigners: signersOf, reachesAllPeers, onLate } = components
+  const { pool, verifier, clock, deliver, getPeerSigners, reachesAllPeers, onLate } = components
 
   async function validate(data: Uint8Array, sender: Sender): Promise<ValidationResult> {
     const attestations = parsePriceMessage(data, rules)
     if (isErr(attestations)) return reject(attestations.error)
 
     const valid: Attestation[] = []
-    const left: IgnoreCode[] = []
-    const progress: Progress = { sender, ids: new Set(), newInSlot: new Map() }
-    for (const each of attestations) {
-      const { attestation, code } = await check(each, progress)
+    const ignoreCodes: IgnoreCode[] = []
+    const context: MessageContext = { sender, seenIds: new Set(), newStatementsBySlot: new Map() }
+    for (const unverified of attestations) {
+      const { attestation, code } = await validateAttestation(unverified, context)
       if (code !== undefined) {
         if (isRejectCode(code)) return reject(code)
-        left.push(code)
+        ignoreCodes.push(code)
       }
       if (attestation !== undefined) valid.push(attestation)
     }
-    const result = combineItemResults({ isNew: valid.length > 0, left })
+
+    const result = combineItemResults({ isNew: valid.length > 0, left: ignoreCodes })
     if (valid.length === 0) return result
     if (result.kind !== 'accept') {
       // The message is not forwarded. If every receiver republished its valid parts although nobody is missing them, one
       // late signature would cost as many messages as a whole round.
-      const isEverywhere = reachesAllPeers?.(sender.peerId) === true && hasSignedAll(sender.peerId, valid)
-      deliver(valid, { reemit: !isEverywhere })
+      deliver(valid, { reemit: !hasReachedAllPeers(sender.peerId, valid) })
       return result
     }
+
     deliver(valid, { reemit: false })
-    const parts = [...progress.ids].map((id) => ({ id }))
-    return hasSignedAll(sender.peerId, parts) ? acceptFromAuthor : result
+    const signatureSets = Array.from(context.seenIds, getPooledSignatures)
+    return hasSignedAll(sender.peerId, signatureSets) ? acceptFromAuthor : result
   }
 
-  /** Whether a peer's signer signed all of these statements. A node publishes each statement that it signs. */
-  function hasSignedAll(peerId: string, parts: readonly { id: StatementId; signatures?: SignatureSet }[]): boolean {
-    const signers = signersOf(peerId)
-    return parts.every(({ id, signatures }) => {
-      return signers.some((signer) => signatures?.has(signer) === true || pool.get(id)?.signatures.has(signer) === true)
-    })
+  /** Whether the sender has published these attestations itself, directly to all of this node's peers. */
+  function hasReachedAllPeers(peerId: string, attestations: readonly Attestation[]): boolean {
+    if (reachesAllPeers?.(peerId) !== true) return false
+    // The attestations contain only their new signatures, and have not been added to the pool yet.
+    const signatureSets = attestations.map(({ id, signatures }) => new Map([...getPooledSignatures(id), ...signatures]))
+    return hasSignedAll(peerId, signatureSets)
   }
 
-  /** Does all that can be done without verifying a signature. */
-  async function check({ statement, signatures }: UnverifiedAttestation, progress: Progress): Promise<Finding> {
+  /** Whether every set has a signature from this peer's signer. A node publishes each statement that it signs. */
+  function hasSignedAll(peerId: string, signatureSets: readonly SignatureSet[]): boolean {
+    const signers = getPeerSigners(peerId)
+    return signatureSets.every((signatures) => signers.some((signer) => signatures.has(signer)))
+  }
+
+  function getPooledSignatures(id: StatementId): SignatureSet {
+    return pool.get(id)?.signatures ?? NO_SIGNATURES
+  }
+
+  async function validateAttestation(
+    { statement, signatures }: UnverifiedAttestation,
+    context: MessageContext,
+  ): Promise<AttestationResult> {
     const { pairs, source } = rules.at(statement.round)
     if (!pairs.includes(statement.pair)) return { code: 'unknown-pair' }
     if (statement.source !== source) return { code: 'unknown-source' }
     if (!rules.signers.allows(statement.proposer, statement.round)) return { code: 'signer-not-allowed' }
 
     const id = computeStatementId(statement)
-    if (progress.ids.has(id)) return { code: 'duplicate-statement' }
-    progress.ids.add(id)
-    const held = pool.get(id)
-    const holders = signatures.map(
-      (signature) => holderOf(signature, held?.signatures) ?? holderOf(signature, held?.setAside),
-    )
-    if (!holders.includes(undefined)) return { code: 'known' }
+    if (context.seenIds.has(id)) return { code: 'duplicate-statement' }
+    context.seenIds.add(id)
 
-    const notAdded = pool.findNotAddedReason(id, statement, clock.now())
-    const isLate = notAdded === 'late' || notAdded === 'settled'
-    // A signer that signed both statements of a slot is exposed by late signatures too.
-    if (notAdded !== undefined && !(isLate && pool.isContested(statement))) {
-      if (isLate) onLate?.(id, progress.sender.peerId)
-      return { code: notAdded }
+    const pooled = pool.get(id)
+    const knownSigners = signatures.map(
+      (signature) => findSigner(signature, pooled?.signatures) ?? findSigner(signature, pooled?.setAside),
+    )
+    const hasNewSignature = knownSigners.includes(undefined)
+    if (!hasNewSignature) return { code: 'known' }
+
+    const notAddedReason = pool.findNotAddedReason(id, statement, clock.now())
+    const isLate = notAddedReason === 'late' || notAddedReason === 'settled'
+    // In a contested slot, even a late signature can expose a signer that signed both statements.
+    const mayProveEquivocation = isLate && pool.isContested(statement)
+    if (notAddedReason !== undefined && !mayProveEquivocation) {
+      if (isLate) onLate?.(id, context.sender.peerId)
+      return { code: notAddedReason }
     }
-    if (held === undefined && !takesPlace(statement, pool, progress)) return { code: 'slot-full' }
-    if (holders[0] !== undefined && holders[0] !== statement.proposer) return { code: 'proposer-signature' }
-    return verify({ id, statement, signatures, holders }, progress.sender)
+
+    if (pooled === undefined) {
+      const hasRoom = reserveRoomInSlot(statement, context)
+      if (!hasRoom) return { code: 'slot-full' }
+    }
+
+    const [firstSigner] = knownSigners
+    if (firstSigner !== undefined && firstSigner !== statement.proposer) return { code: 'proposer-signature' }
+    return verifyNewSignatures({ id, statement, signatures, knownSigners }, context.sender)
   }
 
-  /** @param attestation - `holders`: who made those of the signatures that are held */
-  async function verify(
-    {
-      id,
-      statement,
-      signatures,
-      holders,
-    }: UnverifiedAttestation & { id: StatementId; holders: (Address | undefined)[] },
+  /** Counts a new statement against its slot's limit, which includes earlier statements in the same message. */
+  function reserveRoomInSlot(statement: PriceStatement, { newStatementsBySlot }: MessageContext): boolean {
+    const slotKey = getSlotKey(statement)
+    const reserved = newStatementsBySlot.get(slotKey) ?? 0
+    if (pool.countInSlot(statement) + reserved >= MAX_STATEMENTS_PER_SLOT) return false
+    newStatementsBySlot.set(slotKey, reserved + 1)
+    return true
+  }
+
+  async function verifyNewSignatures(
+    { id, statement, signatures, knownSigners }: PrecheckedAttestation,
     sender: Sender,
-  ): Promise<Finding> {
-    const found = new Map<Address, Signature>()
-    const seen = new Set(holders)
-    let left: IgnoreCode | undefined
+  ): Promise<AttestationResult> {
+    const accepted = new Map<Address, Signature>()
+    const seenSigners = new Set(knownSigners)
+    let ignoreCode: IgnoreCode | undefined
     for (const [index, signature] of signatures.entries()) {
-      if (holders[index] !== undefined) continue
+      if (knownSigners[index] !== undefined) continue
+
       const recovered = await verifier.recover({ id, signature }, sender.budget)
       if (isErr(recovered)) {
         if (recovered.error !== 'budget') return { code: recovered.error }
-        left = 'budget'
+        ignoreCode = 'budget'
         break
       }
+
       const { signer } = recovered
       if (index === 0 && signer !== statement.proposer) return { code: 'proposer-signature' }
-      if (seen.has(signer)) return { code: 'duplicate-signer' }
-      seen.add(signer)
-      const code = notCounted(signer, id, statement)
+      if (seenSigners.has(signer)) return { code: 'duplicate-signer' }
+      seenSigners.add(signer)
+
+      const code = findIgnoreCode(signer, id, statement)
       if (code === undefined) {
-        found.set(signer, signature)
+        accepted.set(signer, signature)
         continue
       }
-      left ??= code
-      if (verifier.remember({ id, signature }, signer)) sender.recordWastedSignature()
+
+      ignoreCode ??= code
+      const wasUncached = verifier.remember({ id, signature }, signer)
+      if (wasUncached) sender.recordWastedSignature()
     }
-    return found.size > 0
-      ? { attestation: { id, statement, signatures: found }, code: left }
-      : { code: left ?? 'known' }
+
+    if (accepted.size === 0) return { code: ignoreCode ?? 'known' }
+    return { attestation: { id, statement, signatures: accepted }, code: ignoreCode }
   }
 
-  /** Why a valid signature does not count; undefined when it does. */
-  function notCounted(signer: Address, id: StatementId, { round }: PriceStatement): IgnoreCode | undefined {
+  /** Returns the reason why a valid signature from this signer doesn't count, if there is one. */
+  function findIgnoreCode(signer: Address, id: StatementId, { round }: PriceStatement): IgnoreCode | undefined {
     if (!rules.signers.allows(signer, round)) return 'signer-not-allowed'
     if (pool.get(id)?.findSignedBy(signer) !== undefined) return 'second-signature'
-    return pool.acceptsSigner(round, signer) ? undefined : 'round-full'
+    if (!pool.acceptsSigner(round, signer)) return 'round-full'
+    return undefined
   }
 
   return { maxBytes: MAX_PRICE_MESSAGE_BYTES, encoding: PriceMessage, validate }
 }
 
-/** Whether a slot takes one more statement, after those that came before in the same message. */
-function takesPlace(statement: PriceStatement, pool: Pick<PoolView, 'countInSlot'>, { newInSlot }: Progress): boolean {
-  const slot = getSlotKey(statement)
-  const before = newInSlot.get(slot) ?? 0
-  if (pool.countInSlot(statement) + before >= MAX_STATEMENTS_PER_SLOT) return false
-  newInSlot.set(slot, before + 1)
-  return true
-}
-
-/** Who made a signature, if the same bytes are held. */
-function holderOf(signature: Signature, held: SignatureSet | undefined): Address | undefined {
-  for (const [signer, known] of held ?? []) if (equalBytes(known, signature)) return signer
+/** Looks up a signature's signer by comparing bytes, which is much cheaper than recovering it. */
+function findSigner(signature: Signature, known: SignatureSet = NO_SIGNATURES): Address | undefined {
+  for (const [signer, knownSignature] of known) {
+    if (equalBytes(knownSignature, signature)) return signer
+  }
   return undefined
 }

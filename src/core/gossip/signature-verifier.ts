@@ -1,21 +1,21 @@
 import type { Clock } from '../../lib/clock.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
-import { type Err } from '../../lib/result.ts'
+import type { Err } from '../../lib/result.ts'
 import { TokenBucket } from '../../lib/token-bucket.ts'
 import type { Address } from '../../protocol/address.ts'
 import { type Secp256k1, type SignedDigest, recoverSigner } from '../../protocol/signature.ts'
 
-/** Signatures remembered that do not count; an entry takes some 300 bytes. */
+/** Each cache entry takes about 300 bytes. */
 const MAX_REMEMBERED_SIGNATURES = 8_192
 
 export interface TimeBudgetOptions {
-  /** Milliseconds of work that may be done at once. */
+  /** How much work may be done in one burst. */
   readonly burstMs: number
-  /** The part of one core that may be used in the long run, 0 … 1. */
+  /** The fraction of one CPU core that may be used in the long run, from 0 to 1. */
   readonly share: number
 }
 
-/** Time for verifying signatures. Work that takes longer than what is left is paid back first. */
+/** Limits the CPU time that is spent on verifying signatures. Work may overdraw the budget, which then has to refill first. */
 export class TimeBudget {
   readonly #clock: Clock
   readonly #bucket: TokenBucket
@@ -29,7 +29,7 @@ export class TimeBudget {
     return this.#bucket.available(this.#clock.now().monoMs) > 0
   }
 
-  /** Does the work and takes the time it took from the budget. */
+  /** Runs the work, and subtracts its duration from the budget. */
   spend<T>(work: () => T): T {
     const startMs = this.#clock.now().monoMs
     try {
@@ -42,42 +42,45 @@ export class TimeBudget {
 
 export type VerificationBudget = Pick<TimeBudget, 'hasTime' | 'spend'>
 
-/** `budget`: there is no time left to verify it. */
+/** The error `budget` means that the signature was not verified, because the time budget is used up. */
 export type Recovery = ReturnType<typeof recoverSigner> | Err<'budget'>
 
 /**
- * Finds out who signed, within a budget of time, and lets other work run in between. Signatures that count are held by
- * the engine and are not asked for again; those that do not are remembered here, so that each is verified once.
+ * Recovers the signers of signatures within a time budget, and yields to the event loop between recoveries.
+ *
+ * Each signature should be verified only once. Signatures that count are stored in the statement pool, so callers don't pass
+ * them in again. Valid signatures that don't count are cached here instead.
  */
 export class SignatureVerifier {
   readonly #curve: Secp256k1
   readonly #yieldToEventLoop: () => Promise<void>
-  readonly #notCounted = new RecentMap<string, Address>({ limit: MAX_REMEMBERED_SIGNATURES })
+  readonly #signerCache = new RecentMap<string, Address>({ limit: MAX_REMEMBERED_SIGNATURES })
 
   constructor(components: { readonly curve: Secp256k1; readonly yieldToEventLoop: () => Promise<void> }) {
     this.#curve = components.curve
     this.#yieldToEventLoop = components.yieldToEventLoop
   }
 
-  /** @param budget - @default there is no limit */
+  /** Recovers the address that made a signature. Without a budget, there is no time limit. */
   async recover(signed: SignedDigest, budget?: VerificationBudget): Promise<Recovery> {
-    const remembered = this.#notCounted.get(toCacheKey(signed))
-    if (remembered !== undefined) return { signer: remembered }
+    const cachedSigner = this.#signerCache.get(toCacheKey(signed))
+    if (cachedSigner !== undefined) return { signer: cachedSigner }
     if (budget?.hasTime() === false) return { error: 'budget' }
+
     await this.#yieldToEventLoop()
     const recover = (): Recovery => recoverSigner(this.#curve, signed)
     return budget === undefined ? recover() : budget.spend(recover)
   }
 
   /**
-   * Remembers who made a valid signature that does not count.
+   * Caches the signer of a valid signature that doesn't count.
    *
-   * @returns whether it was verified for this: false when it was remembered before
+   * @returns false if the signature was already cached, which means that it cost nothing to verify this time
    */
   remember(signed: SignedDigest, signer: Address): boolean {
     const key = toCacheKey(signed)
-    const isNew = !this.#notCounted.has(key)
-    this.#notCounted.set(key, signer)
+    const isNew = !this.#signerCache.has(key)
+    this.#signerCache.set(key, signer)
     return isNew
   }
 }

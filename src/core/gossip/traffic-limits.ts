@@ -5,48 +5,53 @@ import type { NetworkConstants } from '../../protocol/network.ts'
 import { getMaxSignerCount } from '../../protocol/signer-set.ts'
 import { STATUS_INTERVAL_MS } from '../../protocol/status.ts'
 
-/** Limits for one peer that forwards everything that the signers of a network send. */
+/** The rate limits for a single peer. They allow for that peer forwarding all of the network's traffic. */
 export interface TrafficLimits {
   readonly messages: BucketOptions
-  /** Signatures that are verified and do not count. */
+  /** Signatures that this node verifies, and that turn out not to count. */
   readonly wastedSignatures: BucketOptions
 }
 
-/** Added to the limits, so that small networks allow for nodes that restart several times. */
-const MESSAGES_FLOOR: BucketOptions = { capacity: 128, refillPerSecond: 4 }
-const WASTED_FLOOR: BucketOptions = { capacity: 32, refillPerSecond: 0.1 }
+/** These are added to the computed limits, so that even a small network tolerates nodes that restart several times. */
+const BASE_MESSAGE_ALLOWANCE: BucketOptions = { capacity: 128, refillPerSecond: 4 }
+const BASE_WASTE_ALLOWANCE: BucketOptions = { capacity: 32, refillPerSecond: 0.1 }
 
-/**
- * The limits follow from the most that correct nodes send in a round, since all of it may come through one peer. A round
- * comes in one burst as it begins, and two may come at once when one is late.
- */
+/** Derives the limits from the most traffic that correct nodes can produce in a round, since all of it may come from one peer. */
 export const getTrafficLimits = memoize((constants: NetworkConstants): TrafficLimits => {
   const { signers, pairs, minimumSigners, maximumSigners, intervalMs } = constants
   const roundSeconds = intervalMs / 1_000
   const signerCount = signers.open ? MAX_OPEN_NETWORK_SIGNERS : getMaxSignerCount(signers)
   const statements = signerCount * pairs.length
-  // Twice as many signers as a set takes answer a statement before they know that it is full.
-  const answers = Math.min(signerCount, 2 * maximumSigners)
-  // Below quorum, each of its signers repeats a statement.
-  const prices = statements * (answers + REPEAT_AFTER_MS.length * (minimumSigners - 1))
-  // One of each signer and of the peer itself in half an interval at most, and one when it starts.
-  const statuses = (signerCount + 1) * (1 + intervalMs / (STATUS_INTERVAL_MS / 2))
-  // At worst nobody co-signs, and every refusal is repeated once.
-  const refusals = 2 * statements * (answers - 1)
 
-  // Correct peers forward only what counts with them. Dishonest signers, fewer than a quorum, can send different
-  // signatures and refusals to different nodes, over each statement: two of each of their own slots.
-  const dishonest = signers.open ? signerCount : Math.min(signerCount, minimumSigners - 1)
-  const wasted = 2 * dishonest * (signerCount + dishonest) * pairs.length
+  // Up to twice as many signers as a statement has room for may respond before they learn that it is full.
+  const responsesPerStatement = Math.min(signerCount, 2 * maximumSigners)
+  // A statement that stays just short of a quorum is repeated by each of its signers.
+  const repeatsPerStatement = REPEAT_AFTER_MS.length * (minimumSigners - 1)
+  const priceMessages = statements * (responsesPerStatement + repeatsPerStatement)
+
+  // Each signer, and the peer itself, sends one status at startup and then at most two per status interval.
+  const statusMessages = (signerCount + 1) * (1 + intervalMs / (STATUS_INTERVAL_MS / 2))
+
+  // In the worst case nobody co-signs, and every refusal is repeated once.
+  const refusalMessages = 2 * statements * (responsesPerStatement - 1)
+
+  // A correct peer forwards only signatures that count from its own point of view. But dishonest signers, of which there are
+  // fewer than a quorum, can send a different signature and refusal to each node for every statement. They can also fill each
+  // of their own slots with a second statement.
+  const dishonestSigners = signers.open ? signerCount : Math.min(signerCount, minimumSigners - 1)
+  const wastedSignatures = 2 * dishonestSigners * (signerCount + dishonestSigners) * pairs.length
+
+  const messages = priceMessages + statusMessages + refusalMessages
   return {
-    messages: createTwoRoundBucket(prices + statuses + refusals, roundSeconds, MESSAGES_FLOOR),
-    wastedSignatures: createTwoRoundBucket(wasted, roundSeconds, WASTED_FLOOR),
+    messages: createTwoRoundBucket(messages, roundSeconds, BASE_MESSAGE_ALLOWANCE),
+    wastedSignatures: createTwoRoundBucket(wastedSignatures, roundSeconds, BASE_WASTE_ALLOWANCE),
   }
 })
 
-function createTwoRoundBucket(amount: number, roundSeconds: number, floor: BucketOptions): BucketOptions {
+/** A round's traffic comes in one burst at its start, and the bursts of two rounds can coincide if one of them is late. */
+function createTwoRoundBucket(amountPerRound: number, roundSeconds: number, base: BucketOptions): BucketOptions {
   return {
-    capacity: 2 * amount + floor.capacity,
-    refillPerSecond: (2 * amount) / roundSeconds + floor.refillPerSecond,
+    capacity: 2 * amountPerRound + base.capacity,
+    refillPerSecond: (2 * amountPerRound) / roundSeconds + base.refillPerSecond,
   }
 }

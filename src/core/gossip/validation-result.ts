@@ -1,6 +1,7 @@
 /**
- * Why a message is not forwarded although its sender need not have done wrong: it may know what this node does not, or
- * this node has no time for it. Valid parts of the message still count. All codes are metric labels.
+ * The reasons for dropping a message without penalizing its sender. For example, the sender may know something that this node
+ * doesn't, or this node may be overloaded. The message's valid parts are still used. All codes are metric labels, and
+ * docs/protocol.md explains them.
  */
 export const IGNORE_CODES = [
   'known',
@@ -29,14 +30,14 @@ export const IGNORE_CODES = [
 ] as const
 
 /**
- * What a rejected message says of its sender.
+ * How strongly a rejected message counts against its sender:
  *
- * - `mild`: a node of another version or with other constants of the network may take the message for valid
- * - `grave`: no correct software sends it
+ * - `mild`: a node with a different release or different network settings might consider the message valid
+ * - `grave`: no correct implementation would send it
  */
 export type Severity = 'mild' | 'grave'
 
-/** Why a message is invalid, in a way that its sender could have seen. Nothing in it counts. */
+/** The reasons for rejecting a message that its sender could have recognized as invalid. None of its content is used. */
 export const REJECT_SEVERITIES = {
   oversize: 'grave',
   malformed: 'grave',
@@ -83,17 +84,17 @@ export function isRejectCode(code: string): code is RejectCode {
 
 export const REJECT_CODES = Object.keys(REJECT_SEVERITIES) as readonly RejectCode[]
 
-/** Why a message is ignored with the code `encoding`. */
+/** The details of a message that is ignored with the code `encoding`. */
 export interface NonCanonicalEncoding {
-  /** What nodes of earlier versions reject in it. */
+  /** The features of its encoding that older releases reject. */
   readonly differences: readonly string[]
-  /** The same message in the usual encoding, when it is to be forwarded: all in it is valid, and something new. */
+  /** The message in canonical encoding. It is only set if the message should be republished, because it is valid and new. */
   readonly copy: Uint8Array | undefined
 }
 
-/** What becomes of a message: it is forwarded; dropped; or dropped, and its sender's score falls. */
+/** As in gossipsub, a message is either forwarded (`accept`), dropped (`ignore`), or dropped with a penalty (`reject`). */
 export type ValidationResult =
-  /** `fromAuthor`: its sender made it, and sends it to all of its own peers. */
+  /** `fromAuthor` is set if the sender is also the message's author, and has therefore sent it to all of its own peers. */
   | { readonly kind: 'accept'; readonly fromAuthor?: true }
   | { readonly kind: 'ignore'; readonly code: IgnoreCode; readonly encoding?: NonCanonicalEncoding | undefined }
   | { readonly kind: 'reject'; readonly code: RejectCode; readonly severity: Severity }
@@ -109,26 +110,31 @@ export function reject(code: RejectCode): ValidationResult {
   return { kind: 'reject', code, severity: REJECT_SEVERITIES[code] }
 }
 
-/**
- * The result of a message of several parts. It is forwarded when each part is new or known, and one is new.
- *
- * @param left - why parts were left out
- */
-export function combineItemResults({ isNew, left }: { isNew: boolean; left: readonly IgnoreCode[] }): ValidationResult {
-  // What there was no time for is to be validated when another peer sends it.
-  const code = left.find((each) => each === 'budget') ?? left.find((each) => each !== 'known')
-  if (code !== undefined) return ignore(code)
+interface ItemResults {
+  /** Whether at least one item was valid and new. */
+  readonly isNew: boolean
+  /** The ignore codes of the items that were left out. */
+  readonly left: readonly IgnoreCode[]
+}
+
+/** Computes the result for a message with several items. It is accepted if one item is new and all are either new or known. */
+export function combineItemResults({ isNew, left }: ItemResults): ValidationResult {
+  // `budget` takes precedence, so that the skipped items are validated when another peer sends the same message.
+  if (left.includes('budget')) return ignore('budget')
+
+  const ignoreCode = left.find((code) => code !== 'known')
+  if (ignoreCode !== undefined) return ignore(ignoreCode)
   return isNew ? accept : ignore('known')
 }
 
-const NOT_VALIDATED: ReadonlySet<IgnoreCode> = new Set(['flood', 'overload', 'budget'])
+const UNVALIDATED_CODES: ReadonlySet<IgnoreCode> = new Set(['flood', 'overload', 'budget'])
 
-/** Whether there was no capacity for a message: copies of it by other peers are to be validated. */
+/** Whether a message was dropped for lack of capacity. If so, a copy from another peer should still be validated. */
 export function wasDroppedUnvalidated(result: ValidationResult): boolean {
-  return result.kind === 'ignore' && NOT_VALIDATED.has(result.code)
+  return result.kind === 'ignore' && UNVALIDATED_CODES.has(result.code)
 }
 
-/** Whether the sender has sent the message to all of its own peers, so that it need not be forwarded to them. */
+/** Whether the sender has sent the message to all of its own peers, so that it doesn't have to be forwarded to them. */
 export function isFromAuthor(result: ValidationResult): boolean {
   return result.kind === 'accept' && result.fromAuthor === true
 }
