@@ -78,6 +78,7 @@ export interface RunningNode {
   /** Has the form `http://HOST:PORT`, and is undefined if the HTTP server is turned off. */
   readonly httpUrl: string | undefined
   /** Lists the reasons why the node can't do its work right now. An empty list means that it is ready. */
+  readiness(): readonly string[]
   /** Idempotent. */
   stop(): Promise<void>
 }

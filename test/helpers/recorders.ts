@@ -48,8 +48,8 @@ export class RecordingCounters implements Counters {
   readonly #counts = new Map<string, Count>()
 
   add(name: string, labels: Readonly<Record<string, string>> = {}, amount = 1): void {
-    const fault = validateMetricUse(name, { kind: 'counter', labels })
-    if (fault !== undefined) throw new RangeError(fault)
+    const misuse = validateMetricUse(name, { kind: 'counter', labels })
+    if (misuse !== undefined) throw new RangeError(misuse.error)
     const key = keyOf(name, labels)
     this.#counts.set(key, { name, labels, value: this.count(name, labels) + amount })
   }

@@ -102,7 +102,7 @@ describe('running nodes whose network changes its signers, quorum, quiet period,
       assert.deepEqual(rows.toSorted(), expected, name)
     }
     assert.deepEqual(errors, [])
-    const complaints = lines.filter((line) => /other constants|are not written|no quorum for|is banned/.test(line))
+    const complaints = lines.filter((line) => /other constants|not be written|no quorum for|is banned/.test(line))
     assert.deepEqual(complaints, [])
   })
 })

@@ -42,13 +42,13 @@ export function isByProposer({ signer, slot }: Equivocation): boolean {
   return signer === slot.proposer
 }
 
-export type InvalidEquivocationCode = 'same-statement' | 'other-slot' | 'wrong-id' | 'bad-signature' | 'other-signer'
+export type EquivocationFault = 'same-statement' | 'other-slot' | 'wrong-id' | 'bad-signature' | 'other-signer'
 
 /** Checks that the accused signer really signed two different statements for the slot. */
 export function validateEquivocation(
   curve: Secp256k1,
   { signer, slot, statements }: Equivocation,
-): Err<InvalidEquivocationCode> | undefined {
+): Err<EquivocationFault> | undefined {
   for (const { id, statement, signature } of statements) {
     if (getSlotKey(statement) !== getSlotKey(slot)) return { error: 'other-slot' }
     if (computeStatementId(statement) !== id) return { error: 'wrong-id' }

@@ -22,7 +22,7 @@ describe("doesn't poll repeatedly while there is no round after afterRound", () 
     const directory = await temporaryDirectory(t)
     const http = { GP_HTTPADDR: `127.0.0.1:${await freePorts(1)}` }
     const first = startCommand(t, ['node'], { directory, env: { ...BOOTSTRAP, ...http } })
-    await first.printed(/the bootstrap node listens/)
+    await first.printed(/the bootstrap node is listening/)
 
     const signer = await runCli(['node'], { directory, env: { ...ENV, ...http } })
     assert.equal(signer.exitCode, 78)
@@ -32,7 +32,7 @@ describe("doesn't poll repeatedly while there is no round after afterRound", () 
 
     first.send('SIGKILL')
     const second = startCommand(t, ['node'], { directory, env: BOOTSTRAP })
-    await second.printed(/the bootstrap node listens/)
+    await second.printed(/the bootstrap node is listening/)
   })
 
   it('returns the last price before each time', async (t) => {
@@ -40,6 +40,6 @@ describe("doesn't poll repeatedly while there is no round after afterRound", () 
     await mkdir(join(directory, 'shared', 'node.lock'), { recursive: true })
     const node = startCommand(t, ['node'], { directory, env: BOOTSTRAP })
     await node.printed(/GP_DATADIR cannot be locked/)
-    await node.printed(/the bootstrap node listens/)
+    await node.printed(/the bootstrap node is listening/)
   })
 })

@@ -93,12 +93,12 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     const node = await network.node('node1', { GP_REMOTESIGNER: mock.url, GP_REMOTESIGNERADDRESS: alice.address })
     await network.committed([node], 1)
     mock.isAway = true
-    const isReported = (): boolean => node.readiness().some((line) => line.startsWith('This node signs nothing'))
+    const isReported = (): boolean => node.readiness().some((line) => line.startsWith('This node cannot sign'))
     await network.until(isReported, 'the node reports it')
     const lost = /^not proposed: 127\.0\.0\.1:\d+ cannot be reached/
     await network.until(() => node.line('info', lost) ?? false, 'a round is lost')
     mock.isAway = false
-    await network.until(() => node.line('info', /^signing again/) ?? false, 'it signs again')
+    await network.until(() => node.line('info', /^signing has resumed/) ?? false, 'it signs again')
     await network.committed([node], node.committed() + 1)
     for (const row of await tableRows(database.url)) assert.deepEqual(await prove(row), [alice.address])
   })
@@ -119,9 +119,9 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     disk.fill()
     const full = `the disk at ${directory} is full, and GP_DATADIR ${dataDir} is on it: free some space there`
     await network.until(() => node.readiness().includes(toSentence(full)), 'the node is not ready')
-    const skipped = 'not proposed: writing to GP_DATADIR failed'
+    const skipped = 'not proposed: failed to write to GP_DATADIR'
     await network.until(() => countLogged('info', skipped) >= 2, 'two rounds are skipped')
-    assert.equal(countLogged('error', 'cannot sign: writing to GP_DATADIR failed; '), 1)
+    assert.equal(countLogged('error', 'cannot sign: failed to write to GP_DATADIR; '), 1)
     assert.equal(countLogged('error', full), 1)
     await assert.rejects(network.node('node2', { GP_DATADIR: join(directory, 'new') }), {
       name: 'NodeDiskError',
@@ -132,7 +132,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     disk.free()
     await network.until(() => node.readiness().length === 0, 'the node is ready again')
     await network.committed([node], before + 1)
-    assert.equal(countLogged('info', 'signing again: '), 1)
+    assert.equal(countLogged('info', 'signing has resumed: '), 1)
   })
 
   it('does not sign in rounds in which its key may have been used elsewhere', async (t) => {
@@ -141,7 +141,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     const { network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: `${intervalMs / 1_000}` })
     const startedAtMs = Date.now()
     const node = await network.node('node1', { GP_PRIVATEKEY: toHex(alice.privateKey.reveal()) })
-    assert.ok(node.line('warn', /^no complete signing history .*GP_DATADIR/))
+    assert.ok(node.line('warn', /^GP_DATADIR contains no complete signing history /))
     await network.until(() => proposed(node) > 0, 'it proposes')
     const { facts } = node.logger.lines.find(({ message }) => message.startsWith('proposed ')) ?? assert.fail()
     assert.ok(Number(facts['round']) * intervalMs >= startedAtMs + otherClocksAheadMs)

@@ -106,16 +106,13 @@ describe('the HTTP API of a running node', { timeout: 480_000 }, () => {
     const explanation = await nodes.until(isRefused, 'three nodes refuse the statement of node4')
     assert.equal(explanation.phase, 'collecting')
     assert.match(explanation.sentences.join('\n'), /1 signer has signed, .* 3: 0x/)
-    assert.match(
-      explanation.missing[0]?.sentence ?? '',
-      /^0x\w{40} refused: it observed 3021\.455 \(deviation 5 %\)\.$/,
-    )
+    assert.match(explanation.missing[0]?.sentence ?? '', /^0x\w{40} refused: it observed 3021\.455 \(deviation 5%\)\.$/)
 
     const directory = await temporaryDirectory(t)
     const statement = explanation.id
     const why = await runCli(['why', statement, '--url', url], { directory })
     assert.match(why.stdout, new RegExp(`^${statement}: collecting\n`))
-    assert.match(why.stdout, /\n {2}Missing:\n {4}0x\w{40} refused: it observed 3021\.455 \(deviation 5 %\)\.\n/)
+    assert.match(why.stdout, /\n {2}Missing:\n {4}0x\w{40} refused: it observed 3021\.455 \(deviation 5%\)\.\n/)
     assert.match(why.stdout, /: 2 more signatures, .* expire/)
     const round = String(prices[0]?.round)
     const roundAsText = await runCli(['why', round, '--url', url], { directory })

@@ -39,7 +39,7 @@ describe('a signer', { timeout: 480_000, concurrency: true }, () => {
     // An observer receives the first statement but does not sign it, so there is no quorum yet.
     const observer = await network.node('observer')
     const env = { GP_BOOTSTRAPADDR: observer.address }
-    assert.ok(observer.line('warn', /^observing only: 0x\w{40} is no signer/))
+    assert.ok(observer.line('warn', /^observing only: 0x\w{40} is not a signer/))
     const before = await network.node('node1', env)
     const [id] = await network.until(() => proposals(before).length === 1 && proposals(before), 'node1 proposes')
     await before.stop()

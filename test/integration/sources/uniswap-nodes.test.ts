@@ -42,7 +42,7 @@ describe('nodes with the source uniswap-v3', () => {
     const right = [chain.priceAt(startMs), 3]
     assert.ok(rows.length === 2 || rows.length === 3, `${rows.length} rows`)
     for (const row of rows) assert.deepEqual([parsePrice(row.price), row.signer_count], right)
-    await network.until(() => nodes[0]?.line('warn', /0\.01 % apart, more than 0 %/) ?? false, 'node1 has refused')
+    await network.until(() => nodes[0]?.line('warn', /0\.01% apart, more than 0%/) ?? false, 'node1 has refused')
     for (const { httpUrl, logger } of nodes) {
       const pages = ['/v1/network', '/metrics', '/readyz'].map(async (path) =>
         (await fetch(`${httpUrl}${path}`)).text(),
@@ -61,7 +61,7 @@ describe('nodes with the source uniswap-v3', () => {
     const provider = await Provider.start(t, await UniswapChain.start(t, { timeMs: Date.UTC(2025) }))
     provider.chainId = 8_453
     const network = await NodeNetwork.open(t, { databaseUrl: 'postgres://127.0.0.1:1/none', signers: 3, env: ENV })
-    const message = /^the server of GP_RPC is of the chain 8453, .*expected another URL in GP_RPC$/
+    const message = /^the GP_RPC endpoint is of the chain 8453, .*expected another URL in GP_RPC$/
     await assert.rejects(network.node('node1', { GP_RPC: provider.url }), { name: 'ConfigError', message })
   })
 })

@@ -258,7 +258,7 @@ describe('the warning for an expired statement', () => {
       refusalOf(received.id, { signer: dave, reason: 'feed-down' }),
     ])
     const [first, second] = [carol, dave].map(({ address }) => address.slice(0, 10))
-    assert.match(warning, new RegExp(`; .* 2968 \\(.*1\\.801 %\\): ${first}; [^;]*: ${second}; `))
+    assert.match(warning, new RegExp(`; .* 2968 \\(.*1\\.801%\\): ${first}; [^;]*: ${second}; `))
   })
 
   it('lists four signers that refused, and counts the others', async () => {

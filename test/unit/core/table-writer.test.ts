@@ -292,7 +292,7 @@ describe('stop', () => {
     assert.equal(stopped, false)
     await clock.advance(1)
     await stopping
-    assert.match(logger.at('info').at(-1) ?? '', /^stopped .* on the disk/)
+    assert.match(logger.at('info').at(-1) ?? '', /^stopped .* saved on disk/)
     gate.resolve()
     await clock.advance(MINUTE_MS)
     assert.deepEqual([outcomes, table.asked, clock.pending], [[], 1, 0])
@@ -324,7 +324,7 @@ describe('stop', () => {
     const attempts = table.asked
     await writer.stop()
     assert.equal(table.asked, attempts)
-    assert.match(logger.at('info').at(-1) ?? '', /^stopped .* on the disk/)
+    assert.match(logger.at('info').at(-1) ?? '', /^stopped .* saved on disk/)
     writer.enqueue(second)
     await clock.advance(MINUTE_MS)
     assert.equal(table.asked, attempts)

@@ -268,7 +268,7 @@ describe('key files', () => {
 
   it('cannot be opened with a password in Windows-1252, and the error describes the problem', async (test) => {
     const { files } = await foreign(test, { password: 'hunter2', saved: Buffer.from('hünter2', 'latin1') })
-    await assert.rejects(readKeyFiles(files, logger), { name: 'TextError', message: /password .*Windows-1252/ })
+    await assert.rejects(readKeyFiles(files, logger), { name: 'TextFileError', message: /password .*Windows-1252/ })
   })
 
   it('are not created with an empty password', async (test) => {

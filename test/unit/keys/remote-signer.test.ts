@@ -252,11 +252,11 @@ describe('a remote signer', () => {
       ['', 'no certificate'],
       [client.key, 'no certificate'],
       [client.certificate, 'no private key'],
-      [client.certificate + other.key, 'not that of the first certificate'],
-      [other.certificate + client.certificate + client.key, 'not that of the first certificate'],
+      [client.certificate + other.key, 'does not match the first certificate'],
+      [other.certificate + client.certificate + client.key, 'does not match the first certificate'],
       [client.certificate + String(encrypted), 'private key is encrypted'],
-      [client.certificate + damaged, 'private key is damaged'],
-      [client.certificate.replace(/\n\w{8}/, '\n') + client.key, 'certificate is damaged'],
+      [client.certificate + damaged, 'private key is corrupt'],
+      [client.certificate.replace(/\n\w{8}/, '\n') + client.key, 'certificate is corrupt'],
     ] as const) {
       await writeFile(certificateFile, pem)
       const message = new RegExp(`client\\.pem, which GP_REMOTESIGNERCERTFILE names, .*${fault}`)

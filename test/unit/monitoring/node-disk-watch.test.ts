@@ -38,7 +38,7 @@ describe('disk watch', () => {
     assert.equal(writes, 1)
     await checks(1)
     assert.equal(writes, 2)
-    assert.equal(watch.fault(), undefined)
+    assert.equal(watch.getProblem(), undefined)
   })
 
   it('retries at every check while writing fails, and logs the failure and the recovery once each', async (t) => {
@@ -49,10 +49,10 @@ describe('disk watch', () => {
       },
     })
     await checks(2)
-    assert.match(watch.fault() ?? '', /disk I\/O error/)
+    assert.match(watch.getProblem() ?? '', /disk I\/O error/)
     isBroken = false
     await checks(1)
-    assert.equal(watch.fault(), undefined)
+    assert.equal(watch.getProblem(), undefined)
     assert.equal(logger.at('error').length, 1)
     assert.match(logger.at('info').join('\n'), /^.* GP_DATADIR .* again$/)
   })

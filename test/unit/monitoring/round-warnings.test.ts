@@ -33,7 +33,7 @@ for (const size of [4, 31]) {
         warning,
         new RegExp(`^no quorum for ${size - 1} statements of ETH-USD in round ${round}, proposed by 0x`),
       )
-      assert.match(warning, /: at most 2 of 3 signers; no response: 0x.*; check that enough nodes run/)
+      assert.match(warning, /: at most 2 of 3 signers; no response: 0x.*; check that enough nodes are running/)
       assert.ok(warning.endsWith(`"gossip-price why ${round}"`), warning)
       assert.equal(node.logger.at('debug').filter((line) => line.startsWith('no quorum for ETH-USD')).length, size - 1)
       assert.equal(node.counters.count('gp_statements_moved_total', { to: 'expired' }), size - 1)

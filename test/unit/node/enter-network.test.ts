@@ -95,7 +95,7 @@ test('a restored key neither joins nor creates a different network with the same
   await rm(join(dataDir, 'network.json'))
 
   const isOther =
-    /the network test-network with the version 0x.*\. To return to that one, run gossip-price network invite/
+    /the network test-network with the version 0x.*\. To return to that network, run gossip-price network invite/
   const entry = { name: '', createsNetwork: true }
   await assert.rejects(open({ GP_DATADIR: dataDir, GP_NETWORK: 'test-network' }, { ownKeystore, entry }), isOther)
 

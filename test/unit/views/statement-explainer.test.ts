@@ -50,7 +50,7 @@ function createExplained(rules = RULES, explained = statement(), byRound = creat
   const activities: NodeActivity[] = []
   events.subscribe((activity) => activities.push(activity))
   const metrics = strictMetrics()
-  measureStatements({ events, own: alice.address }, { clock, ...metrics, constants: byRound })
+  measureStatements({ events, localSigner: alice.address }, { clock, ...metrics, constants: byRound })
   const nodes = new Map<string, ApiJson<'Node'>>()
   const set = ({ address: signer }: TestSigner, overrides: Partial<ApiJson<'Node'>> = {}): void =>
     void nodes.set(signer, seenNode({ signer, heardAgoMs: 0, received: null, ...overrides }))

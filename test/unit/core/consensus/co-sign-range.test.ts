@@ -220,7 +220,7 @@ describe('a supported proposal that is far from the local price', () => {
     const { node, middle } = await receiveFallenPrices()
     await node.clock.advance(DEADLINE_MS)
     assert.equal(node.answerTo(middle), 'deviation')
-    assert.match(node.logger.at('warn').join('\n'), /proposed 2955, observed here 3000: 1\.5 % apart/)
+    assert.match(node.logger.at('warn').join('\n'), /proposed 2955, observed here 3000: 1\.5% apart/)
     await node.clock.advance(INTERVAL_MS)
     assert.equal(node.feed.calls.length, 12)
   })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { isErr } from '../../../../src/lib/result.ts'
 import { revalidatePendingRow } from '../../../../src/core/consensus/pending-rows.ts'
 import { type NetworkConstants, createFixedConstants } from '../../../../src/protocol/network.ts'
 import type { Attestation } from '../../../../src/protocol/statement.ts'
@@ -22,13 +23,13 @@ describe('revalidatePendingRow', () => {
     const row = pendingRow(attest(statement(), alice, bob, carol, dave), {
       signers: constants([alice, bob, dave]).signers,
     })
-    assert.ok(typeof row === 'object')
+    assert.ok(!isErr(row))
     assert.deepEqual(row.attestation, attest(statement(), alice, bob, dave))
   })
 
   it("puts the proposer's signature first, so that a lower maximum cannot remove it", () => {
     const row = pendingRow(quorum)
-    assert.ok(typeof row === 'object')
+    assert.ok(!isErr(row))
     assert.equal([...row.attestation.signatures.keys()][0], alice.address)
   })
 
@@ -54,9 +55,9 @@ describe('revalidatePendingRow', () => {
   ]
   for (const [fault, attestation, changed] of changes) {
     it(`rejects a row whose ${fault} does not match the current configuration: ${Object.keys(changed).join()}`, () => {
-      const reason = pendingRow(attestation, changed)
-      assert.ok(typeof reason === 'string')
-      assert.match(reason, named[fault])
+      const result = pendingRow(attestation, changed)
+      assert.ok(isErr(result))
+      assert.match(result.error, named[fault])
     })
   }
 })

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { FairQueue, Inbox, MAX_QUEUED_MESSAGES } from '../../../../src/core/gossip/inbox.ts'
+import { FairQueue } from '../../../../src/core/gossip/fair-queue.ts'
+import { Inbox, MAX_QUEUED_MESSAGES } from '../../../../src/core/gossip/inbox.ts'
 import type { TopicLabel } from '../../../../src/core/gossip/incompatible-peers.ts'
 import type { TrafficLimits } from '../../../../src/core/gossip/traffic-limits.ts'
 import { type ValidationResult, accept, ignore, reject } from '../../../../src/core/gossip/validation-result.ts'
