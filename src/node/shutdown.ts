@@ -60,7 +60,7 @@ export class Shutdown {
         const timeoutMs = Math.max(0, Math.min(atMostMs ?? limits.stepMs, leftMs))
         const result = await waitAtMost(limits.clock, timeoutMs, releasing)
         if (result === 'timeout') {
-          logger.warn(`timed out stopping the ${name}: continuing without it`)
+          logger.warn(`stopping the ${name} timed out: continuing without it`)
           releasing.catch((error: unknown) => logger.debug(`failed to stop the ${name} after the timeout`, { error }))
         }
       } catch (error) {

@@ -44,7 +44,7 @@ describe('the prices of several exchanges', () => {
     ['the median of those that answer', ['3003', undefined, '3002', '3001'], '3002'],
     ['the median without one that is far away', ['3000', '3003', '3900', '3001'], '3001'],
     ['no price when half of them answer', ['3000', undefined, undefined, '3000'], / 2 .* 4 .* 3 /],
-    ['no price when one of two is far away', ['3000', '3100'], / 0 .* 2 .*3100 .*ETH-USD.* 1\.639 %/],
+    ['no price when one of two is far away', ['3000', '3100'], / 0 .* 2 .*3100 .*ETH-USD.* 1\.639%/],
     ['no price when two disagree with two', ['3000', '3000', '3900', '3900'], / 0 .* 4 /],
   ]
   for (const [title, prices, expected] of cases) {

@@ -143,7 +143,7 @@ describe('a failed write', () => {
     store.refuses = FULL
     keeper.keep(first)
     keeper.flush()
-    assert.match(logger.at('error').join('\n'), / GP_DATADIR /)
+    assert.match(logger.at('error').join('\n'), / GP_DATADIR, /)
     assert.equal(counters.count('gp_outbox_failures_total'), 1)
     await clock.advance(RETRY_MS - 1)
     assert.equal(counters.count('gp_outbox_failures_total'), 1)

@@ -101,7 +101,7 @@ describe('a key on two machines', () => {
     const { machines, original } = await runningOriginal()
     const copy = machines.start('copy')
     for (let round = 0; round < 4; round++) assert.deepEqual(await machines.nextRound(), ['original'])
-    assert.match(copy.signer.getProblem() ?? '', /stop the other process, .* restart/)
+    assert.match(copy.signer.getProblem() ?? '', /stop the other process and then restart/)
     assert.equal(copy.logger.at('error').length, 1)
     assert.equal(original.signer.getProblem(), undefined)
   })

@@ -64,7 +64,7 @@ describe('a peer with invalid or unsupported messages', () => {
     for (const code of Object.keys(SYNC_VIOLATIONS)) {
       const { logger, watch } = createWatch()
       watch.recordProblem('peer', { source: 'sync', code })
-      assert.match(logger.at('warn').join(), /^peer peer sends questions .*: /)
+      assert.match(logger.at('warn').join(), /^peer peer sends sync messages .*: /)
     }
   })
 

@@ -78,7 +78,7 @@ describe('PeerScores: invalid messages', () => {
     await clock.advance(10_000)
     times(5, () => scores.penalize('last', GRAVE))
     const [first = '', last = '', ...others] = logger.at('warn')
-    assert.match(first, /peer 0 .* high-s$/)
+    assert.match(first, /peer 0 .* \(high-s\)$/)
     assert.match(last, / last .* high-s; 49 /)
     assert.deepEqual(others, [])
   })
