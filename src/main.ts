@@ -1,51 +1,72 @@
 #!/usr/bin/env node
 
+// The executable of gossip-price. It checks the Node.js version, and then loads the bundled command line from dist/.
+// Don't add static imports: they are loaded before the check, and an older Node.js would crash on them with a stack trace.
+
 import { fileURLToPath } from 'node:url'
 import type { run as Run } from './cli/program.ts'
 
-// Nothing else is imported before this check: an older Node could not read it, and would print a stack.
-const NEEDED = 24
-const [major = '0'] = process.versions.node.split('.')
-if (Number(major) < NEEDED) {
-  // A checkout has one that is new enough, also for its global command.
-  const own = fileURLToPath(new URL('../node_modules/node/bin/node', import.meta.url))
-  const { existsSync } = await import('node:fs')
-  if (existsSync(own)) {
-    const { spawn } = await import('node:child_process')
-    const child = spawn(own, process.argv.slice(1), { stdio: 'inherit' })
-    process.on('SIGTERM', () => child.kill('SIGTERM'))
-    // A terminal sends these to both, and the child decides when to end.
-    for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => {})
-    child.on('exit', (code) => (process.exitCode = code ?? 1))
-  } else {
-    process.stderr.write(
-      `gossip-price needs Node ${NEEDED} or newer, and this is ${process.version}: see https://nodejs.org\n`,
-    )
-    // As for other mistakes in the configuration: a service need not start it again.
-    process.exitCode = 78
-  }
-} else {
+const MIN_NODE_VERSION = 24
+/** EX_CONFIG, as for other configuration errors. It tells a service manager that restarting won't help. */
+const EXIT_CONFIGURATION = 78
+
+const [majorVersion = '0'] = process.versions.node.split('.')
+if (Number(majorVersion) >= MIN_NODE_VERSION) await runProgram()
+else await switchToNewerNode()
+
+async function runProgram(): Promise<void> {
   await allowSlowHandshakes()
-  const isSource = import.meta.filename.endsWith('.ts')
-  // Does nothing when no source has changed.
-  if (isSource) await import(new URL('../scripts/build.ts', import.meta.url).href)
-  const directory = new URL(isSource ? '../dist/' : './', import.meta.url)
-  // A cache keeps what its first process has compiled: a node and the other commands need different functions.
+
+  const isRunningFromSource = import.meta.filename.endsWith('.ts')
+  // The build does nothing if no source file has changed.
+  if (isRunningFromSource) await import(new URL('../scripts/build.ts', import.meta.url).href)
+  const distUrl = new URL(isRunningFromSource ? '../dist/' : './', import.meta.url)
+
+  // A compile cache contains only the functions that its first process ran. A node runs very different code from the other
+  // commands, so it gets a separate cache.
+  const cacheName = process.argv[2] === 'node' ? 'cache/node' : 'cache/commands'
   const { enableCompileCache } = await import('node:module')
-  enableCompileCache(fileURLToPath(new URL(process.argv[2] === 'node' ? 'cache/node' : 'cache/commands', directory)))
-  const { run } = (await import(new URL('program.js', directory).href)) as { run: typeof Run }
+  enableCompileCache(fileURLToPath(new URL(cacheName, distUrl)))
+
+  const { run } = (await import(new URL('program.js', distUrl).href)) as { run: typeof Run }
   await run(process.argv)
 }
 
 /**
- * When a host has several addresses, Node abandons all but the last after 250 ms. On a slow link without an IPv6 route,
- * every connection then fails. The setting is global, so it covers every library that this process connects with.
+ * Reruns the command with the Node.js binary in a checkout's node_modules, which also covers a global command that is linked
+ * to the checkout. Without that binary, this prints an error.
+ */
+async function switchToNewerNode(): Promise<void> {
+  const bundledNode = fileURLToPath(new URL('../node_modules/node/bin/node', import.meta.url))
+  const { existsSync } = await import('node:fs')
+  if (!existsSync(bundledNode)) {
+    process.stderr.write(
+      `gossip-price needs Node ${MIN_NODE_VERSION} or newer, and this is ${process.version}: see https://nodejs.org\n`,
+    )
+    process.exitCode = EXIT_CONFIGURATION
+    return
+  }
+
+  const { spawn } = await import('node:child_process')
+  const child = spawn(bundledNode, process.argv.slice(1), { stdio: 'inherit' })
+  process.on('SIGTERM', () => child.kill('SIGTERM'))
+  // The terminal sends these signals to both processes. Ignore them here, and let the child decide when to exit.
+  for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => {})
+  child.on('exit', (code) => {
+    process.exitCode = code ?? 1
+  })
+}
+
+/**
+ * When a host has several addresses, Node.js gives up on each one except the last after 250 ms. On a slow link without an IPv6
+ * route, every connection then fails. The setting is global, so it covers the connections of all libraries in this process.
  */
 async function allowSlowHandshakes(): Promise<void> {
-  // Enough for a satellite link, or for one lost packet. It is also the delay that an address causes if it drops packets.
+  // This is enough for a satellite link, or for one lost packet. It is also how long an address that drops packets delays us.
   const attemptTimeoutMs = 1_500
   const nodeOptions = [...process.execArgv, process.env['NODE_OPTIONS']].join(' ')
   if (nodeOptions.includes('--network-family-autoselection-attempt-timeout')) return
+
   const { setDefaultAutoSelectFamilyAttemptTimeout } = await import('node:net')
   setDefaultAutoSelectFamilyAttemptTimeout(attemptTimeoutMs)
 }

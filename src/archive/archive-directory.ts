@@ -6,27 +6,36 @@ import {
   type DayIndex,
   DAYS_DIRECTORY,
   DAY_INDEX_PATH,
-  parseDayName,
   getHistoryByDay,
+  parseDayName,
 } from '../protocol/days/day-files.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
-import {
-  TIMESTAMPS_DIRECTORY,
-  type TimestampSource,
-  readTimestampFiles,
-  getTimestampPaths,
-} from '../protocol/timestamps/day-timestamps.ts'
 import { isPair } from '../protocol/statement.ts'
+import {
+  type TimestampSource,
+  TIMESTAMPS_DIRECTORY,
+  getTimestampPaths,
+  readTimestampFiles,
+} from '../protocol/timestamps/day-timestamps.ts'
 import { parseArchiveIndex } from '../verify/archive.ts'
 
-/** A file with the prices of a pair in a day. */
+/** The file with the prices of one pair on one day. */
 export interface ArchivedDayFile {
   readonly path: string
   readonly pair: string
   readonly day: DayNumber
 }
 
-/** The files of an archive in a directory, by their addresses at a web server. */
+interface DayFileListing {
+  readonly dayFiles: readonly ArchivedDayFile[]
+  /** Paths in the days directory that don't belong in an archive. */
+  readonly unexpectedPaths: readonly string[]
+}
+
+/**
+ * Reads and writes the files of an archive: a network's signed days, saved as static files that any web server can host. All
+ * paths are relative to the archive's root, and are the same as the URL paths. This class doesn't verify anything.
+ */
 export class ArchiveDirectory {
   readonly #directory: string
 
@@ -34,54 +43,58 @@ export class ArchiveDirectory {
     this.#directory = directory
   }
 
-  /** Undefined if there is no such file. */
+  /** Returns undefined if the file doesn't exist. */
   async read(path: string): Promise<Buffer | undefined> {
     return readFile(this.resolvePath(path)).catch(ignoreMissingFile)
   }
 
-  /** Whole or not at all. */
+  /** Writes a file atomically, so that a web server never serves half of it. */
   async write(path: string, content: string | Uint8Array): Promise<void> {
     const file = this.resolvePath(path)
     await mkdir(dirname(file), { recursive: true })
-    // Another command may write the same file.
+    // The temporary file is specific to this process, because another process may be writing the same file.
     await writeFileAtomically(file, content, { draft: `${file}.${process.pid}.new` })
   }
 
-  /** The files of all days of a network, and paths that no archive has. */
-  async listDayFiles(
-    network: string,
-  ): Promise<{ readonly days: readonly ArchivedDayFile[]; readonly others: readonly string[] }> {
-    const days: ArchivedDayFile[] = []
-    const others: string[] = []
-    for (const pair of await this.#list(DAYS_DIRECTORY)) {
-      if (`${DAYS_DIRECTORY}/${pair}` === DAY_INDEX_PATH) continue
-      if (!isPair(pair)) others.push(`${DAYS_DIRECTORY}/${pair}`)
-      for (const name of isPair(pair) ? await this.#list(`${DAYS_DIRECTORY}/${pair}`) : []) {
-        const path = `${DAYS_DIRECTORY}/${pair}/${name}`
-        const day = name.endsWith('.json') ? parseDayName(name.slice(0, -5), network) : undefined
-        if (day === undefined) others.push(path)
-        else days.push({ path, pair, day })
+  async listDayFiles(network: string): Promise<DayFileListing> {
+    const dayFiles: ArchivedDayFile[] = []
+    const unexpectedPaths: string[] = []
+    for (const pair of await this.#listDirectory(DAYS_DIRECTORY)) {
+      const pairPath = `${DAYS_DIRECTORY}/${pair}`
+      if (pairPath === DAY_INDEX_PATH) continue
+      if (!isPair(pair)) {
+        unexpectedPaths.push(pairPath)
+        continue
+      }
+
+      for (const name of await this.#listDirectory(pairPath)) {
+        const path = `${pairPath}/${name}`
+        const day = name.endsWith('.json') ? parseDayName(removeExtension(name), network) : undefined
+        if (day === undefined) unexpectedPaths.push(path)
+        else dayFiles.push({ path, pair, day })
       }
     }
-    return { days, others }
+    return { dayFiles, unexpectedPaths }
   }
 
-  /** It is not verified. Undefined if it is missing or damaged. */
+  /** Returns the archive's list of days, or undefined if that file is missing or corrupt. */
   async readIndex(): Promise<DayIndex | undefined> {
     try {
-      return parseArchiveIndex((await this.read(DAY_INDEX_PATH))?.toString() ?? '')
+      const bytes = await this.read(DAY_INDEX_PATH)
+      return parseArchiveIndex(bytes?.toString() ?? '')
     } catch (error) {
       if (isInvalidData(error)) return undefined
       throw error
     }
   }
 
-  /** Its days are those of which a file of a stamp is there: the other one can be missing. */
+  /** Gives access to the RFC 3161 timestamps. Each one consists of two files, and a day is listed if either of them exists. */
   getTimestampSource(network: string, directory = TIMESTAMPS_DIRECTORY): TimestampSource {
     return {
       listDays: async () => {
-        const names = (await this.#list(directory)).filter((name) => /\.(?:json|tsr)$/.test(name))
-        const days = names.flatMap((name) => parseDayName(name.replace(/\.\w+$/, ''), network) ?? [])
+        const names = await this.#listDirectory(directory)
+        const timestampNames = names.filter((name) => name.endsWith('.json') || name.endsWith('.tsr'))
+        const days = timestampNames.flatMap((name) => parseDayName(removeExtension(name), network) ?? [])
         return [...new Set(days)].toSorted((a, b) => a - b)
       },
       read: (day) => readTimestampFiles((path) => this.read(path), getTimestampPaths(day, network, directory)),
@@ -92,13 +105,18 @@ export class ArchiveDirectory {
     }
   }
 
+  /** Converts a path within the archive into a file system path. */
   resolvePath(path: string): string {
     return join(this.#directory, path)
   }
 
-  /** Without hidden files, and those of an interrupted command. */
-  async #list(path: string): Promise<readonly string[]> {
+  /** Skips hidden files, and the temporary files of an interrupted write. */
+  async #listDirectory(path: string): Promise<readonly string[]> {
     const names = (await readdir(this.resolvePath(path)).catch(ignoreMissingFile)) ?? []
     return names.filter((name) => !name.startsWith('.') && !name.endsWith('.new')).toSorted()
   }
+}
+
+function removeExtension(name: string): string {
+  return name.replace(/\.\w+$/, '')
 }

@@ -1,11 +1,12 @@
-import { InvalidDataError, toInvalidDataError } from '../lib/errors.ts'
+import { toInvalidDataError } from '../lib/errors.ts'
+import { type Result, isErr } from '../lib/result.ts'
 import { escapeUnprintable } from '../lib/text.ts'
 import { type DayIndex, getDayFilePath } from '../protocol/days/day-files.ts'
-import { type DayNumber, formatDay, computeRecordId } from '../protocol/days/day-record.ts'
+import { type DayNumber, computeRecordId, formatDay } from '../protocol/days/day-record.ts'
 import { type ArchiveVerifier, type VerifiedFile, hasAllPrices } from '../verify/archive.ts'
 import type { ArchiveDirectory } from './archive-directory.ts'
 
-/** The state of one run of `gossip-price publish`. */
+/** The state of one run of `gossip-price publish`, which copies signed days from a node (the source) into an archive. */
 export interface Publication {
   readonly archive: ArchiveDirectory
   readonly verifier: ArchiveVerifier
@@ -14,105 +15,132 @@ export interface Publication {
   readonly download: (path: string) => Promise<Buffer | undefined>
   /** Collects the problems that make the command fail. */
   readonly problems: string[]
-  /** Collects a line for each existing file that was replaced. */
+  /** Collects a message for each existing file that was replaced. */
   readonly repairs: string[]
 }
 
-/** The file of one pair and day that the archive had before this run. */
-interface LocalFile {
+/** Identifies the file of one pair and day, together with the index that says which record it must contain. */
+interface DayFileKey {
+  readonly pair: string
+  readonly day: DayNumber
+  readonly index: DayIndex
+}
+
+/** A file that the archive already contained before this run. */
+interface ExistingFile {
   readonly text: string
-  readonly result: VerifiedFile | InvalidDataError
+  readonly result: Result<VerifiedFile>
 }
 
 /**
- * Brings the files of one day up to date. Existing files are verified in full, because a file with changed prices or missing
- * rounds can still be well-formed.
+ * Brings the files of one day up to date. There is one file per pair. Existing files are verified in full, because a file with
+ * changed prices or missing rounds can still be well-formed.
  *
  * @returns the number of files written
  */
 export async function publishDay(day: DayNumber, index: DayIndex, publication: Publication): Promise<number> {
   const { archive, sourceUrl, problems, repairs } = publication
   const { network, pairs } = index
-  const localFiles = new Map<string, LocalFile>()
+
+  const existingFiles = await readExistingFiles(day, index, publication)
   const bestFiles = new Map<string, VerifiedFile>()
-  for (const pair of pairs) {
-    const text = (await archive.read(getDayFilePath(pair, day, network)))?.toString()
-    if (text === undefined) continue
-    const result = await verifyFile(text, { pair, day, index }, publication)
-    localFiles.set(pair, { text, result })
-    if (!(result instanceof InvalidDataError)) bestFiles.set(pair, result)
+  for (const [pair, { result }] of existingFiles) {
+    if (!isErr(result)) bestFiles.set(pair, result)
   }
 
-  // The network may not have had every pair on this day, or for the whole day. Only all files together show what is missing.
+  // The network may not have had every pair on this day, or for the whole day. Only all files together show what is missing, so
+  // we download files until the day is complete, starting with the pair that has the fewest rounds.
   const isComplete = (): boolean => hasAllPrices([...bestFiles.values()], pairs)
   const countRounds = (pair: string): number => countOrderedRounds(bestFiles.get(pair))
-  const shortestFirst = pairs.toSorted((a, b) => countRounds(a) - countRounds(b))
-  for (const pair of shortestFirst) {
+  for (const pair of pairs.toSorted((a, b) => countRounds(a) - countRounds(b))) {
     if (isComplete()) break
-    const downloaded = await downloadFile({ pair, day, index }, publication)
+    const downloaded = await downloadDayFile({ pair, day, index }, publication)
     if (downloaded !== undefined && countOrderedRounds(downloaded) > countRounds(pair)) bestFiles.set(pair, downloaded)
   }
+
   const isDayComplete = isComplete()
   if (!isDayComplete) {
     problems.push(`${sourceUrl} is missing prices of ${formatDay(day, network)}: try another node with --url`)
   }
 
-  let written = 0
+  let writtenCount = 0
   for (const pair of pairs) {
     const path = getDayFilePath(pair, day, network)
-    const local = localFiles.get(pair)
+    const displayPath = escapeUnprintable(archive.resolvePath(path))
+    const existing = existingFiles.get(pair)
     const best = bestFiles.get(pair)
+
     const isUsable = best !== undefined && (isDayComplete || best.hasAllRounds)
-    if (isUsable && best.text === local?.text) continue
-    if (isUsable) {
-      await archive.write(path, best.text)
-      written++
+    if (!isUsable) {
+      if (existing !== undefined) problems.push(`${displayPath} could not be repaired: ${describeDefect(existing)}`)
+      continue
     }
-    if (local === undefined) continue
-    const file = escapeUnprintable(archive.resolvePath(path))
-    if (isUsable) repairs.push(`Replaced ${file}: ${describeDefect(local, best)}`)
-    else problems.push(`${file} could not be repaired: ${describeDefect(local)}`)
+    if (best.text === existing?.text) continue
+
+    await archive.write(path, best.text)
+    writtenCount++
+    if (existing !== undefined) repairs.push(`Replaced ${displayPath}: ${describeDefect(existing, best)}`)
   }
-  return written
+  return writtenCount
 }
 
-interface FileAddress {
-  readonly pair: string
-  readonly day: DayNumber
-  readonly index: DayIndex
+/** Reads and verifies the files of a day that the archive already contains, keyed by pair. */
+async function readExistingFiles(
+  day: DayNumber,
+  index: DayIndex,
+  { archive, verifier }: Publication,
+): Promise<ReadonlyMap<string, ExistingFile>> {
+  const files = new Map<string, ExistingFile>()
+  for (const pair of index.pairs) {
+    const bytes = await archive.read(getDayFilePath(pair, day, index.network))
+    if (bytes === undefined) continue
+    const text = bytes.toString()
+    files.set(pair, { text, result: await verifyAgainstIndex(text, { pair, day, index }, verifier) })
+  }
+  return files
 }
 
-async function verifyFile(
-  text: string,
-  { pair, day, index }: FileAddress,
-  { verifier }: Publication,
-): Promise<VerifiedFile | InvalidDataError> {
-  const file = await verifier.verifyDayFile(pair, day, text).catch(toInvalidDataError)
-  if (file instanceof InvalidDataError || computeRecordId(file.record) === index.days[day]) return file
-  return new InvalidDataError('its record is not the one that was signed')
-}
-
-async function downloadFile(address: FileAddress, publication: Publication): Promise<VerifiedFile | undefined> {
-  const path = getDayFilePath(address.pair, address.day, address.index.network)
-  const bytes = await publication.download(path)
+/** Returns undefined if the source doesn't have the file, or if its copy is invalid. */
+async function downloadDayFile(key: DayFileKey, publication: Publication): Promise<VerifiedFile | undefined> {
+  const { download, verifier, sourceUrl, problems } = publication
+  const path = getDayFilePath(key.pair, key.day, key.index.network)
+  const bytes = await download(path)
   if (bytes === undefined) return undefined
-  const file = await verifyFile(bytes.toString(), address, publication)
-  if (!(file instanceof InvalidDataError)) return file
-  publication.problems.push(`${publication.sourceUrl}/${path} is not what was signed: ${file.message}`)
+
+  const file = await verifyAgainstIndex(bytes.toString(), key, verifier)
+  if (!isErr(file)) return file
+  problems.push(`${sourceUrl}/${path} is not what was signed: ${file.error}`)
   return undefined
 }
 
-/** Ranks the copies of a file. A copy whose rounds are out of order is as useless as none. */
+async function verifyAgainstIndex(
+  text: string,
+  { pair, day, index }: DayFileKey,
+  verifier: ArchiveVerifier,
+): Promise<Result<VerifiedFile>> {
+  let file: VerifiedFile
+  try {
+    file = await verifier.verifyDayFile(pair, day, text)
+  } catch (error) {
+    return { error: toInvalidDataError(error).message }
+  }
+  if (computeRecordId(file.record) !== index.days[day]) return { error: 'its record is not the one that was signed' }
+  return file
+}
+
+/** Ranks the copies of a file. A copy whose rounds are out of order is as useless as no copy. */
 function countOrderedRounds(file: VerifiedFile | undefined): number {
   return file?.isOrdered === true ? file.rounds.length : 0
 }
 
-function describeDefect({ result }: LocalFile, replacement?: VerifiedFile): string {
-  if (result instanceof InvalidDataError) return result.message
+function describeDefect({ result }: ExistingFile, replacement?: VerifiedFile): string {
+  if (isErr(result)) return result.error
   if (!result.isOrdered) return 'its rounds are out of order'
+
   const roundCount = result.rounds.length
   if (replacement === undefined) return `it contains only ${roundCount} of the day's rounds`
-  if (roundCount < replacement.rounds.length)
+  if (roundCount < replacement.rounds.length) {
     return `only ${roundCount} of its ${replacement.rounds.length} rounds were there`
+  }
   return 'its prices were correct, but it had been reformatted or extended'
 }

@@ -1,15 +1,17 @@
 import type { Command } from 'commander'
 
+/** What each command's file in `commands/` exports. */
 interface CommandModule {
-  /** The text below the options, with examples: see `createHelpFormatter`. */
+  /** The text that `--help` prints below the options. See `createHelpFormatter` for its format. */
   readonly HELP: string
+  /** Adds the command's options, arguments and action. */
   readonly register: (command: Command) => void
 }
 
 /** The summary must fit on one line of `--help`. The module is loaded only when the command is used. */
 type CommandEntry = readonly [summary: string, load: () => Promise<CommandModule>]
 
-/** All commands by heading, in the order in which `--help` lists them. */
+/** All commands, in the groups and the order in which `--help` lists them. Each group has its own folder in `commands/`. */
 export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandEntry>>>> = {
   'Run nodes:': {
     cluster: ['Run a complete test network on this machine', () => import('./commands/run/cluster.ts')],

@@ -3,46 +3,55 @@ import { FATAL_TABLE_ERROR_CODES, TableUnavailableError } from '../core/consensu
 import { EmbeddedPostgresError } from '../db/embedded/binaries.ts'
 import { KeyError } from '../keys/key-error.ts'
 import { TextFileError } from '../lib/decode-text.ts'
-import { getErrorMessage } from '../lib/errors.ts'
+import { CodedError, getErrorMessage } from '../lib/errors.ts'
 import { redactUrls } from '../lib/secret-value.ts'
 import { EXIT_CODES } from '../node/stop-signals.ts'
 
-/** A command cannot be carried out. The message says why, and what to do instead. */
-export class CommandError extends Error {
+/**
+ * - `no-database`: no database is configured, and no node is running in this directory.
+ * - `not-verified`: `verify` could not finish its check. That doesn't mean that anything is invalid.
+ * - `failed`: anything else.
+ */
+export type CommandErrorCode = 'failed' | 'no-database' | 'not-verified'
+
+/** A command failed. The message is shown to the user, and says what went wrong and what to do about it. */
+export class CommandError extends CodedError<CommandErrorCode> {
   override readonly name = 'CommandError'
-}
 
-/** Rows could not be verified, which does not mean that one is false. */
-export class NotVerifiedError extends Error {
-  override readonly name = 'NotVerifiedError'
-
-  constructor(cause: unknown) {
-    super(getErrorMessage(cause), { cause })
+  constructor(message: string, options?: ErrorOptions & { readonly code?: CommandErrorCode }) {
+    super(options?.code ?? 'failed', message, options)
   }
 }
 
-/** An error for people, with a line feed at the end. */
+const FULL_DISK_HINT =
+  'Free some disk space. If df -h shows enough space, check with df -i whether the disk is out of inodes.'
+
+/** The error codes of the embedded Postgres that a restart doesn't fix. */
+const PERMANENT_POSTGRES_ERRORS = new Set<string>(['no-binaries', 'cannot-run', 'other-version', 'password-lost'])
+
+/** Formats an error for the terminal, with credentials removed from URLs. The result ends with a newline. */
 export function formatError(error: unknown, { stack }: { readonly stack: boolean }): string {
   if (error instanceof ConfigError) {
     const { problems } = error
     const count = problems.length === 1 ? 'a problem' : `${problems.length} problems`
     return [`gossip-price: the configuration has ${count}`, ...formatProblems(problems)].join('\n  ') + '\n'
   }
-  const frames = stack && error instanceof Error && error.stack !== undefined ? `\n${redactUrls(error.stack)}` : ''
+
   const message = getErrorMessage(error)
-  const hint = /ENOSPC|No space left on device/.test(message) ? `\n${FULL_DISK}` : ''
-  return `gossip-price: ${redactUrls(message)}${hint}${frames}\n`
+  const lines = [`gossip-price: ${redactUrls(message)}`]
+  if (/ENOSPC|No space left on device/.test(message)) lines.push(FULL_DISK_HINT)
+  if (stack && error instanceof Error && error.stack !== undefined) lines.push(redactUrls(error.stack))
+  return `${lines.join('\n')}\n`
 }
 
-const FULL_DISK = 'Free disk space. If df -h shows enough, df -i shows whether the disk can hold more files.'
-
-/** Errors of the embedded Postgres that a restart does not correct. */
-const PERMANENT = new Set<string>(['no-binaries', 'cannot-run', 'other-version', 'password-lost'])
-
+/** Returns the exit code for an error. Service managers use it to decide whether restarting the process can help. */
 export function getExitCode(error: unknown): number {
-  if (error instanceof NotVerifiedError) return EXIT_CODES.notVerified
-  if (error instanceof EmbeddedPostgresError && PERMANENT.has(error.code)) return EXIT_CODES.configuration
-  if (error instanceof TableUnavailableError && FATAL_TABLE_ERROR_CODES.has(error.code)) return EXIT_CODES.configuration
-  const isConfiguration = error instanceof ConfigError || error instanceof KeyError || error instanceof TextFileError
-  return isConfiguration ? EXIT_CODES.configuration : EXIT_CODES.failed
+  if (error instanceof CommandError && error.code === 'not-verified') return EXIT_CODES.notVerified
+  return needsConfigurationChange(error) ? EXIT_CODES.configuration : EXIT_CODES.failed
+}
+
+function needsConfigurationChange(error: unknown): boolean {
+  if (error instanceof EmbeddedPostgresError) return PERMANENT_POSTGRES_ERRORS.has(error.code)
+  if (error instanceof TableUnavailableError) return FATAL_TABLE_ERROR_CODES.has(error.code)
+  return error instanceof ConfigError || error instanceof KeyError || error instanceof TextFileError
 }

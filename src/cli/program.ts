@@ -24,31 +24,36 @@ Exit codes:
 
 The manual is in ${join(PACKAGE_DIRECTORY, 'docs')}`
 
+/** Splits an argument such as `--signers=@~/signers.txt` into the part before the path, and the path. */
+const PATH_ARGUMENT = /^(?<prefix>(?:--[\w-]+=)?@?)(?<path>.*)$/s
+
 /**
- * Runs the command in `argv`. Errors end the process with a message and an exit code other than 0.
+ * The entry point of the command line: runs the command in `argv`. If the command fails, this prints the error and sets a
+ * non-zero exit code.
  *
- * @param argv - as `process.argv`: the interpreter and the script come first
+ * @param argv - in the format of `process.argv`, which starts with the interpreter and the script
  */
 export async function run(argv: readonly string[]): Promise<void> {
-  // A full disk must not look like a false row.
-  watchOutput(argv[2] === 'verify' ? EXIT_CODES.notVerified : EXIT_CODES.failed)
-  process.on('uncaughtException', failAndExit)
-  process.on('unhandledRejection', failAndExit)
+  // For `verify`, exit code 1 means invalid data. A full disk must not be mistaken for that.
+  reportOutputErrors(argv[2] === 'verify' ? EXIT_CODES.notVerified : EXIT_CODES.failed)
+  process.on('uncaughtException', reportErrorAndExit)
+  process.on('unhandledRejection', reportErrorAndExit)
+
   try {
     const program = await createProgram(argv.slice(2))
-    await program.parseAsync(expandPaths(argv))
+    await program.parseAsync(argv.map(normalizeArgument))
   } catch (error) {
-    fail(error)
+    reportFailure(error)
   }
 }
 
 /**
  * Builds the command line parser.
  *
- * @param words - Only the commands that occur among these words are loaded. The others are just listed, which keeps startup
- *   fast. By default, all commands are loaded.
+ * @param args - Only the commands whose names occur in these arguments are loaded. The others are just listed, which keeps
+ *   startup fast. By default, all commands are loaded.
  */
-export async function createProgram(words?: readonly string[]): Promise<Command> {
+export async function createProgram(args?: readonly string[]): Promise<Command> {
   const program = new Command('gossip-price')
     .description('Runs a libp2p network of nodes that fetch prices, sign them together and store them in Postgres.')
     .version(VERSION, '-V, --version', 'print the version number')
@@ -56,11 +61,14 @@ export async function createProgram(words?: readonly string[]): Promise<Command>
     .configureHelp({ subcommandTerm: (command) => command.name() })
     .showHelpAfterError('(see --help)')
     .addHelpText('after', createHelpFormatter(HELP))
+
   for (const [heading, commands] of Object.entries(COMMAND_GROUPS)) {
     program.commandsGroup(heading)
     for (const [name, [summary, load]] of Object.entries(commands)) {
       const command = program.command(name).description(summary)
-      if (words?.includes(name) === false) continue
+      const isNeeded = args === undefined || args.includes(name)
+      if (!isNeeded) continue
+
       const module = await load()
       command.addHelpText('after', createHelpFormatter(module.HELP))
       module.register(command)
@@ -69,36 +77,38 @@ export async function createProgram(words?: readonly string[]): Promise<Command>
   return program.helpCommand('help [command]', 'Show help for a command')
 }
 
-/** Shells replace `~` at the beginning of a word only, not in `--data-dir=~/prices`. */
-function expandPaths(argv: readonly string[]): readonly string[] {
-  return argv.map((argument) => {
-    const [, before = '', path = ''] = /^((?:--[\w-]+=)?@?)(.*)$/s.exec(stripInvisible(argument)) ?? []
-    return `${before}${expandHome(path)}`
-  })
+/**
+ * Removes invisible characters from an argument, and expands `~`. Shells expand it only at the start of a word, so they leave
+ * `--data-dir=~/prices` as it is.
+ */
+function normalizeArgument(argument: string): string {
+  const { prefix = '', path = '' } = PATH_ARGUMENT.exec(stripInvisible(argument))?.groups ?? {}
+  return `${prefix}${expandHome(path)}`
 }
 
 /**
- * Ends with `exitCode` when output cannot be written, since half of a listing must not look like all of it. A reader that
- * stops reading (`| head`) is not an error, and no reason to end a node.
+ * Makes the process exit with `exitCode` if writing to standard output fails, so that truncated output isn't mistaken for
+ * complete output. A closed pipe (`| head`) is not an error, and must not stop a node.
  */
-function watchOutput(exitCode: number): void {
+function reportOutputErrors(exitCode: number): void {
   let isReported = false
+  // There is nowhere to report an error of standard error.
   process.stderr.on('error', () => undefined)
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code === 'EPIPE' || isReported) return
     isReported = true
     process.exitCode ??= exitCode
-    const failure = new CommandError(`the output cannot be written: ${error.message}`, { cause: error })
+    const failure = new CommandError(`failed to write the output: ${error.message}`, { cause: error })
     process.stderr.write(formatError(failure, { stack: false }))
   })
 }
 
-function fail(error: unknown): void {
+function reportFailure(error: unknown): void {
   process.stderr.write(formatError(error, { stack: process.env['GP_LOGLEVEL'] === 'debug' }))
   process.exitCode = getExitCode(error)
 }
 
-function failAndExit(error: unknown): void {
-  fail(error)
+function reportErrorAndExit(error: unknown): void {
+  reportFailure(error)
   process.exit()
 }

@@ -1,81 +1,93 @@
+/** What commands need from their process: settings from the environment, loggers, and an orderly shutdown. */
+
 import { accessSync, constants, openSync } from 'node:fs'
 import { WriteStream } from 'node:tty'
 import { requireVariables } from '../config/config.ts'
 import { readEnvironment } from '../config/environment.ts'
-import type { VariableValues, VariableKey } from '../config/variables.ts'
+import type { VariableKey, VariableValues } from '../config/variables.ts'
 import { systemClock } from '../lib/clock.ts'
 import { getErrorCode } from '../lib/errors.ts'
-import { EXIT_CODES, type StopRequest, watchForStop } from '../node/stop-signals.ts'
 import { type FlushableLogger, type LoggerOptions, createLogger } from '../monitoring/logger.ts'
+import { type StopRequest, EXIT_CODES, watchForStop } from '../node/stop-signals.ts'
 import { supportsColor } from './output/terminal.ts'
 
-/** Reads some GP_* variables. @throws {ConfigError} */
+/**
+ * Reads and validates only the given GP_* variables, so that a command isn't stopped by a variable that it doesn't use.
+ *
+ * @throws {ConfigError}
+ */
 export function readSettings<Key extends VariableKey>(...keys: readonly Key[]): Pick<VariableValues, Key> {
   return requireVariables(readEnvironment(), keys)
 }
 
-/** The log of a process that runs until it is stopped, on standard output. */
+/** Creates the logger of a long-running process, such as a node. It writes to standard output. */
 export function createProcessLogger(options: LoggerOptions): FlushableLogger {
-  const stream = terminalOfOther() ?? process.stdout
+  const stream = reopenOtherUsersTerminal() ?? process.stdout
   return createLogger({ stream, clock: systemClock }, { colour: supportsColor(stream), ...options })
 }
 
-/**
- * The terminal of this process, if it belongs to another user, as after `su`. Node.js cannot open it by its own name, and
- * then always waits for it.
- */
-function terminalOfOther(): WriteStream | undefined {
-  if (!process.stdout.isTTY) return undefined
-  try {
-    accessSync('/proc/self/fd/1', constants.W_OK)
-  } catch (error) {
-    if (getErrorCode(error) !== 'EACCES') return undefined
-    const terminal = new WriteStream(openSync('/dev/tty', 'w'))
-    neverWaitFor(terminal)
-    return terminal
-  }
-  return undefined
-}
-
-/** Warnings and errors of a command that ends by itself, on standard error. */
+/** Creates the logger of a short-lived command. It writes to standard error, because standard output is for the result. */
 export function createCommandLogger(level: LoggerOptions['level'] = 'warn'): FlushableLogger {
   const colour = supportsColor(process.stderr)
   return createLogger({ stream: process.stderr, clock: systemClock }, { level, format: 'text', colour })
 }
 
 /**
- * Starts something, waits for a reason to stop, stops it, and ends the process: with 0 on request, with
- * {@link EXIT_CODES.configuration} when it cannot go on.
+ * Starts a service, waits for a stop signal or a fatal error, stops the service and exits the process. The exit code is 0 after
+ * a signal, and {@link EXIT_CODES.configuration} after a fatal error.
  *
- * @param stopTimeoutMs - the process ends after this time, whatever is still running
- * @throws what `start` throws
+ * @param stopTimeoutMs - how long stopping may take before the process exits anyway
+ * @throws whatever `start` throws
  */
 export async function runUntilStopped(
   logger: FlushableLogger,
   start: (request: StopRequest) => Promise<{ stop(): Promise<void> }>,
   stopTimeoutMs = 10_000,
 ): Promise<never> {
-  for (const stream of [process.stdout, process.stderr]) neverWaitFor(stream)
+  makeNonBlocking(process.stdout)
+  makeNonBlocking(process.stderr)
   const request = watchForStop({ clock: systemClock, logger: logger.child('process') }, { deadlineMs: stopTimeoutMs })
-  // A start may take long to be interrupted, and can be killed at any moment.
-  const timeout = request.reason.then(() => systemClock.sleep(stopTimeoutMs / 2))
+
+  // Startup can be slow to react to a stop request. It is safe to abandon it at any point, so don't wait for long.
+  const startAbandoned = request.reason.then(() => systemClock.sleep(stopTimeoutMs / 2))
   const starting = start(request).catch((error: unknown) => {
-    // Ctrl-C also reaches what the start waits for, such as the programs of Postgres.
+    // Ctrl-C also kills the child processes that startup is waiting for, such as initdb. Their errors are expected.
     if (request.signal.aborted) return undefined
     request.end()
     throw error
   })
-  const running = await Promise.race([starting, timeout])
+  const service = await Promise.race([starting, startAbandoned])
+
   const reason = await request.reason
-  if (running === undefined) logger.warn('stopped during the start')
-  else await running.stop()
+  if (service === undefined) logger.warn('stopped during startup')
+  else await service.stop()
+
   if (reason.kind === 'fatal') logger.error(reason.error.message)
   await logger.flush()
   process.exit(reason.kind === 'fatal' ? EXIT_CODES.configuration : 0)
 }
 
-/** Node.js waits until a terminal takes what is written, and one that Ctrl-S has stopped takes nothing. */
-function neverWaitFor(terminal: NodeJS.WriteStream): void {
-  const { _handle: handle } = terminal as { readonly _handle?: { setBlocking(blocks: boolean): void } }
-  if (terminal.isTTY) handle?.setBlocking(false)
+/**
+ * Opens the terminal through /dev/tty if it belongs to another user, as it does after `su`. Node.js can't reopen such a
+ * terminal by its device name, and without that, writes to `process.stdout` always block.
+ *
+ * @returns undefined if `process.stdout` can be used as it is
+ */
+function reopenOtherUsersTerminal(): WriteStream | undefined {
+  if (!process.stdout.isTTY) return undefined
+  try {
+    accessSync('/proc/self/fd/1', constants.W_OK)
+    return undefined
+  } catch (error) {
+    if (getErrorCode(error) !== 'EACCES') return undefined
+    const terminal = new WriteStream(openSync('/dev/tty', 'w'))
+    makeNonBlocking(terminal)
+    return terminal
+  }
+}
+
+/** Node.js writes to terminals synchronously, so pausing the terminal with Ctrl-S would freeze the whole process. */
+function makeNonBlocking(stream: NodeJS.WriteStream): void {
+  const { _handle: handle } = stream as { readonly _handle?: { setBlocking(isBlocking: boolean): void } }
+  if (stream.isTTY) handle?.setBlocking(false)
 }

@@ -1,40 +1,17 @@
+/** Computes the environment variables of each process in a cluster. This file does no I/O. */
+
 import type { Environment } from '../config/variables.ts'
 import { SIMULATED_SOURCE, SIMULATED_SUFFIX, isSimulatedNetwork } from '../protocol/network.ts'
 
+export const DEFAULT_CLUSTER_DIR = '.gossip-price'
 const DEFAULT_INTERVAL_SECONDS = 600
 const DEFAULT_NETWORK = 'gossip-price'
 /** A cluster uses the normal 30-second quiet period, unless that would be more than a fifth of a round. */
 const MAX_QUIET_PERIOD_SECONDS = 30
 const MIN_QUIET_PERIODS_PER_ROUND = 5
-export const DEFAULT_CLUSTER_DIR = '.gossip-price'
 
-export interface ClusterOptions {
-  /** Signing nodes, beside the bootstrap node. */
-  readonly nodes: number
-  /** Seconds; undefined: GP_FETCHPRICEINTERVAL. */
-  readonly interval?: number | undefined
-  /** Seconds; undefined: GP_QUIETPERIOD, or else a fifth of a round, at most 30. */
-  readonly quietPeriod?: number | undefined
-  readonly simulate?: boolean | undefined
-  readonly dataDir: string
-  /** The first of the ports to use; undefined: free ones. */
-  readonly portBase?: number | undefined
-}
-
-/** What the environment of the nodes depends on. */
-export interface ClusterPlan {
-  readonly options: ClusterOptions
-  readonly env: Environment
-  /** The server of simulated prices; undefined when prices are real. */
-  readonly simulatedUrl: string | undefined
-  readonly databaseUrl: string
-  readonly signers: readonly string[]
-  /** The port of the bootstrap node; node 1 has the next one, and so on. */
-  readonly firstPort: number
-}
-
-/** Each node of a cluster has its own. */
-const OF_ONE_NODE = [
+/** The cluster sets these variables for each node itself, so it ignores the user's values. */
+const PER_NODE_VARIABLES = [
   'GP_DATADIR',
   'GP_SIGNERS',
   'GP_CONNECTIONADDR',
@@ -44,37 +21,32 @@ const OF_ONE_NODE = [
   'GP_REMOTESIGNER',
 ] as const
 
-/** The variables that are set, and that a cluster does not use. */
-export function listUnusedVariables(env: Environment): readonly string[] {
-  return OF_ONE_NODE.filter((name) => env[name]?.trim())
+/** The options of `gossip-price cluster`. */
+export interface ClusterOptions {
+  /** The number of signing nodes, not counting the bootstrap node. */
+  readonly nodes: number
+  /** The round length in seconds. Defaults to GP_FETCHPRICEINTERVAL. */
+  readonly interval?: number | undefined
+  /** In seconds. Defaults to GP_QUIETPERIOD, or else to a fifth of a round, but at most 30. */
+  readonly quietPeriod?: number | undefined
+  readonly simulate?: boolean | undefined
+  readonly dataDir: string
+  /** The first of the consecutive ports to use. By default, the cluster looks for free ports. */
+  readonly portBase?: number | undefined
 }
 
-/** Whether prices are to be simulated: by the option, by GP_SOURCE, or by a name of the network that only those may have. */
-export function isSimulationRequested(env: Environment, { simulate }: Pick<ClusterOptions, 'simulate'>): boolean {
-  const source = env['GP_SOURCE']?.trim() ?? ''
-  if (simulate === true || source === SIMULATED_SOURCE) return true
-  return source === '' && isSimulatedNetwork(env['GP_NETWORK']?.trim() ?? '')
-}
-
-/** The variables that describe the network of a cluster. */
-function networkVariables({ env, options: { interval, quietPeriod }, simulatedUrl }: ClusterPlan): Environment {
-  const seconds = interval ?? Number(env['GP_FETCHPRICEINTERVAL']?.trim() || DEFAULT_INTERVAL_SECONDS)
-  const base = env['GP_NETWORK']?.trim().replace(new RegExp(`${SIMULATED_SUFFIX}$`), '') || DEFAULT_NETWORK
-  // Rounds depend on the interval, so one other than the default makes another network; so do simulated prices.
-  const network = seconds === DEFAULT_INTERVAL_SECONDS ? base : `${base}-${seconds}s`
-  // An invalid interval is reported as such.
-  const quietSeconds = Math.min(seconds / MIN_QUIET_PERIODS_PER_ROUND, MAX_QUIET_PERIOD_SECONDS)
-  const defaultQuietPeriod = seconds > 0 ? String(quietSeconds) : undefined
-  return {
-    ...(interval !== undefined && { GP_FETCHPRICEINTERVAL: String(interval) }),
-    ...(simulatedUrl !== undefined && { GP_SOURCE: SIMULATED_SOURCE, GP_PRICEURL: simulatedUrl }),
-    GP_QUIETPERIOD: quietPeriod?.toString() ?? (env['GP_QUIETPERIOD']?.trim() || defaultQuietPeriod),
-    GP_NETWORK: simulatedUrl === undefined ? network : `${network}${SIMULATED_SUFFIX}`,
-  }
-}
-
-export function getNodeNames(nodes: number): readonly string[] {
-  return Array.from({ length: nodes }, (_, index) => `node${index + 1}`)
+/** Everything that determines the environment of the nodes. */
+export interface ClusterPlan {
+  readonly options: ClusterOptions
+  /** The user's environment, which the nodes inherit. */
+  readonly env: Environment
+  /** The URL of the simulated price server, or undefined if the cluster uses real prices. */
+  readonly simulatedUrl: string | undefined
+  readonly databaseUrl: string
+  /** The addresses of the signing nodes' keys. */
+  readonly signers: readonly string[]
+  /** The port of the bootstrap node. The signing nodes use the ports that follow it. */
+  readonly firstPort: number
 }
 
 export interface PlannedProcess {
@@ -82,16 +54,33 @@ export interface PlannedProcess {
   readonly env: Environment
 }
 
-/** The bootstrap node and the signing nodes, each with its whole environment. */
+/** Lists the variables that the user has set, but that have no effect on a cluster. */
+export function listUnusedVariables(env: Environment): readonly string[] {
+  return PER_NODE_VARIABLES.filter((name) => env[name]?.trim())
+}
+
+/** Whether the user wants simulated prices: with `--simulate`, with GP_SOURCE, or with a network name that is reserved for them. */
+export function isSimulationRequested(env: Environment, { simulate }: Pick<ClusterOptions, 'simulate'>): boolean {
+  const source = env['GP_SOURCE']?.trim() ?? ''
+  if (simulate === true || source === SIMULATED_SOURCE) return true
+  return source === '' && isSimulatedNetwork(env['GP_NETWORK']?.trim() ?? '')
+}
+
+/** Returns the names of the signing nodes, which are also the names of their data directories. */
+export function getNodeNames(nodeCount: number): readonly string[] {
+  return Array.from({ length: nodeCount }, (_, index) => `node${index + 1}`)
+}
+
+/** Returns the bootstrap node followed by the signing nodes, each with its complete environment. */
 export function planProcesses(plan: ClusterPlan): readonly [PlannedProcess, ...PlannedProcess[]] {
   const { options, env, databaseUrl, signers, firstPort } = plan
-  const common: Environment = {
+  const sharedEnv: Environment = {
     ...env,
-    ...networkVariables(plan),
+    ...getNetworkVariables(plan),
     GP_SIGNERS: signers.join(','),
     GP_HTTPADDR: '',
     GP_LOGFORMAT: 'json',
-    // Each node has a key of its own. Empty values also override those in .env.
+    // Each node uses the key in its data directory. Unlike unset variables, empty ones also override a .env file.
     GP_PRIVATEKEY: '',
     GP_KEYFILE: '',
     GP_KEYPASSWORDFILE: '',
@@ -99,22 +88,66 @@ export function planProcesses(plan: ClusterPlan): readonly [PlannedProcess, ...P
     GP_REMOTESIGNERADDRESS: '',
     GP_REMOTESIGNERCERTFILE: '',
   }
-  const processOf = (name: string, port: number, own: Environment): PlannedProcess => ({
-    name,
-    env: { ...common, GP_CONNECTIONADDR: addressOf(port), GP_DATADIR: `${options.dataDir}/${name}`, ...own },
-  })
-  const signing = getNodeNames(options.nodes).map((name, index) =>
-    processOf(name, firstPort + 1 + index, {
+
+  function planProcess(name: string, port: number, overrides: Environment): PlannedProcess {
+    const dataDir = `${options.dataDir}/${name}`
+    return {
+      name,
+      env: { ...sharedEnv, GP_CONNECTIONADDR: toLoopbackMultiaddr(port), GP_DATADIR: dataDir, ...overrides },
+    }
+  }
+
+  const bootstrapNode = planProcess('bootstrap', firstPort, { GP_BOOTSTRAP: 'true', GP_BOOTSTRAPADDR: '' })
+  const signingNodes = getNodeNames(options.nodes).map((name, index) =>
+    planProcess(name, firstPort + 1 + index, {
       GP_BOOTSTRAP: 'false',
-      GP_BOOTSTRAPADDR: addressOf(firstPort),
+      GP_BOOTSTRAPADDR: toLoopbackMultiaddr(firstPort),
       GP_DATABASEURL: databaseUrl,
-      // One dashboard shows all nodes.
+      // Only the first node serves HTTP, because one dashboard shows the whole network.
       GP_HTTPADDR: index === 0 ? env['GP_HTTPADDR'] : '',
     }),
   )
-  return [processOf('bootstrap', firstPort, { GP_BOOTSTRAP: 'true', GP_BOOTSTRAPADDR: '' }), ...signing]
+  return [bootstrapNode, ...signingNodes]
 }
 
-function addressOf(port: number): string {
+/** Returns the network settings that all nodes of the cluster share. */
+function getNetworkVariables(plan: ClusterPlan): Environment {
+  const { env, options, simulatedUrl } = plan
+  const intervalSeconds = options.interval ?? Number(env['GP_FETCHPRICEINTERVAL']?.trim() || DEFAULT_INTERVAL_SECONDS)
+
+  const variables: Record<string, string | undefined> = {
+    GP_QUIETPERIOD: chooseQuietPeriod(plan, intervalSeconds),
+    GP_NETWORK: chooseNetworkName(plan, intervalSeconds),
+  }
+  if (options.interval !== undefined) variables['GP_FETCHPRICEINTERVAL'] = String(options.interval)
+  if (simulatedUrl !== undefined) {
+    variables['GP_SOURCE'] = SIMULATED_SOURCE
+    variables['GP_PRICEURL'] = simulatedUrl
+  }
+  return variables
+}
+
+/**
+ * Round numbers depend on the round length, so each length needs a network of its own. Simulated prices are also kept in a
+ * separate network, so that they can't be mistaken for real ones.
+ */
+function chooseNetworkName({ env, simulatedUrl }: ClusterPlan, intervalSeconds: number): string {
+  let name = env['GP_NETWORK']?.trim().replace(new RegExp(`${SIMULATED_SUFFIX}$`), '') || DEFAULT_NETWORK
+  if (intervalSeconds !== DEFAULT_INTERVAL_SECONDS) name += `-${intervalSeconds}s`
+  if (simulatedUrl !== undefined) name += SIMULATED_SUFFIX
+  return name
+}
+
+function chooseQuietPeriod({ env, options }: ClusterPlan, intervalSeconds: number): string | undefined {
+  const requested = options.quietPeriod?.toString() ?? env['GP_QUIETPERIOD']?.trim()
+  if (requested) return requested
+
+  // An invalid interval is reported later. Don't cause a second error by deriving an invalid quiet period from it.
+  const isIntervalValid = intervalSeconds > 0
+  if (!isIntervalValid) return undefined
+  return String(Math.min(intervalSeconds / MIN_QUIET_PERIODS_PER_ROUND, MAX_QUIET_PERIOD_SECONDS))
+}
+
+function toLoopbackMultiaddr(port: number): string {
   return `/ip4/127.0.0.1/tcp/${port}`
 }

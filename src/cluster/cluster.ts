@@ -1,51 +1,62 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { requireConfig, requireVariables } from '../config/config.ts'
 import type { Environment } from '../config/variables.ts'
+import { fetchPrices } from '../core/price-source.ts'
 import { connectionFile } from '../db/connection/connection-file.ts'
 import { clearPgVariables } from '../db/connection/database-target.ts'
-import { startEmbeddedPostgres } from '../db/embedded/embedded-postgres.ts'
 import { migrate } from '../db/connection/migrations.ts'
 import { lockFile } from '../db/disk/sqlite.ts'
+import { startEmbeddedPostgres } from '../db/embedded/embedded-postgres.ts'
+import { getErrorCode } from '../lib/errors.ts'
+import { findBusyPort, findFreePortRange } from '../lib/free-port.ts'
+import type { Err } from '../lib/result.ts'
 import { createControlClient } from '../members/control-socket.ts'
 import { provisionSigner } from '../node/data-directory.ts'
-import { openUniswapPool } from '../node/uniswap-pool.ts'
 import { Shutdown } from '../node/shutdown.ts'
+import { openUniswapPool } from '../node/uniswap-pool.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
-import { createExchangeSources } from '../sources/source-prices.ts'
-import { fetchPrices } from '../core/price-source.ts'
+import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { startSimulatedPriceServer } from '../sources/simulated-price-server.ts'
-import { type ClusterOptions, isSimulationRequested, getNodeNames, planProcesses } from './cluster-plan.ts'
+import { createExchangeSources } from '../sources/source-prices.ts'
+import {
+  type ClusterOptions,
+  type PlannedProcess,
+  getNodeNames,
+  isSimulationRequested,
+  planProcesses,
+} from './cluster-plan.ts'
 import { type NodeProcess, type NodeProcessComponents, startNodeProcess } from './node-process.ts'
-import { findBusyPort, findFreePortRange } from '../lib/free-port.ts'
-import { getErrorCode } from '../lib/errors.ts'
+
+/** How long stopping a cluster may take. The nodes are stopped first, and Postgres after them. */
+export const CLUSTER_STOP_TIMEOUT_MS = 25_000
+const FIRST_POSTGRES_PORT = 5431
+/** All clusters use the same seed, so that simulated prices don't jump when a cluster is restarted. */
+const SIMULATION_SEED = 'gossip-price'
 
 interface ClusterComponents extends NodeProcessComponents {
-  /** Called with the number of signing nodes that have started, from when Postgres runs. An error ends the start. */
+  /** Called with 0 once Postgres is running, and again whenever a signing node has started. Throwing aborts the startup. */
   readonly onProgress?: (startedNodes: number) => void
 }
 
+/** Each startup step registers its cleanup with `shutdown`. */
+type StartupComponents = ClusterComponents & { readonly shutdown: Shutdown }
+
 export interface Cluster {
+  /** The network settings that the nodes use. */
   readonly constants: NetworkConstants
-  /** Undefined when GP_HTTPADDR is empty. */
+  /** Undefined if GP_HTTPADDR is empty. */
   readonly dashboardUrl: string | undefined
   readonly isSimulated: boolean
-  /** Says which source cannot be reached, if prices are simulated for that reason. */
+  /** Set if the cluster fell back to simulated prices. It says which price source is unreachable, and why. */
   readonly sourceWarning: string | undefined
   stop(): Promise<void>
 }
 
-/** Nodes stop first, then Postgres. */
-export const CLUSTER_STOP_TIMEOUT_MS = 25_000
-const FIRST_POSTGRES_PORT = 5431
-/** The same for all clusters, so that prices go on where they were when one is started again. */
-const SIMULATION_SEED = 'gossip-price'
-
 /**
- * Starts a network on this machine: Postgres, a bootstrap node and signing nodes, each in a process of its own.
+ * Starts a complete network on this machine: Postgres, a bootstrap node and several signing nodes, each in its own process.
  *
- * @throws with a message for people; nothing is left running then
+ * @throws an error with a message for the user, after stopping everything that was already started
  */
 export async function startCluster(
   components: ClusterComponents,
@@ -53,123 +64,118 @@ export async function startCluster(
   env: Environment,
 ): Promise<Cluster> {
   const shutdown = new Shutdown()
-  return start({ ...components, shutdown }, options, env).catch(async (error: unknown) => {
+  try {
+    return await startServices({ ...components, shutdown }, options, env)
+  } catch (error) {
     await shutdown.run(components)
     throw error
-  })
+  }
 }
 
-type StartComponents = ClusterComponents & { readonly shutdown: Shutdown }
+async function startServices(
+  components: StartupComponents,
+  options: ClusterOptions,
+  env: Environment,
+): Promise<Cluster> {
+  const { shutdown } = components
+  shutdown.add('lock', lockDataDirectory(options.dataDir))
 
-async function start(components: StartComponents, options: ClusterOptions, env: Environment): Promise<Cluster> {
-  const { clock, logger, onProgress, shutdown } = components
-  const { dataDir, nodes } = options
-  shutdown.add('lock', lockDataDirectory(dataDir))
+  const wantsSimulation = isSimulationRequested(env, options)
+  const sourceWarning = wantsSimulation ? undefined : (await checkPriceSource(components, env, options))?.error
+  const isSimulated = wantsSimulation || sourceWarning !== undefined
 
-  const isRequested = isSimulationRequested(env, options)
-  const unreachable = isRequested ? undefined : await whyUnreachable(components, env, options)
-  const simulate = isRequested || unreachable !== undefined
-  const firstPort = options.portBase ?? (await findFreePortRange(nodes + 1))
-  const busy = await findBusyPort(nodes + 1, firstPort)
-  if (busy !== undefined) {
-    throw new Error(`port ${busy} is in use: stop what uses it, or choose other ports with --port-base`)
+  const firstPort = await chooseFirstPort(options)
+  await assertPortsFree(firstPort, options)
+  const signers = await provisionSigners(components, options)
+
+  let simulatedUrl: string | undefined
+  if (isSimulated) {
+    // If the environment selects simulated prices, it may also point to a server. `--simulate` always starts a new one.
+    const existingUrl = wantsSimulation && options.simulate !== true ? env['GP_PRICEURL']?.trim() : undefined
+    simulatedUrl = existingUrl || (await serveSimulatedPrices(components))
   }
 
-  const signers: string[] = []
-  for (const name of getNodeNames(nodes)) {
-    signers.push(await provisionSigner({ clock, logger: logger.child(name) }, { directory: join(dataDir, name) }))
-  }
-
-  // The option also starts a server of prices; otherwise there may be one already.
-  const runningUrl = isRequested && options.simulate !== true ? env['GP_PRICEURL']?.trim() : undefined
-  const simulatedUrl = simulate ? runningUrl || (await serveSimulatedPrices(components)) : undefined
+  // Validate the configuration of every node before starting Postgres. The placeholder URL is never connected to.
   const plan = { options, env, simulatedUrl, signers, firstPort }
-  // Finds mistakes in the environment before anything is started that would fail because of them.
-  const [first, ...others] = planProcesses({ ...plan, databaseUrl: 'postgres://localhost' })
-  const { constants } = requireConfig(first.env)
-  for (const process of others) requireConfig(process.env)
+  const [bootstrapNode, ...signingNodes] = planProcesses({ ...plan, databaseUrl: 'postgres://localhost' })
+  const { constants } = requireConfig(bootstrapNode.env)
+  for (const node of signingNodes) requireConfig(node.env)
 
-  const nodeEnv = { ...env }
-  let databaseUrl = env['GP_DATABASEURL']?.trim()
-  if (!databaseUrl) {
-    for (const each of [process.env, nodeEnv]) clearPgVariables(each)
-    databaseUrl = await startPostgres(components, options)
-  }
-  await migrate({ logger: logger.child('postgres') }, { url: databaseUrl })
-  await connectionFile.write(dataDir, databaseUrl)
-  shutdown.add('connection file', () => connectionFile.remove(dataDir))
+  const { databaseUrl, nodeEnv } = await prepareDatabase(components, options, env)
 
-  // Another cluster may have taken the ports since.
-  const freePort = options.portBase ?? (await findFreePortRange(nodes + 1))
-  const planned = planProcesses({ ...plan, env: nodeEnv, databaseUrl, firstPort: freePort })
-  let started = 0
-  onProgress?.(started)
-  const processes: NodeProcess[] = []
-  shutdown.add('nodes', () => Promise.all(processes.map((process) => process.stop())))
-  for (const each of planned) processes.push(startNodeProcess({ ...components, logger: logger.child('nodes') }, each))
-  // The first process is the bootstrap node, and the second one serves the dashboard.
-  const [, dashboardUrl] = await Promise.all(
-    processes.map(async ({ ready }, index) => {
-      const { httpUrl } = await ready
-      if (index > 0) onProgress?.(++started)
-      return httpUrl
-    }),
-  )
+  // Choose the ports again, because another cluster may have taken them in the meantime.
+  const processes = planProcesses({ ...plan, env: nodeEnv, databaseUrl, firstPort: await chooseFirstPort(options) })
+  const dashboardUrl = await startNodes(components, processes)
 
+  const quietPeriodMs = (await readQuietPeriodMs(components, options.dataDir)) ?? constants.quietPeriodMs
   return {
-    constants: {
-      ...constants,
-      quietPeriodMs: (await readQuietPeriodMs(components, dataDir)) ?? constants.quietPeriodMs,
-    },
+    constants: { ...constants, quietPeriodMs },
     dashboardUrl,
-    isSimulated: simulate,
-    sourceWarning: unreachable,
+    isSimulated,
+    sourceWarning,
     stop: () => shutdown.run(components),
   }
 }
 
-/** The quiet period that the nodes use. After `gossip-price network change`, it can differ from the configured one. */
-async function readQuietPeriodMs({ logger }: ClusterComponents, dataDir: string): Promise<number | undefined> {
-  try {
-    const { before, current } = await createControlClient(join(dataDir, 'node1')).getMembership()
-    return (before ?? current)?.quietPeriod
-  } catch (error) {
-    logger.warn('cannot read the quiet period from node1, so the configured value is shown', { error })
-    return undefined
-  }
-}
-
-/** @throws when another cluster uses the directory */
+/**
+ * @returns a function that releases the lock
+ * @throws if another cluster is using the directory
+ */
 function lockDataDirectory(directory: string): () => void {
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   const release = lockFile(join(directory, 'cluster.lock'))
   if (release !== undefined) return release
-  throw new Error(`a cluster runs on ${directory} already: stop it, or choose another directory with --data-dir`)
+  throw new Error(`a cluster is already running in ${directory}: stop it, or choose another directory with --data-dir`)
 }
 
-/** Why there are no prices; undefined when there are. */
-async function whyUnreachable(
+/** Tries the configured price source once, and returns a warning for the user if it is unreachable. */
+async function checkPriceSource(
   { clock, logger }: ClusterComponents,
   env: Environment,
   { interval }: ClusterOptions,
-): Promise<string | undefined> {
-  const withInterval = interval === undefined ? env : { ...env, GP_FETCHPRICEINTERVAL: String(interval) }
-  const values = requireVariables(withInterval, ['rpc', 'priceUrl', 'source', 'pairs', 'intervalMs', 'maxDeviation'])
-  const { source: sources, rpc, pairs } = values
-  const textOf = (reason?: string): string | undefined =>
-    reason && `${sources.join(', ').toUpperCase()} CANNOT BE REACHED: ${reason}`
-  // The price of this round may not be confirmed yet.
-  if (rpc !== undefined && sources.includes(UNISWAP.source)) return textOf((await openUniswapPool(rpc, clock)).fault)
-  const priceSource = createExchangeSources({ clock, logger }, { ...values, sources })
-  const { failures: faults } = await fetchPrices(
-    { priceSource, logger },
-    pairs.slice(0, 1),
-    new AbortController().signal,
-  )
-  return textOf(faults[0]?.reason)
+): Promise<Err | undefined> {
+  const sourceEnv = interval === undefined ? env : { ...env, GP_FETCHPRICEINTERVAL: String(interval) }
+  const settings = requireVariables(sourceEnv, ['rpc', 'priceUrl', 'source', 'pairs', 'intervalMs', 'maxDeviation'])
+  const { source: sources, rpc, pairs } = settings
+
+  let reason: string | undefined
+  if (rpc !== undefined && sources.includes(UNISWAP.source)) {
+    // Only connect, because the chain may not have confirmed the current round's price yet.
+    reason = (await openUniswapPool(rpc, clock)).fault
+  } else {
+    const priceSource = createExchangeSources({ clock, logger }, { ...settings, sources })
+    const result = await fetchPrices({ priceSource, logger }, pairs.slice(0, 1), new AbortController().signal)
+    reason = result.failures[0]?.reason
+  }
+  if (reason === undefined) return undefined
+  return { error: `${sources.join(', ').toUpperCase()} CANNOT BE REACHED: ${reason}` }
 }
 
-async function serveSimulatedPrices({ clock, logger, shutdown }: StartComponents): Promise<string> {
+/** Returns the first of a range of ports: one for the bootstrap node, and one for each signing node. */
+async function chooseFirstPort({ portBase, nodes }: ClusterOptions): Promise<number> {
+  return portBase ?? findFreePortRange(nodes + 1)
+}
+
+async function assertPortsFree(firstPort: number, { nodes }: ClusterOptions): Promise<void> {
+  const busyPort = await findBusyPort(nodes + 1, firstPort)
+  if (busyPort !== undefined) {
+    throw new Error(`port ${busyPort} is in use: stop the program that uses it, or choose other ports with --port-base`)
+  }
+}
+
+/** Creates a signing key for each node that doesn't have one yet, and returns the addresses of all keys. */
+async function provisionSigners(
+  { clock, logger }: ClusterComponents,
+  { dataDir, nodes }: ClusterOptions,
+): Promise<string[]> {
+  const signers: string[] = []
+  for (const name of getNodeNames(nodes)) {
+    signers.push(await provisionSigner({ clock, logger: logger.child(name) }, { directory: join(dataDir, name) }))
+  }
+  return signers
+}
+
+async function serveSimulatedPrices({ clock, logger, shutdown }: StartupComponents): Promise<string> {
   const server = await startSimulatedPriceServer(
     { clock, logger: logger.child('prices') },
     { seed: SIMULATION_SEED, host: '127.0.0.1', port: 0 },
@@ -178,7 +184,29 @@ async function serveSimulatedPrices({ clock, logger, shutdown }: StartComponents
   return server.url
 }
 
-async function startPostgres({ clock, logger, shutdown }: StartComponents, options: ClusterOptions): Promise<string> {
+/** Starts Postgres unless GP_DATABASEURL is set, migrates the database, and saves its URL so that commands can find it. */
+async function prepareDatabase(
+  components: StartupComponents,
+  options: ClusterOptions,
+  env: Environment,
+): Promise<{ readonly databaseUrl: string; readonly nodeEnv: Environment }> {
+  const { logger, shutdown } = components
+  const nodeEnv = { ...env }
+  let databaseUrl = env['GP_DATABASEURL']?.trim()
+  if (!databaseUrl) {
+    // The user's PG* variables are meant for some other server, and must not apply to the embedded one.
+    clearPgVariables(process.env)
+    clearPgVariables(nodeEnv)
+    databaseUrl = await startPostgres(components, options)
+  }
+
+  await migrate({ logger: logger.child('postgres') }, { url: databaseUrl })
+  await connectionFile.write(options.dataDir, databaseUrl)
+  shutdown.add('connection file', () => connectionFile.remove(options.dataDir))
+  return { databaseUrl, nodeEnv }
+}
+
+async function startPostgres({ clock, logger, shutdown }: StartupComponents, options: ClusterOptions): Promise<string> {
   const { dataDir, portBase, nodes } = options
   let port = portBase === undefined ? await findFreePortRange(1, FIRST_POSTGRES_PORT) : portBase + nodes + 1
   for (;;) {
@@ -189,8 +217,50 @@ async function startPostgres({ clock, logger, shutdown }: StartComponents, optio
       return postgres.url
     } catch (error) {
       if (portBase !== undefined || getErrorCode(error) !== 'port-in-use') throw error
-      // Another cluster, which starts at the same time, was faster.
+      // Another cluster that is starting at the same time took the port first.
       port = await findFreePortRange(1, port + 1)
     }
+  }
+}
+
+/**
+ * Starts all node processes, and waits until they are ready.
+ *
+ * @param planned - the bootstrap node, followed by the signing nodes
+ * @returns the URL of the dashboard, which the first signing node serves
+ */
+async function startNodes(
+  components: StartupComponents,
+  planned: readonly PlannedProcess[],
+): Promise<string | undefined> {
+  const { logger, onProgress, shutdown } = components
+  onProgress?.(0)
+
+  const processes: NodeProcess[] = []
+  shutdown.add('nodes', () => Promise.all(processes.map((node) => node.stop())))
+  for (const node of planned) processes.push(startNodeProcess({ ...components, logger: logger.child('nodes') }, node))
+
+  let startedNodes = 0
+  async function waitUntilReady(node: NodeProcess, index: number): Promise<string | undefined> {
+    const { httpUrl } = await node.ready
+    const isSigningNode = index > 0
+    if (isSigningNode) {
+      startedNodes++
+      onProgress?.(startedNodes)
+    }
+    return httpUrl
+  }
+  const [, dashboardUrl] = await Promise.all(processes.map(waitUntilReady))
+  return dashboardUrl
+}
+
+/** Reads the quiet period that the nodes use. After `gossip-price network change`, it can differ from the configured one. */
+async function readQuietPeriodMs({ logger }: ClusterComponents, dataDir: string): Promise<number | undefined> {
+  try {
+    const { before, current } = await createControlClient(join(dataDir, 'node1')).getMembership()
+    return (before ?? current)?.quietPeriod
+  } catch (error) {
+    logger.warn('cannot read the quiet period from node1, so the configured value is shown', { error })
+    return undefined
   }
 }

@@ -8,88 +8,99 @@ import { PACKAGE_DIRECTORY } from '../version.ts'
 import type { PlannedProcess } from './cluster-plan.ts'
 
 /**
- * V8 lets its young generation grow to 48 MB; 6 MB are enough for a node, and save some 30 MB. With less at the beginning,
- * more objects would outlive it, and wait for a full garbage collection.
+ * By default, V8 lets its young generation grow to 48 MB. A node only needs 6 MB, which saves about 30 MB of memory. The minimum
+ * is set too: in a smaller space, more objects would be promoted to the old generation, and stay there until a full garbage
+ * collection.
  */
 export const NODE_FLAGS = ['--min-semi-space-size=2', '--max-semi-space-size=2']
 
-const MAIN = join(PACKAGE_DIRECTORY, 'dist/main.js')
-const FIRST_RESTART_MS = 1_000
-const LONGEST_RESTART_MS = 30_000
-/** After this time a restart counts as successful. */
-const STEADY_MS = 30_000
-/** Nodes end within 10 s of SIGTERM, or are killed after this time. */
-const STOP_TIMEOUT_MS = 12_000
+const MAIN_SCRIPT = join(PACKAGE_DIRECTORY, 'dist/main.js')
+const MIN_RESTART_DELAY_MS = 1_000
+const MAX_RESTART_DELAY_MS = 30_000
+/** The restart delay is reset once a node has been running for this long. */
+const STABLE_UPTIME_MS = 30_000
+/** A node exits within 10 seconds of SIGTERM. If it doesn't, it is killed after this time. */
+const KILL_TIMEOUT_MS = 12_000
 
-/** What a node sends over the IPC channel when it has started. */
+/** The message that a node sends over the IPC channel when it has started. */
 interface ReadyMessage {
   readonly kind: 'ready'
-  /** Undefined when it does not serve HTTP. */
+  /** Undefined if the node doesn't serve HTTP. */
   readonly httpUrl?: string
 }
 
 export interface NodeProcessComponents extends Pick<Components, 'clock' | 'logger'> {
   /** Called with each line that a node prints. */
   readonly onLine: (name: string, line: string) => void
-  /** Called when a node has ended and cannot be started again: the cluster has to be stopped. */
+  /** Called when a node has exited and restarting it can't help. The caller should stop the cluster. */
   readonly onFatal: (error: Error) => void
 }
 
 export interface NodeProcess {
-  /** Resolves when the node has started for the first time; rejects when it ends before that. */
+  /** Resolves when the node has started for the first time, and rejects if it exits before that. */
   readonly ready: Promise<ReadyMessage>
-  /** Sends SIGTERM, later SIGKILL, and resolves when the process has ended. */
+  /** Sends SIGTERM, followed by SIGKILL if necessary, and resolves when the process has exited. */
   stop(): Promise<void>
 }
 
-/** Runs a node in a child process. When it ends it is started again, after delays that double. */
+/** Runs one node of a cluster in a child process, and restarts it with exponential backoff whenever it exits. */
 export function startNodeProcess(components: NodeProcessComponents, { name, env }: PlannedProcess): NodeProcess {
   const { clock, logger, onLine, onFatal } = components
   const ready = Promise.withResolvers<ReadyMessage>()
-  let wasReady = false
-  let restartMs = FIRST_RESTART_MS
+  let hasBeenReady = false
+  let restartDelayMs = MIN_RESTART_DELAY_MS
   let cancelRestart: (() => void) | undefined
   let child: ChildProcess
   let startedAtMs: number
 
   function start(): void {
     startedAtMs = clock.now().monoMs
-    child = spawn(process.execPath, [...NODE_FLAGS, MAIN, 'node'], {
+    child = spawn(process.execPath, [...NODE_FLAGS, MAIN_SCRIPT, 'node'], {
       env,
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-      // Ctrl-C in a terminal reaches only the cluster, which then stops everything in order.
+      // With its own process group, the node doesn't receive Ctrl-C. The cluster does, and stops everything in the right order.
       detached: true,
     })
+
     for (const input of [child.stdout, child.stderr]) {
       if (input !== null) createInterface({ input }).on('line', (line) => onLine(name, line))
     }
     child.on('message', (message: ReadyMessage) => {
       if (message.kind !== 'ready') return
-      wasReady = true
+      hasBeenReady = true
       ready.resolve(message)
     })
-    child.once('error', (cause) => ready.reject(new Error(`${name} cannot be started`, { cause })))
+    child.once('error', (cause) => ready.reject(new Error(`failed to spawn ${name}`, { cause })))
     child.once('exit', onExit)
   }
 
   function onExit(code: number | null, signal: string | null): void {
-    const how = signal ?? `exit code ${code}`
-    if (!wasReady) return ready.reject(new Error(`${name} does not start (${how}); its last lines say why`))
-    if (code === EXIT_CODES.configuration) return onFatal(new Error(`${name} cannot go on; its last lines say why`))
-    if (clock.now().monoMs - startedAtMs >= STEADY_MS) restartMs = FIRST_RESTART_MS
-    logger.warn(`${name} ended (${how}); it is started again in ${restartMs / 1000} s`)
-    cancelRestart = clock.after(restartMs, start)
-    restartMs = Math.min(2 * restartMs, LONGEST_RESTART_MS)
+    const exitStatus = signal ?? `exit code ${code}`
+    if (!hasBeenReady) {
+      ready.reject(new Error(`${name} failed to start (${exitStatus}); see its last log lines`))
+      return
+    }
+    if (code === EXIT_CODES.configuration) {
+      onFatal(new Error(`${name} exited with a fatal error; see its last log lines`))
+      return
+    }
+
+    if (clock.now().monoMs - startedAtMs >= STABLE_UPTIME_MS) restartDelayMs = MIN_RESTART_DELAY_MS
+    logger.warn(`${name} exited (${exitStatus}); restarting it in ${restartDelayMs / 1000} s`)
+    cancelRestart = clock.after(restartDelayMs, start)
+    restartDelayMs = Math.min(2 * restartDelayMs, MAX_RESTART_DELAY_MS)
   }
 
   async function stop(): Promise<void> {
     cancelRestart?.()
     child.off('exit', onExit)
-    if (child.exitCode !== null || child.signalCode !== null) return
+    const hasExited = child.exitCode !== null || child.signalCode !== null
+    if (hasExited) return
+
     const exited = once(child, 'exit')
     child.kill('SIGTERM')
-    const cancelKill = clock.after(STOP_TIMEOUT_MS, () => {
-      logger.warn(`${name} did not end in time and was killed`)
+    const cancelKill = clock.after(KILL_TIMEOUT_MS, () => {
+      logger.warn(`${name} did not exit in time and was killed`)
       child.kill('SIGKILL')
     })
     await exited

@@ -1,24 +1,31 @@
-import { formatCount, escapeUnprintable, shortenId } from '../lib/text.ts'
-import type { Membership, PendingChange } from './membership.ts'
+/**
+ * Explains to operators why an approved change has to wait. A member signs only one change at a time, so a change that some
+ * members have already signed can hold up all other changes until it takes effect.
+ */
+
+import { escapeUnprintable, formatCount, shortenId } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
+import type { Membership, PendingChange } from './membership.ts'
 
-type Listed = Pick<Membership, 'current' | 'electors' | 'needed' | 'pending'>
+type PendingChanges = Pick<Membership, 'current' | 'electors' | 'needed' | 'pending'>
 
-/** A list of members by name, or by address if they have none. */
-export function formatMemberNames({ current }: Pick<Listed, 'current'>, signers: readonly Address[]): string {
+/** Lists members by name, or by the start of their address if they have no name. */
+export function formatMemberNames({ current }: Pick<Membership, 'current'>, signers: readonly Address[]): string {
   const names = new Map(current?.members.map(({ signer, name }) => [signer, name]))
   return signers.map((signer) => escapeUnprintable(names.get(signer) ?? '') || shortenId(signer)).join(', ')
 }
 
-/** Says who claims to have signed a change, and whether to believe it. Empty if nobody does. */
+/** Reports who claims to have signed a change, and whether to believe them. Returns no lines if there are no such claims. */
 export function describeSignatureClaims(
-  membership: Listed,
+  membership: PendingChanges,
   { comesFirst, claimedBy = [] }: PendingChange,
 ): readonly string[] {
-  // Nodes of release 0.5 don't report who makes the claim.
-  if (claimedBy.length === 0)
+  if (claimedBy.length === 0) {
+    // Nodes of release 0.5 don't report who makes the claim.
     return comesFirst ? ['A member claims to have signed it, so it may come before other changes.'] : []
+  }
+
   const claim = `Reported as signed by ${formatMemberNames(membership, claimedBy)}`
   if (comesFirst) return [`${claim}. It may already be complete, so it comes before other changes.`]
   return [
@@ -27,19 +34,22 @@ export function describeSignatureClaims(
   ]
 }
 
-/** Explains which signed change holds up the change `id`, and what to run. Empty if none does. */
-export function describeBlockingChange(membership: Listed, id: Hex): readonly string[] {
+/** Explains which signed change is blocking the change `id`, and what to run. Returns no lines if it isn't blocked. */
+export function describeBlockingChange(membership: PendingChanges, id: Hex): readonly string[] {
   const { pending, electors, needed } = membership
-  const earlier = pending.find((change) => change.comesFirst && change.id !== id)
-  const claimedBy = earlier?.claimedBy ?? []
-  if (earlier === undefined || claimedBy.length === 0) return []
+  const blocker = pending.find((change) => change.comesFirst && change.id !== id)
+  const claimedBy = blocker?.claimedBy ?? []
+  if (blocker === undefined || claimedBy.length === 0) return []
+
   const names = formatMemberNames(membership, claimedBy)
-  const canBypass = electors.length - claimedBy.length >= needed
-  const condition = canBypass ? `Unless ${formatCount(needed, 'other member')} can approve this one, all` : 'All'
+  const canOthersApprove = electors.length - claimedBy.length >= needed
+  const who = canOthersApprove
+    ? `Unless ${formatCount(needed, 'other member')} can approve this one, all members`
+    : 'All members'
   return [
-    `This change is blocked by change ${shortenId(earlier.id)}, which is reported as signed by ${names}.`,
+    `This change is blocked by change ${shortenId(blocker.id)}, which is reported as signed by ${names}.`,
     `Until that one is made, approvals of other changes by ${names} don't count.`,
-    `${condition} members should run the command below, and then propose this change again:`,
-    `  gossip-price members approve ${shortenId(earlier.id)}`,
+    `${who} should run the command below, and then propose this change again:`,
+    `  gossip-price members approve ${shortenId(blocker.id)}`,
   ]
 }

@@ -1,3 +1,5 @@
+/** Finds and opens the database that a command reads. */
+
 import { parseOption } from '../../config/config.ts'
 import { VARIABLES } from '../../config/variables.ts'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
@@ -7,17 +9,15 @@ import { MultiNetworkReader } from '../../db/read/multi-network-reader.ts'
 import type { Attestation } from '../../protocol/statement.ts'
 import { type RowReader, createRowReader } from '../../verify/row-reader.ts'
 import { CommandError } from '../errors.ts'
-import { type DatabaseFlags, type PriceFilterFlags, requireSingleLatest } from '../options/flags.ts'
-import { type LocalNode, getSearchDirectories, findRunningNodes } from './local-nodes.ts'
+import type { DatabaseFlags, PriceFilterFlags } from '../options/flags.ts'
+import { requireSingleLatest } from '../options/statement-ref.ts'
 import { createCommandLogger, readSettings } from '../runtime.ts'
-
-/** None is named, and no node runs in this directory. */
-export class NoDatabaseError extends CommandError {}
+import { type LocalNode, findRunningNodes, getSearchDirectories } from './local-nodes.ts'
 
 /**
- * The database of `--database` or GP_DATABASEURL; undefined when neither is set.
+ * Returns the URL in `--database` or GP_DATABASEURL, or undefined if neither is set.
  *
- * @throws {ConfigError}
+ * @throws {ConfigError} if the URL is invalid
  */
 export function getConfiguredDatabaseUrl({ database }: DatabaseFlags): string | undefined {
   if (database === undefined) return readSettings('databaseUrl').databaseUrl?.reveal()
@@ -25,76 +25,91 @@ export function getConfiguredDatabaseUrl({ database }: DatabaseFlags): string | 
 }
 
 /**
- * Queries the database that `flags` or GP_DATABASEURL name, else the one that was started last in this directory and
- * still runs.
+ * Finds the database and calls `query` with its URL. It tries, in this order:
  *
- * @param query - gets the URL; it is called again with another when a database cannot be reached
- * @throws {CommandError} when there is no database; and what `query` throws
+ * 1. `--database` or GP_DATABASEURL.
+ * 2. The databases in the connection files of local nodes and clusters, starting with the most recent.
+ * 3. The database that a running local node reports through its control socket.
+ *
+ * @param query - may be called more than once, because unreachable databases in step 2 are skipped
+ * @throws {CommandError} if no database is found
  */
 export async function queryDatabase<T>(flags: DatabaseFlags, query: (url: string) => Promise<T>): Promise<T> {
-  // `--data-dir` overrides the variable, but not the option.
-  const configured =
-    flags.database !== undefined || flags.dataDir === undefined ? getConfiguredDatabaseUrl(flags) : undefined
-  if (configured !== undefined) return query(configured)
+  // `--data-dir` overrides GP_DATABASEURL, but not `--database`.
+  const isSelectedByDataDir = flags.dataDir !== undefined && flags.database === undefined
+  const configuredUrl = isSelectedByDataDir ? undefined : getConfiguredDatabaseUrl(flags)
+  if (configuredUrl !== undefined) return query(configuredUrl)
+
   const directories = getSearchDirectories(flags)
-  const found = await connectionFile.find(directories)
-  for (const { url } of found) {
+  const connections = await connectionFile.find(directories)
+  for (const { url } of connections) {
     try {
       return await query(url)
     } catch (error) {
-      // A cluster that was killed leaves its file.
-      if (!(error instanceof TableUnavailableError) || error.code !== 'unreachable') throw error
+      // A cluster that was killed leaves a stale connection file behind.
+      const isUnreachable = error instanceof TableUnavailableError && error.code === 'unreachable'
+      if (!isUnreachable) throw error
     }
   }
-  const { nodes, permissionError: denied } = await findRunningNodes(directories)
-  const [ofNode] = nodes.flatMap(({ databaseUrl }) => databaseUrl ?? [])
-  if (ofNode !== undefined) return query(ofNode)
-  if (nodes.length > 0)
+
+  const { nodes, permissionError } = await findRunningNodes(directories)
+  const nodeDatabaseUrl = nodes.find(({ databaseUrl }) => databaseUrl !== undefined)?.databaseUrl
+  if (nodeDatabaseUrl !== undefined) return query(nodeDatabaseUrl)
+
+  if (nodes.length > 0) {
     throw new CommandError(
       'the node has no database yet: it is still starting, or waiting for the first members of its network to sign (see gossip-price members)',
     )
-  if (denied !== undefined) throw denied
-  if (found.length === 0) {
-    const advice = 'start a node there, or name one with --database URL or GP_DATABASEURL'
-    throw new NoDatabaseError(`no database is running for ${directories.join(' or ')}: ${advice}`)
   }
-  const files = found.map(({ file }) => file).join(', ')
-  throw new CommandError(`the database of ${files} does not respond: start its node, or wait if it is being started`)
+  if (permissionError !== undefined) throw permissionError
+  if (connections.length === 0) {
+    const advice = 'start a node there, or specify a database with --database URL or GP_DATABASEURL'
+    throw new CommandError(`no database is running for ${directories.join(' or ')}: ${advice}`, { code: 'no-database' })
+  }
+  const files = connections.map(({ file }) => file).join(', ')
+  throw new CommandError(`failed to connect to the database in ${files}: start its node, or wait until it has started`)
 }
 
-/** The network that is meant: the named one, or, without `--database`, that of a node that runs here and writes to `url`. */
+/** Returns the network in `--network`, or else the network of a local node that writes to the database at `url`. */
 export async function findSelectedNetwork(
   flags: DatabaseFlags & PriceFilterFlags,
   url: string,
 ): Promise<string | undefined> {
-  return flags.network ?? (await findLocalWriter(flags, url))?.network
+  if (flags.network !== undefined) return flags.network
+  const node = await findLocalWriter(flags, url)
+  return node?.network
 }
 
-/** A node on this machine that writes to the database at `url`. With `--database`, local nodes are ignored. */
+/** Finds a node on this machine that writes to the database at `url`. With `--database`, local nodes are ignored. */
 export async function findLocalWriter(flags: DatabaseFlags, url: string): Promise<LocalNode | undefined> {
   if (flags.database !== undefined) return undefined
   const { nodes } = await findRunningNodes(getSearchDirectories(flags))
   return nodes.find(({ databaseUrl }) => databaseUrl && describeDatabase(databaseUrl) === describeDatabase(url))
 }
 
-/** Reads prices of the database that the flags name, and ends the connection. @throws {CommandError} */
+/**
+ * Opens the database that the flags select, calls `read` with a reader for its prices, and closes the connection.
+ *
+ * @throws {CommandError} if no database is found
+ */
 export async function withPriceReader<T>(
   flags: DatabaseFlags & PriceFilterFlags,
   read: (prices: MultiNetworkReader, network: string | undefined) => Promise<T>,
 ): Promise<T> {
   const logger = createCommandLogger()
-  const [prices, network] = await queryDatabase(flags, async (url) => {
-    const meant = await findSelectedNetwork(flags, url)
-    return [await MultiNetworkReader.open({ logger }, { url, network: meant }), meant] as const
+  const opened = await queryDatabase(flags, async (url) => {
+    const network = await findSelectedNetwork(flags, url)
+    const prices = await MultiNetworkReader.open({ logger }, { url, network })
+    return { prices, network }
   })
   try {
-    return await read(prices, network)
+    return await read(opened.prices, opened.network)
   } finally {
-    await prices.close()
+    await opened.prices.close()
   }
 }
 
-/** Reads rows of a database without trusting it, and ends the connection. */
+/** Calls `read` with a reader for the raw, unvalidated rows of an untrusted database, and closes the connection. */
 export async function withRowReader<T>(url: string, read: (reader: RowReader) => Promise<T>): Promise<T> {
   const reader = createRowReader({ logger: createCommandLogger() }, { url })
   try {
@@ -104,8 +119,13 @@ export async function withRowReader<T>(url: string, read: (reader: RowReader) =>
   }
 }
 
-/** The price of the newest round. @throws {CommandError} when there is none, or several networks or pairs have one */
+/**
+ * Reads the price of the newest round.
+ *
+ * @throws {CommandError} if there is no price, or if several networks or pairs have one
+ */
 export async function readLatestPrice(prices: MultiNetworkReader, pair: string | undefined): Promise<Attestation> {
-  const latest = (await prices.getLatestRounds(pair)).map(({ price }) => price.attestation)
-  return requireSingleLatest(latest, ({ statement }) => `--network ${statement.network} --pair ${statement.pair}`)
+  const rounds = await prices.getLatestRounds(pair)
+  const attestations = rounds.map(({ price }) => price.attestation)
+  return requireSingleLatest(attestations, ({ statement }) => `--network ${statement.network} --pair ${statement.pair}`)
 }

@@ -1,27 +1,19 @@
+/** Finds the nodes that run on this machine, so that commands work without `--url` or `--database`. */
+
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { DEFAULT_CLUSTER_DIR } from '../../cluster/cluster-plan.ts'
 import { connectionFile } from '../../db/connection/connection-file.ts'
 import { getErrorCode } from '../../lib/errors.ts'
 import { UrlFile } from '../../lib/url-file.ts'
 import { type NodeConnection, createControlClient } from '../../members/control-socket.ts'
-import { DEFAULT_CLUSTER_DIR } from '../../cluster/cluster-plan.ts'
-import { type DataDirFlags, parseNodeUrl } from '../options/flags.ts'
+import type { DataDirFlags } from '../options/flags.ts'
+import { parseNodeUrl } from '../options/parsers.ts'
 import { readSettings } from '../runtime.ts'
 
-/** Names the HTTP API of a running node. */
+/** The file in its data directory to which a running node writes the URL of its HTTP API. */
 export const httpAddressFile = new UrlFile('http.json', parseNodeUrl)
-
-/** Where commands look for nodes: in `--data-dir`, else in the data directories of a single node and of a cluster. */
-export function getSearchDirectories({ dataDir }: DataDirFlags): readonly string[] {
-  return dataDir === undefined ? [readSettings('dataDir').dataDir, DEFAULT_CLUSTER_DIR] : [dataDir]
-}
-
-/** HTTP addresses of nodes with data in `directories` or directly below them, the newest first. */
-export async function findHttpAddresses(directories: readonly string[]): Promise<readonly string[]> {
-  const found = await httpAddressFile.find(await withSubdirectories(directories))
-  return [...new Set(found.map(({ url }) => url))]
-}
 
 /** A running node. Its `databaseUrl` is undefined until the node has started its embedded Postgres. */
 export interface LocalNode extends NodeConnection {
@@ -30,41 +22,74 @@ export interface LocalNode extends NodeConnection {
 
 interface RunningNodes {
   readonly nodes: readonly LocalNode[]
-  /** Why one does not answer this user. */
+  /** Set if the current user is not allowed to open the control socket of some node. */
   readonly permissionError: Error | undefined
 }
 
-/** The nodes that run on data in `directories` or directly below them. */
+/** Returns `--data-dir` if it is set, or else the data directories of a single node and of a cluster. */
+export function getSearchDirectories({ dataDir }: DataDirFlags): readonly string[] {
+  if (dataDir !== undefined) return [dataDir]
+  return [readSettings('dataDir').dataDir, DEFAULT_CLUSTER_DIR]
+}
+
+/** Returns the HTTP URLs that nodes have saved in `directories` or their direct subdirectories, newest first. */
+export async function findHttpAddresses(directories: readonly string[]): Promise<readonly string[]> {
+  const files = await httpAddressFile.find(await includeSubdirectories(directories))
+  return [...new Set(files.map(({ url }) => url))]
+}
+
+/** Finds the running nodes whose data directory is one of `directories` or a direct subdirectory. */
 export async function findRunningNodes(directories: readonly string[]): Promise<RunningNodes> {
-  let denied: Error | undefined
-  const answers = (await withSubdirectories(directories)).map(async (directory) => {
+  let permissionError: Error | undefined
+
+  async function findNodeIn(directory: string): Promise<LocalNode | undefined> {
     try {
-      const { network, isOpen = false, databaseUrl } = await createControlClient(directory).connection()
-      return {
-        directory,
-        network,
-        isOpen,
-        databaseUrl: databaseUrl ?? (await connectionFile.find([directory]))[0]?.url,
-      }
+      return await queryLocalNode(directory)
     } catch (error) {
-      if (/^(?:EACCES|EPERM)$/.test(getErrorCode((error as Error).cause))) denied ??= error as Error
-      return []
+      // Any other error means that no node is running there.
+      if (isPermissionError(error)) permissionError ??= error
+      return undefined
     }
-  })
-  return { nodes: (await Promise.all(answers)).flat(), permissionError: denied }
+  }
+
+  const candidates = await includeSubdirectories(directories)
+  const results = await Promise.all(candidates.map(findNodeIn))
+  return { nodes: results.filter((node) => node !== undefined), permissionError }
 }
 
-/** The data directory for commands that only read: the configured one, or if there is none, that of a node of the cluster. */
+/**
+ * Returns the data directory for a read-only command. If the default directory doesn't exist, this falls back to the directory
+ * of a running node in the local cluster.
+ */
 export async function findDataDirectory({ dataDir }: DataDirFlags): Promise<string> {
-  const own = dataDir ?? readSettings('dataDir').dataDir
-  if (dataDir !== undefined || existsSync(own)) return own
-  return (await findRunningNodes([DEFAULT_CLUSTER_DIR])).nodes[0]?.directory ?? own
+  if (dataDir !== undefined) return dataDir
+
+  const configured = readSettings('dataDir').dataDir
+  if (existsSync(configured)) return configured
+
+  const { nodes } = await findRunningNodes([DEFAULT_CLUSTER_DIR])
+  return nodes[0]?.directory ?? configured
 }
 
-async function withSubdirectories(directories: readonly string[]): Promise<readonly string[]> {
-  const below = directories.map(async (directory) => {
+async function queryLocalNode(directory: string): Promise<LocalNode> {
+  const { network, isOpen = false, databaseUrl } = await createControlClient(directory).connection()
+  return { directory, network, isOpen, databaseUrl: databaseUrl ?? (await findSavedDatabaseUrl(directory)) }
+}
+
+async function findSavedDatabaseUrl(directory: string): Promise<string | undefined> {
+  const [connection] = await connectionFile.find([directory])
+  return connection?.url
+}
+
+function isPermissionError(error: unknown): error is Error {
+  return error instanceof Error && ['EACCES', 'EPERM'].includes(getErrorCode(error.cause))
+}
+
+/** A cluster keeps the data of each node in a subdirectory. */
+async function includeSubdirectories(directories: readonly string[]): Promise<readonly string[]> {
+  const listings = directories.map(async (directory) => {
     const names = await readdir(directory).catch(() => [])
     return names.map((name) => join(directory, name))
   })
-  return [...directories, ...(await Promise.all(below)).flat()]
+  return [...directories, ...(await Promise.all(listings)).flat()]
 }

@@ -1,31 +1,30 @@
 import { existsSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
+import * as v from 'valibot'
 import type { ApiJson } from '../../api/schemas/api-schemas.ts'
-import { type JsonObject, isObject } from '../../lib/json.ts'
-import { tryParseJson, escapeUnprintable } from '../../lib/text.ts'
+import { isObject } from '../../lib/json.ts'
+import { escapeUnprintable, tryParseJson } from '../../lib/text.ts'
 import { CommandError } from '../errors.ts'
 import type { NodeFlags } from '../options/flags.ts'
-import { getSearchDirectories, findHttpAddresses } from './local-nodes.ts'
 import { readSettings } from '../runtime.ts'
+import { findHttpAddresses, getSearchDirectories } from './local-nodes.ts'
 
-/** Longer than a node waits for its database, several times. */
-const TIMEOUT_MS = 15_000
-/** Health checks of containers give up after five seconds. */
+/** Several times as long as a node waits for its database, so that the node's own error arrives first. */
+const REQUEST_TIMEOUT_MS = 15_000
+/** Container health checks give up after five seconds. */
 const HEALTH_TIMEOUT_MS = 4_000
-/** By the code of the error. Only a node which does not run, or a wrong URL, can cause the first ones. */
-const ADVICE: readonly (readonly [code: RegExp, advice: string])[] = [
-  [/ECONNREFUSED|ENOTFOUND|EAI_AGAIN/, 'start the node, or name another with --url URL'],
-  [
-    /EPROTO|CERT|SIGNATURE/,
-    'write http:// if it has no TLS, or name the authority of its certificate in NODE_EXTRA_CA_CERTS',
-  ],
-  [/^/, 'the node may be running and too busy to answer in time: try again, or look into its log'],
-]
-/** The largest answer is a signed day: 40 MB where rounds last a second and four signers propose. */
-const LARGEST_BYTES = 200_000_000
+const HEALTH_PATHS = ['/livez', '/readyz', '/healthz']
+/** The largest response is a signed day, which has 40 MB with one-second rounds and four signers. */
+const MAX_RESPONSE_BYTES = 200_000_000
 
-/** `T` with the fields `Names` made optional, because release 0.1 doesn't send them. */
+/** An error response of the API (RFC 9457). Malformed `errors` are ignored, so that `detail` can still be shown. */
+const ProblemSchema = v.object({ detail: v.string(), errors: v.fallback(v.array(v.unknown()), []) })
+const ParameterErrorSchema = v.object({ parameter: v.optional(v.unknown()), detail: v.string() })
+
+/** `T` with the fields `Names` made optional, because older releases don't send them. */
 export type WithOptionalFields<T, Names extends keyof T> = Omit<T, Names> & Partial<Pick<T, Names>>
+
+/** The response of `/v1/network` from a node of any release. */
 export type NetworkResponse = WithOptionalFields<
   Omit<ApiJson<'Network'>, 'health'>,
   'names' | 'nextPrice' | 'requests' | 'sources'
@@ -33,10 +32,10 @@ export type NetworkResponse = WithOptionalFields<
   readonly health: WithOptionalFields<ApiJson<'Health'>, 'healthy' | 'problems' | 'notSigning'>
 }
 
-/** What the operator should know, although it does not make this node unhealthy. */
-export function listWarnings({ requests = [], health, self }: NetworkResponse): string[] {
-  const otherSigners = (health.notSigning ?? []).filter(({ signer }) => signer !== self)
-  return [...requests, ...otherSigners.map(({ sentence }) => sentence)]
+interface RawResponse {
+  readonly status: number
+  readonly text: string
+  readonly bytes: Buffer
 }
 
 /** A client for the HTTP API of a running node. */
@@ -47,27 +46,36 @@ export class NodeApi {
     this.url = new URL(url).href.replace(/\/$/, '')
   }
 
-  /** @throws {CommandError} when there is no answer, or an error, or `signal` is aborted */
+  /**
+   * Requests a JSON object or array. Its shape is not checked.
+   *
+   * @throws {CommandError} if the request fails or is aborted, or if the node responds with an error
+   */
   async get<T>(path: string, signal?: AbortSignal): Promise<T> {
     const { status, text } = await this.request(path, signal)
-    const answer = tryParseJson(text)
-    if (status === 200 && isObject(answer)) return answer as T
-    const unknown = `${this.#urlOf(path)} answers with status ${status}, but not as a node: check that the URL is that of one`
-    throw new CommandError(isObject(answer) ? (describeProblem(answer) ?? unknown) : unknown)
+    const body = tryParseJson(text)
+    if (status === 200 && isObject(body)) return body as T
+
+    const problem = v.safeParse(ProblemSchema, body)
+    if (problem.success) throw new CommandError(formatProblem(problem.output))
+    throw new CommandError(
+      `unexpected response from ${this.#resolveUrl(path)} (status ${status}): check that the URL belongs to a gossip-price node`,
+    )
   }
 
-  /** The answer with any status. @throws {CommandError} when there is none */
-  async request(
-    path: string,
-    signal?: AbortSignal,
-  ): Promise<{ readonly status: number; readonly text: string; readonly bytes: Buffer }> {
+  /**
+   * Sends a GET request, and returns the response whatever its status is.
+   *
+   * @throws {CommandError} if there is no response
+   */
+  async request(path: string, signal?: AbortSignal): Promise<RawResponse> {
     const { default: axios, AxiosError } = await import('axios')
-    const href = this.#urlOf(path)
+    const url = this.#resolveUrl(path)
     try {
-      const { status, data } = await axios.get<Buffer>(href, {
-        timeout: /^\/(?:livez|readyz|healthz)$/.test(path) ? HEALTH_TIMEOUT_MS : TIMEOUT_MS,
+      const { status, data } = await axios.get<Buffer>(url, {
+        timeout: HEALTH_PATHS.includes(path) ? HEALTH_TIMEOUT_MS : REQUEST_TIMEOUT_MS,
         ...(signal && { signal }),
-        maxContentLength: LARGEST_BYTES,
+        maxContentLength: MAX_RESPONSE_BYTES,
         maxRedirects: 0,
         proxy: false,
         responseType: 'arraybuffer',
@@ -76,53 +84,78 @@ export class NodeApi {
       return { status, text: data.toString(), bytes: data }
     } catch (cause) {
       const code = cause instanceof AxiosError ? cause.code : undefined
-      const [, advice] = ADVICE.find(([pattern]) => pattern.test(code ?? '')) ?? []
-      throw new CommandError(`no answer from ${href}${code === undefined ? '' : ` (${code})`}: ${advice}`, { cause })
+      const codeSuffix = code === undefined ? '' : ` (${code})`
+      throw new CommandError(`no response from ${url}${codeSuffix}: ${getConnectionAdvice(code)}`, { cause })
     }
   }
 
-  /** A proxy may serve a node below a path; URLs of health checks end with their own path. */
-  #urlOf(path: string): string {
-    const node = new URL(this.url)
-    node.pathname = node.pathname.replace(/\/(?:livez|readyz|healthz)?$/, '').concat('/')
-    return new URL(`.${path}`, node).href
+  /** Keeps the path of the node's URL, because a proxy may serve the node under a prefix. A final health check path is dropped. */
+  #resolveUrl(path: string): string {
+    const base = new URL(this.url)
+    base.pathname = base.pathname.replace(/\/(?:livez|readyz|healthz)?$/, '').concat('/')
+    return new URL(`.${path}`, base).href
   }
 }
 
+/** Returns the things that an operator should know about, but that don't make this node unhealthy. */
+export function listWarnings({ requests = [], health, self }: NetworkResponse): string[] {
+  const otherInactiveSigners = (health.notSigning ?? []).filter(({ signer }) => signer !== self)
+  return [...requests, ...otherInactiveSigners.map(({ sentence }) => sentence)]
+}
+
 /**
- * Finds the node that `flags` or the environment name, else the one that was started last here and still answers.
+ * Finds the node that `--url`, `--data-dir` or GP_HTTPADDR selects. By default, that is the most recently started node in this
+ * directory that still responds.
  *
- * @throws {CommandError}
+ * @throws {CommandError} if there is no such node
  */
 export async function findNode(flags: NodeFlags): Promise<NodeApi> {
   const { url, dataDir } = flags
   if (url !== undefined) return new NodeApi(url)
+
   const directories = getSearchDirectories(flags)
-  const found = await findHttpAddresses(directories)
+  const localUrls = await findHttpAddresses(directories)
   if (dataDir !== undefined) {
-    if (found.length > 0) return firstAnswering(found)
-    throw new CommandError(`no node of ${dataDir} serves HTTP: start it, or name a node with --url URL`)
+    if (localUrls.length > 0) return findRespondingNode(localUrls)
+    throw new CommandError(`no node in ${dataDir} is serving HTTP: start it, or specify a node with --url URL`)
   }
+
   const { httpAddress } = readSettings('httpAddress')
   if (httpAddress.kind === 'off') {
-    throw new CommandError('GP_HTTPADDR is empty, so the node serves no HTTP: set it, or name a node with --url URL')
+    throw new CommandError(
+      'GP_HTTPADDR is empty, so the node does not serve HTTP: set it, or specify a node with --url URL',
+    )
   }
-  const { host, port } = httpAddress
-  const reachable = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host
-  const configured = new NodeApi(`http://${isIPv6(reachable) ? `[${reachable}]` : reachable}:${port}`)
-  const own = directories.find((directory) => existsSync(directory))
-  if (httpAddress.kind === 'exact' || own === undefined) return configured
-  const node = await firstAnswering([...new Set([...found, configured.url])])
-  if (!found.some((each) => new NodeApi(each).url === node.url)) {
-    process.stderr.write(`no node of ${own} seems to run: asking ${node.url}, which may be another one\n`)
+  const configuredNode = new NodeApi(toClientUrl(httpAddress.host, httpAddress.port))
+  const existingDirectory = directories.find((directory) => existsSync(directory))
+  if (httpAddress.kind === 'exact' || existingDirectory === undefined) return configuredNode
+
+  const node = await findRespondingNode([...new Set([...localUrls, configuredNode.url])])
+  const isFromDataDirectory = localUrls.some((localUrl) => new NodeApi(localUrl).url === node.url)
+  if (!isFromDataDirectory) {
+    process.stderr.write(
+      `no node seems to be running in ${existingDirectory}: trying ${node.url}, which may be a different node\n`,
+    )
   }
   return node
 }
 
-/** @throws {CommandError} that of the first one, if none answers */
-async function firstAnswering(urls: readonly string[]): Promise<NodeApi> {
+/** Converts the address that a node listens on into a URL at which this machine can reach it. */
+function toClientUrl(listenHost: string, port: number): string {
+  const isWildcard = listenHost === '0.0.0.0' || listenHost === '::'
+  const host = isWildcard ? '127.0.0.1' : listenHost
+  return isIPv6(host) ? `http://[${host}]:${port}` : `http://${host}:${port}`
+}
+
+/**
+ * Returns the first node that responds. A single candidate is returned without a check.
+ *
+ * @throws {CommandError} the error for the first URL, if no node responds
+ */
+async function findRespondingNode(urls: readonly string[]): Promise<NodeApi> {
   const errors: unknown[] = []
-  for (const node of urls.map((url) => new NodeApi(url))) {
+  for (const url of urls) {
+    const node = new NodeApi(url)
     try {
       if (urls.length > 1) await node.request('/livez')
       return node
@@ -133,14 +166,22 @@ async function firstAnswering(urls: readonly string[]): Promise<NodeApi> {
   throw errors[0]
 }
 
-/** The text of a problem document with its errors for each parameter; undefined when it is something else. */
-function describeProblem({ detail, errors }: JsonObject): string | undefined {
-  if (typeof detail !== 'string') return undefined
-  const faults = (Array.isArray(errors) ? errors : []).flatMap(
-    (fault: { parameter?: unknown; detail?: unknown } | null) =>
-      typeof fault?.detail !== 'string' || detail.includes(fault.detail)
-        ? []
-        : `${String(fault.parameter)}: ${fault.detail}.`,
-  )
-  return escapeUnprintable([detail, ...faults].join(' '))
+function getConnectionAdvice(errorCode = ''): string {
+  // These are the only errors which prove that the node isn't running, or that the URL is wrong.
+  if (/ECONNREFUSED|ENOTFOUND|EAI_AGAIN/.test(errorCode)) return 'start the node, or specify another one with --url URL'
+  if (/EPROTO|CERT|SIGNATURE/.test(errorCode)) {
+    return 'use http:// if the node does not use TLS, or add its certificate authority to NODE_EXTRA_CA_CERTS'
+  }
+  return 'the node may be running but too busy to respond in time: try again, or check its log'
+}
+
+/** Joins the response's message with the errors for individual parameters, except those that the message already contains. */
+function formatProblem({ detail, errors }: v.InferOutput<typeof ProblemSchema>): string {
+  const messages = [detail]
+  for (const error of errors) {
+    if (v.is(ParameterErrorSchema, error) && !detail.includes(error.detail)) {
+      messages.push(`${String(error.parameter)}: ${error.detail}.`)
+    }
+  }
+  return escapeUnprintable(messages.join(' '))
 }

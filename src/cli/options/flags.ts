@@ -1,81 +1,19 @@
-import { type Command, InvalidArgumentError } from 'commander'
-import {
-  DAILY_HOURS_HINT,
-  TIME_FORMAT_HINT,
-  TIME_ZONE_HINT,
-  isTimeZone,
-  parseDailyHours,
-  parseTime,
-} from '../../lib/time.ts'
-import { escapeUnprintable } from '../../lib/text.ts'
-import type { VersionId } from '../../protocol/members/network-version.ts'
-import { isPair } from '../../protocol/statement.ts'
+/** Options that several commands share. Each `add…Flags` function declares the options that the interface above it describes. */
+
+import type { Command } from 'commander'
 import { CommandError } from '../errors.ts'
+import { parseNodeUrl, parsePair, parseTimeArgument } from './parsers.ts'
 
-/**
- * Parses an option or an argument.
- *
- * @param expected - follows `It should be`
- * @param read - returns undefined for an invalid text
- */
-export function createParser<Value>(
-  expected: string,
-  read: (text: string) => Value | undefined,
-): (text: string) => Value {
-  return (text) => {
-    const value = read(text)
-    if (value === undefined) throw new InvalidArgumentError(`It should be ${expected}.`)
-    return value
-  }
+/** Selects a node on this machine. */
+export interface DataDirFlags {
+  readonly dataDir?: string
 }
 
-/** Both ends belong to the range. */
-export function createIntegerParser(from: number, to: number): (text: string) => number {
-  return createParser(`a whole number from ${from} to ${to}`, (text) =>
-    /^\d+$/.test(text) && Number(text) >= from && Number(text) <= to ? Number(text) : undefined,
-  )
+export function addDataDirFlag(command: Command): Command {
+  return command.option('--data-dir <directory>', 'data directory of the node (default: GP_DATADIR)')
 }
 
-/** Collects the texts of an option that can be repeated. */
-export function collectValues(text: string, before: readonly string[] = []): readonly string[] {
-  return [...before, text]
-}
-
-const parseMoment = createParser(TIME_FORMAT_HINT, parseTime)
-export const parseHours = createParser(DAILY_HOURS_HINT, parseDailyHours)
-export const parseTimeZone = createParser(TIME_ZONE_HINT, (text) => (isTimeZone(text) ? text : undefined))
-export const parsePair = createParser('a pair, for example ETH-USD', (text) =>
-  isPair(text.toUpperCase()) ? text.toUpperCase() : undefined,
-)
-export const parseNodeUrl = createParser('a URL, for example http://127.0.0.1:8080', (text) =>
-  /^https?:$/.test(URL.parse(text)?.protocol ?? '') ? text : undefined,
-)
-export const parseVersionId = createParser('0x and 64 hexadecimal digits', (text) =>
-  /^0x[0-9a-fA-F]{64}$/.test(text) ? (text.toLowerCase() as VersionId) : undefined,
-)
-export const parseStatementRef = createParser(
-  '0x and 64 hexadecimal digits or the first 6 or more of them, or latest',
-  (text) => (/^(?:latest|0x[0-9a-fA-F]{6,64})$/.test(text) ? text.toLowerCase() : undefined),
-)
-
-/** A statement as {@link parseStatementRef} takes it. */
-export const STATEMENT_REF_HELP = 'the id of a price (its first 6 digits are enough), or "latest"'
-
-/**
- * The price that `latest` means.
- *
- * @param optionsOf - the options that select a price
- * @throws {CommandError} when there is no price, or several
- */
-export function requireSingleLatest<Price>(latest: readonly Price[], optionsOf: (price: Price) => string): Price {
-  const [only, ...others] = latest
-  if (only === undefined) throw new CommandError('there is no such price yet: see gossip-price status')
-  if (others.length === 0) return only
-  const choices = latest.map((price) => escapeUnprintable(optionsOf(price)))
-  throw new CommandError(`there are several latest prices, choose one:\n  ${choices.join('\n  ')}`)
-}
-
-/** The node to which a command sends its requests. */
+/** Selects the node to which a command sends its HTTP requests. */
 export interface NodeFlags extends DataDirFlags {
   readonly url?: string
 }
@@ -90,16 +28,7 @@ export function addNodeFlags(command: Command): Command {
     .option('--data-dir <directory>', 'use the node or cluster with this data directory')
 }
 
-/** The node that a command controls; it must run on this machine. */
-export interface DataDirFlags {
-  readonly dataDir?: string
-}
-
-export function addDataDirFlag(command: Command): Command {
-  return command.option('--data-dir <directory>', 'data directory of the node (default: GP_DATADIR)')
-}
-
-/** The database that a command reads. */
+/** Selects the database that a command reads. */
 export interface DatabaseFlags extends DataDirFlags {
   readonly database?: string
 }
@@ -113,7 +42,7 @@ export function addDatabaseFlags(command: Command): Command {
     .option('--data-dir <directory>', 'use the database of the node or cluster with this data directory')
 }
 
-/** Whose prices are meant; by default those of all networks and pairs. */
+/** Limits a command to one network or pair. By default, it uses the prices of all of them. */
 export interface PriceFilterFlags {
   readonly network?: string | undefined
   readonly pair?: string
@@ -125,22 +54,22 @@ export function addPriceFilterFlags(command: Command): Command {
     .option('--pair <pair>', 'use only the prices of this pair, for example ETH-USD', parsePair)
 }
 
-/** A range of rows by the time of their observation, milliseconds since the Unix epoch. */
+/** Limits a command to the prices that were observed in a time range, given in milliseconds since the Unix epoch. */
 export interface TimeRangeFlags {
   readonly from?: number
   readonly to?: number
 }
 
 export function addTimeRangeFlags(command: Command): Command {
-  const from = 'start of the range, inclusive: a day in UTC (2026-01-31) or a time (2026-01-31T12:00:00Z)'
+  const fromHelp = 'start of the range, inclusive: a day in UTC (2026-01-31) or a time (2026-01-31T12:00:00Z)'
   return command
-    .option('--from <time>', from, parseMoment)
-    .option('--to <time>', 'end of the range, exclusive', parseMoment)
+    .option('--from <time>', fromHelp, parseTimeArgument)
+    .option('--to <time>', 'end of the range, exclusive', parseTimeArgument)
 }
 
-/** @throws {CommandError} when the range is empty */
+/** @throws {CommandError} if the range is empty */
 export function assertValidRange({ from, to }: TimeRangeFlags): void {
   if (from !== undefined && to !== undefined && from >= to) {
-    throw new CommandError('--from is not before --to: no row can be between them')
+    throw new CommandError('the time range is empty: --from must be before --to')
   }
 }

@@ -3,18 +3,27 @@ import { parseOption } from '../../config/config.ts'
 import { VARIABLES } from '../../config/variables.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
 import type { TrustSettings } from '../../verify/trust-settings.ts'
-import { parseVersionId, createIntegerParser } from './flags.ts'
+import { createIntegerParser, parseIntervalSeconds, parseVersionId } from './parsers.ts'
 
-/** Whose signatures count for a command that verifies prices. */
+/** The default quorum of a network. */
+const DEFAULT_THRESHOLD = 3
+
+/**
+ * Tells a command that verifies prices whose signatures to trust. The user either lists the signers, or pins the fingerprint
+ * of a signed network version, which contains the signers, the quorum and the round length.
+ */
 export interface TrustFlags {
   readonly network?: string
   readonly signers?: string
   readonly threshold?: number
+  /** The round length in seconds. */
   readonly interval?: number
   readonly pin?: VersionId
 }
 
+/** Adds all {@link TrustFlags} except `--network`, which each command describes in its own words. */
 export function addTrustFlags(command: Command): Command {
+  const pinHelp = 'the fingerprint of a network that you trust; replaces --signers, --threshold and --interval'
   return command
     .option(
       '--signers <signers>',
@@ -25,22 +34,18 @@ export function addTrustFlags(command: Command): Command {
       'how many of those signers must have signed each price',
       createIntegerParser(1, 9_999),
     )
-    .option(
-      '--interval <seconds>',
-      "the network's round length (GP_FETCHPRICEINTERVAL)",
-      createIntegerParser(1, 604_800),
-    )
+    .option('--interval <seconds>', "the network's round length (GP_FETCHPRICEINTERVAL)", parseIntervalSeconds)
     .addOption(
-      new Option(
-        '--pin <hash>',
-        'the fingerprint of a network that you trust; replaces --signers, --threshold and --interval',
-      )
-        .argParser(parseVersionId)
-        .conflicts(['signers', 'threshold', 'interval']),
+      new Option('--pin <hash>', pinHelp).argParser(parseVersionId).conflicts(['signers', 'threshold', 'interval']),
     )
 }
 
-/** What the flags say, without the versions that follow from `--pin`. @throws {ConfigError} */
+/**
+ * Converts the flags into the settings that prices are validated against. It ignores `--pin`, because resolving a pin requires
+ * reading the network's versions (see `readPinnedVersions`).
+ *
+ * @throws {ConfigError} if `--signers` is invalid
+ */
 export function parseTrustFlags({ network, signers, threshold, interval }: TrustFlags): TrustSettings {
   return {
     network,
@@ -50,7 +55,8 @@ export function parseTrustFlags({ network, signers, threshold, interval }: Trust
   }
 }
 
-/** Adds how many signers make a quorum, unless `--threshold` says so. */
+/** Fills in the threshold if the user didn't pass `--threshold`. Without a list of signers, one signature is enough. */
 export function withDefaultThreshold(trusted: TrustSettings): TrustSettings & { readonly minimumSigners: number } {
-  return { ...trusted, minimumSigners: trusted.minimumSigners ?? (trusted.signers === undefined ? 1 : 3) }
+  const defaultThreshold = trusted.signers === undefined ? 1 : DEFAULT_THRESHOLD
+  return { ...trusted, minimumSigners: trusted.minimumSigners ?? defaultThreshold }
 }

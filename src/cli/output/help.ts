@@ -7,7 +7,7 @@ const MAX_WIDTH = 120
 const EXIT_CODE_LINE = /^(?<code> +\d+ +)(?<meaning>.*)$/
 
 /**
- * Formats the text that `--help` prints below a command's options.
+ * Returns a function for commander's `addHelpText`, which formats the text that `--help` prints below a command's options.
  *
  * @param text - Blocks separated by empty lines. A block whose second line is indented, such as "Examples:" or "Exit codes:",
  *   keeps its line breaks. Any other block is a paragraph, and is wrapped to the width of the terminal.
@@ -21,7 +21,11 @@ export function createHelpFormatter(text: string): () => string {
   }
 }
 
-/** Adds the `help` subcommand, and a {@link createHelpFormatter} to each other subcommand by its name. */
+/**
+ * Adds a `help` subcommand, and help text to the other subcommands.
+ *
+ * @param texts - the text to print below each subcommand's options, keyed by the subcommand's name
+ */
 export function addSubcommandHelp(parent: Command, texts: Readonly<Record<string, string>>): void {
   parent.helpCommand('help [command]', 'Show help for a command')
   for (const subcommand of parent.commands) {
@@ -41,6 +45,7 @@ function formatBlock(block: string, width: number): string {
 function formatListLine(line: string, width: number): string {
   const { code, meaning } = EXIT_CODE_LINE.exec(line)?.groups ?? {}
   if (code === undefined || meaning === undefined) return line
+
   const wrapped = new Help().boxWrap(meaning, width - code.length)
   return code + wrapped.replaceAll('\n', `\n${' '.repeat(code.length)}`)
 }

@@ -1,27 +1,30 @@
 import pc from 'picocolors'
 import { systemClock } from '../../lib/clock.ts'
-import { getTerminalColumns, formatRoughDuration, supportsColor } from './terminal.ts'
+import { formatRoughDuration } from './abbreviate.ts'
+import { getTerminalColumns, supportsColor } from './terminal.ts'
 
-/** Empties the line of the cursor. */
+/** Moves the cursor to the start of its line, and erases the line. */
 const CLEAR_LINE = '\r\u001b[2K'
-/** Milliseconds between updates: on one line of a terminal, or in lines of their own. */
-const PROGRESS_EVERY_MS = { terminal: 100, lines: 10_000 }
+const TERMINAL_UPDATE_INTERVAL_MS = 100
+const LOG_LINE_INTERVAL_MS = 10_000
 const BAR_WIDTH = 24
 
 export interface ProgressBar {
   /**
-   * @param part - what is done, 0 to 1
-   * @param text - what follows the percentage; called only when it is shown, with the milliseconds since the start
+   * Reports progress. Updates are throttled, so this can be called often.
+   *
+   * @param fraction - how much of the work is done, from 0 to 1
+   * @param formatLabel - returns the text after the percentage. It is only called for updates that are displayed.
    */
-  update(part: number, text: (elapsedMs: number) => string): void
+  update(fraction: number, formatLabel: (elapsedMs: number) => string): void
   /** Removes the bar from the terminal. */
   clear(): void
 }
 
 /**
- * A bar on one line of a terminal, with the time that is left. Elsewhere nothing is shown, or a line now and then.
+ * Creates a progress bar with an estimate of the remaining time, which is redrawn on one line of a terminal.
  *
- * @param options - `lines`: whether there are such lines. @default false
+ * If the stream is not a terminal, nothing is printed by default. With the option `lines`, it gets a line every ten seconds.
  */
 export function createProgressBar(
   stream: { readonly isTTY?: boolean; readonly columns?: number; write(text: string): unknown },
@@ -30,25 +33,45 @@ export function createProgressBar(
   const paint = pc.createColors(supportsColor(stream))
   const { isTTY = false } = stream
   const startMs = clock.now().monoMs
-  let shownAtMs = startMs
+  let lastUpdateMs = startMs
+
+  function isUpdateDue(fraction: number, nowMs: number): boolean {
+    const sinceUpdateMs = nowMs - lastUpdateMs
+    if (isTTY) return sinceUpdateMs >= TERMINAL_UPDATE_INTERVAL_MS || fraction >= 1
+    return lines && sinceUpdateMs >= LOG_LINE_INTERVAL_MS
+  }
+
+  function drawOnTerminal(fraction: number, status: string): void {
+    const columns = getTerminalColumns(stream)
+    const filledWidth = Math.floor(BAR_WIDTH * fraction)
+    const bar = `${paint.green('█'.repeat(filledWidth))}${paint.dim('░'.repeat(BAR_WIDTH - filledWidth))} `
+    const hasRoomForBar = BAR_WIDTH + 1 + status.length < columns
+    stream.write(`${CLEAR_LINE}${hasRoomForBar ? bar : ''}${status.slice(0, columns - 1)}`)
+  }
+
   return {
-    update(part, text) {
-      const { monoMs } = clock.now()
-      const isDue = monoMs - shownAtMs >= PROGRESS_EVERY_MS[isTTY ? 'terminal' : 'lines']
-      if (!(isTTY || lines) || !(isDue || (isTTY && part >= 1))) return
-      shownAtMs = monoMs
-      const done = Math.min(1, Math.max(0, part))
-      const elapsedMs = monoMs - startMs
-      const left = done > 0 && done < 1 ? `, ${formatRoughDuration((elapsedMs * (1 - done)) / done)} left` : ''
-      const line = `${`${Math.floor(100 * done)} %`.padStart(5)} ${text(elapsedMs)}${left}`
-      const columns = getTerminalColumns(stream)
-      const full = Math.floor(BAR_WIDTH * done)
-      const bar = `${paint.green('█'.repeat(full))}${paint.dim('░'.repeat(BAR_WIDTH - full))} `
-      const hasRoom = BAR_WIDTH + 1 + line.length < columns
-      stream.write(isTTY ? `${CLEAR_LINE}${hasRoom ? bar : ''}${line.slice(0, columns - 1)}` : `${line}\n`)
+    update(fraction, formatLabel) {
+      const nowMs = clock.now().monoMs
+      if (!isUpdateDue(fraction, nowMs)) return
+      lastUpdateMs = nowMs
+
+      const clamped = Math.min(1, Math.max(0, fraction))
+      const elapsedMs = nowMs - startMs
+      const status = formatProgress(clamped, elapsedMs, formatLabel(elapsedMs))
+      if (isTTY) drawOnTerminal(clamped, status)
+      else stream.write(`${status}\n`)
     },
     clear() {
       if (isTTY) stream.write(CLEAR_LINE)
     },
   }
+}
+
+function formatProgress(fraction: number, elapsedMs: number, label: string): string {
+  const percentage = `${Math.floor(100 * fraction)}%`.padStart('100%'.length)
+  const canEstimate = fraction > 0 && fraction < 1
+  if (!canEstimate) return `${percentage} ${label}`
+
+  const remainingMs = (elapsedMs * (1 - fraction)) / fraction
+  return `${percentage} ${label}, ${formatRoughDuration(remainingMs)} left`
 }

@@ -1,3 +1,5 @@
+/** Writes the files that commands produce, and turns file system errors into messages for the user. */
+
 import { createWriteStream } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { format, parse } from 'node:path'
@@ -6,72 +8,78 @@ import { pipeline } from 'node:stream/promises'
 import { getErrorCode } from '../../lib/errors.ts'
 import { CommandError } from '../errors.ts'
 
-/** Writes a file to the current directory. @returns its name @throws {CommandError} */
+/**
+ * Writes a file, and replaces it if it exists.
+ *
+ * @returns the file's name
+ * @throws {CommandError}
+ */
 export async function writeOutputFile(name: string, text: string): Promise<string> {
   try {
     await writeFile(name, text)
     return name
   } catch (cause) {
-    throw new CommandError(`${name} cannot be written here (${getErrorCode(cause)}): use another directory`, { cause })
+    throw new CommandError(`failed to write ${name} (${getErrorCode(cause)}): use another directory`, { cause })
   }
 }
 
 /**
- * Writes a file that does not exist yet.
+ * Streams content to a file that must not exist yet. If writing fails, the partial file is deleted.
  *
- * @param option - by which it was named
- * @throws {CommandError} when it cannot be written; nothing remains of it
+ * @param option - the command line option that specified the file, for error messages
+ * @throws {CommandError}
  */
 export async function writeNewFile(file: string, content: Readable, option: string): Promise<void> {
   try {
     await pipeline(content, createWriteStream(file, { flags: 'wx' }))
   } catch (cause) {
-    const advice = `name another file with ${option} FILE`
+    const advice = `choose another file with ${option} FILE`
     if (getErrorCode(cause) === 'EEXIST')
-      throw new CommandError(`${file} exists already: delete it, or ${advice}`, { cause })
-    // Without its end it would be damaged.
+      throw new CommandError(`${file} already exists: delete it, or ${advice}`, { cause })
+
     await rm(file, { force: true }).catch(() => undefined)
-    const isOfFile = cause instanceof Error && 'syscall' in cause
-    throw isOfFile
-      ? new CommandError(`${file} cannot be written (${getErrorCode(cause)}): ${advice}`, { cause })
-      : cause
+    // The error can also come from the stream that produces the content.
+    const isFileSystemError = cause instanceof Error && 'syscall' in cause
+    if (!isFileSystemError) throw cause
+    throw new CommandError(`failed to write ${file} (${getErrorCode(cause)}): ${advice}`, { cause })
   }
 }
 
-interface NewFile {
-  /** What follows the name of the first file, such as `-valued`. */
+export interface SiblingFile {
+  /** What to append to the input file's name, such as `-valued`. */
   readonly suffix: string
-  /** @default that of the first file */
+  /** @default the input file's extension */
   readonly extension?: string
-  /** The parts of a list are written one after the other. */
+  /** An array is written chunk by chunk. */
   readonly content: Uint8Array | string | readonly string[]
 }
 
 /**
- * Writes files beside another one. If one exists already, all names get the same number.
+ * Writes new files next to an input file, and names them after it: `payments-valued.csv` for `payments.csv`. Nothing is
+ * overwritten. If one of the names is taken, all of the new files get the same number, as in `payments-valued-2.csv`.
  *
- * @returns their names
- * @throws {CommandError} when one cannot be written; then there is none of them
+ * @returns the paths of the new files
+ * @throws {CommandError} if a file can't be written, in which case the others are deleted again
  */
-export async function writeSiblingFiles(file: string, files: readonly NewFile[]): Promise<readonly string[]> {
-  const { dir, name, ext } = parse(file)
+export async function writeSiblingFiles(inputFile: string, files: readonly SiblingFile[]): Promise<readonly string[]> {
+  const { dir, name, ext } = parse(inputFile)
   for (let number = 1; ; number++) {
-    const suffix = number === 1 ? '' : `-${number}`
-    const written: string[] = []
+    const numberSuffix = number === 1 ? '' : `-${number}`
+    const writtenPaths: string[] = []
     try {
-      for (const { suffix: end, extension = ext, content } of files) {
-        const path = format({ dir, base: `${name}${end}${suffix}${extension}` })
+      for (const { suffix, extension = ext, content } of files) {
+        const path = format({ dir, base: `${name}${suffix}${numberSuffix}${extension}` })
         await writeFile(path, content, { flag: 'wx' })
-        written.push(path)
+        writtenPaths.push(path)
       }
-      return written
+      return writtenPaths
     } catch (cause) {
-      for (const each of written) await rm(each, { force: true })
+      for (const path of writtenPaths) await rm(path, { force: true })
       if (getErrorCode(cause) === 'EEXIST') continue
-      const where = dir === '' ? 'this directory' : dir
-      throw new CommandError(`${where} cannot get new files (${getErrorCode(cause)}): copy ${file} elsewhere`, {
-        cause,
-      })
+
+      const directory = dir === '' ? 'this directory' : dir
+      const advice = `copy ${inputFile} to a writable directory`
+      throw new CommandError(`failed to create a file in ${directory} (${getErrorCode(cause)}): ${advice}`, { cause })
     }
   }
 }

@@ -1,16 +1,16 @@
 import { type Command, Option } from 'commander'
 import { parseOption } from '../../../config/config.ts'
-import type { Parser } from '../../../config/parse.ts'
 import { parseSignerAddress } from '../../../config/parse-keys.ts'
+import type { Parser } from '../../../config/parse.ts'
 import { VARIABLES } from '../../../config/variables.ts'
-import { toSignedSource } from '../../../sources/exchanges.ts'
 import { quoteForShell } from '../../../lib/files.ts'
 import { redactUrls } from '../../../lib/secret-value.ts'
+import { toSignedSource } from '../../../sources/exchanges.ts'
 import { CommandError } from '../../errors.ts'
-import { parsePair } from '../../options/flags.ts'
-import { FeedOptionReader, addFeedOptions, loadPushBundle, parseDuration } from './feed-options.ts'
+import { parsePair } from '../../options/parsers.ts'
+import { type JsonFlag, printLines, printNote } from '../../output/terminal.ts'
 import { createCommandLogger } from '../../runtime.ts'
-import { type JsonFlag, printNote } from '../../output/terminal.ts'
+import { FeedOptionReader, addFeedOptions, loadPushBundle, parseDuration } from './feed-options.ts'
 
 export const HELP = `
 Deploys a GossipPriceFeed contract with the signers and settings of a network, and prints the push command that keeps it up to
@@ -24,14 +24,23 @@ Examples:
   gossip-price deploy --rpc @rpc-url.txt --node https://prices.example.com \\
     --key-file key.json --password-file key.password --signers @signers.txt`
 
-/** The options that `push` has, too. */
-const SHARED = ['rpc', 'chain-id', 'key-file', 'password-file', 'node', 'pin', 'heartbeat'] as const
-/** How much older than the heartbeat contracts should let a price be, milliseconds. */
-const MARGIN_MS = 600_000
-/** How users run this program, by what npm says of its start. */
-const PROGRAMS: Record<string, string> = { npx: 'npx --no gossip-price', 'gossip-price': 'npm run gossip-price --' }
+/** The options that `deploy` shares with `push`. They are repeated in the `push` command that it prints. */
+const SHARED_OPTIONS = ['rpc', 'chain-id', 'key-file', 'password-file', 'node', 'pin', 'heartbeat'] as const
 
-interface Flags extends JsonFlag {
+/** An update takes a while to arrive, so contracts should accept prices that are this much older than the heartbeat. */
+const MAX_AGE_MARGIN_MS = 600_000
+
+/** How the user runs this program, keyed by the value that npm puts in `npm_lifecycle_event`. */
+const PROGRAM_COMMANDS: Record<string, string> = {
+  npx: 'npx --no gossip-price',
+  'gossip-price': 'npm run gossip-price --',
+}
+
+/** An `--rpc` value that is safe to print: `@FILE`, or a URL with only a host. Any other part of a URL can contain an API key. */
+const PRINTABLE_RPC_VALUE = /^(?:@[^,]*|https?:\/\/[^/?@,]*\/?)$/
+
+/** The options that only `deploy` has. A {@link FeedOptionReader} reads the others. */
+interface DeployFlags extends JsonFlag {
   readonly signers?: string
   readonly pair?: string
   readonly source?: string
@@ -39,15 +48,11 @@ interface Flags extends JsonFlag {
   readonly submissionWindow?: string
 }
 
-/** `gossip-price deploy`: creates a feed contract. */
+/** `gossip-price deploy` creates a feed: a smart contract that stores a network's prices. */
 export function register(command: Command): void {
-  addFeedOptions(command, SHARED)
-    .addOption(
-      new Option(
-        '--signers <signers>',
-        'the signers of a statically configured network; same format as GP_SIGNERS',
-      ).conflicts('pin'),
-    )
+  const signersHelp = 'the signers of a statically configured network; same format as GP_SIGNERS'
+  addFeedOptions(command, SHARED_OPTIONS)
+    .addOption(new Option('--signers <signers>', signersHelp).conflicts('pin'))
     .option('--pair <pair>', "the feed's pair, for example ETH-USD (default: the network's only pair)", parsePair)
     .option('--source <exchanges>', 'the price source, if the network is about to change it; same format as GP_SOURCE')
     .option(
@@ -66,10 +71,11 @@ export function register(command: Command): void {
     .action(runDeploy)
 }
 
-async function runDeploy(flags: Flags): Promise<void> {
+async function runDeploy(flags: DeployFlags): Promise<void> {
   const options = new FeedOptionReader(flags)
-  const { pair, source, signers, json = false } = flags
+  const { pair, source, signers } = flags
   const heartbeatMs = options.getRequired('heartbeat')
+
   const { deployFeed } = await loadPushBundle()
   const { feed, chainId, submissionWindowMs, owner, pendingOwner, transferError } = await deployFeed({
     nodes: options.getRequired('node'),
@@ -84,34 +90,49 @@ async function runDeploy(flags: Flags): Promise<void> {
     maxFee: options.getOptional('max-fee'),
     ...(await options.readPayer(createCommandLogger())),
   })
-  const given = SHARED.flatMap((name) => {
-    const texts = name === 'chain-id' ? [`${chainId}`] : options.getRawValues(name)
-    // All but the host of a server can be secret.
-    const isSecret = (text: string): boolean => name === 'rpc' && !/^(?:@[^,]*|https?:\/\/[^/?@,]*\/?)$/.test(text)
-    return texts.map((text) => `--${name} ${isSecret(text) ? 'YOUR_RPC_URL' : quoteForShell(redactUrls(text))}`)
-  })
-  const program = PROGRAMS[process.env['npm_lifecycle_event'] ?? ''] ?? 'gossip-price'
-  const command = `${program} push --feed ${feed} ${given.join(' ')}`
-  const maxAgeSeconds = (heartbeatMs + MARGIN_MS) / 1_000
-  const text = `The feed is ${feed}. Keep it up to date with:
 
-  ${command}
-
-In your contracts, call latestPrice(${maxAgeSeconds}). That maximum age, in seconds, is the heartbeat plus 10 minutes.`
-  const result = {
-    feed,
-    chainId: Number(chainId),
-    command,
-    maxAgeSeconds,
-    submissionWindowSeconds: submissionWindowMs / 1_000,
-    owner,
-    pendingOwner: pendingOwner ?? null,
+  const command = formatPushCommand(feed, chainId, options)
+  const maxAgeSeconds = (heartbeatMs + MAX_AGE_MARGIN_MS) / 1_000
+  if (flags.json === true) {
+    const result = {
+      feed,
+      chainId: Number(chainId),
+      command,
+      maxAgeSeconds,
+      submissionWindowSeconds: submissionWindowMs / 1_000,
+      owner,
+      pendingOwner: pendingOwner ?? null,
+    }
+    printLines([JSON.stringify(result)])
+  } else {
+    printLines([
+      `The feed is ${feed}. Keep it up to date with:`,
+      '',
+      `  ${command}`,
+      '',
+      `In your contracts, call latestPrice(${maxAgeSeconds}). That maximum age, in seconds, is the heartbeat plus 10 minutes.`,
+    ])
   }
-  process.stdout.write(`${json ? JSON.stringify(result) : text}\n`)
+
+  // The feed exists even if offering it to the new owner failed, so the user needs the output above in any case.
   if (transferError !== undefined) throw new CommandError(transferError)
 }
 
-/** An empty value is an error, so that `--owner "$UNSET"` doesn't leave the feed with the paying key. */
+/** Formats the command that keeps the new feed up to date, without any secrets. */
+function formatPushCommand(feed: string, chainId: bigint, options: FeedOptionReader): string {
+  const program = PROGRAM_COMMANDS[process.env['npm_lifecycle_event'] ?? ''] ?? 'gossip-price'
+  const words = [program, 'push', '--feed', feed]
+  for (const name of SHARED_OPTIONS) {
+    const values = name === 'chain-id' ? [`${chainId}`] : options.getRawValues(name)
+    for (const value of values) {
+      const isSecret = name === 'rpc' && !PRINTABLE_RPC_VALUE.test(value)
+      words.push(`--${name}`, isSecret ? 'YOUR_RPC_URL' : quoteForShell(redactUrls(value)))
+    }
+  }
+  return words.join(' ')
+}
+
+/** An empty value is an error, so that `--owner "$UNSET"` doesn't silently leave the paying account as the feed's owner. */
 function parseFlag<Value>(flag: string, text: string | undefined, parse: Parser<Value>): Value | undefined {
   if (text === undefined) return undefined
   const parsed = parse(text.trim())

@@ -1,12 +1,15 @@
 import type { Command } from 'commander'
+import * as v from 'valibot'
 import { parseHttpAddress } from '../../../config/parse-url.ts'
-import { readTextFile } from '../../../lib/files.ts'
-import type { Logger } from '../../../lib/logger.ts'
 import { findClosestName } from '../../../lib/closest-name.ts'
+import { getErrorMessage } from '../../../lib/errors.ts'
+import { readTextFile } from '../../../lib/files.ts'
+import { isObject } from '../../../lib/json.ts'
+import type { Logger } from '../../../lib/logger.ts'
 import type { PushOptions } from '../../../push/push.ts'
 import { CommandError } from '../../errors.ts'
-import { FEED_OPTIONS, type FeedOptionName, FeedOptionReader, addFeedOptions, loadPushBundle } from './feed-options.ts'
 import { createProcessLogger, readSettings, runUntilStopped } from '../../runtime.ts'
+import { type FeedOptionName, FEED_OPTIONS, FeedOptionReader, addFeedOptions, loadPushBundle } from './feed-options.ts'
 
 export const HELP = `
 Runs until you stop it, and sends a new price to the feed when the price has moved by --deviation or the --heartbeat is due. The
@@ -34,11 +37,20 @@ Exit codes:
   1   It could not start, for example because an option is missing.
   78  Restarting won't help, for example because the key's password is wrong.`
 
-const NAMES = Object.keys(FEED_OPTIONS) as readonly FeedOptionName[]
+const OPTION_NAMES = Object.keys(FEED_OPTIONS) as readonly FeedOptionName[]
 
-/** `gossip-price push`: sends prices to feed contracts, until it is stopped. */
+/** The file in `--feeds`. Its entries are checked one by one, so that an error can say which feed it is about. */
+const FeedListSchema = v.pipe(v.array(v.unknown()), v.nonEmpty())
+
+/** The options that only `push` has. A {@link FeedOptionReader} reads the others. */
+interface PushFlags {
+  readonly feeds?: string
+  readonly listen: string
+}
+
+/** `gossip-price push` keeps feeds (smart contracts that store a network's prices) up to date until it is stopped. */
 export function register(command: Command): void {
-  addFeedOptions(command, NAMES)
+  addFeedOptions(command, OPTION_NAMES)
     .option('--feeds <file>', 'a JSON file that lists several feeds')
     .option(
       '--listen <host:port>',
@@ -48,12 +60,13 @@ export function register(command: Command): void {
     .action(runPush)
 }
 
-async function runPush({ feeds: file, listen, ...flags }: { feeds?: string; listen: string }): Promise<void> {
-  const address = listen === '' ? undefined : parseListen(listen)
+async function runPush({ feeds: feedsFile, listen, ...feedFlags }: PushFlags): Promise<void> {
+  const address = listen === '' ? undefined : parseListenAddress(listen)
   const { logLevel, logFormat } = readSettings('logLevel', 'logFormat')
   const logger = createProcessLogger({ level: logLevel, format: logFormat })
-  const readers = file === undefined ? [new FeedOptionReader(flags)] : readFeeds(file, flags)
-  const feeds = await Promise.all(readers.map((options) => readFeed(options, logger)))
+  const readers = feedsFile === undefined ? [new FeedOptionReader(feedFlags)] : readFeedsFile(feedsFile, feedFlags)
+  const feeds = await Promise.all(readers.map((options) => readFeedConfig(options, logger)))
+
   await runUntilStopped(logger, async ({ fail }) => {
     const { startPush } = await loadPushBundle()
     const push = await startPush({ logger, onFatal: fail }, { feeds, address })
@@ -62,7 +75,7 @@ async function runPush({ feeds: file, listen, ...flags }: { feeds?: string; list
   })
 }
 
-async function readFeed(options: FeedOptionReader, logger: Logger): Promise<PushOptions['feeds'][number]> {
+async function readFeedConfig(options: FeedOptionReader, logger: Logger): Promise<PushOptions['feeds'][number]> {
   return {
     feed: options.getRequired('feed'),
     nodes: options.getRequired('node'),
@@ -77,29 +90,41 @@ async function readFeed(options: FeedOptionReader, logger: Logger): Promise<Push
   }
 }
 
-function parseListen(text: string): PushOptions['address'] {
+function parseListenAddress(text: string): PushOptions['address'] {
   const parsed = parseHttpAddress(text)
   if ('value' in parsed && parsed.value.kind !== 'off') return parsed.value
-  throw new CommandError(`--listen ${text}: expected HOST:PORT, as 127.0.0.1:8091`)
+  throw new CommandError(`--listen ${text}: expected HOST:PORT, for example 127.0.0.1:8091`)
 }
 
-/** @throws {CommandError} when the file has something else than feeds */
-function readFeeds(file: string, flags: object): readonly FeedOptionReader[] {
-  const text = readTextFile(file)
-  let list: unknown
-  try {
-    list = JSON.parse(text)
-  } catch (error) {
-    // It can quote a part of the file, which has secrets.
-    throw new CommandError(`${file} is not JSON: ${(error as Error).message.replace(/, (?:\.\.\.)?".*/s, '')}`)
-  }
-  if (!Array.isArray(list) || list.length === 0) throw new CommandError(`${file} has no list: [{"feed": …}, …]`)
-  return list.map((entry: unknown, index) => {
-    const name = `${file}, feed ${index + 1}, `
-    if (typeof entry !== 'object' || entry === null) throw new CommandError(`${name}is not an object: {"feed": "0x…"}`)
-    const unknown = Object.keys(entry).find((key) => !Object.hasOwn(FEED_OPTIONS, key))
-    if (unknown === undefined) return new FeedOptionReader({ ...flags, ...entry }, name)
-    const meant = findClosestName(unknown, NAMES)
-    throw new CommandError(`${name}${unknown}: there is no such option${meant ? `, did you mean ${meant}?` : ''}`)
+/**
+ * @param defaults - the command line options, which apply to every feed that doesn't override them
+ * @throws {CommandError} if the file is not a list of feeds
+ */
+function readFeedsFile(file: string, defaults: object): readonly FeedOptionReader[] {
+  const entries = readJsonFile(file)
+  if (!v.is(FeedListSchema, entries)) throw new CommandError(`${file} must contain a list of feeds: [{"feed": …}, …]`)
+
+  return entries.map((entry, index) => {
+    const errorPrefix = `${file}, feed ${index + 1}, `
+    if (!isObject(entry)) throw new CommandError(`${errorPrefix}is not an object: {"feed": "0x…"}`)
+
+    const unknownName = Object.keys(entry).find((name) => !Object.hasOwn(FEED_OPTIONS, name))
+    if (unknownName !== undefined) {
+      const suggestion = findClosestName(unknownName, OPTION_NAMES)
+      const hint = suggestion ? `, did you mean ${suggestion}?` : ''
+      throw new CommandError(`${errorPrefix}${unknownName}: there is no such option${hint}`)
+    }
+    return new FeedOptionReader({ ...defaults, ...entry }, errorPrefix)
   })
+}
+
+function readJsonFile(file: string): unknown {
+  const text = readTextFile(file)
+  try {
+    return JSON.parse(text)
+  } catch (error) {
+    // The parser's message can quote part of the file, which may contain secrets.
+    const reason = getErrorMessage(error).replace(/, (?:\.\.\.)?".*/s, '')
+    throw new CommandError(`${file} is not JSON: ${reason}`)
+  }
 }

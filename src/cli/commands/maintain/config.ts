@@ -3,12 +3,12 @@ import { requireConfig } from '../../../config/config.ts'
 import { describeDefault, renderEnvExample, renderVariableTable } from '../../../config/documentation.ts'
 import { readEnvironment } from '../../../config/environment.ts'
 import { redact } from '../../../config/problem.ts'
-import { type Environment, VARIABLES, type Variable } from '../../../config/variables.ts'
+import { type Environment, type Variable, VARIABLES } from '../../../config/variables.ts'
 import { EXCHANGES } from '../../../sources/exchanges.ts'
-import { type JsonFlag, printResult } from '../../output/terminal.ts'
 import { addSubcommandHelp } from '../../output/help.ts'
+import { type JsonFlag, printResult } from '../../output/terminal.ts'
 
-const ALL: readonly Variable<unknown>[] = Object.values<Variable<unknown>>(VARIABLES)
+const ALL_VARIABLES: readonly Variable<unknown>[] = Object.values<Variable<unknown>>(VARIABLES)
 
 export const HELP = `
 Nodes and commands read GP_* variables from the environment, and then from a .env file in the current directory.
@@ -17,7 +17,7 @@ Examples:
   gossip-price config print
   gossip-price config example > .env`
 
-/** The text below the options of each subcommand. */
+/** The text that `--help` prints below the options of each subcommand. */
 const SUBCOMMAND_HELP = {
   print: `
 Examples:
@@ -36,65 +36,81 @@ Examples:
   gossip-price config table --json | jq -r .name`,
 }
 
-/** `gossip-price config`: what can be configured, and what is. */
+interface EffectiveValue {
+  /** The value with secrets redacted. It is null if the default is computed, so that it can't be written as a value. */
+  readonly value: string | null
+  readonly isDefault: boolean
+}
+
+/** `gossip-price config` documents the GP_* variables and shows their current values. */
 export function register(config: Command): void {
   config
     .command('print')
     .description('Check and print the effective configuration, without secrets')
     .option('--json', "print a JSON object with each variable's value and whether it is the default")
-    .action((flags: JsonFlag) => {
-      const env = readEnvironment()
-      requireConfig(env)
-      const values = Object.fromEntries(ALL.map((variable) => [variable.name, effectiveValue(env, variable)]))
-      printResult(flags, values, formatConfig(env))
-    })
+    .action(printConfig)
 
   config
     .command('example')
     .description('Print a .env template that explains every variable')
-    .action(() => void process.stdout.write(renderEnvExample()))
+    .action(() => {
+      process.stdout.write(renderEnvExample())
+    })
 
   config
     .command('table')
     .description('Print all variables as a Markdown table')
     .option('--json', 'print one JSON object per variable')
-    .action((flags: JsonFlag) => {
-      const all = ALL.map((each) => ({
-        name: each.name,
-        default: describeDefault(each),
-        description: each.description,
-      }))
-      printResult(flags, all, renderVariableTable(ALL))
-    })
+    .action(printVariableTable)
 
   addSubcommandHelp(config, SUBCOMMAND_HELP)
 }
 
-interface EffectiveValue {
-  /** Without secrets; null where the default is not a text that can be set. */
-  readonly value: string | null
-  readonly isDefault: boolean
+function printConfig(flags: JsonFlag): void {
+  const env = readEnvironment()
+  // This throws if the configuration is invalid.
+  requireConfig(env)
+  const values = Object.fromEntries(ALL_VARIABLES.map((variable) => [variable.name, getEffectiveValue(env, variable)]))
+  printResult(flags, values, formatConfig(env))
 }
 
-function effectiveValue(env: Environment, variable: Variable<unknown>): EffectiveValue {
-  const { name, default: byDefault, empty, secrecy } = variable
-  const text = env[name]?.trim()
-  const isSet = text !== undefined && (text !== '' || empty !== undefined)
-  if (isSet) return { value: redact(text, secrecy).replace(/\s+/g, ' '), isDefault: false }
-  // Only Coinbase has one address for all pairs.
-  if (variable === VARIABLES.priceUrl && effectiveValue(env, VARIABLES.source).value === 'coinbase') {
-    return { value: EXCHANGES.coinbase.url.replace(/\?.*/, ''), isDefault: true }
-  }
-  return { value: typeof byDefault === 'string' ? byDefault : null, isDefault: true }
+function printVariableTable(flags: JsonFlag): void {
+  const json = ALL_VARIABLES.map((variable) => ({
+    name: variable.name,
+    default: describeDefault(variable),
+    description: variable.description,
+  }))
+  printResult(flags, json, renderVariableTable(ALL_VARIABLES))
 }
 
-/** The effective configuration in the form of a `.env` file, without secrets; defaults are marked. */
+/** Formats the effective configuration as the lines of a `.env` file. Secrets are redacted, and comments mark the defaults. */
 export function formatConfig(env: Environment): readonly string[] {
-  const lines = ALL.map((variable) => {
-    const { value, isDefault } = effectiveValue(env, variable)
-    if (value === null) return { text: `# ${variable.name}=`, note: `# default: ${describeDefault(variable)}` }
-    return { text: `${variable.name}=${value}`, note: isDefault ? '# default' : '' }
+  const entries = ALL_VARIABLES.map((variable) => {
+    const { value, isDefault } = getEffectiveValue(env, variable)
+    if (value === null) return { assignment: `# ${variable.name}=`, comment: `# default: ${describeDefault(variable)}` }
+    return { assignment: `${variable.name}=${value}`, comment: isDefault ? '# default' : '' }
   })
-  const width = Math.max(...lines.filter(({ note }) => note !== '').map(({ text }) => text.length))
-  return lines.map(({ text, note }) => (note === '' ? text : `${text.padEnd(width)}  ${note}`))
+
+  const commented = entries.filter(({ comment }) => comment !== '')
+  const commentColumn = Math.max(...commented.map(({ assignment }) => assignment.length))
+  return entries.map(({ assignment, comment }) => {
+    if (comment === '') return assignment
+    return `${assignment.padEnd(commentColumn)}  ${comment}`
+  })
+}
+
+function getEffectiveValue(env: Environment, variable: Variable<unknown>): EffectiveValue {
+  const text = env[variable.name]?.trim()
+  // For most variables, an empty value is the same as no value.
+  const isEmptyMeaningful = variable.empty !== undefined
+  if (text !== undefined && (text !== '' || isEmptyMeaningful)) {
+    return { value: redact(text, variable.secrecy).replace(/\s+/g, ' '), isDefault: false }
+  }
+
+  // Coinbase is the only exchange with one URL for all pairs, so it is the only one whose default URL can be shown.
+  if (variable === VARIABLES.priceUrl && getEffectiveValue(env, VARIABLES.source).value === 'coinbase') {
+    const urlWithoutQuery = EXCHANGES.coinbase.url.replace(/\?.*/, '')
+    return { value: urlWithoutQuery, isDefault: true }
+  }
+  return { value: typeof variable.default === 'string' ? variable.default : null, isDefault: true }
 }

@@ -3,8 +3,8 @@ import { buildIndexes } from '../../../db/connection/indexes.ts'
 import { migrate } from '../../../db/connection/migrations.ts'
 import { getConfiguredDatabaseUrl } from '../../connect/database.ts'
 import { CommandError } from '../../errors.ts'
+import { type JsonFlag, printResult } from '../../output/terminal.ts'
 import { createCommandLogger } from '../../runtime.ts'
-import { printResult } from '../../output/terminal.ts'
 
 export const HELP = `
 Applies the pending migrations and builds missing indexes. Nodes do this themselves at startup if their database role is allowed
@@ -14,21 +14,26 @@ Examples:
   gossip-price migrate
   gossip-price migrate --database postgres://owner@db.example.com/prices`
 
-/** `gossip-price migrate`: creates the tables, or brings them up to date. */
+/** `gossip-price migrate` creates the database tables, or brings them up to date. */
 export function register(command: Command): void {
   command
     .option('--database <url>', 'Postgres URL with a role that can create tables (default: GP_DATABASEURL)')
     .option('--json', 'print the applied migrations as JSON')
-    .action(async (flags: { readonly database?: string; readonly json?: boolean }) => {
-      const url = getConfiguredDatabaseUrl(flags)
-      if (url === undefined) {
-        const hint = 'nodes migrate their embedded Postgres themselves'
-        throw new CommandError(`name the database with --database URL or GP_DATABASEURL; ${hint}`)
-      }
-      const logger = createCommandLogger()
-      const applied = await migrate({ logger }, { url })
-      await buildIndexes({ logger }, { url })
-      const text = applied.length === 0 ? 'the tables are up to date' : `applied ${applied.join(', ')}`
-      printResult(flags, { applied }, [text])
-    })
+    .action(migrateDatabase)
+}
+
+async function migrateDatabase(flags: JsonFlag & { readonly database?: string }): Promise<void> {
+  const url = getConfiguredDatabaseUrl(flags)
+  if (url === undefined) {
+    throw new CommandError(
+      'specify the database with --database URL or GP_DATABASEURL; nodes migrate their embedded Postgres themselves',
+    )
+  }
+
+  const logger = createCommandLogger()
+  const applied = await migrate({ logger }, { url })
+  await buildIndexes({ logger }, { url })
+
+  const summary = applied.length === 0 ? 'the tables are up to date' : `applied ${applied.join(', ')}`
+  printResult(flags, { applied }, [summary])
 }

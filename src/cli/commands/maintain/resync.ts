@@ -3,22 +3,22 @@ import { requireConfig } from '../../../config/config.ts'
 import { readEnvironment } from '../../../config/environment.ts'
 import { systemClock } from '../../../lib/clock.ts'
 import { noopMetrics } from '../../../lib/measurements.ts'
-import { parseTime } from '../../../lib/time.ts'
 import { formatCount } from '../../../lib/text.ts'
-import { EXIT_CODES, watchForStop } from '../../../node/stop-signals.ts'
+import { parseTime } from '../../../lib/time.ts'
 import { type PeerResult, type ResyncReport, resync } from '../../../node/resync.ts'
+import { EXIT_CODES, watchForStop } from '../../../node/stop-signals.ts'
 import type { HistoryProgress } from '../../../p2p/sync/history-sync.ts'
 import { CommandError, formatError, getExitCode } from '../../errors.ts'
-import { createParser } from '../../options/flags.ts'
+import { createParser } from '../../options/parsers.ts'
 import { createProgressBar } from '../../output/progress-bar.ts'
-import { createCommandLogger } from '../../runtime.ts'
 import { type JsonFlag, formatJsonLine, printLines } from '../../output/terminal.ts'
+import { createCommandLogger } from '../../runtime.ts'
 
-/** Connections are closed within this time after Ctrl-C, milliseconds. */
+/** How long closing the connections may take after Ctrl-C. */
 const STOP_DEADLINE_MS = 10_000
 
 interface ResyncFlags extends JsonFlag {
-  /** Milliseconds since the Unix epoch, the beginning of a UTC day. */
+  /** The start of a UTC day, in milliseconds since the Unix epoch. */
   readonly from?: number
 }
 
@@ -38,79 +38,92 @@ Exit codes:
   1   It may be incomplete: no node serves a history, a node sent invalid responses or did not finish, statements were skipped, or the command was interrupted.
   78  The configuration is invalid.`
 
-/** `gossip-price resync`: restores committed history from other nodes. */
+/** `gossip-price resync` downloads the rows that the local database is missing from other nodes. */
 export function register(command: Command): void {
   command
     .option(
       '--from <date>',
       'the first day to restore, for example 2025-01-31 (default: as far back as GP_HISTORY)',
-      parseDay,
+      createParser('a date, for example 2025-01-31', parseDateOnly),
     )
     .option('--json', 'print the result as JSON')
     .action(resyncHistory)
 }
 
-const parseDay = createParser('a day, as 2025-01-31', (text) =>
-  text.length === 10 && text >= '1970' ? parseTime(text) : undefined,
-)
+function parseDateOnly(text: string): number | undefined {
+  const isDate = text.length === 'YYYY-MM-DD'.length && text >= '1970'
+  return isDate ? parseTime(text) : undefined
+}
 
-/** Restores history, prints the result, and ends the process. */
+/** Restores the history, prints the result and exits the process. */
 async function resyncHistory(flags: ResyncFlags): Promise<void> {
   const config = requireConfig(readEnvironment())
-  if (flags.from !== undefined && flags.from > systemClock.now().wallMs)
+  if (flags.from !== undefined && flags.from > systemClock.now().wallMs) {
     throw new CommandError('--from is in the future')
-  const { stderr } = process
-  const logger = createCommandLogger(config.logLevel === 'debug' ? 'debug' : 'warn')
-  const request = watchForStop(
-    // The message about a stop is written below.
-    { clock: systemClock, logger: { ...logger, info: () => undefined } },
-    { deadlineMs: STOP_DEADLINE_MS },
-  )
-
-  let bar = createProgressBar(stderr, { lines: true })
-  const rows = { before: 0, ofPeer: 0 }
-  const writeStep = (text: string): void => {
-    bar.clear()
-    bar = createProgressBar(stderr, { lines: true })
-    stderr.write(stderr.isTTY ? `… ${text}` : `${text}\n`)
   }
+
+  const isDebug = config.logLevel === 'debug'
+  const logger = createCommandLogger(isDebug ? 'debug' : 'warn')
+  // This command prints its own message when it is interrupted, so it silences the usual one.
+  const quietLogger = { ...logger, info: () => undefined }
+  const stopRequest = watchForStop({ clock: systemClock, logger: quietLogger }, { deadlineMs: STOP_DEADLINE_MS })
+  const display = new ResyncProgress()
+
   try {
-    writeStep('looking for other nodes')
-    const report = await resync(
-      { ...noopMetrics, clock: systemClock, random: Math.random, logger, onFatal: request.fail },
-      config,
-      {
-        historyMs: flags.from === undefined ? config.historyMs : systemClock.now().wallMs - flags.from,
-        signal: request.signal,
-        onPeer(peerId, { done, all }) {
-          rows.before += rows.ofPeer
-          rows.ofPeer = 0
-          writeStep(`asking ${peerId} (${done + 1} of ${all})`)
-        },
-        onProgress(progress) {
-          rows.ofPeer = progress.rows
-          bar.update(progress.fraction, (elapsedMs) => progressText(progress, elapsedMs))
-        },
-      },
-    )
-    bar.clear()
+    display.startStep('looking for other nodes')
+    const components = { ...noopMetrics, clock: systemClock, random: Math.random, logger, onFatal: stopRequest.fail }
+    const report = await resync(components, config, {
+      historyMs: flags.from === undefined ? config.historyMs : systemClock.now().wallMs - flags.from,
+      signal: stopRequest.signal,
+      onPeer: (peerId, { done, all }) => display.startStep(`syncing with ${peerId} (${done + 1} of ${all})`),
+      onProgress: (progress) => display.update(progress),
+    })
+    display.clear()
     printReport(report, flags)
   } catch (error) {
-    bar.clear()
-    const count = (rows.before + rows.ofPeer).toLocaleString('en')
-    const wasAsked = error === request.signal.reason && (await request.reason).kind === 'asked'
-    const failure = wasAsked ? new CommandError(`stopped after ${count} rows; run it again to continue`) : error
-    stderr.write(formatError(failure, { stack: config.logLevel === 'debug' }))
+    display.clear()
+    const wasInterrupted = error === stopRequest.signal.reason && (await stopRequest.reason).kind !== 'fatal'
+    const interruption = `stopped after ${display.totalRows.toLocaleString('en')} rows; run it again to continue`
+    process.stderr.write(formatError(wasInterrupted ? new CommandError(interruption) : error, { stack: isDebug }))
     process.exitCode = getExitCode(error)
   }
+
   await logger.flush()
   process.exit()
 }
 
-function progressText({ rows, days, daysDone }: HistoryProgress, elapsedMs: number): string {
-  const rate = Math.round((1_000 * rows) / Math.max(1, elapsedMs))
-  const day = `day ${Math.min(daysDone + 1, days)} of ${days}`
-  return `${rows.toLocaleString('en')} rows, ${rate.toLocaleString('en')} rows/s, ${day}`
+/** Shows the current step and its progress on standard error. Each peer is one step. */
+class ResyncProgress {
+  #bar = createProgressBar(process.stderr, { lines: true })
+  #rowsOfEarlierSteps = 0
+  #rowsOfCurrentStep = 0
+
+  get totalRows(): number {
+    return this.#rowsOfEarlierSteps + this.#rowsOfCurrentStep
+  }
+
+  startStep(description: string): void {
+    this.#rowsOfEarlierSteps = this.totalRows
+    this.#rowsOfCurrentStep = 0
+    this.#bar.clear()
+    this.#bar = createProgressBar(process.stderr, { lines: true })
+    process.stderr.write(process.stderr.isTTY ? `… ${description}` : `${description}\n`)
+  }
+
+  update(progress: HistoryProgress): void {
+    this.#rowsOfCurrentStep = progress.rows
+    this.#bar.update(progress.fraction, (elapsedMs) => formatProgress(progress, elapsedMs))
+  }
+
+  clear(): void {
+    this.#bar.clear()
+  }
+}
+
+function formatProgress({ rows, days, daysDone }: HistoryProgress, elapsedMs: number): string {
+  const rowsPerSecond = Math.round((1_000 * rows) / Math.max(1, elapsedMs))
+  const currentDay = Math.min(daysDone + 1, days)
+  return `${rows.toLocaleString('en')} rows, ${rowsPerSecond.toLocaleString('en')} rows/s, day ${currentDay} of ${days}`
 }
 
 function printReport(report: ResyncReport, { json }: ResyncFlags): void {
@@ -118,49 +131,68 @@ function printReport(report: ResyncReport, { json }: ResyncFlags): void {
   if (json === true) process.stdout.write(formatJsonLine(toResyncJson(report)))
   for (const problem of problems) process.stderr.write(`gossip-price: ${problem}\n`)
   if (problems.length > 0) process.exitCode = EXIT_CODES.failed
-  const sentence = summarizeResync(report)
-  if (json !== true) printLines([sentence])
+
+  // This also runs with --json, because it throws if no node provided its history.
+  const summary = summarizeResync(report)
+  if (json !== true) printLines([summary])
 }
 
-/** What is wrong with the result, a sentence each; the history agrees with that of all peers when there is nothing. */
+/** Lists the reasons why the history may be incomplete. If there are none, it matches the history of all peers. */
 export function listResyncProblems({ peers }: ResyncReport): readonly string[] {
-  const problems = Array.from(peers).flatMap(([peerId, { outcome, reason }]) => {
-    if (outcome === 'lied') return [`peer ${peerId} gave a false response (${reason}) and got no further requests`]
-    return outcome === 'stopped' ? [`synchronising with peer ${peerId} stopped (${reason}): run it again`] : []
-  })
-  const leftOut = Math.max(0, ...Array.from(peers.values(), (peer) => peer.leftOut))
-  if (leftOut > 0) {
-    const advice = 'add those of earlier rounds to GP_SIGNERS, as ADDRESS@FROM-TO'
-    problems.push(`${formatCount(leftOut, 'statement')} had no quorum of the signers that this node knows: ${advice}`)
+  const problems: string[] = []
+  for (const [peerId, { outcome, reason }] of peers) {
+    if (outcome === 'lied')
+      problems.push(`peer ${peerId} sent an invalid response (${reason}) and was not queried again`)
+    if (outcome === 'stopped') problems.push(`syncing with peer ${peerId} stopped (${reason}): run the command again`)
   }
-  const refused = sum(peers, (peer) => peer.refused)
-  if (refused > 0) problems.push(`${formatCount(refused, 'row')} could not be written: the database rejects them`)
+
+  // Peers are likely to send the same statements, so the counts are not added up.
+  const skippedCount = Math.max(0, ...Array.from(peers.values(), (peer) => peer.leftOut))
+  if (skippedCount > 0) {
+    const advice = 'add the signers of earlier rounds to GP_SIGNERS, as ADDRESS@FROM-TO'
+    problems.push(
+      `${formatCount(skippedCount, 'statement')} had no quorum of the signers that this node knows: ${advice}`,
+    )
+  }
+
+  const rejectedCount = sumOverPeers(peers, (peer) => peer.refused)
+  if (rejectedCount > 0) {
+    problems.push(`${formatCount(rejectedCount, 'row')} could not be written: the database rejects them`)
+  }
   return problems
 }
 
-/** What was done, in a sentence. @throws {CommandError} when no node served its history */
+/**
+ * Describes what was restored.
+ *
+ * @throws {CommandError} if no node provided its complete history
+ */
 export function summarizeResync({ peers, history }: ResyncReport): string {
   const results = [...peers.values()]
-  const agreeing = results.filter(({ outcome }) => outcome === 'same' || outcome === 'complete').length
-  if (agreeing === 0) throw new CommandError(whyNoHistory(new Set(results.map(({ outcome }) => outcome))))
-  const has = `the history has ${formatCount(history.rows, 'row')} in ${formatCount(history.days, 'day')}, the same as ${formatCount(agreeing, 'other node')}`
-  const sources = results.filter((peer) => rowsOf(peer) > 0)
-  if (sources.length === 0) return `no rows were missing: ${has}`
-  return `restored ${formatCount(sum(peers, rowsOf), 'row')} from ${formatCount(sources.length, 'node')}; ${has}`
+  const matchingCount = results.filter(({ outcome }) => outcome === 'same' || outcome === 'complete').length
+  if (matchingCount === 0) throw new CommandError(explainMissingHistory(results))
+
+  const size = `${formatCount(history.rows, 'row')} in ${formatCount(history.days, 'day')}`
+  const state = `the history has ${size}, the same as ${formatCount(matchingCount, 'other node')}`
+  const sourceCount = results.filter((peer) => countRestoredRows(peer) > 0).length
+  if (sourceCount === 0) return `no rows were missing: ${state}`
+
+  const restoredCount = sumOverPeers(peers, countRestoredRows)
+  return `restored ${formatCount(restoredCount, 'row')} from ${formatCount(sourceCount, 'node')}; ${state}`
 }
 
-/** The same for programs. */
+/** Converts the report into the output of `--json`. */
 export function toResyncJson(report: ResyncReport): Readonly<Record<string, unknown>> {
   const { peers, history } = report
   return {
-    rows: sum(peers, rowsOf),
-    disputed: sum(peers, (peer) => peer.disputed),
+    rows: sumOverPeers(peers, countRestoredRows),
+    disputed: sumOverPeers(peers, (peer) => peer.disputed),
     history,
     peers: Array.from(peers, ([peerId, peer]) => ({
       peer: peerId,
       outcome: peer.outcome,
-      ...(peer.reason === undefined ? {} : { reason: peer.reason }),
-      rows: rowsOf(peer),
+      ...(peer.reason !== undefined && { reason: peer.reason }),
+      rows: countRestoredRows(peer),
       leftOut: peer.leftOut,
       refused: peer.refused,
     })),
@@ -168,18 +200,22 @@ export function toResyncJson(report: ResyncReport): Readonly<Record<string, unkn
   }
 }
 
-function whyNoHistory(outcomes: ReadonlySet<PeerResult['outcome']>): string {
-  if (outcomes.size === 0) return 'no node could be reached: check GP_BOOTSTRAPADDR, and whether one is running'
+function explainMissingHistory(results: readonly PeerResult[]): string {
+  const outcomes = new Set(results.map(({ outcome }) => outcome))
+  if (outcomes.size === 0) return 'no node could be reached: check GP_BOOTSTRAPADDR, and that another node is running'
   if (outcomes.has('lied') || outcomes.has('stopped')) return 'no node sent its whole history'
-  return outcomes.has('shared')
-    ? 'all connected nodes use this same database: running nodes write lost rows of the last 14 days again by themselves, and earlier ones have to come from a backup'
-    : 'no connected node serves its history: check GP_HISTORY there'
+  if (outcomes.has('shared')) {
+    return 'all connected nodes use this same database: running nodes restore lost rows of the last 14 days by themselves, and older rows have to come from a backup'
+  }
+  return 'no connected node serves its history: check GP_HISTORY on those nodes'
 }
 
-function rowsOf({ written, disputed }: PeerResult): number {
+function countRestoredRows({ written, disputed }: PeerResult): number {
   return written + disputed
 }
 
-function sum(peers: ResyncReport['peers'], countOf: (peer: PeerResult) => number): number {
-  return Array.from(peers.values()).reduce((total, peer) => total + countOf(peer), 0)
+function sumOverPeers(peers: ResyncReport['peers'], getCount: (peer: PeerResult) => number): number {
+  let total = 0
+  for (const peer of peers.values()) total += getCount(peer)
+  return total
 }

@@ -1,5 +1,7 @@
 import { createInterface } from 'node:readline/promises'
 import type { Command } from 'commander'
+import { formatCount, shortenId } from '../../../lib/text.ts'
+import { describeBlockingChange } from '../../../members/blocked-changes.ts'
 import { createControlClient } from '../../../members/control-socket.ts'
 import {
   formatFaultTolerance,
@@ -7,83 +9,133 @@ import {
   getFaultTolerance,
 } from '../../../members/fault-tolerance.ts'
 import type { Membership, MembershipControl } from '../../../members/membership.ts'
-import { formatCount, shortenId } from '../../../lib/text.ts'
+import {
+  changesFaultTolerance,
+  describeChange,
+  describeSettingChanges,
+  formatMemberWithStatus,
+  getChangeWarnings,
+  getRecordSizeWarnings,
+} from '../../../members/network-descriptions.ts'
 import type { Address } from '../../../protocol/address.ts'
 import type { Hex } from '../../../protocol/hex.ts'
 import { type NetworkChange, getChangeId } from '../../../protocol/members/network-version.ts'
 import { CommandError } from '../../errors.ts'
 import { type DataDirFlags, addDataDirFlag } from '../../options/flags.ts'
-import type { ChangeProposal } from './propose-change.ts'
-import {
-  describeChange,
-  changesFaultTolerance,
-  formatMemberWithStatus,
-  getRecordSizeWarnings,
-  describeSettingChanges,
-  getChangeWarnings,
-} from '../../../members/network-descriptions.ts'
+import { type JsonFlag, printLines, printResult } from '../../output/terminal.ts'
 import { readSettings } from '../../runtime.ts'
-import { type JsonFlag, printResult } from '../../output/terminal.ts'
-import { describeBlockingChange } from '../../../members/blocked-changes.ts'
+import type { ChangeProposal } from './propose-change.ts'
 
 export type ApprovalFlags = DataDirFlags & JsonFlag
 
-export function addApprovalFlags(command: Command): Command {
-  const help = 'print the change and its approvals as JSON'
-  return addDataDirFlag(command).option('--json', help)
+interface ApprovalOptions {
+  /**
+   * Whether to ask the user for confirmation first.
+   *
+   * @default false
+   */
+  readonly confirm?: boolean
 }
 
-/** The running node of a data directory, which must be on this machine. */
+export function addApprovalFlags(command: Command): Command {
+  return addDataDirFlag(command).option('--json', 'print the change and its approvals as JSON')
+}
+
+/** Returns a client for the control socket of the node that runs in the data directory. */
 export function getLocalControl({ dataDir }: DataDirFlags): MembershipControl {
   return createControlClient(dataDir ?? readSettings('dataDir').dataDir)
 }
 
 /**
- * Approves a change on the running node, and prints what it does and what it still needs. On a terminal, the founder of a
- * network is asked first, since only the members that it names can change them later.
+ * The common steps of all commands that change a network's members or settings: builds the change, shows what it does, approves
+ * it on the local node, and prints what has to happen next.
  *
- * @param options - `confirm`: ask before it is approved. @default false
+ * @param propose - builds the change from the network's current state
  * @throws {CommandError}
  */
 export async function approveChange(
   flags: ApprovalFlags,
   propose: (membership: Membership) => ChangeProposal,
-  { confirm = false }: { readonly confirm?: boolean } = {},
+  { confirm = false }: ApprovalOptions = {},
 ): Promise<void> {
+  function printUnlessJson(text: string): void {
+    if (flags.json !== true) printLines([text])
+  }
+
   const node = getLocalControl(flags)
-  const before = await node.getMembership()
-  const { change, notes } = propose(before)
+  const membership = await node.getMembership()
+  const { change, notes } = propose(membership)
   const id = getChangeId(change)
-  const lines = linesOf(before, change)
-  const isFounding = before.state === 'founding' && change.members.length >= change.minimum
-  const ended = before.pending
-    .filter((other) => before.state !== 'founding' && other.id !== id && other.approvedBy.includes(before.own))
-    .map((other) => `This replaces your approval of ${shortenId(other.id)}: a member approves one change at a time.`)
-  // With --json, only the result is printed.
-  const print = (text: string): void => printResult(flags, [], [text])
+  const isCreating = membership.state === 'founding'
+
+  const description = describeProposal(membership, change)
   const warnings = [
-    ...getChangeWarnings(change, before.state === 'founding' ? undefined : before.current),
-    ...getRecordSizeWarnings(before, change),
+    ...getChangeWarnings(change, isCreating ? undefined : membership.current),
+    ...getRecordSizeWarnings(membership, change),
   ]
-  print([...lines, '', ...notes, ...describeFaultTolerance(before, change), ...warnings, ...ended].join('\n').trim())
+  const preview = [
+    ...description,
+    '',
+    ...notes,
+    ...describeFaultTolerance(membership, change),
+    ...warnings,
+    ...describeReplacedApprovals(membership, id),
+  ]
+  printUnlessJson(preview.join('\n').trim())
+
   if (confirm && !process.stdin.isTTY) {
     throw new CommandError(`to approve this, run gossip-price members approve ${shortenId(id)}`)
   }
-  const question = isFounding ? `Found ${before.network} with these members?` : 'Approve this?'
-  if ((confirm || (isFounding && process.stdin.isTTY && flags.json !== true)) && !(await isConfirmed(question))) {
-    return print('Nothing was approved.')
+  // Only the first members can change the member list later, so on a terminal the network's creator always has to confirm it.
+  const setsFirstMembers = isCreating && change.members.length >= change.minimum
+  const needsConfirmation = confirm || (setsFirstMembers && process.stdin.isTTY && flags.json !== true)
+  if (needsConfirmation) {
+    const prompt = setsFirstMembers ? `Create ${membership.network} with these members?` : 'Approve this?'
+    if (!(await askForConfirmation(prompt))) {
+      printUnlessJson('Nothing was approved.')
+      return
+    }
   }
+
   await node.approve(change)
-  const after = await node.getMembership()
-  const approvedBy = approversOf(after, id)
-  const missing = after.needed - approvedBy.length
-  const waiting = after.pending.some((pending) => pending.id === id) ? describeBlockingChange(after, id) : []
-  const next = waiting.length > 0 && missing <= 0 ? 'Approved.' : outcome(after, { id, change, missing })
+
+  const updated = await node.getMembership()
+  const approvedBy = getApprovers(updated, id)
   const faultTolerance = getFaultTolerance(change.members.length, change.minimum)
-  printResult(flags, { id, change, approvedBy, needed: after.needed, faultTolerance, warnings }, [next, ...waiting])
+  const json = { id, change, approvedBy, needed: updated.needed, faultTolerance, warnings }
+  printResult(flags, json, describeNextSteps(updated, change, updated.needed - approvedBy.length))
 }
 
-/** What the network tolerates after its first version, or after a change of its size or quorum. */
+/**
+ * Lists what a change does.
+ *
+ * @throws {CommandError} if this node can't approve the change
+ */
+function describeProposal(membership: Membership, change: NetworkChange): readonly string[] {
+  const { network, state, electors, own: localSigner, current } = membership
+  if (!electors.includes(localSigner)) {
+    throw new CommandError(`only members of ${network} can change it, and this node (${localSigner}) is not a member`)
+  }
+
+  if (state === 'founding') {
+    if (!change.members.some(({ signer }) => signer === localSigner)) {
+      throw new CommandError('this node is creating the network, so it must be one of the first members')
+    }
+    const members = change.members.map((member) => formatMemberWithStatus(member, membership))
+    return [`First members of ${network}:`, ...members, '', ...describeSettingChanges(undefined, change)]
+  }
+
+  // Adopting the settings of a statically configured network changes none of them, so all of them are listed instead.
+  const isAdoption = state === 'configured' && current !== undefined && getChangeId(current) === getChangeId(change)
+  const lines = describeChange(isAdoption ? undefined : current, change)
+  if (lines.length === 0) throw new CommandError('this changes nothing')
+
+  // When the number of members changes, the quorum is worth showing even if it stays the same.
+  const isQuorumKept = current?.minimum === change.minimum && current.members.length !== change.members.length
+  return isQuorumKept ? [...lines, `quorum, the signatures that a price needs: ${change.minimum}, as before`] : lines
+}
+
+/** Describes how many failures the network will tolerate, unless the change doesn't affect that. */
 function describeFaultTolerance({ state, current }: Membership, change: NetworkChange): readonly string[] {
   const { members, minimum } = change
   if (members.length < minimum) return [formatPlannedFaultTolerance(minimum)]
@@ -91,58 +143,59 @@ function describeFaultTolerance({ state, current }: Membership, change: NetworkC
   return [formatFaultTolerance(members.length, minimum)]
 }
 
-/** What a change does, a line each. @throws {CommandError} when this node cannot approve it */
-function linesOf(membership: Membership, change: NetworkChange): readonly string[] {
-  const { network, state, electors, own, current } = membership
-  if (!electors.includes(own)) {
-    throw new CommandError(`only members of ${network} can change it, and this node is none: ${own}`)
-  }
-  if (state === 'founding') {
-    if (!change.members.some(({ signer }) => signer === own)) {
-      throw new CommandError('this node founds the network, so it has to be one of the first members')
-    }
-    const members = change.members.map((member) => formatMemberWithStatus(member, membership))
-    return [`First members of ${network}:`, ...members, '', ...describeSettingChanges(undefined, change)]
-  }
-  const isAdopted = state === 'configured' && current !== undefined && getChangeId(current) === getChangeId(change)
-  const lines = describeChange(isAdopted ? undefined : current, change)
-  if (lines.length === 0) throw new CommandError('this changes nothing')
-  // When members come or go, the quorum is shown even if it does not change.
-  const isSame = current?.minimum === change.minimum && current.members.length !== change.members.length
-  return isSame ? [...lines, `quorum, the signatures that a price needs: ${change.minimum}, as before`] : lines
+function describeReplacedApprovals({ state, pending, own: localSigner }: Membership, newId: Hex): readonly string[] {
+  if (state === 'founding') return []
+  const replaced = pending.filter(({ id, approvedBy }) => id !== newId && approvedBy.includes(localSigner))
+  return replaced.map(
+    ({ id }) => `This replaces your approval of ${shortenId(id)}: a member approves one change at a time.`,
+  )
 }
 
-async function isConfirmed(question: string): Promise<boolean> {
+async function askForConfirmation(prompt: string): Promise<boolean> {
   const terminal = createInterface({ input: process.stdin, output: process.stdout })
-  const answer = await terminal.question(`${question} [y/N] `).finally(() => terminal.close())
-  return /^y(?:es)?$/i.test(answer.trim())
+  const reply = await terminal.question(`${prompt} [y/N] `).finally(() => terminal.close())
+  return /^y(?:es)?$/i.test(reply.trim())
 }
 
-/** Who has approved a change; all electors when it is made already. @throws {CommandError} when it is void */
-function approversOf({ pending, electors, current }: Membership, id: Hex): readonly Address[] {
-  const proposed = pending.find((each) => each.id === id)
-  if (proposed !== undefined) return proposed.approvedBy
+/**
+ * Returns the members that have approved a change. If the change has already been made, that is everyone who could vote.
+ *
+ * @throws {CommandError} if a different change was made instead
+ */
+function getApprovers({ pending, electors, current }: Membership, id: Hex): readonly Address[] {
+  const pendingChange = pending.find((change) => change.id === id)
+  if (pendingChange !== undefined) return pendingChange.approvedBy
   if (current !== undefined && getChangeId(current) === id) return electors
   throw new CommandError('another change was made in the meantime: run the command again')
 }
 
-/** What happens next with a change that this node has approved. */
-function outcome(
-  { state, electors, needed }: Membership,
-  { id, change, missing }: { readonly id: Hex; readonly change: NetworkChange; readonly missing: number },
+function describeNextSteps(membership: Membership, change: NetworkChange, missingApprovals: number): readonly string[] {
+  const id = getChangeId(change)
+  const isPending = membership.pending.some((pendingChange) => pendingChange.id === id)
+  const blockedLines = isPending ? describeBlockingChange(membership, id) : []
+
+  if (missingApprovals > 0) return [describeMissingApprovals(membership, change, missingApprovals), ...blockedLines]
+  if (blockedLines.length > 0) return ['Approved.', ...blockedLines]
+  if (membership.state !== 'founding') {
+    return [
+      "Approved. The members' nodes are signing it now, and it takes effect a few rounds later. See gossip-price members.",
+    ]
+  }
+  if (change.members.length < change.minimum) {
+    return ['This takes effect once you add the first members with gossip-price members add.']
+  }
+  return ["All members' nodes are signing this now. gossip-price members shows whose signature is missing."]
+}
+
+function describeMissingApprovals(
+  { electors, needed }: Membership,
+  change: NetworkChange,
+  missingApprovals: number,
 ): string {
-  const staying = electors.filter((elector) => change.members.some(({ signer }) => signer === elector))
-  if (missing > 0 && staying.length < needed) {
-    return `Approved. A member that this removes has to approve it, too, since a change needs ${needed} of ${electors.length} approvals. If its key is lost or stolen, found a new network without it, with four members or more: see "A partner was hacked" in docs/security.md.`
+  const remainingElectors = electors.filter((elector) => change.members.some(({ signer }) => signer === elector))
+  if (remainingElectors.length < needed) {
+    return `Approved. A member that this change removes must approve it too, because a change needs ${needed} of ${electors.length} approvals. If its key is lost or stolen, create a new network without it, with at least four members: see "A partner was hacked" in docs/security.md.`
   }
-  if (missing > 0) {
-    const others = `gossip-price members approve ${shortenId(id)}`
-    return `Approved. ${formatCount(missing, 'more approval')} needed: other members run the same command, or ${others}`
-  }
-  if (state !== 'founding') {
-    return 'Approved. The nodes of the members sign it now, and it begins a few rounds later. See gossip-price members.'
-  }
-  return change.members.length < change.minimum
-    ? 'This counts once you name the first members, with gossip-price members add.'
-    : 'The nodes of all members sign this now. gossip-price members shows whose signature is missing.'
+  const command = `gossip-price members approve ${shortenId(getChangeId(change))}`
+  return `Approved. ${formatCount(missingApprovals, 'more approval')} needed: other members run the same command, or ${command}`
 }

@@ -1,208 +1,291 @@
+import { formatCount, formatUtcTime, shortenId } from '../../../lib/text.ts'
+import { describeBlockingChange, describeSignatureClaims, formatMemberNames } from '../../../members/blocked-changes.ts'
 import { formatFaultTolerance, formatPlannedFaultTolerance } from '../../../members/fault-tolerance.ts'
 import type { JoinRequest } from '../../../members/join-requests.ts'
 import type { Membership, PendingChange } from '../../../members/membership.ts'
-import { formatCount, shortenId, formatUtcTime } from '../../../lib/text.ts'
-import { type Address, toChecksumAddress } from '../../../protocol/address.ts'
-import type { Member } from '../../../protocol/members/network-version.ts'
 import {
-  BLOCKED_NETWORK_MESSAGE,
   type NamedSigner,
-  formatAddCommand,
+  BLOCKED_NETWORK_MESSAGE,
   describeChange,
   describeFaultTolerance,
-  getRecordSizeWarnings,
   describeSettingChanges,
+  formatAddCommand,
   getChangeWarnings,
+  getRecordSizeWarnings,
 } from '../../../members/network-descriptions.ts'
-import {
-  type Cell,
-  type Layout,
-  type TableColumn,
-  formatRoughDuration,
-  layOutTable,
-  abbreviateName,
-  wrapToWidth,
-} from '../../output/terminal.ts'
-import { describeSignatureClaims, describeBlockingChange, formatMemberNames } from '../../../members/blocked-changes.ts'
+import { type Address, toChecksumAddress } from '../../../protocol/address.ts'
+import type { Member } from '../../../protocol/members/network-version.ts'
+import { abbreviateName, formatRoughDuration } from '../../output/abbreviate.ts'
+import { type Cell, type TableColumn, layOutTable } from '../../output/table.ts'
+import type { Layout, Paint } from '../../output/terminal.ts'
+import { wrapToWidth } from '../../output/text-width.ts'
 
-type Listed = Omit<Membership, 'invitation'>
+/** The membership as it is displayed. The invitation is excluded because it can contain the key of a private network. */
+type MembershipView = Omit<Membership, 'invitation'>
 
-/** The members of a network for people, with who asks to join, and what they have to decide; line by line. */
-export function formatMembership(membership: Listed, { paint, width }: Layout, nowMs: number): readonly string[] {
-  const { state, own, current, members, requests, pending, version } = membership
-  // This node has just answered.
-  const online = new Set([...membership.online, own])
-  const wrap = (text: string): readonly string[] => wrapToWidth(text, { width, indent: '  ' })
-  const table = <Row>(rows: readonly Row[], columns: readonly TableColumn<Row>[]): readonly string[] =>
-    rows.length === 0 ? [] : ['', ...layOutTable(columns, { rows, width, paint }).lines]
-  const mark = (isGood: boolean, text: string): Cell =>
-    isGood ? { text: `● ${text}`, paint: paint.green } : { text: `○ ${text}`, paint: paint.red }
-  const connection = ({ signer }: NamedSigner): string => (online.has(signer) ? 'connected' : 'not connected')
-  const warnings =
-    current === undefined || state === 'founding'
-      ? []
-      : [...getChangeWarnings(current), ...getRecordSizeWarnings(membership, current)]
-  const [named] = state === 'founding' ? pending : []
-  const firstMembers = named?.change.members ?? []
-  const others = requests.filter(({ signer }) => !firstMembers.some((member) => member.signer === signer))
+interface MembersContext extends Layout {
+  readonly membership: MembershipView
+  /** The signers whose nodes are online, including the local one. */
+  readonly online: ReadonlySet<Address>
+  readonly nowMs: number
+}
 
-  const memberState = (member: Member): Cell => {
-    const period = periodText(member, membership, nowMs)
+/**
+ * Formats the output of `gossip-price members`: the members, the join requests and the pending changes. Suggested commands for
+ * many members are not wrapped, so that they can be copied.
+ */
+export function formatMembership(membership: MembershipView, layout: Layout, nowMs: number): readonly string[] {
+  const { state, own: localSigner, requests, pending, version } = membership
+  // The local node has just responded, so it is online too.
+  const context = { ...layout, membership, nowMs, online: new Set([...membership.online, localSigner]) }
+  const wrap = (lines: readonly string[]): readonly string[] =>
+    lines.flatMap((line) => wrapToWidth(line, { width: layout.width, indent: '  ' }))
+
+  // While a network is being created, its only pending change is the list of its first members.
+  const isCreating = state === 'founding'
+  const firstChange = isCreating ? pending[0] : undefined
+  const firstMembers = firstChange?.change.members ?? []
+  const openRequests = requests.filter(({ signer }) => !firstMembers.some((member) => member.signer === signer))
+
+  const lines = [
+    ...wrap([formatHeadline(context)]),
+    ...wrap(describeCurrentFaultTolerance(membership)),
+    ...wrap(listNetworkWarnings(membership)).map(layout.paint.yellow),
+    ...formatMemberTable(context),
+    ...suggestNaming(membership),
+    ...wrap(describeUpcomingVersion(membership, nowMs)),
+  ]
+  if (firstChange !== undefined) {
+    lines.push(...formatFirstMemberTable(firstChange, context))
+    lines.push(...wrap(describeFirstVersion(membership, firstChange)))
+  }
+  if (openRequests.length > 0) {
+    lines.push(...formatRequestTable(openRequests, context))
+    lines.push(...suggestRequestCommands(openRequests, context))
+  }
+  if (!isCreating) {
+    for (const change of pending) lines.push(...wrap(describePendingChange(membership, change)))
+  }
+  if (version !== undefined) lines.push('', `To verify its prices: gossip-price verify --pin ${version.id}`)
+  return lines
+}
+
+function formatHeadline({ membership, online }: MembersContext): string {
+  const { network, state, current, before, members, needed, own: localSigner, pending } = membership
+  if (state === 'founding') {
+    const isCreator = current !== undefined
+    const todo = `: ${isCreator ? 'you have' : 'its creator has'} to add the first members`
+    return `${network} has no members yet${pending.length > 0 ? '' : todo}. This node is ${toChecksumAddress(localSigner)}.`
+  }
+
+  // Until an approved change takes effect, `before` holds the members and quorum that apply. `toRound` is 0 for current members.
+  const activeMembers = before?.members ?? members.filter(({ toRound }) => toRound === 0)
+  const quorum = (before ?? current)?.minimum ?? 0
+  const onlineCount = activeMembers.filter(({ signer }) => online.has(signer)).length
+  const name = state === 'configured' ? `${network}, statically configured` : network
+  const rules = `a price needs ${formatCount(quorum, 'signature')}, a change ${formatCount(needed, 'approval')}`
+  return `${name}: ${onlineCount} of ${formatCount(activeMembers.length, 'member')} online; ${rules}.`
+}
+
+function describeCurrentFaultTolerance({ state, current, before, pending }: MembershipView): readonly string[] {
+  const active = before ?? current
+  if (active === undefined) return []
+  if (state !== 'founding') return [formatFaultTolerance(active.members.length, active.minimum)]
+  // Once the first members are proposed, the fault tolerance is shown with them instead.
+  return pending.length > 0 ? [] : [formatPlannedFaultTolerance(active.minimum)]
+}
+
+function listNetworkWarnings(membership: MembershipView): readonly string[] {
+  const { state, current } = membership
+  if (current === undefined || state === 'founding') return []
+  return [...getChangeWarnings(current), ...getRecordSizeWarnings(membership, current)]
+}
+
+function formatMemberTable(context: MembersContext): readonly string[] {
+  const { membership, online, paint, nowMs } = context
+  // A signer that left and came back has two entries. Only the latest one is shown.
+  const membersBySigner = new Map(membership.members.map((member) => [member.signer, member]))
+
+  function formatState(member: Member): Cell {
+    const period = describeMembershipPeriod(member, membership, nowMs)
+    if (period !== undefined) return { text: period, paint: paint.dim }
     const isOnline = online.has(member.signer)
-    return period === undefined ? mark(isOnline, isOnline ? 'online' : 'offline') : { text: period, paint: paint.dim }
+    return formatIndicator(isOnline, isOnline ? 'online' : 'offline', paint)
   }
-  const signatureState = (member: NamedSigner): Cell => {
-    const hasSigned = named?.signedBy?.includes(member.signer) === true
-    return mark(hasSigned, hasSigned ? 'signed' : `signature missing, ${connection(member)}`)
+
+  return formatTable([...membersBySigner.values()], createColumns('member', formatState, membership.own), context)
+}
+
+function formatFirstMemberTable({ change, signedBy = [] }: PendingChange, context: MembersContext): readonly string[] {
+  const { membership, online, paint } = context
+
+  function formatState({ signer }: NamedSigner): Cell {
+    if (signedBy.includes(signer)) return formatIndicator(true, 'signed', paint)
+    return formatIndicator(false, `signature missing, ${formatConnection(online.has(signer))}`, paint)
   }
-  const requestColumns: readonly TableColumn<JoinRequest>[] = [
-    ...columnsOf('asks to join', (request) => mark(online.has(request.signer), connection(request))),
+
+  return formatTable(change.members, createColumns('first member', formatState, membership.own), context)
+}
+
+function formatRequestTable(requests: readonly JoinRequest[], context: MembersContext): readonly string[] {
+  const { online, paint, nowMs } = context
+
+  function formatState({ signer }: JoinRequest): Cell {
+    const isOnline = online.has(signer)
+    return formatIndicator(isOnline, formatConnection(isOnline), paint)
+  }
+
+  const columns: readonly TableColumn<JoinRequest>[] = [
+    ...createColumns('asks to join', formatState),
     { header: 'asked', dropPriority: 2, cell: ({ requestedAt }) => `${formatRoughDuration(nowMs - requestedAt)} ago` },
   ]
-  return [
-    ...wrap(headline(membership, online)),
-    ...currentFaultTolerance(membership).flatMap(wrap),
-    ...warnings.flatMap(wrap).map(paint.yellow),
-    ...table(latestEntries(members), columnsOf('member', memberState, own)),
-    // Commands stay on one line, so that they can be copied: terminals wrap it themselves.
-    ...nameHint(membership),
-    ...beginningLines(membership, nowMs).flatMap(wrap),
-    ...table(firstMembers, columnsOf('first member', signatureState, own)),
-    ...(named === undefined ? [] : foundingLines(membership, named).flatMap(wrap)),
-    ...table(others, requestColumns),
-    ...requestHints(membership, others, online),
-    ...(state === 'founding' ? [] : pending.flatMap((change) => pendingLines(membership, change).flatMap(wrap))),
-    ...(version === undefined ? [] : ['', `To verify its prices: gossip-price verify --pin ${version.id}`]),
-  ]
+  return formatTable(requests, columns, context)
 }
 
-/** Address, name and state. @param own - the address that gets a mark */
-function columnsOf<Row extends NamedSigner>(
-  heading: string,
-  stateOf: (row: Row) => Cell,
-  own?: Address,
+/** Creates the address, name and state columns. The row of `localSigner` is marked with an arrow. */
+function createColumns<Row extends NamedSigner>(
+  addressHeader: string,
+  formatState: (row: Row) => Cell,
+  localSigner?: Address,
 ): TableColumn<Row>[] {
   return [
-    { header: heading, cell: ({ signer }) => `${signer === own ? '▸' : ' '} ${toChecksumAddress(signer)}` },
+    {
+      header: addressHeader,
+      cell: ({ signer }) => `${signer === localSigner ? '▸' : ' '} ${toChecksumAddress(signer)}`,
+    },
     { header: 'name', dropPriority: 1, cell: ({ name }) => abbreviateName(name) },
-    { header: 'state', cell: stateOf },
+    { header: 'state', cell: formatState },
   ]
 }
 
-/** A signer that has left and come back has two entries. */
-function latestEntries(members: readonly Member[]): readonly Member[] {
-  return [...new Map(members.map((member) => [member.signer, member])).values()]
+function formatTable<Row>(
+  rows: readonly Row[],
+  columns: readonly TableColumn<Row>[],
+  { width, paint }: Layout,
+): readonly string[] {
+  if (rows.length === 0) return []
+  return ['', ...layOutTable(columns, { rows, width, paint }).lines]
 }
 
-function headline(
-  { network, state, current, before, members, needed, own, pending }: Listed,
-  online: ReadonlySet<Address>,
-): string {
-  if (state === 'founding') {
-    const who = current === undefined ? 'its founder has' : 'you have'
-    const next = pending.length > 0 ? '' : `: ${who} to name the first members`
-    return `${network} has no members yet${next}. This node is ${toChecksumAddress(own)}.`
-  }
-  const present = before?.members ?? members.filter(({ toRound }) => toRound === 0)
-  const count = present.filter(({ signer }) => online.has(signer)).length
-  const { minimum = 0 } = before ?? current ?? {}
-  const rule = `a price needs ${formatCount(minimum, 'signature')}, a change ${formatCount(needed, 'approval')}`
-  const origin = state === 'configured' ? ', configured by variables' : ''
-  return `${network}${origin}: ${count} of ${formatCount(present.length, 'member')} online; ${rule}.`
+function formatIndicator(isGood: boolean, label: string, paint: Paint): Cell {
+  if (isGood) return { text: `● ${label}`, paint: paint.green }
+  return { text: `○ ${label}`, paint: paint.red }
 }
 
-/** What the network tolerates now. A first version that is being signed is described with its members instead. */
-function currentFaultTolerance({ state, current, before, pending }: Listed): readonly string[] {
-  const inForce = before ?? current
-  if (inForce === undefined) return []
-  if (state === 'founding') return pending.length > 0 ? [] : [formatPlannedFaultTolerance(inForce.minimum)]
-  return [formatFaultTolerance(inForce.members.length, inForce.minimum)]
+function formatConnection(isConnected: boolean): string {
+  return isConnected ? 'connected' : 'not connected'
 }
 
-/** When a member begins or ends; undefined while it may sign, without an end. */
-function periodText(
+/** Says when a membership starts or ends. Returns undefined for a current member that isn't leaving. */
+function describeMembershipPeriod(
   { fromRound, toRound }: Member,
-  { interval, isBlocked }: Listed,
+  { interval: intervalMs, isBlocked }: MembershipView,
   nowMs: number,
 ): string | undefined {
-  // Nodes of earlier versions do not tell how long a round is.
-  const timeOf = (round: number): string =>
-    interval === undefined ? `round ${round}` : formatUtcTime(round * interval)
-  // Whatever the newest version changes never begins.
-  if (isBlocked === true && toRound !== 0) return undefined
-  if (toRound !== 0) return `until ${timeOf(toRound + 1)}`
-  return interval !== undefined && fromRound * interval > nowMs ? `from ${timeOf(fromRound)}` : undefined
+  // Nodes of older releases don't report the round length.
+  const formatRoundStart = (round: number): string =>
+    intervalMs === undefined ? `round ${round}` : formatUtcTime(round * intervalMs)
+
+  const hasEnd = toRound !== 0
+  if (hasEnd) {
+    // In a blocked network, the newest version never takes effect, so the member never leaves.
+    return isBlocked === true ? undefined : `until ${formatRoundStart(toRound + 1)}`
+  }
+  const startsInFuture = intervalMs !== undefined && fromRound * intervalMs > nowMs
+  return startsInFuture ? `from ${formatRoundStart(fromRound)}` : undefined
 }
 
-/** Members that a network has from its variables are without names. */
-function nameHint({ state, current, electors, own }: Listed): readonly string[] {
-  const nameless = state === 'agreed' && electors.includes(own) ? (current?.members ?? []) : []
-  const pairs = nameless.filter(({ name }) => name === '').map(({ signer }) => `${shortenId(signer)} NAME`)
-  return pairs.length === 0 ? [] : ['', `To name members: gossip-price members rename ${pairs.join(' ')}`]
+/** The members of a network that used to be statically configured have no names at first. */
+function suggestNaming({ state, current, electors, own: localSigner }: MembershipView): readonly string[] {
+  const canRename = state === 'agreed' && electors.includes(localSigner)
+  const unnamed = (current?.members ?? []).filter(({ name }) => name === '')
+  if (!canRename || unnamed.length === 0) return []
+
+  const args = unnamed.map(({ signer }) => `${shortenId(signer)} NAME`)
+  return ['', `To name members: gossip-price members rename ${args.join(' ')}`]
 }
 
-/** What changes when the newest version begins. */
-function beginningLines(membership: Listed, nowMs: number): readonly string[] {
-  const { version, interval, before, current, isBlocked = false } = membership
+/** Describes the newest network version if it has been signed but hasn't taken effect yet. */
+function describeUpcomingVersion(membership: MembershipView, nowMs: number): readonly string[] {
+  const { version, interval: intervalMs, before, current, isBlocked = false } = membership
   if (isBlocked) return ['', BLOCKED_NETWORK_MESSAGE]
-  if (version === undefined || interval === undefined || current === undefined) return []
-  const beginsMs = version.firstRound * interval
-  if (beginsMs <= nowMs) return []
-  const time = `${formatUtcTime(beginsMs)}, in ${formatRoughDuration(beginsMs - nowMs)}`
+  if (version === undefined || intervalMs === undefined || current === undefined) return []
+
+  const startMs = version.firstRound * intervalMs
+  if (startMs <= nowMs) return []
+  const time = `${formatUtcTime(startMs)}, in ${formatRoughDuration(startMs - nowMs)}`
   if (before === undefined) return ['', `Its first round begins at ${time}.`]
-  const lines = [...describeChange(before, current), ...describeFaultTolerance(before, current)]
-  // The first version of a network that had variables.
-  if (lines.length === 0) return ['', `The signed version counts from ${time}; the variables are then needed no more.`]
-  return ['', `Approved, and begins at ${time}:`, ...lines.map((line) => `  ${line}`)]
+
+  const changes = [...describeChange(before, current), ...describeFaultTolerance(before, current)]
+  // A version without changes is the first version of a network that used to be statically configured.
+  if (changes.length === 0) {
+    return ['', `The signed version takes effect at ${time}. After that, the variables are no longer needed.`]
+  }
+  return ['', `Approved, and takes effect at ${time}:`, ...changes.map(indent)]
 }
 
-/** How to go on while first members have not signed. */
-function foundingLines({ current }: Listed, { change }: PendingChange): readonly string[] {
-  const values = [...describeSettingChanges(undefined, change), ...describeFaultTolerance(undefined, change)].map(
-    (line) => `  ${line}`,
-  )
-  const advice =
-    'If one of them never does: gossip-price members remove, or replace. The others sign again by themselves.'
-  const rule = 'The network begins when the nodes of all these members have signed its first version:'
-  return ['', rule, ...values, ...(current === undefined ? [] : [advice])]
+function describeFirstVersion({ current }: MembershipView, { change }: PendingChange): readonly string[] {
+  const settings = [...describeSettingChanges(undefined, change), ...describeFaultTolerance(undefined, change)]
+  const lines = [
+    '',
+    'The network starts once the nodes of all these members have signed its first version:',
+    ...settings.map(indent),
+  ]
+
+  const isCreator = current !== undefined
+  if (isCreator) {
+    lines.push(
+      'If a member never signs, use gossip-price members remove or replace. The others then sign again automatically.',
+    )
+  }
+  return lines
 }
 
-/** A command that adds everybody who is connected, and one that dismisses the others. */
-function requestHints(
-  membership: Listed,
-  others: readonly NamedSigner[],
-  online: ReadonlySet<Address>,
+/** Suggests a command that adds the connected nodes, and one that dismisses the requests of the others. */
+function suggestRequestCommands(
+  requests: readonly NamedSigner[],
+  { membership, online }: MembersContext,
 ): readonly string[] {
-  const { electors, own, current } = membership
-  if (others.length === 0) return []
-  if (current === undefined || !electors.includes(own)) return ['', 'Only members can add others.']
-  const added = others.filter(({ signer }) => online.has(signer))
-  const gone = others.filter(({ signer }) => !online.has(signer)).map(({ signer }) => shortenId(signer))
-  return [
-    '',
-    ...(added.length === 0 ? [] : [`To add who is connected: ${formatAddCommand(current, added)}`]),
-    ...(gone.length === 0 ? [] : [`If the others will not return: gossip-price members dismiss ${gone.join(' ')}`]),
-  ]
+  const { electors, own: localSigner, current } = membership
+  if (current === undefined || !electors.includes(localSigner)) return ['', 'Only members can add others.']
+
+  const connected = requests.filter(({ signer }) => online.has(signer))
+  const disconnected = requests.filter(({ signer }) => !online.has(signer))
+  const lines = ['']
+  if (connected.length > 0) lines.push(`To add the connected nodes: ${formatAddCommand(current, connected)}`)
+  if (disconnected.length > 0) {
+    const ids = disconnected.map(({ signer }) => shortenId(signer))
+    lines.push(`If the others will not return: gossip-price members dismiss ${ids.join(' ')}`)
+  }
+  return lines
 }
 
-function pendingLines(membership: Listed, pending: PendingChange): readonly string[] {
-  const { id, change, approvedBy } = pending
-  const { current, electors, needed, own } = membership
-  const missing = needed - approvedBy.length
-  const waiting = describeBlockingChange(membership, id)
-  const approved = waiting.length > 0 ? 'approved, but waiting' : 'approved, and about to be signed'
-  const state = missing > 0 ? `${formatCount(missing, 'approval')} missing` : approved
-  const by = approvedBy.length === 0 ? '' : `; approved by ${formatMemberNames(membership, approvedBy)}`
-  return [
-    '',
-    `Proposed change ${shortenId(id)}: ${state}${by}`,
-    ...(current === undefined ? [] : describeChange(current, change)).map((line) => `  ${line}`),
-    ...[...describeFaultTolerance(current, change), ...getRecordSizeWarnings(membership, change)].map(
-      (line) => `  ${line}`,
-    ),
-    ...[...describeSignatureClaims(membership, pending), ...waiting].map((line) => `  ${line}`),
-    ...(electors.includes(own) && !approvedBy.includes(own)
-      ? [`  To approve it: gossip-price members approve ${shortenId(id)}`]
-      : []),
+function describePendingChange(membership: MembershipView, pendingChange: PendingChange): readonly string[] {
+  const { id, change, approvedBy } = pendingChange
+  const { current, electors, needed, own: localSigner } = membership
+  const blockedLines = describeBlockingChange(membership, id)
+
+  let status = formatApprovalStatus(needed - approvedBy.length, blockedLines.length > 0)
+  if (approvedBy.length > 0) status += `; approved by ${formatMemberNames(membership, approvedBy)}`
+
+  const details = [
+    ...(current === undefined ? [] : describeChange(current, change)),
+    ...describeFaultTolerance(current, change),
+    ...getRecordSizeWarnings(membership, change),
+    ...describeSignatureClaims(membership, pendingChange),
+    ...blockedLines,
   ]
+  const canApprove = electors.includes(localSigner) && !approvedBy.includes(localSigner)
+  if (canApprove) details.push(`To approve it: gossip-price members approve ${shortenId(id)}`)
+
+  return ['', `Proposed change ${shortenId(id)}: ${status}`, ...details.map(indent)]
+}
+
+function formatApprovalStatus(missingApprovals: number, isWaiting: boolean): string {
+  if (missingApprovals > 0) return `${formatCount(missingApprovals, 'approval')} missing`
+  return isWaiting ? 'approved, but waiting' : 'approved, and about to be signed'
+}
+
+function indent(line: string): string {
+  return `  ${line}`
 }

@@ -3,26 +3,28 @@ import { systemClock } from '../../../lib/clock.ts'
 import { createControlClient } from '../../../members/control-socket.ts'
 import { getFaultTolerance } from '../../../members/fault-tolerance.ts'
 import type { Membership } from '../../../members/membership.ts'
+import { formatMember } from '../../../members/network-descriptions.ts'
 import { toSignerEntries } from '../../../protocol/members/network-version.ts'
 import { formatSignerEntry } from '../../../protocol/signer-set.ts'
-import { type ApprovalFlags, approveChange, getLocalControl, addApprovalFlags } from './approve-change.ts'
-import { CommandError } from '../../errors.ts'
-import { type DataDirFlags, createIntegerParser, addDataDirFlag } from '../../options/flags.ts'
-import { addSubcommandHelp } from '../../output/help.ts'
 import { findDataDirectory } from '../../connect/local-nodes.ts'
+import { CommandError } from '../../errors.ts'
+import { type DataDirFlags, addDataDirFlag } from '../../options/flags.ts'
+import { createIntegerParser } from '../../options/parsers.ts'
+import { addSubcommandHelp } from '../../output/help.ts'
+import { getLayout, printLines, printResult } from '../../output/terminal.ts'
+import { type ApprovalFlags, addApprovalFlags, approveChange, getLocalControl } from './approve-change.ts'
 import { formatMembership } from './members-output.ts'
 import {
   addMembers,
-  selectMember,
-  selectPendingChange,
   removeMembers,
   renameMembers,
   replaceMember,
+  selectMember,
+  selectPendingChange,
 } from './propose-change.ts'
-import { formatMember } from '../../../members/network-descriptions.ts'
-import { getLayout, printLines, printResult } from '../../output/terminal.ts'
 
 interface QuorumFlags extends ApprovalFlags {
+  /** The new quorum. */
   readonly minimum?: number
 }
 
@@ -38,7 +40,7 @@ Examples:
   gossip-price members add oslo lima
   gossip-price members approve`
 
-/** The text below the options of each subcommand. */
+/** The text that `--help` prints below the options of each subcommand. */
 const SUBCOMMAND_HELP = {
   list: `
 Examples:
@@ -83,15 +85,15 @@ Examples:
   gossip-price members signers > signers.txt`,
 }
 
-/** `gossip-price members`: who signs the prices of a network, and who decides that. */
+/** `gossip-price members` shows and changes who signs the prices of a network. */
 export function register(members: Command): void {
   addDataDirFlag(members)
     .option('--json', 'print the result as JSON')
-    // An option of this command is none of `members add`.
+    // Options after a subcommand's name belong to the subcommand, even if `members` has an option with the same name.
     .enablePositionalOptions()
-    // Subcommands also take the options that are written before their name.
-    .hook('preAction', (_, command) => {
-      for (const [name, value] of Object.entries(members.opts())) command.setOptionValue(name, value)
+    // Options before a subcommand's name are passed on to the subcommand.
+    .hook('preAction', (_, subcommand) => {
+      for (const [name, value] of Object.entries(members.opts())) subcommand.setOptionValue(name, value)
     })
     .action(listMembers)
 
@@ -100,45 +102,39 @@ export function register(members: Command): void {
     .option('--json', 'print the result as JSON')
     .action(listMembers)
 
-  withQuorum(members.command('add'))
+  addQuorumFlags(members.command('add'))
     .description('Add members')
     .argument('<who...>', 'for each new member, the name in its join request, or ADDRESS [NAME]')
-    .action((who: readonly string[], flags: QuorumFlags) =>
-      approveChange(flags, (membership) => addMembers(membership, who, flags.minimum)),
+    .action((args: readonly string[], flags: QuorumFlags) =>
+      approveChange(flags, (membership) => addMembers(membership, args, flags.minimum)),
     )
 
-  withQuorum(members.command('remove'))
+  addQuorumFlags(members.command('remove'))
     .description('Remove members')
     .argument('<who...>', 'the members to remove')
-    .action((who: readonly string[], flags: QuorumFlags) =>
-      approveChange(flags, (membership) => removeMembers(membership, who, flags.minimum)),
+    .action((refs: readonly string[], flags: QuorumFlags) =>
+      approveChange(flags, (membership) => removeMembers(membership, refs, flags.minimum)),
     )
 
   addApprovalFlags(members.command('replace'))
     .description("Replace a member's key")
     .argument('<old>', 'the member to replace')
     .argument('<new>', 'the address of the new key, or the name in its join request')
-    .action((old: string, successor: string, flags: ApprovalFlags) =>
-      approveChange(flags, (membership) => replaceMember(membership, old, successor)),
+    .action((oldRef: string, newRef: string, flags: ApprovalFlags) =>
+      approveChange(flags, (membership) => replaceMember(membership, oldRef, newRef)),
     )
 
   addApprovalFlags(members.command('rename'))
     .description('Rename members')
     .argument('<who-and-name...>', 'one or more pairs of MEMBER NEW_NAME')
-    .action((names: readonly string[], flags: ApprovalFlags) =>
-      approveChange(flags, (membership) => renameMembers(membership, names)),
+    .action((args: readonly string[], flags: ApprovalFlags) =>
+      approveChange(flags, (membership) => renameMembers(membership, args)),
     )
 
   addDataDirFlag(members.command('dismiss'))
     .description('Dismiss join requests on this node')
     .argument('<who...>', 'the names or addresses in the requests')
-    .action(async (who: readonly string[], flags: DataDirFlags) => {
-      const node = getLocalControl(flags)
-      const { requests } = await node.getMembership()
-      const dismissed = who.map((each) => selectMember(each, requests))
-      await node.dismiss(dismissed.map(({ signer }) => signer))
-      printLines(dismissed.map((each) => `dismissed: ${formatMember(each)}`))
-    })
+    .action(dismissRequests)
 
   addApprovalFlags(members.command('approve'))
     .description('Approve a change that another member has proposed')
@@ -149,29 +145,42 @@ export function register(members: Command): void {
 
   addDataDirFlag(members.command('signers'))
     .description('Print the members in the format of GP_SIGNERS')
-    .action(async (flags: DataDirFlags) => {
-      const membership = await readMembership(flags)
-      if (membership.members.length === 0) throw new CommandError(`${membership.network} has no members yet`)
-      process.stdout.write(`${toSignerEntries(membership).map(formatSignerEntry).join(',')}\n`)
-    })
+    .action(printSigners)
 
   addSubcommandHelp(members, SUBCOMMAND_HELP)
 }
 
-function withQuorum(command: Command): Command {
+function addQuorumFlags(command: Command): Command {
   const help = 'the new quorum: how many signatures a price needs'
   return addApprovalFlags(command).option('--minimum <count>', help, createIntegerParser(1, 64))
 }
 
-async function readMembership(flags: DataDirFlags): Promise<Membership> {
-  return createControlClient(await findDataDirectory(flags)).getMembership()
-}
-
 async function listMembers(flags: ApprovalFlags): Promise<void> {
-  const { invitation: _secret, ...membership } = await readMembership(flags)
-  // Until an approved change begins, the previous members and quorum apply.
-  const inForce = membership.state === 'founding' ? undefined : (membership.before ?? membership.current)
-  const faultTolerance = inForce && getFaultTolerance(inForce.members.length, inForce.minimum)
+  // The invitation can contain the key of a private network, so it is left out of the output.
+  const { invitation: _invitation, ...membership } = await readMembership(flags)
+  // Until an approved change takes effect, the previous members and quorum apply.
+  const active = membership.state === 'founding' ? undefined : (membership.before ?? membership.current)
+  const faultTolerance = active && getFaultTolerance(active.members.length, active.minimum)
+
   const lines = formatMembership(membership, getLayout(process.stdout), systemClock.now().wallMs)
   printResult(flags, { ...membership, faultTolerance }, lines)
+}
+
+async function dismissRequests(refs: readonly string[], flags: DataDirFlags): Promise<void> {
+  const node = getLocalControl(flags)
+  const { requests } = await node.getMembership()
+  const dismissed = refs.map((ref) => selectMember(ref, requests))
+  await node.dismiss(dismissed.map(({ signer }) => signer))
+  printLines(dismissed.map((request) => `dismissed: ${formatMember(request)}`))
+}
+
+async function printSigners(flags: DataDirFlags): Promise<void> {
+  const membership = await readMembership(flags)
+  if (membership.members.length === 0) throw new CommandError(`${membership.network} has no members yet`)
+  printLines([toSignerEntries(membership).map(formatSignerEntry).join(',')])
+}
+
+/** Unlike the commands that approve changes, the read-only ones fall back to a node of the local cluster. */
+async function readMembership(flags: DataDirFlags): Promise<Membership> {
+  return createControlClient(await findDataDirectory(flags)).getMembership()
 }

@@ -1,26 +1,20 @@
 import type { Command } from 'commander'
-import { encodeQR } from 'qr'
 import { readEnvironment } from '../../../config/environment.ts'
 import { isErr } from '../../../lib/result.ts'
 import { getInvitationReachWarning } from '../../../members/network-descriptions.ts'
 import { parseInvitation } from '../../../protocol/members/invitation.ts'
 import { UNISWAP } from '../../../protocol/uniswap-v3.ts'
 import { buildPeerPageLink } from '../../../web/dashboard/price/peer-page-link.ts'
-import { type ApprovalFlags, approveChange, getLocalControl, addApprovalFlags } from './approve-change.ts'
-import { CommandError } from '../../errors.ts'
-import {
-  type DataDirFlags,
-  type NodeFlags,
-  collectValues,
-  createIntegerParser,
-  addDataDirFlag,
-  addNodeFlags,
-} from '../../options/flags.ts'
-import { addSubcommandHelp } from '../../output/help.ts'
-import { type JoinFlags, runJoiningNode, addJoinFlags } from '../run/join.ts'
-import { type ConstantsFlags, adoptConstants, changeConstants } from './propose-change.ts'
 import { findNode } from '../../connect/node-api.ts'
-import { supportsColor, printLines, getOutputWidth } from '../../output/terminal.ts'
+import { CommandError } from '../../errors.ts'
+import { type DataDirFlags, type NodeFlags, addDataDirFlag, addNodeFlags } from '../../options/flags.ts'
+import { collectValues, createIntegerParser } from '../../options/parsers.ts'
+import { addSubcommandHelp } from '../../output/help.ts'
+import { renderQrCodeIfItFits } from '../../output/qr-code.ts'
+import { printLines } from '../../output/terminal.ts'
+import { type JoinFlags, addJoinFlags, runJoiningNode } from '../run/join.ts'
+import { type ApprovalFlags, addApprovalFlags, approveChange, getLocalControl } from './approve-change.ts'
+import { type ConstantsFlags, adoptConstants, changeConstants } from './propose-change.ts'
 
 export const HELP = `
 One node creates the network and prints an invitation. The others use it with "gossip-price join", and are then added with
@@ -31,7 +25,7 @@ Examples:
   gossip-price network invite
   gossip-price network change --add-pair BTC-USD`
 
-/** The text below the options of each subcommand. */
+/** The text that `--help` prints below the options of each subcommand. */
 const SUBCOMMAND_HELP = {
   create: `
 The initial settings come from GP_* variables such as GP_PAIRS and GP_MINIMUMSIGNERCOUNT. They are saved with the network, so
@@ -65,39 +59,21 @@ Examples:
   gossip-price network change --source coinbase,kraken,bitstamp`,
 }
 
-/** `gossip-price network`: creates a network, and changes what its nodes have agreed on. */
-export function register(commands: Command): void {
-  addJoinFlags(commands.command('create'))
+/** `gossip-price network` creates a network, invites others to it, and changes its settings. */
+export function register(network: Command): void {
+  addJoinFlags(network.command('create'))
     .description('Create a network, print an invitation and run its first node')
     .argument('<network>', 'name of the network')
     .option('--adopt', 'convert the running, statically configured network, so that its signers can vote on changes')
-    .action(async (network: string, flags: JoinFlags & { readonly adopt?: boolean }) => {
-      if (flags.adopt === true) return approveChange(flags, (membership) => adoptConstants(membership, network))
-      process.env['GP_NETWORK'] = network
-      // The node logs the warnings.
-      const { GP_SOURCE: source, GP_MAXDEVIATION: deviation } = readEnvironment(() => undefined)
-      if (source === UNISWAP.source && !deviation) process.env['GP_MAXDEVIATION'] = '0'
-      await runJoiningNode(flags, { createsNetwork: true, onInvitation: showInvitation })
-    })
+    .action(createNetwork)
 
-  addDataDirFlag(commands.command('invite'))
-    .description("Print an invitation to this node's network")
-    .action(async (flags: DataDirFlags) => {
-      const { state, network, invitation } = await getLocalControl(flags).getMembership()
-      if (state === 'configured') {
-        const first = `gossip-price network create ${network} --adopt`
-        throw new CommandError(
-          `${network} is configured by variables. To invite others, its members first run ${first}`,
-        )
-      }
-      printInvitation(invitation)
-    })
+  addDataDirFlag(network.command('invite')).description("Print an invitation to this node's network").action(invite)
 
-  addNodeFlags(commands.command('page'))
+  addNodeFlags(network.command('page'))
     .description('Print a link to a page that joins the network as a peer')
-    .action(printPeerPage)
+    .action(printPeerPageLink)
 
-  addApprovalFlags(commands.command('change'))
+  addApprovalFlags(network.command('change'))
     .description("Propose or approve a change to the network's settings")
     .option('--minimum <count>', 'the quorum: how many signatures a price needs', createIntegerParser(1, 64))
     .option('--add-pair <pair>', 'start signing this pair, for example BTC-USD (can be repeated)', collectValues)
@@ -111,79 +87,97 @@ export function register(commands: Command): void {
       '--max-deviation <percent>',
       "how far a price may differ from a signer's own price for the signer to co-sign it",
     )
-    .action(async (flags: ApprovalFlags & ConstantsFlags) => {
-      await approveChange(flags, (membership) => changeConstants(membership, flags))
-    })
+    .action((flags: ApprovalFlags & ConstantsFlags) =>
+      approveChange(flags, (membership) => changeConstants(membership, flags)),
+    )
 
-  addSubcommandHelp(commands, SUBCOMMAND_HELP)
+  addSubcommandHelp(network, SUBCOMMAND_HELP)
+}
+
+async function createNetwork(name: string, flags: JoinFlags & { readonly adopt?: boolean }): Promise<void> {
+  if (flags.adopt === true) {
+    await approveChange(flags, (membership) => adoptConstants(membership, name))
+    return
+  }
+
+  process.env['GP_NETWORK'] = name
+  // Warnings about the environment are ignored here, because the node logs them when it starts.
+  const env = readEnvironment(() => undefined)
+  // All nodes compute exactly the same price from Uniswap, so they don't need to tolerate any deviation.
+  if (env['GP_SOURCE'] === UNISWAP.source && !env['GP_MAXDEVIATION']) process.env['GP_MAXDEVIATION'] = '0'
+
+  await runJoiningNode(flags, { createsNetwork: true, onInvitation: printInvitationAtStartup })
+}
+
+async function invite(flags: DataDirFlags): Promise<void> {
+  const { state, network, invitation } = await getLocalControl(flags).getMembership()
+  if (state === 'configured') {
+    const command = `gossip-price network create ${network} --adopt`
+    throw new CommandError(
+      `${network} is statically configured. Before you can invite others, its signers must run ${command}`,
+    )
+  }
+  printInvitation(invitation)
+}
+
+/** The output of a node may end up in a log file, so an invitation that contains a secret is only printed on a terminal. */
+function printInvitationAtStartup(encoded: string): void {
+  const invitation = parseInvitation(encoded)
+  const mayBeSecret = isErr(invitation) || invitation.networkKey !== undefined
+  if (process.stdout.isTTY || !mayBeSecret) printInvitation(encoded)
+  else process.stderr.write('gossip-price: the invitation is secret; print it with gossip-price network invite\n')
 }
 
 /**
- * Prints an invitation in a line of its own. On a terminal it is explained, and where there is room, a QR code follows.
+ * Prints an invitation on its own line. A terminal also gets an explanation, and a QR code if there is room for it.
  *
- * @param text - may contain the key of a private network
+ * @param encoded - the invitation, which may contain the key of a private network
  */
-function printInvitation(text: string): void {
-  const invitation = parseInvitation(text)
-  if (isErr(invitation)) return printLines([text])
-  const limit = getInvitationReachWarning(invitation)
-  if (limit !== undefined) {
-    process.stderr.write(`gossip-price: ${limit}, and print it again with gossip-price network invite\n`)
+function printInvitation(encoded: string): void {
+  const invitation = parseInvitation(encoded)
+  if (isErr(invitation)) {
+    printLines([encoded])
+    return
   }
-  if (!process.stdout.isTTY) return printLines([text])
-  const { network, networkKey } = invitation
-  const secret = networkKey === undefined ? '' : ' It contains the key of the network: show it to nobody else.'
-  // Capitals make the code smaller, and mean the same.
-  const code = qrCodeOnTerminal(text.toUpperCase())
-  const explanation = `Others join ${network} with gossip-price join and this invitation.${secret}`
-  printLines(['', explanation, '', text, '', ...(code.length === 0 ? [] : [...code, ''])])
+
+  const reachWarning = getInvitationReachWarning(invitation)
+  if (reachWarning !== undefined) {
+    process.stderr.write(`gossip-price: ${reachWarning}, and print it again with gossip-price network invite\n`)
+  }
+  if (!process.stdout.isTTY) {
+    printLines([encoded])
+    return
+  }
+
+  let explanation = `Others can join ${invitation.network} with gossip-price join and this invitation.`
+  if (invitation.networkKey !== undefined)
+    explanation += " It contains the network's key, so don't show it to anyone else."
+  const lines = ['', explanation, '', encoded, '']
+
+  // Invitations are case-insensitive, and QR codes encode upper case more compactly.
+  const qrLines = renderQrCodeIfItFits(encoded.toUpperCase())
+  if (qrLines.length > 0) lines.push(...qrLines, '')
+  printLines(lines)
 }
 
-/** Prints an invitation among the lines of a log, unless that is stored somewhere and the invitation is secret. */
-function showInvitation(text: string): void {
-  const invitation = parseInvitation(text)
-  const isSecret = isErr(invitation) || invitation.networkKey !== undefined
-  if (process.stdout.isTTY || !isSecret) printInvitation(text)
-  else process.stderr.write('gossip-price: the invitation is secret; gossip-price network invite prints it\n')
-}
-
-/** Prints a link to the page of browser peers. On a terminal, a QR code follows where phones can open it. */
-async function printPeerPage(flags: NodeFlags): Promise<void> {
+/** Prints the link to the browser peer page. On a terminal, a QR code follows if a phone could open the link. */
+async function printPeerPageLink(flags: NodeFlags): Promise<void> {
   const node = await findNode(flags)
   const [{ pin }, { addresses }] = await Promise.all([
     node.get<{ readonly pin?: string | null }>('/v1/network'),
     node.get<{ readonly addresses: readonly string[] }>('/v1/peers'),
   ])
   if (typeof pin !== 'string') {
-    throw new CommandError('this node does not know who signs the prices: name a signing node with --url URL')
+    throw new CommandError('this node does not know who signs the prices: specify a signing node with --url URL')
   }
+
   const { link, isLocal } = buildPeerPageLink(`${node.url}/`, { addresses, pin })
   printLines([link])
   if (!process.stdout.isTTY) return
-  if (isLocal)
-    return printLines(['Only this machine can open it. For phones, set GP_HTTPADDR=0.0.0.0:8080 on the node.'])
-  const code = qrCodeOnTerminal(link)
-  if (code.length > 0) printLines(['', ...code])
-}
-
-/** Black on white, in the colours of the palette that themes do not change. */
-const COLOURS = '\u001b[38;5;16;48;5;231m'
-const RESET = '\u001b[0m'
-
-/** The lines of a QR code; none where the standard output has no room or no colours for it. */
-function qrCodeOnTerminal(text: string): readonly string[] {
-  const { width, lines } = renderQrCode(text)
-  return width <= getOutputWidth(process.stdout) && supportsColor(process.stdout) ? lines : []
-}
-
-/** A QR code that scanners read on dark and light terminals, of half blocks: a line has two of its rows. */
-export function renderQrCode(text: string): { readonly width: number; readonly lines: readonly string[] } {
-  const rows = encodeQR(text, 'raw', { ecc: 'low', border: 2 })
-  const lines = rows.flatMap((upper, index) => {
-    if (index % 2 === 1) return []
-    const lower = rows[index + 1] ?? []
-    const blocks = upper.map((isDark, column) => (isDark ? (lower[column] ? '█' : '▀') : lower[column] ? '▄' : ' '))
-    return `${COLOURS}${blocks.join('')}${RESET}`
-  })
-  return { width: rows.length, lines }
+  if (isLocal) {
+    printLines(['Only this machine can open it. For phones, set GP_HTTPADDR=0.0.0.0:8080 on the node.'])
+    return
+  }
+  const qrLines = renderQrCodeIfItFits(link)
+  if (qrLines.length > 0) printLines(['', ...qrLines])
 }

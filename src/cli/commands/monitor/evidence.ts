@@ -5,8 +5,8 @@ import type { Command } from 'commander'
 import {
   type Equivocation,
   type EquivocationFault,
-  validateEquivocation,
   isByProposer,
+  validateEquivocation,
 } from '../../../core/consensus/equivocation.ts'
 import {
   EvidenceFormatError,
@@ -16,13 +16,14 @@ import {
   readEvidenceFile,
 } from '../../../db/disk/evidence.ts'
 import { TextFileError } from '../../../lib/decode-text.ts'
+import { type Result, isErr } from '../../../lib/result.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
 import { toChecksumAddress } from '../../../protocol/address.ts'
 import { nobleSecp256k1 } from '../../../protocol/noble-secp256k1.ts'
 import { formatPrice } from '../../../protocol/price.ts'
+import { findDataDirectory } from '../../connect/local-nodes.ts'
 import { CommandError } from '../../errors.ts'
 import { addSubcommandHelp } from '../../output/help.ts'
-import { findDataDirectory } from '../../connect/local-nodes.ts'
 import { type JsonFlag, printResult } from '../../output/terminal.ts'
 import { writeNewFile } from '../../output/write-files.ts'
 
@@ -38,15 +39,7 @@ Examples:
   gossip-price evidence
   gossip-price evidence check proof.json`
 
-const FAULTS: Readonly<Record<EquivocationFault, string>> = {
-  'same-statement': 'both statements are the same',
-  'other-slot': 'a statement is not of the slot',
-  'wrong-id': 'an id is not the digest of its statement',
-  'bad-signature': 'a signature is invalid',
-  'other-signer': 'a signature is of another signer',
-}
-
-/** The text below the options of each subcommand. */
+/** The text that `--help` prints below the options of each subcommand. */
 const SUBCOMMAND_HELP = {
   list: `
 Examples:
@@ -64,96 +57,123 @@ Exit codes:
   1  A file is invalid or cannot be read.`,
 }
 
-/** `gossip-price evidence`: proofs against signers who signed two statements of one slot. */
-export function register(evidence: Command): void {
-  withDirectory(
-    evidence.command('list', { isDefault: true }).description("List this node's evidence files (the default)"),
-  )
-    .option('--json', 'print one JSON object per file')
-    .action(async (flags: EvidenceFlags) => {
-      const directory = await directoryOf(flags)
-      if (statSync(dirname(directory), { throwIfNoEntry: false }) === undefined) {
-        throw new CommandError(`no node has run on ${dirname(directory)}: name its evidence with --dir or GP_DATADIR`)
-      }
-      const names = await listEvidenceFiles(directory)
-      if (names.length === 0) process.stderr.write(`no evidence in ${directory}: no equivocation was found\n`)
-      for (const name of names) {
-        const { claim, fault } = parse(() => readEvidenceFile(join(directory, name)) ?? '')
-        const text = claim === undefined ? `damaged: ${fault}` : describe(claim)
-        printResult(flags, { name, ...(claim && factsOf(claim)), fault }, [`${name}  ${text}`])
-      }
-    })
+const ERROR_MESSAGES: Readonly<Record<EquivocationFault, string>> = {
+  'same-statement': 'both statements are the same',
+  'other-slot': 'a statement has a different network, pair, round or proposer',
+  'wrong-id': 'an id is not the digest of its statement',
+  'bad-signature': 'a signature is invalid',
+  'other-signer': 'a signature is from a different signer',
+}
 
-  withDirectory(evidence.command('show').description('Print an evidence file'))
+/** `gossip-price evidence` lists, prints and checks the proofs of equivocation that a node has saved. */
+export function register(evidence: Command): void {
+  addDirOption(evidence.command('list', { isDefault: true }))
+    .description("List this node's evidence files (the default)")
+    .option('--json', 'print one JSON object per file')
+    .action(listEvidence)
+
+  addDirOption(evidence.command('show'))
+    .description('Print an evidence file')
     .argument('<file>', 'a path, or a name from "gossip-price evidence list"')
     .option('--out <file>', 'write to this file instead of standard output')
     .option('--json', 'has no effect, because the output is always JSON')
-    .action(async (file: string, flags: EvidenceFlags & { readonly out?: string }) => {
-      const text = await readFile(file, flags)
-      if (flags.out === undefined) process.stdout.write(text)
-      else await writeNewFile(flags.out, Readable.from(text), '--out')
-    })
+    .action(showEvidence)
 
-  withDirectory(evidence.command('check').description('Verify the signatures in evidence files'))
+  addDirOption(evidence.command('check'))
+    .description('Verify the signatures in evidence files')
     .argument('<file...>', 'paths, or names from "gossip-price evidence list"')
     .option('--json', 'print one JSON object per file')
-    .action(async (files: readonly string[], flags: EvidenceFlags) => {
-      for (const file of files) {
-        const text = await readFile(file, flags)
-        const { claim, fault = claim && findFault(claim) } = parse(() => text)
-        const isTrue = claim !== undefined && fault === undefined
-        if (!isTrue) process.exitCode = EXIT_CODES.failed
-        const result = isTrue ? `true: ${describe(claim)}` : `invalid: ${fault}`
-        printResult(flags, { file, true: isTrue, ...(claim && factsOf(claim)), fault }, [`${file}: ${result}`])
-      }
-    })
+    .action(checkEvidence)
 
   addSubcommandHelp(evidence, SUBCOMMAND_HELP)
 }
 
-function withDirectory(command: Command): Command {
+function addDirOption(command: Command): Command {
   return command.option('--dir <directory>', 'directory with the evidence files (default: evidence/ in GP_DATADIR)')
 }
 
-async function directoryOf({ dir }: EvidenceFlags): Promise<string> {
+async function listEvidence(flags: EvidenceFlags): Promise<void> {
+  const directory = await findEvidenceDirectory(flags)
+  // The evidence directory is only created when it is needed, but its parent must exist.
+  const dataDir = dirname(directory)
+  if (statSync(dataDir, { throwIfNoEntry: false }) === undefined) {
+    throw new CommandError(
+      `no node has run in ${dataDir}: specify the evidence directory with --dir, or set GP_DATADIR`,
+    )
+  }
+
+  const names = await listEvidenceFiles(directory)
+  if (names.length === 0) process.stderr.write(`no evidence in ${directory}: no equivocation was found\n`)
+  for (const name of names) {
+    const claim = parseClaim(() => readEvidenceFile(join(directory, name)) ?? '')
+    if (isErr(claim)) printResult(flags, { name, fault: claim.error }, [`${name}  corrupt: ${claim.error}`])
+    else printResult(flags, { name, ...toClaimJson(claim) }, [`${name}  ${describeClaim(claim)}`])
+  }
+}
+
+async function showEvidence(file: string, flags: EvidenceFlags & { readonly out?: string }): Promise<void> {
+  const text = await readByPathOrName(file, flags)
+  if (flags.out === undefined) process.stdout.write(text)
+  else await writeNewFile(flags.out, Readable.from(text), '--out')
+}
+
+async function checkEvidence(files: readonly string[], flags: EvidenceFlags): Promise<void> {
+  function printInvalid(file: string, reason: string, claimJson?: object): void {
+    process.exitCode = EXIT_CODES.failed
+    printResult(flags, { file, true: false, ...claimJson, fault: reason }, [`${file}: invalid: ${reason}`])
+  }
+
+  for (const file of files) {
+    const text = await readByPathOrName(file, flags)
+    const claim = parseClaim(() => text)
+    if (isErr(claim)) {
+      printInvalid(file, claim.error)
+      continue
+    }
+
+    const invalid = validateEquivocation(nobleSecp256k1, claim)
+    if (invalid !== undefined) printInvalid(file, ERROR_MESSAGES[invalid.error], toClaimJson(claim))
+    else printResult(flags, { file, true: true, ...toClaimJson(claim) }, [`${file}: true: ${describeClaim(claim)}`])
+  }
+}
+
+async function findEvidenceDirectory({ dir }: EvidenceFlags): Promise<string> {
   return dir ?? getEvidenceDirectory(await findDataDirectory({}))
 }
 
-/** @throws {TextFileError} when its encoding is unknown, which does not mean that it proves nothing */
-async function readFile(file: string, flags: EvidenceFlags): Promise<string> {
-  const directory = await directoryOf(flags)
-  const text =
-    readEvidenceFile(file) ?? readEvidenceFile(join(directory, file.endsWith('.json') ? file : `${file}.json`))
+/**
+ * Reads a file by its path, or else by its name in the evidence directory.
+ *
+ * @throws {TextFileError} if the file's encoding is unknown. Such a file may still be valid evidence, so it isn't reported as invalid.
+ */
+async function readByPathOrName(file: string, flags: EvidenceFlags): Promise<string> {
+  const directory = await findEvidenceDirectory(flags)
+  const fileName = file.endsWith('.json') ? file : `${file}.json`
+  const text = readEvidenceFile(file) ?? readEvidenceFile(join(directory, fileName))
   if (text !== undefined) return text
-  throw new CommandError(`there is no ${file}, neither here nor in ${directory}: see gossip-price evidence list`)
+  throw new CommandError(`${file} was not found here or in ${directory}: see gossip-price evidence list`)
 }
 
-/** What a file claims, or why it is not evidence. */
-function parse(read: () => string): { readonly claim?: Equivocation; readonly fault?: string } {
+/** Returns the equivocation that a file claims to prove, without checking its signatures. */
+function parseClaim(readText: () => string): Result<Equivocation> {
   try {
-    return { claim: parseEvidence(read()) }
+    return parseEvidence(readText())
   } catch (error) {
-    if (error instanceof TextFileError) return { fault: error.reason }
-    if (error instanceof EvidenceFormatError) return { fault: error.message }
+    if (error instanceof TextFileError) return { error: error.reason }
+    if (error instanceof EvidenceFormatError) return { error: error.message }
     throw error
   }
 }
 
-/** Computes everything again from the statements and the signatures. */
-function findFault(claim: Equivocation): string | undefined {
-  const fault = validateEquivocation(nobleSecp256k1, claim)?.error
-  return fault && FAULTS[fault]
-}
-
-function describe(claim: Equivocation): string {
+function describeClaim(claim: Equivocation): string {
   const { signer, slot, statements } = claim
-  const [first, second] = statements.map(({ statement }) => formatPrice(statement.price))
-  const did = isByProposer(claim)
+  const [firstPrice, secondPrice] = statements.map(({ statement }) => formatPrice(statement.price))
+  const action = isByProposer(claim)
     ? 'made and signed two statements'
     : `signed two statements by ${toChecksumAddress(slot.proposer)}`
-  return `${toChecksumAddress(signer)} ${did} of ${slot.pair} in round ${slot.round} of ${slot.network}: ${first} and ${second}`
+  return `${toChecksumAddress(signer)} ${action} of ${slot.pair} in round ${slot.round} of ${slot.network}: ${firstPrice} and ${secondPrice}`
 }
 
-function factsOf({ signer, slot, statements }: Equivocation): object {
+function toClaimJson({ signer, slot, statements }: Equivocation): object {
   return { signer, ...slot, ids: statements.map(({ id }) => id) }
 }

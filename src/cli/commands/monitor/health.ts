@@ -2,8 +2,8 @@ import type { Command } from 'commander'
 import { redactUrls } from '../../../lib/secret-value.ts'
 import { escapeUnprintable } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
-import { type NodeFlags, addNodeFlags } from '../../options/flags.ts'
 import { type NetworkResponse, type NodeApi, findNode, listWarnings } from '../../connect/node-api.ts'
+import { type NodeFlags, addNodeFlags } from '../../options/flags.ts'
 import { type JsonFlag, printLines, printResult } from '../../output/terminal.ts'
 
 export const HELP = `
@@ -22,7 +22,7 @@ Exit codes:
   0  The node is healthy (with --ready: the node is ready).
   1  It is not, or it does not respond.`
 
-/** The warnings are optional, so a slow node is not given long for them. */
+/** The request for warnings is optional, so we don't wait long for a slow node. */
 const DETAILS_TIMEOUT_MS = 1_000
 
 const PRICES_NOT_CHECKED =
@@ -35,12 +35,12 @@ interface HealthFlags extends NodeFlags, JsonFlag {
 /** The response to one health check. */
 interface Probe {
   readonly status: number
-  /** `foreign` means that the response is not a node's verdict. */
+  /** `foreign` means that the response didn't come from a node's health check, but from a proxy or some other program. */
   readonly result: 'passed' | 'failed' | 'foreign'
   readonly lines: readonly string[]
 }
 
-/** `gossip-price health`. A URL that ends with `/readyz` or `/livez` selects just that check. */
+/** `gossip-price health` runs a node's health checks. A URL that ends with `/readyz` or `/livez` selects just that check. */
 export function register(command: Command): void {
   command
     .option('--ready', 'check only that this node is ready, even if prices are overdue')
@@ -53,57 +53,71 @@ async function checkHealth(flags: HealthFlags): Promise<void> {
   const url = redactUrls(node.url)
   const { pathname } = new URL(node.url)
   const isLivenessCheck = pathname.endsWith('/livez')
-  const checksPrices = flags.ready !== true && !isLivenessCheck && !pathname.endsWith('/readyz')
+  const shouldCheckPrices = flags.ready !== true && !isLivenessCheck && !pathname.endsWith('/readyz')
 
   const readiness = await probe(node, isLivenessCheck ? '/livez' : '/readyz')
-  const ready = readiness.result === 'passed'
   const isNode = readiness.result !== 'foreign'
-  const health = checksPrices && isNode ? await probe(node, '/healthz') : undefined
-  const network = isLivenessCheck || !isNode ? undefined : await fetchNetwork(node)
-  const healthReasons = health && findHealthReasons(health, network)
+  const health = isNode && shouldCheckPrices ? await probe(node, '/healthz') : undefined
+  const network = isNode && !isLivenessCheck ? await fetchNetwork(node) : undefined
 
-  const notNode = `${url} answers with status ${readiness.status}, but not as a node: start the node, or name it with --url URL`
-  const readinessLines = isNode ? readiness.lines : [notNode]
+  const ready = readiness.result === 'passed'
+  const healthReasons = health && findHealthReasons(health, network)
   const isUnhealthy = healthReasons !== undefined && healthReasons.length > 0
-  const passed = ready && !isUnhealthy
-  // On success this is the word "ready", which scripts compare with the output.
-  const lines = isUnhealthy ? healthReasons : readinessLines
-  const requests = network === undefined ? [] : listWarnings(network)
-  if (health !== undefined && healthReasons === undefined && network === undefined && !isUnknownRoute(health)) {
-    requests.push(PRICES_NOT_CHECKED)
+  const hasPassed = ready && !isUnhealthy
+
+  // On success, the only line is the word "ready", which scripts compare with the output.
+  let lines = readiness.lines
+  if (isUnhealthy) lines = healthReasons
+  if (!isNode) {
+    lines = [
+      `unexpected response from ${url} (status ${readiness.status}): start the node, or specify it with --url URL`,
+    ]
   }
 
-  const verdicts = { ready, ...(healthReasons !== undefined && { healthy: passed }) }
-  printResult(flags, { ...verdicts, reasons: passed ? [] : lines, requests, url }, lines.map(escapeUnprintable))
-  if (flags.json !== true) printLines(requests.map(escapeUnprintable), process.stderr)
-  if (!passed) process.exitCode = EXIT_CODES.failed
+  const warnings = network === undefined ? [] : listWarnings(network)
+  const isHealthUnknown = health !== undefined && healthReasons === undefined
+  if (isHealthUnknown && network === undefined && !isUnknownRoute(health)) warnings.push(PRICES_NOT_CHECKED)
+
+  const healthy = healthReasons === undefined ? undefined : hasPassed
+  const json = { ready, healthy, reasons: hasPassed ? [] : lines, requests: warnings, url }
+  printResult(flags, json, lines.map(escapeUnprintable))
+  if (flags.json !== true) printLines(warnings.map(escapeUnprintable), process.stderr)
+  if (!hasPassed) process.exitCode = EXIT_CODES.failed
 }
 
 async function probe(node: NodeApi, path: '/livez' | '/readyz' | '/healthz'): Promise<Probe> {
   const { status, text } = await node.request(path)
   const body = text.trim()
   const lines = body.split('\n').filter((line) => line !== '')
-  // Many programs listen on the default port, and some respond to every request with status 200.
+
+  // Check the body too: many programs listen on the default port, and some respond to every request with status 200.
   if (status === 200 && /^(?:live|ready|healthy)$/.test(body)) return { status, result: 'passed', lines }
-  const isVerdict = status === 503 && /^[^<{]/.test(body)
-  return { status, result: isVerdict ? 'failed' : 'foreign', lines }
+
+  // A node gives its reasons in plain text, while the error pages of proxies are HTML or JSON.
+  const isPlainText = /^[^<{]/.test(body)
+  return { status, result: status === 503 && isPlainText ? 'failed' : 'foreign', lines }
 }
 
-/** Undefined if the request fails: a proxy may forward only the health checks. */
+/** Returns undefined if the request fails, because a proxy may forward only the health checks. */
 function fetchNetwork(node: NodeApi): Promise<NetworkResponse | undefined> {
   return node.get<NetworkResponse>('/v1/network', AbortSignal.timeout(DETAILS_TIMEOUT_MS)).catch(() => undefined)
 }
 
-/** Why the node is unhealthy. Undefined if that is unknown, as with a node of release 0.5 or earlier. */
+/**
+ * Returns the reasons why the node is unhealthy, from `/healthz` or else from `/v1/network`. The result is empty for a healthy
+ * node, and undefined if its health is unknown, as with a node of release 0.5 or earlier.
+ */
 function findHealthReasons(health: Probe, network: NetworkResponse | undefined): readonly string[] | undefined {
-  if (health.result !== 'foreign') return health.result === 'passed' ? [] : health.lines
+  if (health.result === 'passed') return []
+  if (health.result === 'failed') return health.lines
+
   const { sentences = [], problems } = network?.health ?? {}
   return problems && [...sentences, ...problems.map(({ sentence }) => sentence)]
 }
 
 /**
- * Whether the program itself says that it has no such route, rather than a proxy's error page. Nodes of release 0.5 and
- * earlier respond with 404, or with 503 while their network is being created. `gossip-price push` responds with 404.
+ * Whether the response comes from a program of ours that doesn't have this route, rather than from a proxy. Nodes of release 0.5
+ * and earlier respond with 404, or with 503 while their network is being created. `gossip-price push` responds with 404.
  */
 function isUnknownRoute({ status, lines: [firstLine = ''] }: Probe): boolean {
   return (status === 404 || status === 503) && firstLine !== '' && !firstLine.startsWith('<')

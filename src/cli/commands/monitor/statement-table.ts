@@ -1,46 +1,27 @@
+/** The table of statements (proposed prices and their signatures) that `status` and `why` print. */
+
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { shortenId } from '../../../lib/text.ts'
-import { type Cell, type Layout, type Paint, type TableColumn, layOutTable } from '../../output/terminal.ts'
+import { type Cell, type TableColumn, layOutTable } from '../../output/table.ts'
+import type { Layout, Paint } from '../../output/terminal.ts'
 
-type Story = ApiJson<'Story'>
-type Pending = ApiJson<'Statement'>
+type Explanation = ApiJson<'Story'>
+type PendingStatement = ApiJson<'Statement'>
 
-/** A statement as the API explains or lists it. */
-interface Line extends Pick<Story, 'id' | 'phase' | 'statement' | 'leftOut'>, Partial<Pick<Pending, 'quietEndsInMs'>> {
-  /** Who has not signed, and why if that is known. */
-  readonly missing: readonly { readonly signer: string; readonly reason?: string | undefined }[]
+interface MissingSigner {
+  readonly signer: string
+  /** Why the signer refused to sign, if that is known. */
+  readonly reason?: string | undefined
 }
 
-/** A line for each statement: its price, who has signed, who has not, and what became of it. */
-export function formatStatementTable(rows: readonly Line[], { width, paint }: Layout): readonly string[] {
-  const columns: readonly TableColumn<Line>[] = [
-    { header: 'statement', cell: ({ id }) => shortenId(id) },
-    { header: 'pair', cell: ({ statement }) => statement?.pair },
-    { header: 'price', align: 'right', cell: ({ statement }) => statement?.price },
-    { header: 'round', align: 'right', dropPriority: 2, cell: ({ statement }) => statement?.round },
-    { header: 'proposer', cell: ({ statement }) => statement && firstDigits(statement.proposer) },
-    { header: 'signed', cell: (row) => signedCell(row, paint) },
-    { header: 'state', cell: (row) => ({ text: formatStatementState(row), paint: getStateColor(paint, row) }) },
-    { header: 'by', dropPriority: 1, cell: ({ statement }) => statement?.signers.map(firstDigits).join(' ') },
-    { header: 'missing', cell: (row) => missingCell(row, paint) },
-  ]
-  return layOutTable(columns, { rows, width, paint }).lines
+/** A statement is "left out" if its price was late or at the edge of its round's prices. That is normal, and not an error. */
+interface StatementRow extends Pick<Explanation, 'id' | 'phase' | 'statement' | 'leftOut'> {
+  /** The time until the statement is written to the database, if it has a quorum. */
+  readonly quietEndsInMs?: PendingStatement['quietEndsInMs']
+  readonly missing: readonly MissingSigner[]
 }
 
-/** The line of a pending statement. */
-export function toPendingStatementRow({ signers, missing, refusals, ...statement }: Pending): Line {
-  const reasons = new Map(refusals.map(({ signer, reason }) => [signer, reason]))
-  return {
-    ...statement,
-    statement: { ...statement, signers: signers.map(({ signer }) => signer) },
-    missing: Array.from(new Set([...reasons.keys(), ...missing]), (signer) => ({
-      signer,
-      reason: reasons.get(signer),
-    })),
-  }
-}
-
-const COLOURS: Readonly<Partial<Record<Story['phase'], 'green' | 'yellow' | 'red'>>> = {
+const PHASE_COLORS: Readonly<Partial<Record<Explanation['phase'], 'green' | 'yellow' | 'red'>>> = {
   committed: 'green',
   quorum: 'green',
   closed: 'green',
@@ -51,42 +32,70 @@ const COLOURS: Readonly<Partial<Record<Story['phase'], 'green' | 'yellow' | 'red
   expired: 'red',
 }
 
-/** The colour of a statement's state. Being left out is normal and has none, nor do phases that only later versions know. */
+/** Formats one line per statement, with its price, its state, who has signed it and who hasn't. */
+export function formatStatementTable(rows: readonly StatementRow[], { width, paint }: Layout): readonly string[] {
+  const columns: readonly TableColumn<StatementRow>[] = [
+    { header: 'statement', cell: ({ id }) => shortenId(id) },
+    { header: 'pair', cell: ({ statement }) => statement?.pair },
+    { header: 'price', align: 'right', cell: ({ statement }) => statement?.price },
+    { header: 'round', align: 'right', dropPriority: 2, cell: ({ statement }) => statement?.round },
+    { header: 'proposer', cell: ({ statement }) => statement && getAddressPrefix(statement.proposer) },
+    { header: 'signed', cell: (row) => formatSignatureCount(row, paint) },
+    { header: 'state', cell: (row) => ({ text: formatStatementState(row), paint: getStateColor(paint, row) }) },
+    { header: 'by', dropPriority: 1, cell: ({ statement }) => statement?.signers.map(getAddressPrefix).join(' ') },
+    { header: 'missing', cell: (row) => ({ text: formatMissingSigners(row), paint: paint.yellow }) },
+  ]
+  return layOutTable(columns, { rows, width, paint }).lines
+}
+
+/** Converts an item of `/v1/statements` into a table row. Signers that refused to sign come first among the missing ones. */
+export function toPendingStatementRow({ signers, missing, refusals, ...statement }: PendingStatement): StatementRow {
+  const refusalReasons = new Map(refusals.map(({ signer, reason }) => [signer, reason]))
+  const missingSigners = new Set([...refusalReasons.keys(), ...missing])
+  return {
+    ...statement,
+    statement: { ...statement, signers: signers.map(({ signer }) => signer) },
+    missing: Array.from(missingSigners, (signer) => ({ signer, reason: refusalReasons.get(signer) })),
+  }
+}
+
+/** Statements that were left out get no color, and neither do phases that a later release may add. */
 export function getStateColor(
   paint: Paint,
-  { phase, leftOut }: Pick<Line, 'phase' | 'leftOut'>,
+  { phase, leftOut }: Pick<StatementRow, 'phase' | 'leftOut'>,
 ): (text: string) => string {
-  const colour = leftOut === undefined ? COLOURS[phase] : undefined
-  return colour === undefined ? String : paint[colour]
+  const color = PHASE_COLORS[phase]
+  if (leftOut !== undefined || color === undefined) return (text) => text
+  return paint[color]
 }
 
-function signedCell({ statement, leftOut }: Line, paint: Paint): Cell {
-  if (statement === undefined) return undefined
-  const { signers, minimum = 0 } = statement
-  if (signers.length >= minimum) return { text: `${signers.length}`, paint: paint.green }
-  return { text: `${signers.length} of ${minimum}`, paint: leftOut === undefined ? paint.yellow : String }
-}
-
-/** Nobody is expected to sign a statement that was left out. */
-function missingCell({ missing, leftOut }: Line, paint: Paint): Cell {
-  return { text: leftOut === undefined ? missing.map(missingText).join(', ') : '', paint: paint.yellow }
-}
-
-function missingText({ signer, reason }: Line['missing'][number]): string {
-  return `${firstDigits(signer)}${reason ? ` (${reason})` : ''}`
-}
-
-export function formatStatementState({
-  phase,
-  leftOut,
-  quietEndsInMs = null,
-}: Pick<Line, 'phase' | 'leftOut' | 'quietEndsInMs'>): string {
+export function formatStatementState(row: Pick<StatementRow, 'phase' | 'leftOut' | 'quietEndsInMs'>): string {
+  const { phase, leftOut, quietEndsInMs = null } = row
   if (leftOut !== undefined) return `left out (${leftOut})`
   if (quietEndsInMs === null) return phase
   return quietEndsInMs > 0 ? `row in ${Math.ceil(quietEndsInMs / 1_000)} s` : 'row is due'
 }
 
-/** Enough to tell the signers of a network apart. */
-function firstDigits(address: string): string {
+function formatSignatureCount({ statement, leftOut }: StatementRow, paint: Paint): Cell {
+  if (statement === undefined) return undefined
+
+  const { signers, minimum: quorum = 0 } = statement
+  if (signers.length >= quorum) return { text: `${signers.length}`, paint: paint.green }
+  return { text: `${signers.length} of ${quorum}`, paint: leftOut === undefined && paint.yellow }
+}
+
+function formatMissingSigners({ missing, leftOut }: StatementRow): string {
+  // Nobody is expected to sign a statement that was left out.
+  if (leftOut !== undefined) return ''
+  return missing.map(formatMissingSigner).join(', ')
+}
+
+function formatMissingSigner({ signer, reason }: MissingSigner): string {
+  const prefix = getAddressPrefix(signer)
+  return reason ? `${prefix} (${reason})` : prefix
+}
+
+/** Returns the four digits after `0x`, which are enough to tell the signers of a network apart. */
+function getAddressPrefix(address: string): string {
   return address.slice(2, 6)
 }

@@ -1,20 +1,21 @@
 import type { Command } from 'commander'
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { systemClock } from '../../../lib/clock.ts'
+import { type NetworkResponse, type NodeApi, findNode } from '../../connect/node-api.ts'
 import { CommandError } from '../../errors.ts'
 import { type NodeFlags, addNodeFlags } from '../../options/flags.ts'
+import { formatRoughDuration } from '../../output/abbreviate.ts'
 import { openLiveScreen } from '../../output/live-screen.ts'
-import { type NetworkResponse, type NodeApi, findNode } from '../../connect/node-api.ts'
-import { type LatestPrice, type Overview, formatOverview } from './status-overview.ts'
 import {
+  type JsonFlag,
   type Layout,
-  formatRoughDuration,
-  supportsEscapeSequences,
   formatJsonLine,
   getLayout,
   printLines,
-  wrapToWidth,
+  supportsEscapeSequences,
 } from '../../output/terminal.ts'
+import { wrapToWidth } from '../../output/text-width.ts'
+import { type LatestPrice, type Overview, formatOverview } from './status-overview.ts'
 
 export const HELP = `
 Shows the network as one node sees it: the node's health, how many signers are online and signing, the newest price of each
@@ -34,7 +35,18 @@ Exit codes:
 /** How often the overview is refreshed on a terminal. */
 export const OVERVIEW_REFRESH_MS = 2_000
 
-/** `gossip-price status`: the network as a running node sees it. */
+interface StatusFlags extends NodeFlags, JsonFlag {
+  readonly once?: boolean
+}
+
+interface RenderOptions {
+  /** A line that tells the user which keys they can press. */
+  readonly keyHint?: string
+  /** What to show if the node doesn't respond. By default, that is the message of the request's error. */
+  readonly errorMessage?: string
+}
+
+/** `gossip-price status` shows the network as a running node sees it. */
 export function register(command: Command): void {
   command
     .option('--once', 'print the overview once, even on a terminal')
@@ -42,68 +54,81 @@ export function register(command: Command): void {
   addNodeFlags(command).action(showStatus)
 }
 
-async function showStatus(flags: NodeFlags & { readonly json?: boolean; readonly once?: boolean }): Promise<void> {
+async function showStatus(flags: StatusFlags): Promise<void> {
   const { stdin: input, stdout: output } = process
   const node = await findNode(flags)
-  if (flags.json === true) return void output.write(formatJsonLine(await node.get('/v1/network')))
+  if (flags.json === true) {
+    output.write(formatJsonLine(await node.get('/v1/network')))
+    return
+  }
+
   const overview = new LiveOverview(node)
   await overview.update()
   if (overview.error !== undefined) throw overview.error
-  if (flags.once === true || !supportsEscapeSequences(output)) return printLines(overview.render(getLayout(output), {}))
-  const keys = 'Updated every 2 s; press q to quit.'
-  const linesOf = (layout: Layout): readonly string[] => overview.render(layout, { keys })
-  const screen = openLiveScreen({ clock: systemClock, input, output, process, render: linesOf })
-  await screen.refreshEvery(OVERVIEW_REFRESH_MS, () => overview.update(screen.signal)).finally(() => screen.close())
+  if (flags.once === true || !supportsEscapeSequences(output)) {
+    printLines(overview.render(getLayout(output), {}))
+    return
+  }
+
+  const keyHint = 'Updated every 2 s; press q to quit.'
+  const render = (layout: Layout): readonly string[] => overview.render(layout, { keyHint })
+  const screen = openLiveScreen({ clock: systemClock, input, output, process, render })
+  try {
+    await screen.refreshEvery(OVERVIEW_REFRESH_MS, () => overview.update(screen.signal))
+  } finally {
+    screen.close()
+  }
 }
 
-/** The network as a node describes it, or did when it last answered. */
+/** Polls a node for its view of the network. If the node stops responding, the last successful response is kept. */
 export class LiveOverview {
   readonly #node: NodeApi
-  #answers: Overview | undefined
-  /** Why there is no newer answer; undefined when the node has answered. */
+  #overview: Overview | undefined
+  /** Set if the latest update failed. */
   error: CommandError | undefined
 
   constructor(node: NodeApi) {
     this.#node = node
   }
 
+  /** Fetches the overview. A failed request sets {@link error} instead of throwing, because the node may just be restarting. */
   async update(signal?: AbortSignal): Promise<void> {
     try {
-      this.#answers = await readOverview(this.#node, signal)
+      this.#overview = await fetchOverview(this.#node, signal)
       this.error = undefined
     } catch (error) {
-      // The node may be started again.
       if (!(error instanceof CommandError)) throw error
       if (signal?.aborted !== true) this.error = error
     }
   }
 
-  /**
-   * @param keys - which ones have an effect
-   * @param silence - what to say when the node does not answer. @default {@link problem}
-   */
-  render(
-    layout: Layout,
-    { keys = '', silence }: { readonly keys?: string; readonly silence?: string },
-  ): readonly string[] {
+  render(layout: Layout, { keyHint = '', errorMessage }: RenderOptions): readonly string[] {
     const nowMs = systemClock.now().wallMs
-    const message = this.error && (silence ?? this.error.message)
-    if (this.#answers === undefined) return message === undefined ? [] : wrapToWidth(message, layout)
-    const problem =
-      message && `${message}. What follows is ${formatRoughDuration(nowMs - this.#answers.fetchedAtMs)} old.`
-    return formatOverview(this.#answers, { ...layout, nowMs, keyHint: keys, problem })
+    const message = this.error && (errorMessage ?? this.error.message)
+    if (this.#overview === undefined) return message === undefined ? [] : wrapToWidth(message, layout)
+
+    const age = formatRoughDuration(nowMs - this.#overview.fetchedAtMs)
+    const problem = message && `${message}. The information below is ${age} old.`
+    return formatOverview(this.#overview, { ...layout, nowMs, keyHint, problem })
   }
 }
 
-async function readOverview(node: NodeApi, signal?: AbortSignal): Promise<Overview> {
+async function fetchOverview(node: NodeApi, signal?: AbortSignal): Promise<Overview> {
   const [network, { statements }, latest] = await Promise.all([
     node.get<NetworkResponse>('/v1/network', signal),
     node.get<ApiJson<'Statements'>>('/v1/statements', signal),
-    node
-      .get<{ readonly latest: readonly LatestPrice[] }>('/v1/prices/latest', signal)
-      .then((answer) => answer.latest)
-      // A bootstrap node has no table, and a table may be unavailable.
-      .catch((error: unknown) => (error instanceof CommandError ? error.message : Promise.reject(error))),
+    fetchLatestPrices(node, signal),
   ])
   return { network, statements, latest, url: node.url, fetchedAtMs: systemClock.now().wallMs }
+}
+
+async function fetchLatestPrices(node: NodeApi, signal?: AbortSignal): Promise<Overview['latest']> {
+  try {
+    const { latest } = await node.get<{ readonly latest: readonly LatestPrice[] }>('/v1/prices/latest', signal)
+    return latest
+  } catch (error) {
+    // The rest of the overview is still useful if the database is down, or if this is a bootstrap node, which has none.
+    if (error instanceof CommandError) return error.message
+    throw error
+  }
 }

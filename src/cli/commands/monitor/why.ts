@@ -2,17 +2,13 @@ import type { Command } from 'commander'
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { escapeUnprintable } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
-import {
-  type NodeFlags,
-  STATEMENT_REF_HELP,
-  requireSingleLatest,
-  parsePair,
-  parseStatementRef,
-  addNodeFlags,
-} from '../../options/flags.ts'
 import { type NodeApi, findNode } from '../../connect/node-api.ts'
-import { getStateColor, formatStatementState, formatStatementTable } from './statement-table.ts'
-import { type JsonFlag, type Layout, getLayout, printResult, wrapToWidth } from '../../output/terminal.ts'
+import { type NodeFlags, addNodeFlags } from '../../options/flags.ts'
+import { parsePair } from '../../options/parsers.ts'
+import { STATEMENT_REF_HELP, parseStatementRef, requireSingleLatest } from '../../options/statement-ref.ts'
+import { type JsonFlag, type Layout, getLayout, printResult } from '../../output/terminal.ts'
+import { wrapToWidth } from '../../output/text-width.ts'
+import { formatStatementState, formatStatementTable, getStateColor } from './statement-table.ts'
 
 export const HELP = `
 Asks a running node what happened to a statement or a round: who signed, who did not and why, and whether the price was written.
@@ -29,55 +25,86 @@ Exit codes:
   0  The node has an explanation, even if the round is empty or in the future.
   1  The node does not know the statement or round, or does not respond.`
 
-/** `gossip-price why`: why a statement is in the table, or is not. */
+interface WhyFlags extends NodeFlags, JsonFlag {
+  readonly pair?: string
+}
+
+type RoundExplanation = Pick<ApiJson<'RoundStory'>, 'known' | 'sentences' | 'statements'>
+
+/** `gossip-price why` explains why a statement (a proposed price) was or wasn't written to the database. */
 export function register(command: Command): void {
   command
-    .argument('<id | round>', `${STATEMENT_REF_HELP}, or a round number`, parseSubject)
+    .argument('<id | round>', `${STATEMENT_REF_HELP}, or a round number`, parseRoundOrStatement)
     .option('--pair <pair>', 'the pair that "latest" refers to, for example ETH-USD', parsePair)
     .option('--json', 'print one JSON object per statement, as the HTTP API returns it')
-  addNodeFlags(command).action(async (subject: string, flags: NodeFlags & JsonFlag & { readonly pair?: string }) => {
-    const node = await findNode(flags)
-    const isRound = /^\d+$/.test(subject)
-    const id = subject === 'latest' ? await latestId(node, flags.pair) : subject
-    const answer: Pick<ApiJson<'RoundStory'>, 'known' | 'sentences' | 'statements'> = isRound
-      ? await node.get<ApiJson<'RoundStory'>>(`/v1/rounds/${subject}/why`)
-      : { known: false, sentences: [], statements: [await node.get<ApiJson<'Story'>>(`/v1/statements/${id}/why`)] }
-    const { known, sentences, statements } = answer
-    if (!known && statements.every(({ phase }) => phase === 'unknown')) process.exitCode = EXIT_CODES.failed
-    if (flags.json === true) return printResult(flags, statements.length === 0 ? answer : statements, [])
-    const layout = getLayout(process.stdout)
-    const blocks = [
-      // Release 0.4 and earlier describe the proposals only in `sentences`.
-      isRound && statements.some(({ statement }) => statement !== undefined)
-        ? formatStatementTable(statements, layout)
-        : [],
-      sentences.flatMap((sentence) => wrapToWidth(escapeUnprintable(sentence), layout)),
-      ...statements.map((statement) => formatExplanation(statement, layout)),
-    ].filter((lines) => lines.length > 0)
-    process.stdout.write(blocks.map((lines) => `${lines.join('\n')}\n`).join('\n'))
-  })
+  addNodeFlags(command).action(explain)
 }
 
-function parseSubject(text: string): string {
-  return /^\d{1,10}$/.test(text) ? String(Number(text)) : parseStatementRef(text)
+function parseRoundOrStatement(text: string): string {
+  const isRoundNumber = /^\d{1,10}$/.test(text)
+  // Converting to a number and back removes leading zeros.
+  return isRoundNumber ? String(Number(text)) : parseStatementRef(text)
 }
 
-/** @throws {CommandError} when there is no price, or there are several pairs */
-async function latestId(node: NodeApi, pair: string | undefined): Promise<string> {
-  const { latest } = await node.get<ApiJson<'Latest'>>(`/v1/prices/latest${pair === undefined ? '' : `?pair=${pair}`}`)
+async function explain(subject: string, flags: WhyFlags): Promise<void> {
+  const node = await findNode(flags)
+  const isRound = /^\d+$/.test(subject)
+  const explanation = isRound ? await fetchRound(node, subject) : await fetchStatement(node, subject, flags)
+  const { known: isRoundKnown, sentences, statements } = explanation
+  if (!isRoundKnown && statements.every(({ phase }) => phase === 'unknown')) process.exitCode = EXIT_CODES.failed
+
+  if (flags.json === true) {
+    printResult(flags, statements.length === 0 ? explanation : statements, [])
+    return
+  }
+
+  const layout = getLayout(process.stdout)
+  // Release 0.4 and earlier describe the proposals only in `sentences`, so there is nothing to put in a table.
+  const hasTable = isRound && statements.some(({ statement }) => statement !== undefined)
+  const sections = [
+    hasTable ? formatStatementTable(statements, layout) : [],
+    sentences.flatMap((sentence) => wrapToWidth(escapeUnprintable(sentence), layout)),
+    ...statements.map((statement) => formatExplanation(statement, layout)),
+  ]
+  const paragraphs = sections.filter((lines) => lines.length > 0).map((lines) => `${lines.join('\n')}\n`)
+  process.stdout.write(paragraphs.join('\n'))
+}
+
+function fetchRound(node: NodeApi, round: string): Promise<RoundExplanation> {
+  return node.get<ApiJson<'RoundStory'>>(`/v1/rounds/${round}/why`)
+}
+
+/** Returns the explanation of one statement in the same shape as that of a round. */
+async function fetchStatement(node: NodeApi, ref: string, { pair }: WhyFlags): Promise<RoundExplanation> {
+  const id = ref === 'latest' ? await fetchLatestId(node, pair) : ref
+  const statement = await node.get<ApiJson<'Story'>>(`/v1/statements/${id}/why`)
+  return { known: false, sentences: [], statements: [statement] }
+}
+
+/** @throws {CommandError} if there is no price yet, or if several pairs have one */
+async function fetchLatestId(node: NodeApi, pair: string | undefined): Promise<string> {
+  const query = pair === undefined ? '' : `?pair=${pair}`
+  const { latest } = await node.get<ApiJson<'Latest'>>(`/v1/prices/latest${query}`)
   return requireSingleLatest(latest, (price) => `--pair ${price.pair}`).id
 }
 
-export function formatExplanation(story: ApiJson<'Story'>, { paint, width }: Layout): readonly string[] {
-  const { id, sentences, wouldPass, leftOut } = story
-  // Nobody is expected to sign a statement that was left out.
-  const missing = leftOut === undefined ? story.missing : []
-  const wrap = (text: string, indent: string): readonly string[] =>
-    wrapToWidth(`${indent}${escapeUnprintable(text)}`, { width, indent })
-  return [
-    `${paint.bold(escapeUnprintable(id))}: ${getStateColor(paint, story)(escapeUnprintable(formatStatementState(story)))}`,
-    ...sentences.flatMap((sentence) => wrap(sentence, '  ')),
-    ...(missing.length === 0 ? [] : ['  Missing:', ...missing.flatMap(({ sentence }) => wrap(sentence, '    '))]),
-    ...(wouldPass === null ? [] : wrap(`What would make it pass: ${wouldPass}`, '  ')),
-  ]
+/** Formats what happened to one statement, who didn't sign it and why, and what it would need to reach a quorum. */
+export function formatExplanation(explanation: ApiJson<'Story'>, { paint, width }: Layout): readonly string[] {
+  const { id, sentences, missing, wouldPass, leftOut } = explanation
+  const state = escapeUnprintable(formatStatementState(explanation))
+  const color = getStateColor(paint, explanation)
+  const lines = [`${paint.bold(escapeUnprintable(id))}: ${color(state)}`]
+
+  function addWrapped(text: string, indent: string): void {
+    lines.push(...wrapToWidth(`${indent}${escapeUnprintable(text)}`, { width, indent }))
+  }
+
+  for (const sentence of sentences) addWrapped(sentence, '  ')
+  // Nobody is expected to sign a statement that was left out for being late or at the edge of its round's prices.
+  if (leftOut === undefined && missing.length > 0) {
+    lines.push('  Missing:')
+    for (const { sentence } of missing) addWrapped(sentence, '    ')
+  }
+  if (wouldPass !== null) addWrapped(`What would make it pass: ${wouldPass}`, '  ')
+  return lines
 }

@@ -53,25 +53,30 @@ interface Suggestion {
   readonly description?: string
 }
 
-/** `gossip-price completion` */
+/** `gossip-price completion` prints a shell's completion script. Its hidden subcommand `suggest` computes the completions. */
 export function register(command: Command): void {
   command
     .usage('<shell>')
     .addArgument(new Argument('<shell>', 'your shell').choices(Object.keys(SCRIPTS)))
-    .action((shell: keyof typeof SCRIPTS) => void process.stdout.write(SCRIPTS[shell]))
+    .action((shell: keyof typeof SCRIPTS) => {
+      process.stdout.write(SCRIPTS[shell])
+    })
 
   command
     .command('suggest', { hidden: true })
     .argument('<words...>', 'the arguments typed so far; the last one is being completed')
     .action((words: readonly string[]) => {
-      const lines = suggest(command.parent ?? command, words).map(({ value, description }) =>
-        description === undefined ? `${value}\n` : `${value}\t${description}\n`,
-      )
-      process.stdout.write(lines.join(''))
+      const suggestions = suggest(command.parent ?? command, words)
+      process.stdout.write(suggestions.map(formatSuggestion).join(''))
     })
 }
 
-/** The possible completions of the last word. */
+/** The scripts expect one suggestion per line, with a tab before the optional description. */
+function formatSuggestion({ value, description }: Suggestion): string {
+  return description === undefined ? `${value}\n` : `${value}\t${description}\n`
+}
+
+/** Returns the possible completions of the last word. */
 function suggest(program: Command, words: readonly string[]): readonly Suggestion[] {
   const current = words.at(-1) ?? ''
   // Bash splits --rule=close into three words.

@@ -1,12 +1,12 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { parseHttpAddress } from '../../../config/parse-url.ts'
+import { systemClock } from '../../../lib/clock.ts'
+import { type ExchangeName, EXCHANGE_NAMES, isExchange } from '../../../sources/exchanges.ts'
 import {
-  SIMULATED_FAILURES,
   type SimulatedFailure,
+  SIMULATED_FAILURES,
   startSimulatedPriceServer,
 } from '../../../sources/simulated-price-server.ts'
-import { systemClock } from '../../../lib/clock.ts'
-import { EXCHANGE_NAMES, type ExchangeName, isExchange } from '../../../sources/exchanges.ts'
 import { CommandError } from '../../errors.ts'
 import { createProcessLogger, readSettings, runUntilStopped } from '../../runtime.ts'
 
@@ -21,13 +21,15 @@ Examples:
   gossip-price simulate-prices
   gossip-price simulate-prices --listen 127.0.0.1:9000 --fail kraken=stale`
 
-interface Flags {
+type ExchangeFailures = ReadonlyMap<ExchangeName, SimulatedFailure>
+
+interface SimulatePricesFlags {
   readonly listen: string
   readonly seed: string
-  readonly fail?: ReadonlyMap<ExchangeName, SimulatedFailure>
+  readonly fail?: ExchangeFailures
 }
 
-/** `gossip-price simulate-prices`: the server of simulated prices in a process of its own. */
+/** `gossip-price simulate-prices` runs the simulated price server as a standalone process. */
 export function register(command: Command): void {
   command
     .option('--listen <host:port>', 'address to listen on; port 0 picks a free port', '127.0.0.1:8090')
@@ -35,34 +37,33 @@ export function register(command: Command): void {
     .option(
       '--fail <exchange=failure>',
       `make an exchange fail in one of these ways: ${SIMULATED_FAILURES.join(', ')} (can be repeated)`,
-      readFailure,
+      collectFailure,
     )
-    .action(async ({ listen, seed, fail }: Flags) => {
-      const address = parseHttpAddress(listen)
-      if (!('value' in address) || address.value.kind === 'off') {
-        throw new CommandError(`--listen ${listen}: expected HOST:PORT, as 127.0.0.1:8090`)
-      }
-      const { host, port } = address.value
-      const { logLevel, logFormat } = readSettings('logLevel', 'logFormat')
-      const logger = createProcessLogger({ level: logLevel, format: logFormat })
-      await runUntilStopped(logger, async () => {
-        const server = await startSimulatedPriceServer(
-          { clock: systemClock, logger },
-          { seed, host, port, ...(fail && { failures: fail }) },
-        )
-        logger.info(`Simulated prices are served at ${server.url}`, { url: server.url, seed })
-        return { stop: () => server.close() }
-      })
-    })
+    .action(runPriceServer)
 }
 
-function readFailure(
-  text: string,
-  earlier: ReadonlyMap<ExchangeName, SimulatedFailure> = new Map(),
-): ReadonlyMap<ExchangeName, SimulatedFailure> {
-  const [name = '', kind] = text.split('=')
-  const failure = SIMULATED_FAILURES.find((each) => each === kind)
-  if (isExchange(name) && failure !== undefined) return new Map([...earlier, [name, failure]])
+async function runPriceServer({ listen, seed, fail: failures = new Map() }: SimulatePricesFlags): Promise<void> {
+  const address = parseHttpAddress(listen)
+  if (!('value' in address) || address.value.kind === 'off') {
+    throw new CommandError(`--listen ${listen}: expected HOST:PORT, for example 127.0.0.1:8090`)
+  }
+  const { host, port } = address.value
+  const { logLevel, logFormat } = readSettings('logLevel', 'logFormat')
+  const logger = createProcessLogger({ level: logLevel, format: logFormat })
+
+  await runUntilStopped(logger, async () => {
+    const server = await startSimulatedPriceServer({ clock: systemClock, logger }, { seed, host, port, failures })
+    logger.info(`Simulated prices are served at ${server.url}`, { url: server.url, seed })
+    return { stop: () => server.close() }
+  })
+}
+
+/** Parses one `--fail` value, such as `kraken=stale`, and adds it to the previous ones. */
+function collectFailure(text: string, previous: ExchangeFailures = new Map()): ExchangeFailures {
+  const [exchange = '', failureName] = text.split('=')
+  const failure = SIMULATED_FAILURES.find((name) => name === failureName)
+  if (isExchange(exchange) && failure !== undefined) return new Map([...previous, [exchange, failure]])
+
   const expected = `one of ${EXCHANGE_NAMES.join(', ')}, then = and one of ${SIMULATED_FAILURES.join(', ')}`
   throw new InvalidArgumentError(`It should be ${expected}.`)
 }

@@ -11,7 +11,7 @@ Examples:
   gossip-price version
   gossip-price version --json`
 
-/** `gossip-price version` */
+/** `gossip-price version` prints the version of this package and, if it is known, the commit that it was built from. */
 export function register(command: Command): void {
   command.option('--json', 'print a JSON object with the fields version and commit').action((flags: JsonFlag) => {
     const commit = readCommit(PACKAGE_DIRECTORY)

@@ -1,10 +1,11 @@
 import type { Command } from 'commander'
-import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { createCheckPage } from '../../../api/pages/check-page.ts'
+import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { VERSIONS_PATH } from '../../../protocol/days/day-files.ts'
+import { findNode } from '../../connect/node-api.ts'
 import { CommandError } from '../../errors.ts'
 import { type NodeFlags, addNodeFlags } from '../../options/flags.ts'
-import { findNode } from '../../connect/node-api.ts'
+import { printLines } from '../../output/terminal.ts'
 import { writeOutputFile } from '../../output/write-files.ts'
 
 export const HELP = `
@@ -18,16 +19,19 @@ Examples:
   gossip-price check-page
   gossip-price check-page check-prices.html --url https://prices.example.com`
 
-/** `gossip-price check-page`: the page `/check` of a node as a file. */
+/** `gossip-price check-page` saves a node's `/check` page as a standalone HTML file. */
 export function register(command: Command): void {
-  addNodeFlags(command.argument('[file]', 'the file to write', 'check.html')).action(
-    async (file: string, flags: NodeFlags) => {
-      const node = await findNode(flags)
-      const { network, client, stampRoots } = await node.get<ApiJson<'Network'>>('/v1/network')
-      if (client === undefined) throw new CommandError(`${node.url} does not say who signs its prices: update it`)
-      const versions = await node.get<readonly unknown[]>(`/${VERSIONS_PATH}`)
-      const { text } = await createCheckPage({ network, client, stampRoots, versions })
-      process.stdout.write(`${await writeOutputFile(file, text)}\n`)
-    },
-  )
+  command.argument('[file]', 'the file to write', 'check.html')
+  addNodeFlags(command).action(writeCheckPage)
+}
+
+async function writeCheckPage(file: string, flags: NodeFlags): Promise<void> {
+  const node = await findNode(flags)
+  const { network, client, stampRoots } = await node.get<ApiJson<'Network'>>('/v1/network')
+  if (client === undefined)
+    throw new CommandError(`${node.url} does not report who signs its prices: upgrade that node`)
+
+  const versions = await node.get<readonly unknown[]>(`/${VERSIONS_PATH}`)
+  const page = await createCheckPage({ network, client, stampRoots, versions })
+  printLines([await writeOutputFile(file, page.text)])
 }

@@ -1,3 +1,8 @@
+/**
+ * Resolves `--pin`. A pin is the fingerprint (hash) of one network version, which is a signed list of a network's members and
+ * settings. Versions form a chain, so trusting one of them is enough to verify all the others, wherever they are read from.
+ */
+
 import { loadSecp256k1 } from '../../../keys/native-secp256k1.ts'
 import { InvalidDataError } from '../../../lib/errors.ts'
 import { isErr } from '../../../lib/result.ts'
@@ -7,94 +12,116 @@ import { type ChainError, buildPinnedChain } from '../../../protocol/members/pin
 import type { SignedVersion } from '../../../protocol/members/version-chain.ts'
 import type { TrustSettings } from '../../../verify/trust-settings.ts'
 import { queryDatabase, withRowReader } from '../../connect/database.ts'
+import { findNode } from '../../connect/node-api.ts'
 import { CommandError } from '../../errors.ts'
 import type { DatabaseFlags } from '../../options/flags.ts'
-import { findNode } from '../../connect/node-api.ts'
 import { withDefaultThreshold } from '../../options/trust-flags.ts'
 
 interface PinFlags extends DatabaseFlags {
-  /** The name that the network must have. */
+  /** The name that the pinned network must have. */
   readonly network?: string
-  /** Of the node that has the versions. @default the database has them */
+  /** The node to read the versions from. By default, they are read from the database. */
   readonly url?: string
 }
 
 /**
- * The versions of a network that follow from a pinned one.
+ * Reads a network's versions from a node or the database, and verifies them against the pin.
  *
- * @throws {CommandError} when the pinned version is not found, or is of another network, or later ones contradict each other
+ * @throws {CommandError} if the pinned version is not found or belongs to another network, or if later versions contradict each other
  */
 export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promise<TrustSettings> {
-  const { url, network } = flags
-  const items =
-    url === undefined
-      ? await queryDatabase(flags, (database) => withRowReader(database, (reader) => reader.readVersions(pin)))
-      : await (await findNode({ url })).get<unknown>('/v1/network/versions')
-  const found = trustOf(items, pin, network)
-  if (!isErr(found)) return found
-  const place = url ?? 'the database'
-  if (found.rivals !== undefined) throw new CommandError(`in ${place}, ${found.error}`)
-  const advice = url === undefined ? ', or name a node that has them with --url' : ''
-  throw new CommandError(`the versions in ${place} do not lead to ${pin}: ${found.error}. Check the hash${advice}`)
+  const trusted = verifyAgainstPin(await fetchVersions(pin, flags), pin, flags.network)
+  if (!isErr(trusted)) return trusted
+
+  const origin = flags.url ?? 'the database'
+  if (trusted.rivals !== undefined) throw new CommandError(`in ${origin}, ${trusted.error}`)
+  const advice =
+    flags.url === undefined ? 'Check the hash, or specify a node that has them with --url' : 'Check the hash'
+  throw new CommandError(`the versions in ${origin} do not lead to ${pin}: ${trusted.error}. ${advice}`)
 }
 
 /**
- * What a reader trusts by the versions that follow from a pinned one.
+ * Returns a function that resolves the pin for one proof file. Most files embed their network's versions, so a node or database
+ * is only used if those aren't enough, or if the user has specified one.
  *
- * @param json - a list of signed versions: nothing of it is trusted
- * @throws {CommandError} when they are not of the network that was named
- */
-function trustOf(json: unknown, pin: VersionId, network: string | undefined): TrustSettings | ChainError {
-  const versions = buildPinnedChain(loadSecp256k1().curve, Array.isArray(json) ? json : [], pin)
-  if (isErr(versions)) return versions
-  const { network: own, interval: intervalMs } = (versions[0] as SignedVersion).version
-  if (network === undefined || network === own) return { network: own, intervalMs, versions }
-  throw new CommandError(`${pin} is a fingerprint of the network ${own}, not of ${network}: correct --network or --pin`)
-}
-
-/**
- * The same for files, most of which have the versions of their network: they need a node or database only if they do not.
- *
- * @returns what takes the versions that a file has, and throws an {@link InvalidDataError} when the file is of another network
+ * The function throws an {@link InvalidDataError} if the file belongs to a network with a different fingerprint.
  */
 export function createPinResolver(
   pin: VersionId,
   flags: PinFlags,
-): (items: readonly unknown[]) => Promise<TrustSettings> {
-  const isNamed = [flags.url, flags.database, flags.dataDir].some((flag) => flag !== undefined)
-  let elsewhere: Promise<TrustSettings> | undefined
-  return async (items) => {
-    const found = isNamed ? undefined : trustOf(items, pin, flags.network)
-    if (found !== undefined && !isErr(found)) return found
-    elsewhere ??= readPinnedVersions(pin, flags)
-    return elsewhere.catch((error: unknown) => {
-      if (isNamed || items.length === 0) throw error
+): (fileVersions: readonly unknown[]) => Promise<TrustSettings> {
+  const hasExplicitSource = [flags.url, flags.database, flags.dataDir].some((flag) => flag !== undefined)
+  // The external versions are read at most once, and shared by all files.
+  let externalVersions: Promise<TrustSettings> | undefined
+
+  return async (fileVersions) => {
+    if (!hasExplicitSource) {
+      const trusted = verifyAgainstPin(fileVersions, pin, flags.network)
+      if (!isErr(trusted)) return trusted
+    }
+
+    externalVersions ??= readPinnedVersions(pin, flags)
+    try {
+      return await externalVersions
+    } catch (error) {
+      if (hasExplicitSource || fileVersions.length === 0) throw error
       throw new InvalidDataError(
-        'its network has another fingerprint. If a member has told you yours, the file is false, or older than the last change of the network: ask for a new one, or name a node of the network with --url',
+        'its network has a different fingerprint. If you got your fingerprint from a member, the file is forged, or older than the last change to the network: ask for a new file, or specify a node of the network with --url',
       )
-    })
+    }
   }
 }
 
 /**
- * Whose signatures count in an archive.
+ * Determines whose signatures count in an archive.
  *
- * @param versions - its file with the versions of the network
- * @throws {CommandError} when nobody is trusted
- * @throws {InvalidDataError} when the versions do not lead to the pinned one
+ * @param versionsText - the content of the archive's file of network versions
+ * @param flagSettings - the settings from `--signers` and related options, which apply if there is no pin
+ * @throws {CommandError} if the user has specified neither signers nor a pin
+ * @throws {InvalidDataError} if the versions don't lead to the pinned one
  */
 export function resolveArchiveTrust(
-  versions: string | undefined,
-  trusted: TrustSettings,
+  versionsText: string | undefined,
+  flagSettings: TrustSettings,
   pin?: VersionId,
 ): TrustSettings {
   if (pin === undefined) {
-    if (trusted.signers !== undefined) return withDefaultThreshold(trusted)
+    if (flagSettings.signers !== undefined) return withDefaultThreshold(flagSettings)
     throw new CommandError(
-      'name who signs the prices with --signers, as in GP_SIGNERS, or the fingerprint of the network with --pin',
+      "specify the trusted signers with --signers (same format as GP_SIGNERS), or the network's fingerprint with --pin",
     )
   }
-  const found = trustOf(tryParseJson(versions ?? ''), pin, trusted.network)
-  if (isErr(found)) throw new InvalidDataError(`they do not lead to ${pin}: ${found.error}`)
-  return found
+
+  const trusted = verifyAgainstPin(tryParseJson(versionsText ?? ''), pin, flagSettings.network)
+  if (isErr(trusted)) throw new InvalidDataError(`the network versions do not lead to ${pin}: ${trusted.error}`)
+  return trusted
+}
+
+async function fetchVersions(pin: VersionId, flags: PinFlags): Promise<unknown> {
+  if (flags.url === undefined) {
+    return queryDatabase(flags, (url) => withRowReader(url, (reader) => reader.readVersions(pin)))
+  }
+  const node = await findNode({ url: flags.url })
+  return node.get<unknown>('/v1/network/versions')
+}
+
+/**
+ * @param json - an untrusted list of signed versions
+ * @throws {CommandError} if the pin belongs to a network other than `expectedNetwork`
+ */
+function verifyAgainstPin(
+  json: unknown,
+  pin: VersionId,
+  expectedNetwork: string | undefined,
+): TrustSettings | ChainError {
+  const versions = buildPinnedChain(loadSecp256k1().curve, Array.isArray(json) ? json : [], pin)
+  if (isErr(versions)) return versions
+
+  const { network, interval: intervalMs } = (versions[0] as SignedVersion).version
+  if (expectedNetwork !== undefined && expectedNetwork !== network) {
+    throw new CommandError(
+      `${pin} is a fingerprint of the network ${network}, not of ${expectedNetwork}: correct --network or --pin`,
+    )
+  }
+  return { network, intervalMs, versions }
 }

@@ -3,30 +3,30 @@ import { type Command, Option } from 'commander'
 import type { PriceReader } from '../../../db/read/price-reader.ts'
 import { loadSecp256k1 } from '../../../keys/native-secp256k1.ts'
 import { getErrorCode } from '../../../lib/errors.ts'
-import type { PriceDayProof } from '../../../protocol/days/day-proof.ts'
-import { formatPrice } from '../../../protocol/price.ts'
+import { isErr } from '../../../lib/result.ts'
+import { shortenId } from '../../../lib/text.ts'
 import { createPastPriceProof, encodeSubmitCalldata } from '../../../protocol/proofs/price-calldata.ts'
-import { type Attestation, type StatementId, isStatementId, listSignatures } from '../../../protocol/statement.ts'
-import { toPriceTypedData } from '../../../protocol/typed-data.ts'
+import { type Attestation, type StatementId, isStatementId } from '../../../protocol/statement.ts'
+import { createPriceProof } from '../../../receipts/create-price-proof.ts'
 import { createReceipt, formatReceiptName } from '../../../receipts/write-file.ts'
 import type { RowTable } from '../../../verify/row-sql.ts'
-import { rowToAttestation, findRowProblems } from '../../../verify/validate-row.ts'
+import { findRowProblems, rowToAttestation } from '../../../verify/validate-row.ts'
+import {
+  findSelectedNetwork,
+  queryDatabase,
+  readLatestPrice,
+  withPriceReader,
+  withRowReader,
+} from '../../connect/database.ts'
 import { CommandError } from '../../errors.ts'
 import {
   type DatabaseFlags,
   type PriceFilterFlags,
-  STATEMENT_REF_HELP,
-  parseStatementRef,
   addDatabaseFlags,
   addPriceFilterFlags,
 } from '../../options/flags.ts'
-import {
-  readLatestPrice,
-  findSelectedNetwork,
-  queryDatabase,
-  withPriceReader,
-  withRowReader,
-} from '../../connect/database.ts'
+import { STATEMENT_REF_HELP, parseStatementRef } from '../../options/statement-ref.ts'
+import { printLines } from '../../output/terminal.ts'
 import { writeOutputFile } from '../../output/write-files.ts'
 
 export const HELP = `
@@ -52,89 +52,88 @@ interface ProveFlags extends DatabaseFlags, PriceFilterFlags {
   readonly past?: true
 }
 
-/** `gossip-price prove`: a row with its signatures, for others to verify. */
+/** A validated row of the database. */
+interface SignedPrice {
+  readonly attestation: Attestation
+  readonly table: RowTable
+}
+
+/** `gossip-price prove` exports one price with its signatures, so that others can verify it. */
 export function register(command: Command): void {
-  addPriceFilterFlags(command.argument('<id>', STATEMENT_REF_HELP, parseStatementRef))
+  command.argument('<id>', STATEMENT_REF_HELP, parseStatementRef)
+  const pastHelp = 'print a proof that a contract can check on any later day; the day must be signed'
+  addPriceFilterFlags(command)
     .option('--calldata', 'print the calldata that submits the price to a feed contract')
     .addOption(new Option('--html', 'write an HTML receipt').conflicts('calldata'))
-    .addOption(
-      new Option(
-        '--past',
-        'print a proof that a contract can check on any later day; the day must be signed',
-      ).conflicts(['calldata', 'html']),
-    )
+    .addOption(new Option('--past', pastHelp).conflicts(['calldata', 'html']))
     .option('--json', 'has no effect, because the proof is JSON by default')
-  addDatabaseFlags(command).action(async (name: string, flags: ProveFlags) => {
-    process.stdout.write(`${await queryDatabase(flags, (url) => prove(url, name, flags))}\n`)
+  addDatabaseFlags(command).action(async (ref: string, flags: ProveFlags) => {
+    const output = await queryDatabase(flags, (url) => prove(url, ref, flags))
+    printLines([output])
   })
 }
 
-/** The proof of a row in the requested form, or the name of the file that has it. */
-async function prove(url: string, name: string, flags: ProveFlags): Promise<string> {
-  const id = isStatementId(name) ? name : await findId(url, name, flags)
-  const [row] = await withRowReader(url, (reader) => reader.findById(id))
-  if (row === undefined) throw new CommandError(`no row has the id ${id}: gossip-price prices --json lists ids`)
-  const faults = findRowProblems(row, loadSecp256k1()).map(({ message }) => message)
-  if (faults.length > 0) throw new CommandError(`the row ${id} of ${row.table} is invalid: ${faults.join('; ')}`)
-  const attestation = rowToAttestation(row)
-  if (flags.calldata === true) return encodeSubmitCalldata(attestation)
-  const proveBy = async (reader?: PriceReader): Promise<string> => {
-    if (flags.html === true) return writeReceipt(attestation, reader)
-    const signedDay = await reader?.findDayProof(attestation)
-    if (flags.past !== true) return JSON.stringify(createPriceProof(attestation, row.table, signedDay), undefined, 2)
-    const data = createPastPriceProof(attestation, signedDay)
-    if (typeof data === 'object') throw new CommandError(data.error)
-    return data
-  }
-  // No record of a day has disputed statements.
-  if (row.table !== 'prices') return proveBy()
-  const { network } = attestation.statement
-  return withPriceReader({ database: url, network }, (prices) => proveBy(prices.getReader(network)))
+/** Returns the proof in the requested format. With `--html`, it writes a file and returns the file's name. */
+async function prove(databaseUrl: string, ref: string, flags: ProveFlags): Promise<string> {
+  const id = isStatementId(ref) ? ref : await resolveStatementId(databaseUrl, ref, flags)
+  const price = await readSignedPrice(databaseUrl, id)
+  if (flags.calldata === true) return encodeSubmitCalldata(price.attestation)
+
+  // A disputed statement is never part of a signed day, so there is nothing more to read.
+  if (price.table !== 'prices') return createProof(price, undefined, flags)
+
+  const { network } = price.attestation.statement
+  return withPriceReader({ database: databaseUrl, network }, (prices) =>
+    createProof(price, prices.getReader(network), flags),
+  )
 }
 
-/** The id that begins with `name`, or that of the latest price. @throws {CommandError} when there is none, or several */
-async function findId(url: string, name: string, flags: ProveFlags): Promise<StatementId> {
-  const network = name === 'latest' ? await findSelectedNetwork(flags, url) : flags.network
-  return withPriceReader({ database: url, network }, async (prices) => {
-    if (name === 'latest') return (await readLatestPrice(prices, flags.pair)).id
-    const ids = await prices.findIdsByPrefix(name)
-    if (ids[0] === undefined)
-      throw new CommandError(`no row has an id that begins with ${name}: see gossip-price prices`)
+/**
+ * Resolves "latest" or an id prefix to a full id.
+ *
+ * @throws {CommandError} unless exactly one price matches
+ */
+async function resolveStatementId(databaseUrl: string, ref: string, flags: ProveFlags): Promise<StatementId> {
+  const network = ref === 'latest' ? await findSelectedNetwork(flags, databaseUrl) : flags.network
+  return withPriceReader({ database: databaseUrl, network }, async (prices) => {
+    if (ref === 'latest') return (await readLatestPrice(prices, flags.pair)).id
+
+    const ids = await prices.findIdsByPrefix(ref)
+    const [id] = ids
+    if (id === undefined) throw new CommandError(`no row has an id that begins with ${ref}: see gossip-price prices`)
     if (ids.length > 1)
-      throw new CommandError(`several ids begin with ${name}, give more digits:\n  ${ids.join('\n  ')}`)
-    return ids[0]
+      throw new CommandError(`several ids begin with ${ref}, give more digits:\n  ${ids.join('\n  ')}`)
+    return id
   })
 }
 
-/**
- * A row that proves itself to anybody with an Ethereum library: the digest of `typedData` (EIP-712) is `id`, and each
- * signature over it recovers to its signer. What stands before `typedData` repeats it for people.
- *
- * @param signedDay - what the record of its day says of it, if the day is signed
- */
-export function createPriceProof(attestation: Attestation, table: RowTable, signedDay?: PriceDayProof) {
-  const { id, statement, signatures } = attestation
-  return {
-    kind: 'price-proof',
-    version: 1,
-    id,
-    table,
-    network: statement.network,
-    pair: statement.pair,
-    price: formatPrice(statement.price),
-    observedTime: new Date(statement.observedAt).toISOString(),
-    typedData: toPriceTypedData(statement),
-    signatures: listSignatures(signatures),
-    signedDay,
-  }
+/** @throws {CommandError} if the row doesn't exist or is invalid */
+async function readSignedPrice(databaseUrl: string, id: StatementId): Promise<SignedPrice> {
+  const [row] = await withRowReader(databaseUrl, (reader) => reader.findById(id))
+  if (row === undefined) throw new CommandError(`no row has the id ${id}: gossip-price prices --json lists ids`)
+
+  const problems = findRowProblems(row, loadSecp256k1()).map(({ message }) => message)
+  if (problems.length > 0) throw new CommandError(`the row ${id} of ${row.table} is invalid: ${problems.join('; ')}`)
+  return { attestation: rowToAttestation(row), table: row.table }
 }
 
-/**
- * Writes the receipt of a price to the current directory.
- *
- * @param reader - undefined for a disputed statement, which is not in the table of prices
- * @returns the name of the file
- */
+/** @param reader - undefined for a disputed statement, which is not in the prices table */
+async function createProof(
+  { attestation, table }: SignedPrice,
+  reader: PriceReader | undefined,
+  flags: ProveFlags,
+): Promise<string> {
+  if (flags.html === true) return writeReceipt(attestation, reader)
+
+  const signedDay = await reader?.findDayProof(attestation)
+  if (flags.past !== true) return JSON.stringify(createPriceProof(attestation, table, signedDay), undefined, 2)
+
+  const pastProof = createPastPriceProof(attestation, signedDay)
+  if (isErr(pastProof)) throw new CommandError(pastProof.error)
+  return pastProof
+}
+
+/** Writes a receipt to the current directory, and returns the file's name. */
 async function writeReceipt(attestation: Attestation, reader: PriceReader | undefined): Promise<string> {
   const { id, statement } = attestation
   const html = createReceipt(attestation, {
@@ -142,11 +141,20 @@ async function writeReceipt(attestation: Attestation, reader: PriceReader | unde
     signedDay: await reader?.findDayProof(attestation),
     versions: await reader?.listVersions(),
   })
+
+  // All prices of the same minute get the same name, so the id is added if another price's receipt is already there.
   const name = formatReceiptName(statement)
-  // Other prices of the same minute have the same name, and the record of the day names all of a round.
-  const existing = await readFile(name, 'utf8').catch((error: unknown) =>
-    getErrorCode(error) === 'ENOENT' ? undefined : '',
-  )
-  const isFree = existing === undefined || existing.includes(`id="id">${id}<`)
-  return writeOutputFile(isFree ? name : name.replace('.html', `-${id.slice(0, 10)}.html`), html)
+  if (await canWriteReceiptTo(name, id)) return writeOutputFile(name, html)
+  return writeOutputFile(name.replace('.html', `-${shortenId(id)}.html`), html)
+}
+
+/** Whether the file doesn't exist yet, or is an earlier receipt for the same price. */
+async function canWriteReceiptTo(name: string, id: StatementId): Promise<boolean> {
+  try {
+    const existing = await readFile(name, 'utf8')
+    // Match the element that shows the receipt's id. The id alone also occurs in the receipts of the round's other prices.
+    return existing.includes(`id="id">${id}<`)
+  } catch (error) {
+    return getErrorCode(error) === 'ENOENT'
+  }
 }

@@ -1,162 +1,252 @@
-import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
+import * as v from 'valibot'
 import { loadSecp256k1 } from '../../../keys/native-secp256k1.ts'
+import { type Result, isErr } from '../../../lib/result.ts'
+import type { SecretValue } from '../../../lib/secret-value.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
 import { type DayNumber, type DayRecordId, getDayStartMs } from '../../../protocol/days/day-record.ts'
 import { isHash } from '../../../protocol/hex.ts'
-import type { DatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
 import { isNonNegativeInteger, isValidName } from '../../../protocol/statement.ts'
+import type { DatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
+import { UNISWAP } from '../../../protocol/uniswap-v3.ts'
+import { type ChainRow, compareWithChain, toChainRow } from '../../../verify/chain-comparison.ts'
 import type { RowReader } from '../../../verify/row-reader.ts'
-import { type SignedRecords, loadSignedRecords, excludeProvenRows } from '../../../verify/signed-records.ts'
+import type { RawRow, RowRange } from '../../../verify/row-sql.ts'
+import { type SignedRecords, excludeProvenRows, loadSignedRecords } from '../../../verify/signed-records.ts'
 import { type InvalidRow, isTampered } from '../../../verify/validate-row.ts'
 import { ValidationPool, chooseThreadCount } from '../../../verify/validation-pool.ts'
 import { type NetworkDaysSummary, verifyDays } from '../../../verify/verify-days.ts'
 import { verifyTables } from '../../../verify/verify-tables.ts'
+import { computeChainPrices } from '../../connect/chain-prices.ts'
 import { queryDatabase, withPriceReader, withRowReader } from '../../connect/database.ts'
-import { CommandError } from '../../errors.ts'
 import { findNode } from '../../connect/node-api.ts'
-import { readPinnedVersions } from './pinned-versions.ts'
+import { CommandError } from '../../errors.ts'
 import { createProgressBar } from '../../output/progress-bar.ts'
 import { getOutputWidth } from '../../output/terminal.ts'
-import type { VerifyContext } from './verify.ts'
-import { type ChainRow, toChainRows, compareWithChain } from './verify-chain.ts'
-import { LocalSignerCheck } from './verify-local-signers.ts'
+import { readPinnedVersions } from './pinned-versions.ts'
+import type { VerifyContext } from './verify-context.ts'
+import { FindingFormatter } from './verify-database-findings.ts'
 import {
-  type NodeSignedDays,
-  FindingFormatter,
+  type ChainReport,
   type DatabaseReport,
-  formatSummaryJson,
+  type NodeSignedDays,
   formatSummary,
-} from './verify-database-output.ts'
+  formatSummaryJson,
+} from './verify-database-summary.ts'
+import { LocalSignerCheck } from './verify-local-signers.ts'
 
-/** Verifies all rows and signed days, and prints what is false. The exit code is 1 if something is. */
-export async function verifyDatabase(flags: VerifyContext): Promise<void> {
-  const trusted = flags.pin === undefined ? flags.trusted : await readPinnedVersions(flags.pin, flags)
-  // Before the table is read, which may be that of the node.
-  const node = flags.url === undefined ? undefined : await readNodeDays(flags.url)
-  if (node?.fault !== undefined && flags.pin === undefined) throw new CommandError(node.fault)
-  const verified = await queryDatabase(flags, (url) =>
-    withRowReader(url, (source) => verifyAt(url, source, { ...flags, trusted }, node)),
+const SIGNED_DAYS_PATH = '/v1/prices/signed-days'
+
+const SignedDaysSchema = v.object({
+  network: v.custom<string>(isValidName),
+  days: v.array(v.object({ day: v.custom<DayNumber>(isNonNegativeInteger), id: v.custom<DayRecordId>(isHash) })),
+})
+
+/**
+ * `gossip-price verify` without arguments checks all rows and signed days in the database, and prints whatever is invalid or
+ * missing. The exit code is 1 if it finds anything.
+ */
+export async function verifyDatabase(context: VerifyContext): Promise<void> {
+  const trusted = context.pin === undefined ? context.trusted : await readPinnedVersions(context.pin, context)
+
+  // Query the node first. It may write to this database, and a day that it signs during the check would look like a missing one.
+  const node = context.url === undefined ? undefined : await fetchNodeSignedDays(context.url)
+  // With --pin, the node was still useful as a source of network versions.
+  if (isErr(node) && context.pin === undefined) throw new CommandError(node.error)
+
+  const report = await queryDatabase(context, (url) =>
+    withRowReader(url, (reader) => new DatabaseVerification(url, reader, { ...context, trusted }).run(node)),
   )
-  if (verified.falseRows + verified.dayFaults > 0) process.exitCode = EXIT_CODES.failed
-  else if (verified.chain?.fault !== undefined) throw new CommandError(verified.chain.fault)
-  process.stdout.write(
-    flags.json === true ? formatSummaryJson(verified) : formatSummary(verified, getOutputWidth(process.stdout)),
-  )
+
+  const hasFindings = report.invalidRows + report.dayProblems > 0
+  if (hasFindings) process.exitCode = EXIT_CODES.failed
+  else if (report.chain?.failure !== undefined) throw new CommandError(report.chain.failure)
+
+  if (context.json === true) process.stdout.write(formatSummaryJson(report))
+  else process.stdout.write(formatSummary(report, getOutputWidth(process.stdout)))
 }
 
-/** The signed days that the node at `url` has; or why there are none, if it is of an earlier version. @throws {CommandError} */
-async function readNodeDays(url: string): Promise<NodeSignedDays> {
+/**
+ * Returns an error if the node doesn't serve a list of signed days.
+ *
+ * @throws {CommandError} if the request fails, or the response is malformed
+ */
+async function fetchNodeSignedDays(url: string): Promise<Result<NodeSignedDays>> {
   const node = await findNode({ url })
-  const path = '/v1/prices/signed-days'
-  // Earlier versions take the path for that of a price with a wrong id.
-  if ([400, 404].includes((await node.request(path)).status)) {
-    return { fault: `${url} has no list of signed days: it is a bootstrap node, or of an earlier version` }
+  const { status } = await node.request(SIGNED_DAYS_PATH)
+  // Older releases respond with 400, because they read the end of the path as a malformed price id.
+  if (status === 400 || status === 404) {
+    return { error: `${url} has no list of signed days: it is a bootstrap node, or runs an older release` }
   }
-  const { network, days } = await node.get<ApiJson<'SignedDays'>>(path)
-  if (
-    isValidName(network) &&
-    Array.isArray(days) &&
-    days.every(({ day, id }) => isNonNegativeInteger(day) && isHash(id))
-  ) {
-    return { network, days: days.map(({ day, id }) => ({ day: day as DayNumber, id: id as DayRecordId })) }
-  }
-  throw new CommandError(`the answer of ${url}${path} is no list of signed days`)
+
+  const parsed = v.safeParse(SignedDaysSchema, await node.get<unknown>(SIGNED_DAYS_PATH))
+  if (!parsed.success)
+    throw new CommandError(`invalid response from ${url}${SIGNED_DAYS_PATH}: expected a list of signed days`)
+  return parsed.output
 }
 
-async function verifyAt(
-  url: string,
-  source: RowReader,
-  flags: VerifyContext,
-  node?: NodeSignedDays,
-): Promise<DatabaseReport> {
-  const { from, to, rpc, json = false, trusted: expected, recordComparison: past } = flags
-  const range = { fromMs: from, toMs: to, network: expected.network }
-  const startMs = performance.now()
-  const bar = createProgressBar(process.stderr)
-  const list = new FindingFormatter({ json, width: getOutputWidth(process.stdout) })
-  const print = (text: string): void => {
-    bar.clear()
+/** One pass over a database. Findings are printed as they occur, and {@link run} returns the data for the summary. */
+class DatabaseVerification {
+  readonly #url: string
+  readonly #reader: RowReader
+  readonly #context: VerifyContext
+  readonly #range: RowRange
+  readonly #findings: FindingFormatter
+  readonly #progressBar = createProgressBar(process.stderr)
+  /** The ids of rows whose content was changed. They are reported as invalid rows, and not again as missing from their day. */
+  readonly #changedRows = new Set<string>()
+  /** The rows to recompute, collected only with `--rpc`. */
+  readonly #chainRows: ChainRow[] = []
+
+  constructor(url: string, reader: RowReader, context: VerifyContext) {
+    this.#url = url
+    this.#reader = reader
+    this.#context = context
+    this.#range = { fromMs: context.from, toMs: context.to, network: context.trusted.network }
+    this.#findings = new FindingFormatter({ json: context.json ?? false, width: getOutputWidth(process.stdout) })
+  }
+
+  async run(node: Result<NodeSignedDays> | undefined): Promise<DatabaseReport> {
+    const { rpc, trusted, recordComparison } = this.#context
+    const startMs = performance.now()
+    const threads = chooseThreadCount(await this.#reader.blocks())
+    const { curve, fallback } = loadSecp256k1()
+    if (fallback !== undefined) {
+      process.stderr.write(`signatures are verified without libsecp256k1, about 30 times slower: ${fallback.reason}\n`)
+    }
+
+    const pool = new ValidationPool({ threads, expected: trusted })
+    try {
+      const records = await loadSignedRecords({ source: this.#reader.days, curve, expected: trusted })
+      const localSigners = await LocalSignerCheck.open(this.#url, this.#context)
+
+      const tables = await verifyTables({
+        source: this.#reader,
+        validate: async (page) => {
+          if (rpc !== undefined) this.#collectChainRows(page)
+          const invalidRows = await pool.validate(page)
+          localSigners?.checkRows(page, invalidRows)
+          return excludeProvenRows(invalidRows, page, records)
+        },
+        range: this.#range,
+        // Keep two pages in flight per thread, so that no thread has to wait for the database.
+        concurrency: 2 * threads,
+        onInvalidRow: (row) => this.#reportInvalidRow(row),
+        onProgress: (rowCount, fraction) => {
+          this.#progressBar.update(fraction, (elapsedMs) => formatProgress(rowCount, fraction, elapsedMs))
+        },
+      })
+      const chain = rpc && (await this.#compareWithChain(rpc))
+
+      const networks = records && (await this.#verifySignedDays(records, isErr(node) ? undefined : node))
+      this.#print(this.#findings.finish())
+
+      const timestamps = new Map<string, readonly DatedRecord[]>()
+      for (const networkRecords of records ?? []) {
+        timestamps.set(networkRecords.network, await this.#verifyTimestamps(networkRecords))
+      }
+      const conflictCount = recordComparison.reportConflicts()
+      const local = await localSigners?.finish({ source: this.#reader.days, curve }, records)
+
+      const { invalidRows, dayProblems, codes } = this.#findings.counts
+      return {
+        ...tables,
+        invalidRows,
+        dayProblems: dayProblems + conflictCount,
+        codes,
+        networks,
+        timestamps,
+        node,
+        chain,
+        local,
+        trusted,
+        range: this.#range,
+        seconds: (performance.now() - startMs) / 1_000,
+      }
+    } finally {
+      this.#progressBar.clear()
+      await pool.close()
+    }
+  }
+
+  #collectChainRows(page: readonly RawRow[]): void {
+    for (const row of page) {
+      const chainRow = toChainRow(row)
+      if (chainRow !== undefined) this.#chainRows.push(chainRow)
+    }
+  }
+
+  async #compareWithChain(rpc: SecretValue<string>): Promise<ChainReport> {
+    const rows = this.#chainRows
+    if (rows.length === 0) {
+      return { comparedCount: 0, failure: `--rpc recomputes rows of the source ${UNISWAP.source}, and there are none` }
+    }
+
+    const roundStartsMs = rows.map(({ startMs }) => startMs)
+    const { prices, failure } = await computeChainPrices(rpc, roundStartsMs)
+    const { comparedCount, differingRows } = compareWithChain(rows, prices)
+    for (const row of differingRows) this.#reportInvalidRow(row)
+
+    if (failure === undefined && comparedCount < rows.length) {
+      return { comparedCount, failure: 'the chain has not confirmed the newest rows yet: try again' }
+    }
+    return { comparedCount, failure }
+  }
+
+  /** Compares the rows of each network with its signed day records, and those records with the node's. */
+  async #verifySignedDays(
+    records: readonly SignedRecords[],
+    node: NodeSignedDays | undefined,
+  ): Promise<readonly NetworkDaysSummary[]> {
+    if (node !== undefined && !records.some(({ network }) => network === node.network)) {
+      throw new CommandError(
+        `the node belongs to ${node.network}, but no prices of that network were verified: specify a node of the right network`,
+      )
+    }
+
+    const summaries: NetworkDaysSummary[] = []
+    for (const networkRecords of records) {
+      const summary = await verifyDays(networkRecords, {
+        source: this.#reader.days,
+        range: this.#range,
+        changedRows: this.#changedRows,
+        nodeRecords: node?.network === networkRecords.network ? node.days : [],
+        onProblem: (problem) => this.#print(this.#findings.formatDayProblem(problem)),
+      })
+      summaries.push(summary)
+    }
+    return summaries
+  }
+
+  /** Verifies the timestamps of the signed days that overlap the time range. */
+  async #verifyTimestamps(records: SignedRecords): Promise<readonly DatedRecord[]> {
+    const { from = -Infinity, to = Infinity, recordComparison } = this.#context
+    const { network, rules } = records
+    const days = records.days.filter((day) => getDayStartMs(day, rules) < to && getDayStartMs(day + 1, rules) > from)
+    const recordIds = Object.fromEntries(days.map((day) => [day, records.getRecordId(day) as DayRecordId]))
+
+    let datedRecords: readonly DatedRecord[] = []
+    if (days.length > 0) {
+      datedRecords = await withPriceReader({ database: this.#url, network }, (prices) =>
+        recordComparison.verifyTimestamps(recordIds, prices.getReader(network).timestamps, rules),
+      )
+    }
+    await recordComparison.addRecords(`${network} in the database`, datedRecords, rules)
+    return datedRecords
+  }
+
+  #reportInvalidRow(invalid: InvalidRow): void {
+    if (invalid.row.id !== null && isTampered(invalid)) this.#changedRows.add(invalid.row.id)
+    this.#print(this.#findings.formatInvalidRow(invalid))
+  }
+
+  #print(text: string): void {
+    this.#progressBar.clear()
     process.stdout.write(text)
   }
-  const changedRows = new Set<string>()
-  const onFalse = (found: InvalidRow): void => {
-    if (found.row.id !== null && isTampered(found)) changedRows.add(found.row.id)
-    print(list.formatInvalidRow(found))
-  }
-  const threads = chooseThreadCount(await source.blocks())
-  const { curve, fallback: fault } = loadSecp256k1()
-  if (fault !== undefined) {
-    process.stderr.write(`signatures are verified without libsecp256k1, about 30 times slower: ${fault.reason}\n`)
-  }
-  const pool = new ValidationPool({ threads, expected })
-  try {
-    const records = await loadSignedRecords({ source: source.days, curve, expected })
-    const localSigners = await LocalSignerCheck.open(url, flags)
-    const chainRows: ChainRow[] = []
-    const tables = await verifyTables({
-      source,
-      async validate(page) {
-        if (rpc !== undefined) chainRows.push(...page.flatMap(toChainRows))
-        const invalid = await pool.validate(page)
-        localSigners?.checkRows(page, invalid)
-        return excludeProvenRows(invalid, page, records)
-      },
-      range,
-      // Two pages wait for each thread, so that none waits for the database.
-      concurrency: 2 * threads,
-      onInvalidRow: onFalse,
-      onProgress: (rows, part) => bar.update(part, (elapsedMs) => progressText(rows, part, elapsedMs)),
-    })
-    const chain = rpc && (await compareWithChain(chainRows, rpc))
-    chain?.differing.forEach(onFalse)
-
-    if (node?.network !== undefined && records?.every(({ network }) => network !== node.network) === true) {
-      throw new Error(`the node is of ${node.network}, and no such prices were verified: name a node of their network`)
-    }
-    const networks: NetworkDaysSummary[] = []
-    for (const each of records ?? []) {
-      const nodeRecords = node?.network === each.network ? node.days : []
-      const options = { source: source.days, range, changedRows, nodeRecords }
-      networks.push(await verifyDays(each, { ...options, onProblem: (found) => print(list.formatDayProblem(found)) }))
-    }
-    print(list.finish())
-
-    const stamps = new Map<string, readonly DatedRecord[]>()
-    for (const each of records ?? []) stamps.set(each.network, await verifyStamps(url, each, flags))
-    const days = {
-      dayFaults: list.counts.dayFaults + past.reportConflicts(),
-      networks: records && networks,
-      stamps,
-      node,
-    }
-    const local = await localSigners?.finish({ source: source.days, curve, records })
-    const seconds = (performance.now() - startMs) / 1_000
-    return { ...tables, ...list.counts, ...days, chain, local, expected, range, seconds }
-  } finally {
-    bar.clear()
-    await pool.close()
-  }
 }
 
-function progressText(rows: number, part: number, elapsedMs: number): string {
-  if (part >= 1) return 'looking for rows that are missing or contradict each other'
-  return `${rows.toLocaleString('en')} rows, ${Math.round((1_000 * rows) / elapsedMs).toLocaleString('en')}/s`
-}
-
-/** Verifies the stamps of the signed days in a range. */
-async function verifyStamps(
-  url: string,
-  records: SignedRecords,
-  { from = -Infinity, to = Infinity, recordComparison: past }: VerifyContext,
-): Promise<readonly DatedRecord[]> {
-  const { network, rules } = records
-  const days = records.days.filter((day) => getDayStartMs(day, rules) < to && getDayStartMs(day + 1, rules) > from)
-  const ids = Object.fromEntries(days.map((day) => [day, records.getRecordId(day) as DayRecordId]))
-  const read = () =>
-    withPriceReader({ database: url, network }, (prices) =>
-      past.verifyTimestamps(ids, prices.getReader(network).timestamps, rules),
-    )
-  const dated = days.length === 0 ? [] : await read()
-  await past.addRecords(`${network} in the database`, dated, rules)
-  return dated
+function formatProgress(rowCount: number, fraction: number, elapsedMs: number): string {
+  if (fraction >= 1) return 'looking for rows that are missing or contradict each other'
+  const rowsPerSecond = Math.round((1_000 * rowCount) / elapsedMs)
+  return `${rowCount.toLocaleString('en')} rows, ${rowsPerSecond.toLocaleString('en')}/s`
 }

@@ -1,27 +1,30 @@
-/** What `gossip-price verify` prints about a file. Scripts match the verdicts and read the JSON fields, so both are frozen. */
-import { formatCount, escapeUnprintable } from '../../../lib/text.ts'
+/** What `gossip-price verify` prints about a proof file. Scripts match the verdicts and read the JSON fields, so both are frozen. */
+
+import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
 import type { ComparedTables } from '../../../payments/proof/compare-tables.ts'
-import { formatPrice } from '../../../protocol/price.ts'
 import type { PriceRules } from '../../../protocol/price-rules.ts'
+import { formatPrice } from '../../../protocol/price.ts'
 import { ROLE_DESCRIPTIONS } from '../../../protocol/proofs/verify-price.ts'
 import type { FileResult, InvalidFile, SignedFile } from '../../../receipts/check-file.ts'
 import { describeDifference, describeNames, describeUnsignedInputs } from '../../../receipts/describe-findings.ts'
 import { type JsonFlag, printResult } from '../../output/terminal.ts'
-import { toTimestampJson, describeRecordTimestamps } from './verify-timestamps.ts'
+import { describeRecordTimestamps, toTimestampJson } from './verify-timestamps.ts'
+
+/** A file that proves several prices: daily closes, or the prices of payments. */
+type SignedListFile = Exclude<SignedFile, { readonly kind: 'price' }>
 
 interface OutputOptions {
   readonly flags: JsonFlag
-  /** The comparison of a proof of payments with its tables. */
+  /** With `--table`, the result of comparing a proof of payments with its spreadsheets. */
   readonly tables: ComparedTables | undefined
 }
 
+/** Describes what a file proves, for people and for `--json`. */
 interface PriceSummary {
   readonly text: string
   readonly json: object
 }
-
-const TABLE_MISMATCH = 'the table does not match this proof'
 
 /** Prints one verdict that covers the file and its tables, and raises the exit code accordingly. */
 export function printFileResult(file: string, result: FileResult, options: OutputOptions): void {
@@ -35,33 +38,36 @@ function printInvalidFile(file: string, { code, message }: InvalidFile, { flags 
   printResult(flags, { file, valid: false, fault: reason }, [escapeUnprintable(`${file}: INVALID: ${reason}`)])
 }
 
+/** The file's signatures are valid, but it can still fail because of its tables, its page content or unproven days. */
 function printSignedFile(file: string, result: SignedFile, { flags, tables }: OutputOptions): void {
   const { records, difference, nameStatus, info } = result
   const list = result.kind === 'price' ? undefined : result.list
   const isTableWrong = tables?.isRight === false
-  const reasons = [
-    isTableWrong ? TABLE_MISMATCH : undefined,
-    difference && describeDifference(difference),
-    result.kind === 'price' ? undefined : result.verdict.unproven,
-  ].filter((reason) => reason !== undefined)
-  const reason = reasons.length === 0 ? undefined : reasons.join('; and ')
-  if (isTableWrong) process.exitCode = EXIT_CODES.failed
-  else if (reason !== undefined) process.exitCode ??= EXIT_CODES.notVerified
+  const reason = findFailureReason(result, isTableWrong)
 
-  const failure = isTableWrong ? 'INVALID' : 'NOT PROVEN'
-  const verdict = reason === undefined ? 'valid' : `${failure}: ${reason}; signed`
+  let verdict = 'valid'
+  if (isTableWrong) {
+    verdict = `INVALID: ${reason}; signed`
+    process.exitCode = EXIT_CODES.failed
+  } else if (reason !== undefined) {
+    verdict = `NOT PROVEN: ${reason}; signed`
+    process.exitCode ??= EXIT_CODES.notVerified
+  }
+
   const summary = result.kind === 'price' ? summarizePrice(result) : summarizeList(result)
-  const unsigned = describeUnsignedInputs(info, list)
-  const notes = [...describeRecordTimestamps(records), describeNames(nameStatus) ?? [], ...unsigned].flat()
-  const wrongRows = tables?.rows.filter(({ state }) => state !== 'right') ?? []
+  const unsignedInputs = describeUnsignedInputs(info, list)
+  const headline = joinPhrases([
+    `${file}: ${verdict}: ${summary.text}`,
+    ...describeRecordTimestamps(records),
+    describeNames(nameStatus),
+    ...unsignedInputs,
+  ])
+  const lines = [headline, ...formatTableComparison(tables)]
   // If the page can't be relied on, the reader needs the signed prices to compare it with.
-  const signedRows = difference === undefined ? [] : (list?.prices ?? [])
-  const lines = [
-    [`${file}: ${verdict}: ${summary.text}`, ...notes].join('; '),
-    tables?.sentence ?? [],
-    wrongRows.map((row) => `  ${row.state.toUpperCase()}: ${row.place}: ${row.text}`),
-    signedRows.map(({ texts }) => `  ${texts.join('  ')}`),
-  ]
+  if (difference !== undefined) {
+    for (const { texts } of list?.prices ?? []) lines.push(`  ${texts.join('  ')}`)
+  }
+
   const json = {
     file,
     valid: reason === undefined,
@@ -69,11 +75,25 @@ function printSignedFile(file: string, result: SignedFile, { flags, tables }: Ou
     ...summary.json,
     format: info?.format,
     namesConfirmed: nameStatus === 'none' ? undefined : nameStatus === 'confirmed',
-    unsigned: unsigned.length === 0 ? undefined : unsigned,
+    unsigned: unsignedInputs.length === 0 ? undefined : unsignedInputs,
     stamps: records.map(toTimestampJson),
     tables,
   }
-  printResult(flags, json, lines.flat().map(escapeUnprintable))
+  printResult(flags, json, lines.map(escapeUnprintable))
+}
+
+function findFailureReason(result: SignedFile, isTableWrong: boolean): string | undefined {
+  const reasons: string[] = []
+  if (isTableWrong) reasons.push('the table does not match this proof')
+  if (result.difference !== undefined) reasons.push(describeDifference(result.difference))
+  if (result.kind !== 'price' && result.verdict.unproven !== undefined) reasons.push(result.verdict.unproven)
+  return reasons.length === 0 ? undefined : reasons.join('; and ')
+}
+
+function formatTableComparison(tables: ComparedTables | undefined): readonly string[] {
+  if (tables === undefined) return []
+  const wrongRows = tables.rows.filter(({ state }) => state !== 'right')
+  return [tables.sentence, ...wrongRows.map((row) => `  ${row.state.toUpperCase()}: ${row.place}: ${row.text}`)]
 }
 
 function summarizePrice({ price, verdict, rules }: SignedFile & { readonly kind: 'price' }): PriceSummary {
@@ -81,42 +101,65 @@ function summarizePrice({ price, verdict, rules }: SignedFile & { readonly kind:
   const { signers, recordSigners, role, note } = verdict
   const amount = formatPrice(price.statement.price)
   const observedTime = new Date(observedAt).toISOString()
-  const evidence =
-    role === undefined
-      ? `, signed by ${describeSigners(signers.length, rules)}`
-      : `; ${ROLE_DESCRIPTIONS[role]}, by the record of its day, confirmed by ${describeSigners(recordSigners.length, rules)}`
+
+  // `role` is set if the price's day is signed. It says whether this is the price of its round, or just one of the proposals.
+  let text = `${pair} ${amount} at ${observedTime} in ${network}`
+  if (role === undefined) {
+    text += `, signed by ${describeSigners(signers.length, rules)}`
+  } else {
+    text += `; ${ROLE_DESCRIPTIONS[role]}, according to the record of its day, confirmed by ${describeSigners(recordSigners.length, rules)}`
+  }
+
   const signedDay = role && { role, signers: recordSigners }
   return {
-    text: [`${pair} ${amount} at ${observedTime} in ${network}${evidence}`, note ?? []].flat().join('; '),
+    text: joinPhrases([text, note]),
     json: { id: price.id, network, pair, price: amount, observedTime, signers, signedDay, note },
   }
 }
 
-function summarizeList({ kind, list, verdict, rules }: Exclude<SignedFile, { readonly kind: 'price' }>): PriceSummary {
-  const { network, pair, about, prices, offsets } = list
-  const { minSignerCount: fewest, results, notes } = verdict
-  const entries = prices.flatMap(({ at, rule, texts: [, price], prices: [first] }, index) => {
-    if (first === undefined) return []
-    const single = rule === 'mean' ? null : first
-    return {
-      id: single && single.id,
-      price,
-      observedTime: single && new Date(single.statement.observedAt).toISOString(),
-      signedDay: results[index] === 'proven',
-      at: typeof at === 'number' ? new Date(at).toISOString() : at,
-      rule,
-    }
-  })
-  const count = prices.filter((entry, index) => entry.prices.length > 0 && results[index] !== 'unproven').length
-  const evidence = `in ${network}, each confirmed by at least ${describeSigners(fewest, rules)}`
-  if (kind === 'closes') {
-    const text = [`${count} closes of ${pair} from ${about.join(' to ')} ${evidence}`, ...notes].join('; ')
+function summarizeList(file: SignedListFile): PriceSummary {
+  const { network, pair, about, prices, offsets } = file.list
+  const { minSignerCount, results, notes } = file.verdict
+  const entries = toListEntriesJson(file)
+  const provenCount = prices.filter((entry, index) => entry.prices.length > 0 && results[index] !== 'unproven').length
+  const evidence = `in ${network}, each confirmed by at least ${describeSigners(minSignerCount, file.rules)}`
+
+  // `about` holds the first and last day for daily closes, and the time zone for payments.
+  if (file.kind === 'closes') {
+    const text = joinPhrases([`${provenCount} closes of ${pair} from ${about.join(' to ')} ${evidence}`, ...notes])
     return { text, json: { network, pair, notes, closes: entries } }
   }
-  const text = [`${formatCount(count, 'price')} of ${pair} ${evidence}`, ...notes].join('; ')
+  const text = joinPhrases([`${formatCount(provenCount, 'price')} of ${pair} ${evidence}`, ...notes])
   return { text, json: { network, pair, timeZone: about[0], offsets, notes, prices: entries } }
 }
 
-function describeSigners(count: number, { signers }: PriceRules): string {
-  return signers === undefined ? `${count} signers: compare them with --signers or --pin` : `${count} of your signers`
+/** Entries without a price are left out. */
+function toListEntriesJson({ list, verdict }: SignedListFile): readonly object[] {
+  const entries: object[] = []
+  for (const [index, { at, rule, texts, prices }] of list.prices.entries()) {
+    const [signedPrice] = prices
+    if (signedPrice === undefined) continue
+
+    const [, displayedPrice] = texts
+    // A mean is computed from many signed prices, so it has no id or observation time.
+    const isMean = rule === 'mean'
+    entries.push({
+      id: isMean ? null : signedPrice.id,
+      price: displayedPrice,
+      observedTime: isMean ? null : new Date(signedPrice.statement.observedAt).toISOString(),
+      signedDay: verdict.results[index] === 'proven',
+      at: typeof at === 'number' ? new Date(at).toISOString() : at,
+      rule,
+    })
+  }
+  return entries
+}
+
+function describeSigners(count: number, { signers: trustedSigners }: PriceRules): string {
+  if (trustedSigners === undefined) return `${count} signers: compare them with --signers or --pin`
+  return `${count} of your signers`
+}
+
+function joinPhrases(phrases: readonly (string | undefined)[]): string {
+  return phrases.filter((phrase) => phrase !== undefined).join('; ')
 }

@@ -9,107 +9,122 @@ import { type CheckOptions, type FileResult, checkFile } from '../../../receipts
 import { MAX_PROOF_FILE_MB, NoPriceError, readDocuments } from '../../../receipts/other-files.ts'
 import { createPriceRulesLookup } from '../../../verify/trust-settings.ts'
 import { CommandError, formatError } from '../../errors.ts'
-import { createPinResolver } from './pinned-versions.ts'
 import { withDefaultThreshold } from '../../options/trust-flags.ts'
-import type { VerifyContext } from './verify.ts'
+import { createPinResolver } from './pinned-versions.ts'
+import type { VerifyContext } from './verify-context.ts'
 import { printFileResult } from './verify-files-output.ts'
 
 interface CheckedFile {
-  /** The file's name, followed by a line number if it has one proof per line. */
+  /** The file's name, followed by a line number if the file has one proof per line. */
   readonly name: string
   readonly result: FileResult
 }
+
+/** The errors that a genuine file can have if the network's signers have changed. */
+const UNKNOWN_SIGNER_CODES = ['below-threshold', 'proposer-missing']
 
 const FORMER_SIGNERS_ADVICE = `Signers may have changed since your list or the file was created. Ask for the current list of signers and for a new file
 (gossip-price prove ID --html): once a price's day is signed, the current signers confirm it. You can also list former signers
 as ADDRESS@-ROUND.`
 
-/** Prints a verdict for each file. The exit code is 1 if a file is invalid, or else 2 if one is not proven or unreadable. */
-export async function verifyFiles(names: readonly string[], flags: VerifyContext): Promise<void> {
-  if (flags.url !== undefined && flags.pin === undefined) {
-    throw new CommandError('--url names the node that has the versions for --pin: add --pin')
+/**
+ * `gossip-price verify FILE...` prints a verdict for each proof file. The exit code is 1 if a file is invalid, or else 2 if a file
+ * is not proven or unreadable.
+ */
+export async function verifyFiles(paths: readonly string[], context: VerifyContext): Promise<void> {
+  const { url, pin, table: tablePaths } = context
+  if (url !== undefined && pin === undefined) {
+    throw new CommandError('for files, --url is only used to read the network versions for --pin: add --pin')
   }
-  let files: AsyncIterable<CheckedFile> | readonly CheckedFile[] = checkFiles(names, flags)
+
+  let files: AsyncIterable<CheckedFile> | readonly CheckedFile[] = checkFiles(paths, context)
   let comparisons: ReadonlyMap<PriceList, ComparedTables> | undefined
-  if (flags.table !== undefined) {
+  if (tablePaths !== undefined) {
     // A table can belong to any of the proofs, so no verdict is final before all of them have been read.
     const allFiles: CheckedFile[] = []
     for await (const file of files) allFiles.push(file)
-    comparisons = await reportErrors('--table', () => compareWithTables(allFiles, flags.table ?? []))
+    comparisons = await catchAndReport('--table', () => compareWithTables(allFiles, tablePaths))
     files = allFiles
   }
+
   let hasUnknownSigners = false
   for await (const { name, result } of files) {
-    const list = getPaymentsList(result)
-    printFileResult(name, result, { flags, tables: list && comparisons?.get(list) })
-    hasUnknownSigners ||= result.status === 'invalid' && ['below-threshold', 'proposer-missing'].includes(result.code)
+    const paymentPrices = getPaymentPrices(result)
+    printFileResult(name, result, { flags: context, tables: paymentPrices && comparisons?.get(paymentPrices) })
+    if (result.status === 'invalid' && UNKNOWN_SIGNER_CODES.includes(result.code)) hasUnknownSigners = true
   }
   if (hasUnknownSigners) process.stderr.write(`${FORMER_SIGNERS_ADVICE}\n`)
 }
 
-async function* checkFiles(paths: readonly string[], flags: VerifyContext): AsyncGenerator<CheckedFile> {
-  const options = createCheckOptions(flags)
+async function* checkFiles(paths: readonly string[], context: VerifyContext): AsyncGenerator<CheckedFile> {
+  const options = createCheckOptions(context)
+
+  async function checkDocument(name: string, text: string): Promise<FileResult> {
+    const result = await checkFile(text, options)
+    if (result.status !== 'invalid') await context.recordComparison.addRecords(name, result.records, result.dayRules)
+    return result
+  }
+
   for (const path of paths) {
     const fileName = path === '-' ? 'input' : path
-    const texts = (await reportErrors(fileName, async () => readDocuments(await readFile(path, fileName)))) ?? []
-    for (const [index, text] of texts.entries()) {
-      const name = texts.length === 1 ? fileName : `${fileName}:${index + 1}`
-      const result = await reportErrors(name, async () => {
-        const checked = await checkFile(text, options)
-        if (checked.status !== 'invalid')
-          await flags.recordComparison.addRecords(name, checked.records, checked.dayRules)
-        return checked
-      })
+    const documents = await catchAndReport(fileName, async () => readDocuments(await readInput(path, fileName)))
+    if (documents === undefined) continue
+
+    for (const [index, text] of documents.entries()) {
+      const name = documents.length === 1 ? fileName : `${fileName}:${index + 1}`
+      const result = await catchAndReport(name, () => checkDocument(name, text))
       if (result !== undefined) yield { name, result }
     }
   }
 }
 
-function createCheckOptions(flags: VerifyContext): CheckOptions {
-  const { pin, trusted, recordComparison: past } = flags
-  const resolvePin = pin && createPinResolver(pin, flags)
+function createCheckOptions(context: VerifyContext): CheckOptions {
+  const resolvePin = context.pin && createPinResolver(context.pin, context)
   return {
-    timestampTrust: past.timestampTrust,
+    timestampTrust: context.recordComparison.timestampTrust,
     async resolveTrust(fileVersions) {
-      const rules = (await resolvePin?.(fileVersions)) ?? withDefaultThreshold(trusted)
-      return { getRules: createPriceRulesLookup(rules), network: rules.network, versions: rules.versions }
+      const trusted = (await resolvePin?.(fileVersions)) ?? withDefaultThreshold(context.trusted)
+      return { getRules: createPriceRulesLookup(trusted), network: trusted.network, versions: trusted.versions }
     },
   }
 }
 
-/** Prints an error and returns undefined, so that the remaining files are still checked. */
-async function reportErrors<T>(name: string, action: () => Promise<T>): Promise<T | undefined> {
+/** If `action` fails, this prints the error and returns undefined, so that the remaining files are still checked. */
+async function catchAndReport<T>(fileName: string, action: () => Promise<T>): Promise<T | undefined> {
   try {
     return await action()
-  } catch (error) {
-    const isOtherFile = error instanceof NoPriceError
-    const failure = isOtherFile ? new CommandError(`${name} has no price: ${error.message}`, { cause: error }) : error
-    process.stderr.write(formatError(failure, { stack: false }))
+  } catch (cause) {
+    let error = cause
+    if (cause instanceof NoPriceError) error = new CommandError(`${fileName} has no price: ${cause.message}`, { cause })
+    process.stderr.write(formatError(error, { stack: false }))
     process.exitCode ??= EXIT_CODES.notVerified
     return undefined
   }
 }
 
-async function readFile(path: string, name: string): Promise<Uint8Array> {
+/** Reads a file, or standard input if the path is `-`. */
+async function readInput(path: string, displayName: string): Promise<Uint8Array> {
   try {
-    return path === '-'
-      ? await readStreamBytes(process.stdin, name, MAX_PROOF_FILE_MB)
-      : readFileBytes(path, MAX_PROOF_FILE_MB)
+    if (path === '-') return await readStreamBytes(process.stdin, displayName, MAX_PROOF_FILE_MB)
+    return readFileBytes(path, MAX_PROOF_FILE_MB)
   } catch (cause) {
-    throw new CommandError(`${name} cannot be read: ${describeReadError(cause)}`, { cause })
+    throw new CommandError(`${displayName} cannot be read: ${describeReadError(cause)}`, { cause })
   }
 }
 
+/** Compares the spreadsheets in `--table` with the proofs that `gossip-price value` wrote for them. */
 async function compareWithTables(
   files: readonly CheckedFile[],
-  paths: readonly string[],
+  tablePaths: readonly string[],
 ): Promise<ReadonlyMap<PriceList, ComparedTables>> {
-  const proofs = files.flatMap(({ result }) => getPaymentsList(result) ?? [])
-  const [first] = proofs
-  if (first === undefined) throw new CommandError('--table needs a valid proof from gossip-price value')
-  const tables = await Promise.all(paths.map(async (name) => ({ name, bytes: await readFile(name, name) })))
+  const proofs = files.flatMap(({ result }) => getPaymentPrices(result) ?? [])
+  const [firstProof] = proofs
+  if (firstProof === undefined) throw new CommandError('--table needs a valid proof from gossip-price value')
+
+  const tables = await Promise.all(tablePaths.map(async (name) => ({ name, bytes: await readInput(name, name) })))
   // With a single proof, the comparison itself explains why a table doesn't belong to it.
-  if (proofs.length === 1) return new Map([[first, await compareTables(tables, first)]])
+  if (proofs.length === 1) return new Map([[firstProof, await compareTables(tables, firstProof)]])
+
   const { comparisons, unmatched } = await matchTables(tables, proofs)
   for (const { name } of unmatched) {
     process.stderr.write(`${escapeUnprintable(name)} does not belong to any of these proofs.\n`)
@@ -118,6 +133,7 @@ async function compareWithTables(
   return comparisons
 }
 
-function getPaymentsList(result: FileResult): PriceList | undefined {
+/** Returns the prices in a proof of payments (the kind `moments`), or undefined for any other file. */
+function getPaymentPrices(result: FileResult): PriceList | undefined {
   return result.status !== 'invalid' && result.kind === 'moments' ? result.list : undefined
 }

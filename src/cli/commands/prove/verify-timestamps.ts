@@ -1,111 +1,137 @@
 import { join } from 'node:path'
+import { ArchiveDirectory } from '../../../archive/archive-directory.ts'
 import { parseOption } from '../../../config/config.ts'
 import { VARIABLES } from '../../../config/variables.ts'
 import { loadSecp256k1 } from '../../../keys/native-secp256k1.ts'
-import { InvalidDataError, toInvalidDataError } from '../../../lib/errors.ts'
-import { formatCount, formatList, escapeUnprintable, formatUtcTime } from '../../../lib/text.ts'
+import { toInvalidDataError } from '../../../lib/errors.ts'
+import { getOrInsert } from '../../../lib/memoize.ts'
+import { escapeUnprintable, formatCount, formatList, formatUtcTime } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
 import { type DayIndex, DAY_INDEX_PATH, getIndexDays } from '../../../protocol/days/day-files.ts'
 import { type DayNumber, type DayRules, formatDay } from '../../../protocol/days/day-record.ts'
 import { getTimestampRoots } from '../../../protocol/timestamps/authorities.ts'
 import {
-  TIMESTAMPS_DIRECTORY,
   type TimestampSource,
+  TIMESTAMPS_DIRECTORY,
   findTimestamps,
 } from '../../../protocol/timestamps/day-timestamps.ts'
 import { UnknownAuthorityError } from '../../../protocol/timestamps/timestamp-error.ts'
 import {
   type DatedRecord,
   type TimestampVerifierOptions,
-  verifyRecordTimestamps,
   describeTimestamps,
   verifyDayTimestamp,
+  verifyRecordTimestamps,
 } from '../../../protocol/timestamps/verify-timestamps.ts'
 import { type FoundRecord, findConflictingRecords, locateRecords } from '../../../receipts/conflicting-records.ts'
-import { ArchiveDirectory } from '../../../archive/archive-directory.ts'
 import { CommandError } from '../../errors.ts'
 import { type JsonFlag, printLines, printNote, printResult } from '../../output/terminal.ts'
 
 export interface TimestampFlags extends JsonFlag {
-  /** A directory with stamps that somebody has kept. */
+  /** A directory with timestamps that the user saved earlier. */
   readonly stamps?: string
+  /** A file with the certificates of additional timestamp authorities. */
   readonly stampRoots?: string
 }
 
-/** One changed record changes all later ones. */
-const SHOWN_DAYS = 3
+/** Each day's record includes the earlier ones, so changing one day causes a conflict on all later days. The first few are enough. */
+const MAX_LISTED_CONFLICTS = 3
 
-/** Notices another past: two records of one day, among all that a command verifies, and the stamps that somebody has kept. */
+/** The different records that were found for one day. */
+type Conflict = readonly [FoundRecord, ...FoundRecord[]]
+
+/**
+ * Detects that signers have rewritten history, which `verify` reports as ANOTHER PAST. The signers sign one record per day, a hash
+ * of that day's prices. This class collects the records from everything that the command verifies, and from the timestamps in
+ * `--stamps`, and looks for days that have more than one.
+ */
 export class DayRecordComparison {
   readonly timestampTrust: TimestampVerifierOptions
   readonly #flags: TimestampFlags
-  readonly #found: FoundRecord[] = []
-  /** The days that kept stamps prove, by network. */
-  readonly #kept = new Map<string, ReadonlySet<DayNumber>>()
+  readonly #records: FoundRecord[] = []
+  /** The days that the timestamps in `--stamps` cover, keyed by network. */
+  readonly #savedDaysByNetwork = new Map<string, ReadonlySet<DayNumber>>()
 
-  /** @throws {ConfigError} */
+  /** @throws {ConfigError} if `--stamp-roots` is invalid */
   constructor(flags: TimestampFlags) {
-    const { stampRoots: file } = flags
     this.#flags = flags
-    const others = file === undefined ? [] : parseOption('--stamp-roots', file, VARIABLES.stampRoots)
-    this.timestampTrust = { subtle: crypto.subtle, roots: getTimestampRoots(others), curve: loadSecp256k1().curve }
+    const extraRoots =
+      flags.stampRoots === undefined ? [] : parseOption('--stamp-roots', flags.stampRoots, VARIABLES.stampRoots)
+    this.timestampTrust = { subtle: crypto.subtle, roots: getTimestampRoots(extraRoots), curve: loadSecp256k1().curve }
   }
 
-  /** Verifies the stamps that a database or an archive has of some records. @param ids - of the records, by day */
+  /**
+   * Verifies the timestamps that a database or an archive has for some records.
+   *
+   * @param recordIds - keyed by day
+   */
   async verifyTimestamps(
-    ids: DayIndex['days'],
+    recordIds: DayIndex['days'],
     source: TimestampSource,
     rules: DayRules,
   ): Promise<readonly DatedRecord[]> {
-    const stamps = await findTimestamps(getIndexDays({ days: ids }), source)
-    const records = Object.entries(ids).map(([name, id]) => {
-      const day = Number(name) as DayNumber
-      return { day, id, stamp: stamps.get(day) }
+    const timestamps = await findTimestamps(getIndexDays({ days: recordIds }), source)
+    const records = Object.entries(recordIds).map(([key, id]) => {
+      const day = Number(key) as DayNumber
+      return { day, id, stamp: timestamps.get(day) }
     })
     return verifyRecordTimestamps(records, rules, this.timestampTrust)
   }
 
-  /** Takes records that count for the reader. */
-  async addRecords(place: string, records: readonly DatedRecord[], rules: DayRules): Promise<void> {
+  /**
+   * Adds records that the trusted signers have signed. With `--stamps`, it also prints how many of them the saved timestamps cover.
+   *
+   * @param origin - where the records come from, such as a file name
+   */
+  async addRecords(origin: string, records: readonly DatedRecord[], rules: DayRules): Promise<void> {
     const { stamps: directory } = this.#flags
-    const { network } = rules
-    const kept = directory === undefined ? undefined : (this.#kept.get(network) ?? (await this.#read(directory, rules)))
-    this.#note(place, records, network)
-    if (kept === undefined) return
-    const { length } = records.filter(({ day }) => kept.has(day))
-    if (length === 0) process.exitCode ??= EXIT_CODES.notVerified
-    const days =
-      records.length === 0 ? 'it has no signed day' : `${length} of its ${formatCount(records.length, 'signed day')}`
-    printNote(`${place}: ${length === 0 ? 'NOT compared' : 'compared'} with the timestamps in ${directory}: ${days}`)
+    if (directory === undefined) {
+      this.#collect(origin, records, rules.network)
+      return
+    }
+
+    const savedDays = this.#savedDaysByNetwork.get(rules.network) ?? (await this.#readSavedTimestamps(directory, rules))
+    this.#collect(origin, records, rules.network)
+
+    const coveredCount = records.filter(({ day }) => savedDays.has(day)).length
+    if (coveredCount === 0) process.exitCode ??= EXIT_CODES.notVerified
+    const outcome = coveredCount === 0 ? 'NOT compared' : 'compared'
+    const coverage =
+      records.length === 0
+        ? 'it has no signed day'
+        : `${coveredCount} of its ${formatCount(records.length, 'signed day')}`
+    printNote(`${origin}: ${outcome} with the timestamps in ${directory}: ${coverage}`)
   }
 
-  /** Prints the days that have several records, and sets the exit code. @returns how many there are */
+  /**
+   * Prints the days that have several records, and sets the exit code if there are any.
+   *
+   * @returns the number of such days
+   */
   reportConflicts(): number {
-    const conflicts = findConflictingRecords(this.#found).map((found) => {
-      // Each record is listed once, with its earliest timestamp.
-      const records = Array.from(Map.groupBy(found, ({ id }) => id).values(), (same) => same.reduce(earlier))
-      return records as [FoundRecord, ...FoundRecord[]]
-    })
-    if (conflicts.length > 0) process.exitCode = EXIT_CODES.failed
     const { json = false } = this.#flags
-    for (const records of json ? conflicts : conflicts.slice(0, SHOWN_DAYS)) {
-      const [{ network, name }] = records
-      const fault = `the signers of ${network} have signed ${records.length} records of ${name}`
-      const listed = records.map((each) => Object.assign({ file: each.place }, toTimestampJson(each)))
-      const lines = [`ANOTHER PAST: ${fault}`, ...records.map(describeRecord)].map(escapeUnprintable)
-      printResult({ json }, { kind: 'another-past', valid: false, fault, records: listed }, lines)
-    }
-    const more = conflicts.length - SHOWN_DAYS
-    if (!json && more > 0) printLines([`ANOTHER PAST of ${formatCount(more, 'later day')}, too: --json lists them`])
+    const conflicts = findConflictingRecords(this.#records).map(keepEarliestCopies)
+    if (conflicts.length > 0) process.exitCode = EXIT_CODES.failed
+
+    const listed = json ? conflicts : conflicts.slice(0, MAX_LISTED_CONFLICTS)
+    for (const conflict of listed) printConflict(conflict, { json })
+
+    const unlistedCount = conflicts.length - listed.length
+    if (unlistedCount > 0)
+      printLines([`ANOTHER PAST of ${formatCount(unlistedCount, 'later day')}, too: --json lists them`])
     return conflicts.length
   }
 
-  #note(place: string, records: readonly DatedRecord[], network: string): void {
-    for (const record of locateRecords(records, place, network)) this.#found.push(record)
+  #collect(origin: string, records: readonly DatedRecord[], network: string): void {
+    for (const record of locateRecords(records, origin, network)) this.#records.push(record)
   }
 
-  /** Reads an archive, or a directory with only the files of stamps. */
-  async #read(directory: string, rules: DayRules): Promise<ReadonlySet<DayNumber>> {
+  /**
+   * Collects the records in `--stamps`, which is an archive or a directory with only timestamp files.
+   *
+   * @returns the days that the timestamps cover
+   */
+  async #readSavedTimestamps(directory: string, rules: DayRules): Promise<ReadonlySet<DayNumber>> {
     const { network } = rules
     const archive = new ArchiveDirectory(directory)
     const isArchive = (await archive.getTimestampSource(network).listDays()).length > 0
@@ -116,61 +142,102 @@ export class DayRecordComparison {
         `${directory} has no timestamps: specify an archive, or a directory with DATE.json and DATE.tsr`,
       )
     }
-    const own: DatedRecord[] = []
-    const faults = new Map<DayNumber, string>()
-    for (const day of days) {
-      const stamp = (await source.read(day)) ?? { text: '', token: '' }
-      const found = await verifyDayTimestamp(stamp, rules, this.timestampTrust).catch(toInvalidDataError)
-      if ('isSigned' in found && found.isSigned) own.push(found)
-      const fault = found instanceof InvalidDataError ? found : found.problem
-      if (fault !== undefined) faults.set(day, fault.message)
-    }
-    for (const [reason, same] of Map.groupBy(faults.keys(), (day) => faults.get(day))) {
+
+    const { records, daysByProblem } = await this.#verifySavedDays(days, source, rules)
+    for (const [problem, affectedDays] of daysByProblem) {
       process.exitCode ??= EXIT_CODES.notVerified
-      printNote(
-        `${directory}: no valid timestamp for ${formatList(same.map((day) => formatDay(day, network)))}: ${reason}`,
-      )
+      const names = affectedDays.map((day) => formatDay(day, network))
+      printNote(`${directory}: no valid timestamp for ${formatList(names)}: ${problem}`)
     }
-    // Nobody has signed the index: its ids count as far as a stamp contains them.
-    const others = Object.entries(await source.readHistory()).filter(
-      ([day]) => !days.includes(Number(day) as DayNumber),
-    )
-    const dated = await this.verifyTimestamps(Object.fromEntries(others), source, rules)
-    const covered = dated.filter(({ stamp }) => stamp !== undefined)
-    this.#note(directory, own, network)
-    this.#note(join(directory, DAY_INDEX_PATH), covered, network)
-    const kept = new Set([...own, ...covered].map(({ day }) => day))
-    this.#kept.set(network, kept)
-    return kept
+
+    // An archive's index lists the record ids of the other days. Nobody has signed the index, so such an id only counts if the
+    // timestamp of a later record covers it.
+    const indexEntries = Object.entries(await source.readHistory())
+    const otherIds = Object.fromEntries(indexEntries.filter(([day]) => !days.includes(Number(day) as DayNumber)))
+    const otherRecords = await this.verifyTimestamps(otherIds, source, rules)
+    const coveredRecords = otherRecords.filter(({ stamp }) => stamp !== undefined)
+
+    this.#collect(directory, records, network)
+    this.#collect(join(directory, DAY_INDEX_PATH), coveredRecords, network)
+    const savedDays = new Set([...records, ...coveredRecords].map(({ day }) => day))
+    this.#savedDaysByNetwork.set(network, savedDays)
+    return savedDays
+  }
+
+  /** Returns the records that the trusted signers have signed, and the days with an invalid timestamp, grouped by error message. */
+  async #verifySavedDays(
+    days: readonly DayNumber[],
+    source: TimestampSource,
+    rules: DayRules,
+  ): Promise<{
+    readonly records: readonly DatedRecord[]
+    readonly daysByProblem: ReadonlyMap<string, readonly DayNumber[]>
+  }> {
+    const records: DatedRecord[] = []
+    const daysByProblem = new Map<string, DayNumber[]>()
+    for (const day of days) {
+      // If one of the two files is missing, the empty placeholder is reported as invalid.
+      const timestamp = (await source.read(day)) ?? { text: '', token: '' }
+      let problem: Error | undefined
+      try {
+        const record = await verifyDayTimestamp(timestamp, rules, this.timestampTrust)
+        if (record.isSigned) records.push(record)
+        problem = record.problem
+      } catch (error) {
+        problem = toInvalidDataError(error)
+      }
+      if (problem !== undefined) getOrInsert(daysByProblem, problem.message, () => []).push(day)
+    }
+    return { records, daysByProblem }
   }
 }
 
-/** Since when these records are certain, a phrase each. */
+/** Returns phrases that say since when the records are proven to have existed, and what is wrong with their timestamps. */
 export function describeRecordTimestamps(records: readonly DatedRecord[]): readonly string[] {
-  const { texts, faults } = describeTimestamps(records, {
+  const { texts, faults: problems } = describeTimestamps(records, {
     singular: 'the record',
     plural: 'the records',
-    formatTime: minuteText,
+    formatTime: formatUtcMinute,
   })
-  if (!records.some(({ problem: fault }) => fault instanceof UnknownAuthorityError)) return [...texts, ...faults]
-  return [...texts, ...faults, 'if you trust this authority, pass its certificate with --stamp-roots FILE']
+  const phrases = [...texts, ...problems]
+  if (records.some(({ problem }) => problem instanceof UnknownAuthorityError)) {
+    phrases.push('if you trust this authority, pass its certificate with --stamp-roots FILE')
+  }
+  return phrases
 }
 
-export function toTimestampJson({ name, id, stamp, isLate = false, problem: fault }: DatedRecord): object {
-  const found = stamp && { time: new Date(stamp.timeMs).toISOString(), authority: stamp.authority, late: isLate }
-  return { day: name, record: id, stamp: found ?? null, fault: fault?.message }
+/** Converts a record and its timestamp for the `--json` output. */
+export function toTimestampJson({ name, id, stamp, isLate = false, problem }: DatedRecord): object {
+  const timestamp = stamp && { time: new Date(stamp.timeMs).toISOString(), authority: stamp.authority, late: isLate }
+  return { day: name, record: id, stamp: timestamp ?? null, fault: problem?.message }
 }
 
-function describeRecord({ id, place, stamp }: FoundRecord): string {
-  const since = stamp && `existed on ${minuteText(stamp.timeMs)}, according to a timestamp from ${stamp.authority}`
-  return `  ${id} in ${place}: ${since ?? 'no valid timestamp'}`
+/** The same record can be found in several places. This keeps only the copy with the earliest timestamp. */
+function keepEarliestCopies(records: readonly FoundRecord[]): Conflict {
+  const getTimeMs = ({ stamp }: FoundRecord): number => stamp?.timeMs ?? Infinity
+  const earliestById = new Map<string, FoundRecord>()
+  for (const record of records) {
+    const earliest = earliestById.get(record.id)
+    if (earliest === undefined || getTimeMs(record) < getTimeMs(earliest)) earliestById.set(record.id, record)
+  }
+  return [...earliestById.values()] as [FoundRecord, ...FoundRecord[]]
 }
 
-function earlier(a: FoundRecord, b: FoundRecord): FoundRecord {
-  return (b.stamp?.timeMs ?? Infinity) < (a.stamp?.timeMs ?? Infinity) ? b : a
+function printConflict(records: Conflict, flags: JsonFlag): void {
+  const [{ network, name: dayName }] = records
+  const reason = `the signers of ${network} have signed ${records.length} records of ${dayName}`
+  const recordsJson = records.map((record) => ({ file: record.place, ...toTimestampJson(record) }))
+  const lines = [`ANOTHER PAST: ${reason}`, ...records.map(describeRecord)].map(escapeUnprintable)
+  printResult(flags, { kind: 'another-past', valid: false, fault: reason, records: recordsJson }, lines)
 }
 
-/** As 2026-12-22 00:13 UTC. */
-function minuteText(ms: number): string {
-  return `${formatUtcTime(ms).slice(0, 16).replace('T', ' ')} UTC`
+function describeRecord({ id, place: origin, stamp }: FoundRecord): string {
+  if (stamp === undefined) return `  ${id} in ${origin}: no valid timestamp`
+  return `  ${id} in ${origin}: existed on ${formatUtcMinute(stamp.timeMs)}, according to a timestamp from ${stamp.authority}`
+}
+
+/** Formats a time like `2026-12-22 00:13 UTC`. */
+function formatUtcMinute(ms: number): string {
+  const dateAndMinute = formatUtcTime(ms).slice(0, 'YYYY-MM-DDThh:mm'.length)
+  return `${dateAndMinute.replace('T', ' ')} UTC`
 }

@@ -1,35 +1,18 @@
 import { statSync } from 'node:fs'
 import type { Command } from 'commander'
 import { ConfigError } from '../../../config/problem.ts'
+import { getErrorMessage } from '../../../lib/errors.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
-import type { TrustSettings } from '../../../verify/trust-settings.ts'
-import { type RpcFlags, createRpcOption } from '../../connect/chain-prices.ts'
-import { CommandError, NotVerifiedError } from '../../errors.ts'
-import {
-  type DatabaseFlags,
-  type TimeRangeFlags,
-  parseNodeUrl,
-  assertValidRange,
-  collectValues,
-  addDatabaseFlags,
-  addTimeRangeFlags,
-} from '../../options/flags.ts'
-import { type TrustFlags, parseTrustFlags, addTrustFlags } from '../../options/trust-flags.ts'
+import { CommandError } from '../../errors.ts'
+import { addDatabaseFlags, addTimeRangeFlags, assertValidRange } from '../../options/flags.ts'
+import { collectValues, parseNodeUrl } from '../../options/parsers.ts'
+import { createRpcOption } from '../../options/rpc-flags.ts'
+import { addTrustFlags, parseTrustFlags } from '../../options/trust-flags.ts'
 import { verifyArchive } from './verify-archive.ts'
+import type { VerifyFlags } from './verify-context.ts'
 import { verifyDatabase } from './verify-database.ts'
 import { verifyFiles } from './verify-files.ts'
-import { DayRecordComparison, type TimestampFlags } from './verify-timestamps.ts'
-
-interface VerifyFlags extends DatabaseFlags, TimeRangeFlags, TrustFlags, TimestampFlags, RpcFlags {
-  readonly url?: string
-  readonly table?: readonly string[]
-}
-
-export interface VerifyContext extends VerifyFlags {
-  /** What the flags say, without the versions that follow from `--pin`. */
-  readonly trusted: TrustSettings
-  readonly recordComparison: DayRecordComparison
-}
+import { DayRecordComparison } from './verify-timestamps.ts'
 
 export const HELP = `
 Without arguments, verifies every row in the prices and equivocations tables. It recomputes each id and recovers each signature,
@@ -67,7 +50,7 @@ Exit codes:
   2   The check could not be completed, or a file is NOT PROVEN.
   78  --signers, --database or a GP_* variable is invalid.`
 
-/** `gossip-price verify`: verifies every row again. */
+/** `gossip-price verify` checks the signatures in a database, in proof files or in an archive. */
 export function register(command: Command): void {
   command.argument('[file...]', 'proofs or receipts, or one archive directory (default: verify the database)')
   addTimeRangeFlags(command).option('--network <name>', 'verify only the prices of this network')
@@ -89,26 +72,40 @@ export function register(command: Command): void {
     .option('--stamp-roots <file>', 'PEM certificates of timestamp authorities other than Sectigo and DigiCert')
     .addOption(createRpcOption('recompute each uniswap-v3 price'))
     .option('--json', 'print one JSON object per invalid row or day, and then a summary')
+
+  // Exit code 1 means that invalid data was found, so usage errors and other failures must not use it.
   addDatabaseFlags(command)
-    // A mistyped option must not look like a false row.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT_CODES.notVerified))
-    .action((files: readonly string[], flags: VerifyFlags) =>
-      verify(files, flags).catch((error: unknown) => {
-        throw error instanceof ConfigError ? error : new NotVerifiedError(error)
-      }),
-    )
+    .action(async (paths: readonly string[], flags: VerifyFlags) => {
+      try {
+        await verify(paths, flags)
+      } catch (cause) {
+        if (cause instanceof ConfigError) throw cause
+        throw new CommandError(getErrorMessage(cause), { code: 'not-verified', cause })
+      }
+    })
 }
 
-async function verify(files: readonly string[], flags: VerifyFlags): Promise<void> {
+async function verify(paths: readonly string[], flags: VerifyFlags): Promise<void> {
   assertValidRange(flags)
-  if (flags.rpc !== undefined && files.length > 0) {
-    throw new CommandError('--rpc is for a database: compare the price in a file with prices --at TIME --rpc')
+  if (flags.rpc !== undefined && paths.length > 0) {
+    throw new CommandError(
+      '--rpc only works for a database: to check the price in a file, compare it with prices --at TIME --rpc',
+    )
   }
-  const verification = { ...flags, trusted: parseTrustFlags(flags), recordComparison: new DayRecordComparison(flags) }
-  if (files.length === 0) return verifyDatabase(verification)
-  const directory = files.find((file) => statSync(file, { throwIfNoEntry: false })?.isDirectory() === true)
-  if (directory === undefined) await verifyFiles(files, verification)
-  else if (files.length === 1) await verifyArchive(directory, verification)
-  else throw new CommandError(`${directory} is a directory: name no other files with it`)
-  verification.recordComparison.reportConflicts()
+
+  const context = { ...flags, trusted: parseTrustFlags(flags), recordComparison: new DayRecordComparison(flags) }
+  if (paths.length === 0) {
+    // This mode reports conflicting records itself, because its summary includes them.
+    await verifyDatabase(context)
+    return
+  }
+
+  const directory = paths.find((path) => statSync(path, { throwIfNoEntry: false })?.isDirectory() === true)
+  if (directory !== undefined && paths.length > 1) {
+    throw new CommandError(`${directory} is a directory, so it cannot be verified together with other files`)
+  }
+  if (directory === undefined) await verifyFiles(paths, context)
+  else await verifyArchive(directory, context)
+  context.recordComparison.reportConflicts()
 }

@@ -1,135 +1,204 @@
+/** `gossip-price prices --rpc` prints the network's prices, and fills the gaps with prices computed from Uniswap's pool. */
+
 import { DAY_COLUMNS, ROUND_COLUMNS } from '../../../api/formats/csv.ts'
-import { toPriceAtJson, toRoundPriceJson, formatApiTime } from '../../../api/formats/price-json.ts'
-import type { JsonObject } from '../../../lib/json.ts'
-import { UNISWAP, findComputedRoundStartMs } from '../../../protocol/uniswap-v3.ts'
+import { formatApiTime, toPriceAtJson, toRoundPriceJson } from '../../../api/formats/price-json.ts'
+import type { ComputedPrice } from '../../../chain/pool-reader.ts'
 import type { MultiNetworkReader } from '../../../db/read/multi-network-reader.ts'
 import type { PriceReader } from '../../../db/read/price-reader.ts'
 import { systemClock } from '../../../lib/clock.ts'
-import { DAY_MS, formatLocalDay, getTimeOnDay } from '../../../lib/time.ts'
+import type { JsonObject } from '../../../lib/json.ts'
 import type { SecretValue } from '../../../lib/secret-value.ts'
 import { formatCount, formatList, formatUtcTime } from '../../../lib/text.ts'
+import { DAY_MS, formatLocalDay, getTimeOnDay } from '../../../lib/time.ts'
 import { formatPrice } from '../../../protocol/price.ts'
 import { getRoundAt } from '../../../protocol/statement.ts'
-import { CHAIN_SETTLE_TIME_MS, chooseIntervalMs, computeChainPrices } from '../../connect/chain-prices.ts'
+import { UNISWAP, findComputedRoundStartMs } from '../../../protocol/uniswap-v3.ts'
+import { CHAIN_SETTLE_TIME_MS, computeChainPrices } from '../../connect/chain-prices.ts'
 import { readLatestPrice } from '../../connect/database.ts'
 import { CommandError } from '../../errors.ts'
-import { type PastPricesFlags, getRangeDays, readPriceAt, readTimes } from './prices-past.ts'
+import { chooseIntervalMs } from '../../options/rpc-flags.ts'
 import { createRowFormat, printPriceList } from './prices-formats.ts'
+import { type PastPricesFlags, getRangeDays, readPriceAt, readRequestedTimes } from './prices-past.ts'
 
-const { pair } = UNISWAP
+/** The only pair that can be computed. */
+const PAIR = UNISWAP.pair
 
 export interface FilledPricesFlags extends PastPricesFlags {
   /** The round length in seconds. */
   readonly interval?: number
 }
 
-/** A line of a list: what the network has, or else the round to compute, and the line with its price. */
-interface Line {
-  readonly own: JsonObject | undefined
+/** One row of the output, before the missing prices have been computed. */
+interface PlannedRow {
+  /** The row with the network's price. If it is undefined, the price has to be computed. */
+  readonly networkRow: JsonObject | undefined
+  /** The start of the round whose price the row needs. */
   readonly startMs: number
-  readonly withPrice: (price: string | null) => JsonObject
+  /** Builds the row from the computed price, which is null if the chain has none either. */
+  readonly createRow: (price: string | null) => JsonObject
 }
 
-interface Source {
-  /** Both undefined without a price of the pair in a database. */
+interface FillContext {
+  /** Undefined, like `reader`, if there is no database or it has no prices of the pair. */
   readonly prices: MultiNetworkReader | undefined
   readonly reader: PriceReader | undefined
   readonly intervalMs: number
-  /** The start of the newest round that every server has, or the network. */
-  readonly newestMs: number
+  /** The start of the newest round that has a price, either on the chain or in the database. */
+  readonly newestStartMs: number
 }
 
-/** `prices --rpc`: prints the prices of the network, and computes those that it lacks. @throws {CommandError} */
+/**
+ * @param prices - undefined if there is no database, in which case all prices are computed
+ * @throws {CommandError} if some prices can't be computed
+ */
 export async function printFilledPrices(
   rpc: SecretValue<string>,
   flags: FilledPricesFlags,
   prices?: MultiNetworkReader,
 ): Promise<void> {
-  const source = await sourceOf(prices, flags)
-  const [columns, lines] =
-    flags.at !== undefined
-      ? [['at', ...ROUND_COLUMNS], await momentLines(source, flags)]
-      : flags.daily === true
-        ? [DAY_COLUMNS, await dayLines(source, flags)]
-        : [ROUND_COLUMNS, await roundLines(source, flags)]
-  const starts = lines.flatMap(({ own, startMs }) => (own === undefined ? startMs : []))
-  const { prices: computed, fault } = await computeChainPrices(rpc, starts)
-  if (fault !== undefined) throw new CommandError(fault)
-  const rowOf = ({ own, startMs, withPrice }: Line): JsonObject => {
-    if (own !== undefined) return { ...own, origin: 'network', block: null }
-    const { price, block } = computed.get(startMs) ?? {}
-    const mark = price === undefined ? { origin: null, block: null } : { origin: UNISWAP.computedLabel, block }
-    return { ...withPrice(price === undefined ? null : formatPrice(price)), ...mark }
-  }
-  const hasRows = await printPriceList(lines.map(rowOf), createRowFormat([...columns, 'origin', 'block']), flags)
+  const context = await createFillContext(prices, flags)
+  const { columns, plannedRows } = await planRows(context, flags)
+
+  const gapStartsMs = plannedRows.filter(({ networkRow }) => networkRow === undefined).map(({ startMs }) => startMs)
+  const { prices: computedPrices, failure } = await computeChainPrices(rpc, gapStartsMs)
+  if (failure !== undefined) throw new CommandError(failure)
+
+  const rows = plannedRows.map((row) => completeRow(row, computedPrices.get(row.startMs)))
+  const hasRows = await printPriceList(rows, createRowFormat([...columns, 'origin', 'block']), flags)
   if (!hasRows) throw new CommandError('that time has no price yet')
-  const missing = starts.filter((startMs) => computed.get(startMs)?.price === undefined)
-  if (missing.length === 0) return
-  const rounds = `${formatCount(missing.length, 'round')}, at ${formatList(missing.map(formatUtcTime))}`
-  throw new CommandError(`the chain has no price of ${rounds}: its pool began in May 2021, and a price takes a minute`)
-}
 
-async function sourceOf(all: MultiNetworkReader | undefined, flags: FilledPricesFlags): Promise<Source> {
-  const hasPrices = all !== undefined && (await all.getLatestRounds(flags.pair)).length > 0
-  const { statement } = hasPrices ? await readLatestPrice(all, flags.pair) : {}
-  const other = statement?.pair ?? flags.pair ?? pair
-  if (other !== pair) throw new CommandError(`--rpc computes ${pair}, and not ${other}: for that, use --pair ${pair}`)
-  const reader = statement && all?.getReader(statement.network)
-  // By default, a price can be two rounds old.
-  const maxAgeMs = (await reader?.getPriceAt({ pair, timeMs: 0 }))?.maxAgeMs
-  const intervalMs = chooseIntervalMs(flags.interval, maxAgeMs === undefined ? undefined : maxAgeMs / 2)
-  const newest = Math.max(
-    getRoundAt(systemClock.now().wallMs - CHAIN_SETTLE_TIME_MS, intervalMs),
-    statement?.round ?? 0,
-  )
-  return { prices: reader && all, reader, intervalMs, newestMs: newest * intervalMs }
-}
-
-function roundLine(own: JsonObject | undefined, startMs: number, intervalMs: number, first: JsonObject = {}): Line {
-  const time = formatApiTime(startMs + UNISWAP.delayMs)
-  const withPrice = (price: string | null): JsonObject => ({ ...first, time, pair, price, round: startMs / intervalMs })
-  return { own: own && { ...first, ...own }, startMs, withPrice }
-}
-
-async function momentLines({ reader, intervalMs }: Source, flags: PastPricesFlags): Promise<readonly Line[]> {
-  const lines: Line[] = []
-  for (const timeMs of await readTimes(flags)) {
-    const own = reader && (await readPriceAt(reader, { ...flags, pair, timeMs })).price
-    lines.push(roundLine(own, findComputedRoundStartMs(timeMs, intervalMs), intervalMs, { at: formatApiTime(timeMs) }))
+  const unfilledStartsMs = gapStartsMs.filter((startMs) => computedPrices.get(startMs)?.price === undefined)
+  if (unfilledStartsMs.length > 0) {
+    const rounds = `${formatCount(unfilledStartsMs.length, 'round')}, at ${formatList(unfilledStartsMs.map(formatUtcTime))}`
+    throw new CommandError(
+      `the chain has no price for ${rounds}: the pool was created in May 2021, and a new price takes a minute to be confirmed`,
+    )
   }
-  return lines
 }
 
-/** The rounds that begin in a range, newest first. */
-async function roundLines({ prices, intervalMs, newestMs }: Source, flags: PastPricesFlags): Promise<readonly Line[]> {
+async function createFillContext(
+  prices: MultiNetworkReader | undefined,
+  flags: FilledPricesFlags,
+): Promise<FillContext> {
+  const hasPrices = prices !== undefined && (await prices.getLatestRounds(flags.pair)).length > 0
+  const latest = hasPrices ? (await readLatestPrice(prices, flags.pair)).statement : undefined
+  const selectedPair = latest?.pair ?? flags.pair ?? PAIR
+  if (selectedPair !== PAIR)
+    throw new CommandError(`--rpc can only compute ${PAIR}, not ${selectedPair}: use --pair ${PAIR}`)
+
+  const reader = latest && prices?.getReader(latest.network)
+  const intervalMs = chooseIntervalMs(flags.interval, reader && (await readNetworkIntervalMs(reader)))
+
+  const newestChainRound = getRoundAt(systemClock.now().wallMs - CHAIN_SETTLE_TIME_MS, intervalMs)
+  const newestRound = Math.max(newestChainRound, latest?.round ?? 0)
+  return { prices: hasPrices ? prices : undefined, reader, intervalMs, newestStartMs: newestRound * intervalMs }
+}
+
+/** The reader doesn't expose the round length, but the default maximum age of a price is always two rounds. */
+async function readNetworkIntervalMs(reader: PriceReader): Promise<number | undefined> {
+  const { maxAgeMs } = await reader.getPriceAt({ pair: PAIR, timeMs: 0 })
+  return maxAgeMs === undefined ? undefined : maxAgeMs / 2
+}
+
+async function planRows(
+  context: FillContext,
+  flags: PastPricesFlags,
+): Promise<{ readonly columns: readonly string[]; readonly plannedRows: readonly PlannedRow[] }> {
+  if (flags.at !== undefined)
+    return { columns: ['at', ...ROUND_COLUMNS], plannedRows: await planTimeRows(context, flags) }
+  if (flags.daily === true) return { columns: DAY_COLUMNS, plannedRows: await planDayRows(context, flags) }
+  return { columns: ROUND_COLUMNS, plannedRows: await planRoundRows(context, flags) }
+}
+
+/** Adds the columns `origin` and `block`, which tell signed prices from computed ones. */
+function completeRow({ networkRow, createRow }: PlannedRow, computed: ComputedPrice | undefined): JsonObject {
+  if (networkRow !== undefined) return { ...networkRow, origin: 'network', block: null }
+  if (computed?.price === undefined) return { ...createRow(null), origin: null, block: null }
+  return { ...createRow(formatPrice(computed.price)), origin: UNISWAP.computedLabel, block: computed.block }
+}
+
+/** Plans one row for each time in `--at`. */
+async function planTimeRows(
+  { reader, intervalMs }: FillContext,
+  flags: PastPricesFlags,
+): Promise<readonly PlannedRow[]> {
+  const rows: PlannedRow[] = []
+  for (const timeMs of await readRequestedTimes(flags)) {
+    const at = formatApiTime(timeMs)
+    const networkPrice = reader && (await readPriceAt(reader, { ...flags, pair: PAIR, timeMs })).priceJson
+    const startMs = findComputedRoundStartMs(timeMs, intervalMs)
+    rows.push({
+      networkRow: networkPrice && { at, ...networkPrice },
+      startMs,
+      createRow: (price) => ({ at, ...createComputedRoundRow(price, startMs, intervalMs) }),
+    })
+  }
+  return rows
+}
+
+/** Plans one row for each round that starts in the time range, newest first. */
+async function planRoundRows(
+  { prices, intervalMs, newestStartMs }: FillContext,
+  flags: PastPricesFlags,
+): Promise<readonly PlannedRow[]> {
   const { from = 0, to = Infinity, limit, json } = flags
-  const last = Math.min(Math.ceil(to / intervalMs) - 1, newestMs / intervalMs)
-  const first = Math.max(Math.ceil(from / intervalMs), last + 1 - limit)
-  const own = new Map<number, JsonObject | undefined>()
-  for await (const price of prices?.streamRounds({ pair, fromMs: first * intervalMs, toMs: (last + 1) * intervalMs }) ??
-    []) {
-    own.set(price.round, json === true ? toPriceAtJson({ price, isFinal: price.isFinal }) : toRoundPriceJson(price))
+  const lastRound = Math.min(Math.ceil(to / intervalMs) - 1, newestStartMs / intervalMs)
+  const firstRound = Math.max(Math.ceil(from / intervalMs), lastRound + 1 - limit)
+
+  const networkRows = new Map<number, JsonObject | undefined>()
+  const filter = { pair: PAIR, fromMs: firstRound * intervalMs, toMs: (lastRound + 1) * intervalMs }
+  for await (const price of prices?.streamRounds(filter) ?? []) {
+    const row = json === true ? toPriceAtJson({ price, isFinal: price.isFinal }) : toRoundPriceJson(price)
+    networkRows.set(price.round, row)
   }
-  const rounds = Array.from({ length: last + 1 - first }, (_, index) => last - index)
-  return rounds.map((round) => roundLine(own.get(round), round * intervalMs, intervalMs))
+
+  const rows: PlannedRow[] = []
+  for (let round = lastRound; round >= firstRound; round--) {
+    const startMs = round * intervalMs
+    rows.push({
+      networkRow: networkRows.get(round),
+      startMs,
+      createRow: (price) => createComputedRoundRow(price, startMs, intervalMs),
+    })
+  }
+  return rows
 }
 
-/** Newest first. A computed day has only its close: the rest would take all of its rounds. */
-async function dayLines({ reader, intervalMs, newestMs }: Source, flags: PastPricesFlags): Promise<readonly Line[]> {
+function createComputedRoundRow(price: string | null, startMs: number, intervalMs: number): JsonObject {
+  return { time: formatApiTime(startMs + UNISWAP.delayMs), pair: PAIR, price, round: startMs / intervalMs }
+}
+
+/** Plans one row for each day, newest first. Only a day's close is computed, because the other values need all of its rounds. */
+async function planDayRows(
+  { reader, intervalMs, newestStartMs }: FillContext,
+  flags: PastPricesFlags,
+): Promise<readonly PlannedRow[]> {
   const { timezone = 'UTC', hours, limit, from = 0, to = Infinity } = flags
-  const [begins, ends] = hours ?? ['00:00', '24:00']
-  const [, end] = getRangeDays(flags, '--daily')
-  const lastMs = Math.min(to - DAY_MS, Date.parse(formatLocalDay(newestMs, timezone)))
-  const length = Math.min(limit, (lastMs - from) / DAY_MS + 1)
-  const days = Array.from({ length }, (_, index) => formatLocalDay(lastMs - index * DAY_MS, 'UTC'))
-  const found = (await reader?.listDailyPrices({ pair, timezone, hours, from: days.at(-1), to: end })) ?? []
-  return days.flatMap((day) => {
-    const closeMs = (Math.ceil(getTimeOnDay(day, ends, timezone) / intervalMs) - 1) * intervalMs
-    const startMs = Math.min(closeMs, newestMs)
+  const [openingTime, closingTime] = hours ?? ['00:00', '24:00']
+  const range = getRangeDays(flags, '--daily')
+
+  // Here, a date is represented by its midnight in UTC, whatever the time zone is.
+  const lastDateMs = Math.min(to - DAY_MS, Date.parse(formatLocalDay(newestStartMs, timezone)))
+  const dayCount = Math.min(limit, (lastDateMs - from) / DAY_MS + 1)
+  const days = Array.from({ length: dayCount }, (_, index) => formatLocalDay(lastDateMs - index * DAY_MS, 'UTC'))
+  const networkDays =
+    (await reader?.listDailyPrices({ pair: PAIR, timezone, hours, from: days.at(-1), to: range.to })) ?? []
+
+  const rows: PlannedRow[] = []
+  for (const day of days) {
+    const closingRoundStartMs = (Math.ceil(getTimeOnDay(day, closingTime, timezone) / intervalMs) - 1) * intervalMs
+    const startMs = Math.min(closingRoundStartMs, newestStartMs)
+    const hasRound = startMs >= getTimeOnDay(day, openingTime, timezone)
+    if (!hasRound) continue
+
+    const networkEntries = networkDays.filter((entry) => entry.day === day)
     // Until the network's day is final, a signed close can still replace the computed one.
-    const final = startMs === closeMs && found.every((stored) => stored.day !== day || stored.final)
-    const withPrice = (close: string | null): JsonObject => ({ day, pair, close, final, signed: false })
-    const own = found.find((each) => each.day === day && each.close !== null)
-    return startMs < getTimeOnDay(day, begins, timezone) ? [] : { own, startMs, withPrice }
-  })
+    const final = startMs === closingRoundStartMs && networkEntries.every((entry) => entry.final)
+    rows.push({
+      networkRow: networkEntries.find(({ close }) => close !== null),
+      startMs,
+      createRow: (close) => ({ day, pair: PAIR, close, final, signed: false }),
+    })
+  }
+  return rows
 }

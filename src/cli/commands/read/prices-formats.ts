@@ -1,50 +1,74 @@
+/** Prints lists of prices as a table, as CSV or as JSON lines, or writes them to an Excel file. */
+
 import { pipeline } from 'node:stream/promises'
 import { PRICE_COLUMNS, ROUND_COLUMNS, formatCsv } from '../../../api/formats/csv.ts'
 import { toPriceJson, toRoundPriceJson } from '../../../api/formats/price-json.ts'
-import type { CommittedRow, CommittedRound } from '../../../db/read/price-reader.ts'
+import type { CommittedRound, CommittedRow } from '../../../db/read/price-reader.ts'
 import type { StoredRow } from '../../../db/write/stored-row.ts'
 import type { JsonObject } from '../../../lib/json.ts'
 import { shortenId } from '../../../lib/text.ts'
 import { formatPrice } from '../../../protocol/price.ts'
 import { listSignatures } from '../../../protocol/statement.ts'
-import {
-  type JsonFlag,
-  type TableColumn,
-  formatJsonLine,
-  layOutTable,
-  abbreviateAddress,
-  getOutputWidth,
-} from '../../output/terminal.ts'
+import { abbreviateAddress } from '../../output/abbreviate.ts'
+import { type TableColumn, layOutTable } from '../../output/table.ts'
+import { type JsonFlag, formatJsonLine, getOutputWidth, printLines } from '../../output/terminal.ts'
 import { writeNewFile } from '../../output/write-files.ts'
+
+/** Long lists are formatted and printed in batches of this many items. */
+const BATCH_SIZE = 500
+
+/** The first columns of a list identify its rows, so a narrow terminal never drops them. */
+const KEY_COLUMN_COUNT = 3
+
+/** Table headers that differ from the field name. */
+const HEADERS: Readonly<Record<string, string>> = {
+  observedTime: 'observed',
+  createdTime: 'committed',
+  signerCount: 'signers',
+  closeId: 'close id',
+}
+const RIGHT_ALIGNED_FIELDS: ReadonlySet<string> = new Set(['price', 'round', 'signerCount', 'proposals'])
+
+/** An ISO 8601 time with fractional seconds. */
+const ISO_TIME = /^(?<date>\d{4}-\d\d-\d\d)T(?<time>.{8})\.\d+Z$/
+/** The length of an Ethereum address: `0x` and 40 hexadecimal digits. */
+const ADDRESS_LENGTH = 42
 
 export interface FormatFlags extends JsonFlag {
   readonly csv?: boolean
+  /** The name of the Excel file to write. */
   readonly xlsx?: string
   readonly timezone?: string
 }
 
-/** A list of prices, for people and for programs. */
+/** Describes how to output one kind of list. */
 export interface PriceListFormat<Item> {
-  /** The columns of files. */
+  /** The fields for CSV and Excel. */
   readonly columns: readonly string[]
-  /** Those on a terminal, in this order, with their {@link TableColumn.dropPriority}. */
+  /** The fields for the table, in order, each with its {@link TableColumn.dropPriority}. */
   readonly terminalColumns: Readonly<Record<string, number>>
-  /** The members are the columns. */
+  /** Returns an object with a field for each column. */
   readonly toRow: (item: Item) => JsonObject
-  /** What `--json` prints. @default the row */
+  /** Returns the object that `--json` prints. By default, that is the row. */
   readonly toJson?: (item: Item) => object
 }
 
+/** One line per round, with the round's price. */
 export const ROUND_FORMAT: PriceListFormat<CommittedRound> = {
   columns: [...ROUND_COLUMNS, 'signerCount', 'proposals', 'network'],
   terminalColumns: { time: 0, pair: 0, price: 0, round: 2, signerCount: 5, proposals: 4, final: 3, id: 1, network: 6 },
-  toRow(committed) {
-    const { statement, signatures } = committed.price.attestation
-    const counts = { signerCount: signatures.size, proposals: committed.proposals.length }
-    return { ...toRoundPriceJson(committed), ...counts, network: statement.network }
+  toRow(round) {
+    const { statement, signatures } = round.price.attestation
+    return {
+      ...toRoundPriceJson(round),
+      signerCount: signatures.size,
+      proposals: round.proposals.length,
+      network: statement.network,
+    }
   },
 }
 
+/** One line per row of the prices table, which has a row for each signer's proposal. */
 export const ROW_FORMAT: PriceListFormat<CommittedRow> = {
   columns: PRICE_COLUMNS,
   terminalColumns: {
@@ -59,107 +83,126 @@ export const ROW_FORMAT: PriceListFormat<CommittedRow> = {
     id: 3,
   },
   toRow: toPriceJson,
-  toJson: wholeRow,
+  toJson: toVerifiableJson,
 }
 
-/** A list of rows that have these members. */
+/** Creates the format for items that already have a field for each column. A narrow terminal drops columns from the right. */
 export function createRowFormat(columns: readonly string[]): PriceListFormat<JsonObject> {
-  // The first columns say what a row is about, and no terminal may hide that a price is not signed.
-  const shown = Object.fromEntries(columns.map((name, index) => [name, index < 3 || name === 'origin' ? 0 : index]))
-  return { columns, terminalColumns: shown, toRow: (row) => row }
-}
-
-/** How many are printed at once. */
-const PART = 500
-
-/** Writes items to the requested file, or prints them, no faster than the output is read. @returns whether there are items */
-export async function printPriceList<Item>(
-  items: AsyncIterable<Item> | Iterable<Item>,
-  list: PriceListFormat<Item>,
-  flags: FormatFlags,
-): Promise<boolean> {
-  const { xlsx: name, csv, timezone } = flags
-  let count = 0
-  async function* rows(): AsyncGenerator<JsonObject> {
-    for await (const item of items) {
-      count++
-      yield list.toRow(item)
-    }
+  const terminalColumns: Record<string, number> = {}
+  for (const [index, name] of columns.entries()) {
+    // `origin` shows that a price is not signed, so it must always be visible.
+    const isEssential = index < KEY_COLUMN_COUNT || name === 'origin'
+    terminalColumns[name] = isEssential ? 0 : index
   }
-  async function* texts(): AsyncGenerator<string> {
-    const format = createListFormatter(list, flags)
-    const part: Item[] = []
-    for await (const item of items) {
-      count++
-      part.push(item)
-      if (part.length === PART) yield format(part.splice(0))
-    }
-    // CSV has its heading also without rows.
-    if (part.length > 0 || csv === true) yield format(part)
-  }
-  if (name === undefined) {
-    await pipeline(texts, process.stdout, { end: false }).catch((error: unknown) => {
-      // The reader has closed the output (`| head`), or it cannot be written, which the program reports.
-      if (!(error instanceof Error && 'syscall' in error && error.syscall === 'write')) throw error
-    })
-  } else {
-    const { createSpreadsheet } = await import('../../../api/formats/spreadsheet.ts')
-    await writeNewFile(name, createSpreadsheet({ columns: list.columns, rows: rows(), timezone }), '--xlsx')
-    process.stdout.write(`${name}\n`)
-  }
-  return count > 0
+  return { columns, terminalColumns, toRow: (row) => row }
 }
-
-/** Headings that are not the name of the member. */
-const HEADINGS: Readonly<Record<string, string>> = {
-  observedTime: 'observed',
-  createdTime: 'committed',
-  signerCount: 'signers',
-  closeId: 'close id',
-}
-const NUMBERS: ReadonlySet<string> = new Set(['price', 'round', 'signerCount', 'proposals'])
 
 /**
- * Returns what turns a list into text, part after part: the first has the heading. Columns of a table only grow from one part to
- * the next, and those for which there was no room stay away.
+ * Prints a list, or writes it to the file in `--xlsx`. Items are read only as fast as the output is consumed.
  *
- * @param options - `width`: columns of the terminal, or Infinity. @default those of the standard output
+ * @returns whether the list had any items
+ */
+export async function printPriceList<Item>(
+  items: AsyncIterable<Item> | Iterable<Item>,
+  format: PriceListFormat<Item>,
+  flags: FormatFlags,
+): Promise<boolean> {
+  if (flags.xlsx === undefined) return printToStdout(items, format, flags)
+
+  let hasItems = false
+  async function* generateRows(): AsyncGenerator<JsonObject> {
+    for await (const item of items) {
+      hasItems = true
+      yield format.toRow(item)
+    }
+  }
+
+  const { createSpreadsheet } = await import('../../../api/formats/spreadsheet.ts')
+  const spreadsheet = createSpreadsheet({ columns: format.columns, rows: generateRows(), timezone: flags.timezone })
+  await writeNewFile(flags.xlsx, spreadsheet, '--xlsx')
+  printLines([flags.xlsx])
+  return hasItems
+}
+
+async function printToStdout<Item>(
+  items: AsyncIterable<Item> | Iterable<Item>,
+  format: PriceListFormat<Item>,
+  flags: FormatFlags,
+): Promise<boolean> {
+  let hasItems = false
+  async function* generateText(): AsyncGenerator<string> {
+    const formatBatch = createListFormatter(format, flags)
+    let batch: Item[] = []
+    for await (const item of items) {
+      hasItems = true
+      batch.push(item)
+      if (batch.length < BATCH_SIZE) continue
+      yield formatBatch(batch)
+      batch = []
+    }
+    // CSV output has a header even if there are no rows.
+    if (batch.length > 0 || flags.csv === true) yield formatBatch(batch)
+  }
+
+  try {
+    await pipeline(generateText, process.stdout, { end: false })
+  } catch (error) {
+    // A closed pipe (`| head`) is not an error, and program.ts reports all other errors of standard output.
+    const isWriteError = error instanceof Error && 'syscall' in error && error.syscall === 'write'
+    if (!isWriteError) throw error
+  }
+  return hasItems
+}
+
+/**
+ * Returns a function that formats a list one batch at a time. Only the first batch gets a header. From one batch to the next, the
+ * columns of a table can only grow, and a column that was dropped doesn't come back.
+ *
+ * The option `width` defaults to the width of standard output.
  */
 export function createListFormatter<Item>(
-  { columns, terminalColumns: shown, toRow: rowOf, toJson: jsonOf = rowOf }: PriceListFormat<Item>,
+  { columns, terminalColumns, toRow, toJson = toRow }: PriceListFormat<Item>,
   { json, csv, width = getOutputWidth(process.stdout) }: FormatFlags & { readonly width?: number },
 ): (items: readonly Item[]) => string {
-  if (json === true) return (items) => items.map((item) => formatJsonLine(jsonOf(item))).join('')
-  let hasHeader = true
-  let table: readonly TableColumn<JsonObject>[] = Object.entries(shown).map(([name, dropPriority]) => ({
-    header: HEADINGS[name] ?? name,
-    align: NUMBERS.has(name) ? 'right' : undefined,
-    dropPriority,
-    cell: (row) => shortText(row[name]),
-  }))
+  if (json === true) return (items) => items.map((item) => formatJsonLine(toJson(item))).join('')
+
+  let isFirstBatch = true
+  let tableColumns = createTableColumns(terminalColumns)
   return (items) => {
-    const rows = items.map(rowOf)
-    const isFirst = hasHeader
-    hasHeader = false
-    if (csv === true) return formatCsv(columns, rows, { hasHeader: isFirst })
-    const { lines, visibleColumns: next } = layOutTable(table, { rows, width })
-    table = next
-    return lines
-      .slice(isFirst ? 0 : 1)
-      .map((line) => `${line}\n`)
-      .join('')
+    const rows = items.map(toRow)
+    const hasHeader = isFirstBatch
+    isFirstBatch = false
+    if (csv === true) return formatCsv(columns, rows, { hasHeader })
+
+    const table = layOutTable(tableColumns, { rows, width })
+    tableColumns = table.visibleColumns
+    const lines = hasHeader ? table.lines : table.lines.slice(1)
+    return lines.map((line) => `${line}\n`).join('')
   }
 }
 
-function shortText(value: unknown): string | null {
-  if (typeof value === 'boolean') return value ? 'yes' : 'no'
-  const text = [value].join('')
-  if (text.startsWith('0x')) return text.length === 42 ? abbreviateAddress(text) : shortenId(text)
-  return text.replace(/^(\d{4}-\d\d-\d\d)T(.{8})\.\d+Z$/, '$1 $2Z') || null
+function createTableColumns(dropPriorities: Readonly<Record<string, number>>): readonly TableColumn<JsonObject>[] {
+  return Object.entries(dropPriorities).map(([field, dropPriority]) => ({
+    header: HEADERS[field] ?? field,
+    align: RIGHT_ALIGNED_FIELDS.has(field) ? 'right' : undefined,
+    dropPriority,
+    cell: (row) => formatCell(row[field]),
+  }))
 }
 
-/** A row with its whole statement and signatures; integers beyond 2^53 are texts. */
-function wholeRow({ attestation, lastSignedAtMs, createdAtMs }: StoredRow): object {
+/** Shortens addresses, ids and times for the table. Returns null if there is no value. */
+function formatCell(value: unknown): string | null {
+  if (typeof value === 'boolean') return value ? 'yes' : 'no'
+
+  // Unlike String(), join() turns null and undefined into an empty string.
+  const text = [value].join('')
+  if (text === '') return null
+  if (text.startsWith('0x')) return text.length === ADDRESS_LENGTH ? abbreviateAddress(text) : shortenId(text)
+  return text.replace(ISO_TIME, '$<date> $<time>Z')
+}
+
+/** Returns a row with everything that is needed to verify its signatures. `priceInteger` is a string, because it exceeds 2^53. */
+function toVerifiableJson({ attestation, lastSignedAtMs, createdAtMs }: StoredRow): object {
   const { id, statement, signatures } = attestation
   const { network, pair, price, round, observedAt, source, proposer } = statement
   return {

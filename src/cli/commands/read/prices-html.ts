@@ -1,171 +1,134 @@
+import { type ClosesRange, createDailyClosesProof } from '../../../db/read/daily-closes-proof.ts'
 import type { MultiNetworkReader } from '../../../db/read/multi-network-reader.ts'
 import type { PriceReader } from '../../../db/read/price-reader.ts'
 import { systemClock } from '../../../lib/clock.ts'
-import { DAY_MS, findDayStartingAt } from '../../../lib/time.ts'
-import type { Range } from '../../../lib/ranges.ts'
 import { formatList } from '../../../lib/text.ts'
-import type { DayProof, ListedDayProof } from '../../../protocol/days/day-proof.ts'
-import { type DayNumber, HISTORY_DELAY_DAYS } from '../../../protocol/days/day-record.ts'
+import { DAY_MS, findDayStartingAt } from '../../../lib/time.ts'
+import { HISTORY_DELAY_DAYS } from '../../../protocol/days/day-record.ts'
 import { isSimulatedNetwork } from '../../../protocol/network.ts'
-import { formatPrice } from '../../../protocol/price.ts'
-import type { ListedPrice, PriceFields } from '../../../protocol/proofs/price-list.ts'
-import {
-  type CloseProof,
-  type ClosesProof,
-  verifyClosesProof,
-  findSurroundingRecords,
-} from '../../../protocol/proofs/verify-daily-closes.ts'
-import { findTimestamps, toTimestampsField } from '../../../protocol/timestamps/day-timestamps.ts'
-import { type Attestation, type StatementId, listSignatures } from '../../../protocol/statement.ts'
+import type { ListedPrice } from '../../../protocol/proofs/price-list.ts'
+import { type ClosesProof, verifyClosesProof } from '../../../protocol/proofs/verify-daily-closes.ts'
 import { createClosesPage } from '../../../receipts/write-file.ts'
+import { readLatestPrice } from '../../connect/database.ts'
 import { CommandError } from '../../errors.ts'
 import type { PriceFilterFlags, TimeRangeFlags } from '../../options/flags.ts'
-import { getRangeDays } from './prices-past.ts'
-import { readLatestPrice } from '../../connect/database.ts'
 import { writeOutputFile } from '../../output/write-files.ts'
+import { getRangeDays } from './prices-past.ts'
 
-/** As many days as a year can have. */
-const DAYS_LIMIT = 366
+/** Without `--from`, the file covers at most a leap year. */
+const DEFAULT_DAY_COUNT = 366
+/** The largest value of a Postgres integer column. */
+const MAX_DAY_NUMBER = 2 ** 31 - 1
 
 /**
- * Writes the last price of each day of a range, with its proof, as an HTML file.
+ * `gossip-price prices --html` writes the daily closes (the last price of each day) and their proof to an HTML file.
  *
- * @param flags - without a range, the last year
- * @returns the name of the file
+ * @returns the file's name
  */
 export async function writeDailyClosesFile(
   prices: MultiNetworkReader,
   flags: PriceFilterFlags & TimeRangeFlags,
 ): Promise<string> {
-  const newest = await readLatestPrice(prices, flags.pair)
-  const { network, pair } = newest.statement
-  const isSimulated = isSimulatedNetwork(network)
+  const latestPrice = await readLatestPrice(prices, flags.pair)
+  const { network, pair } = latestPrice.statement
   const reader = prices.getReader(network)
-  const listed = await (isSimulated ? listSimulated(reader, network, flags) : listDays(reader, pair, flags))
-  const proof = withoutUnsigned(await proveCloses(reader, listed, newest))
+  const isSimulated = isSimulatedNetwork(network)
+
+  const range = isSimulated ? await readSimulatedRange(reader, network, flags) : await readRange(reader, pair, flags)
+  const proof = dropTrailingUnprovenDays(await createDailyClosesProof(reader, range, latestPrice))
   const versions = await reader.listVersions()
   const page = createClosesPage(proof, { nowMs: systemClock.now().wallMs, versions })
-  const [first, last] = [proof.days[0]?.day, proof.days.at(-1)?.day].map((day) =>
-    findDayStartingAt((day ?? 0) * DAY_MS),
-  )
-  const isYear = first?.endsWith('-01-01') === true && last === first.replace('01-01', '12-31')
-  const range = isSimulated ? 'simulated' : isYear ? first.slice(0, 4) : `${first}-to-${last}`
-  return writeOutputFile(`${pair.toLowerCase()}-${range}.html`, page)
+
+  const rangeName = isSimulated ? 'simulated' : formatRangeName(proof)
+  return writeOutputFile(`${pair.toLowerCase()}-${rangeName}.html`, page)
+}
+
+/** Selects the days in the requested range that have already ended, and reads their records. */
+async function readRange(reader: PriceReader, pair: string, flags: TimeRangeFlags): Promise<ClosesRange> {
+  const { from } = getRangeDays(flags, '--html')
+  const today = Math.floor(systemClock.now().wallMs / DAY_MS)
+  const endDay = Math.min(today, (flags.to ?? Infinity) / DAY_MS)
+  const dailyPrices = await reader.listDailyPrices({
+    pair,
+    timezone: 'UTC',
+    from: from ?? toDate(endDay - DEFAULT_DAY_COUNT),
+    to: toDate(endDay),
+  })
+
+  // The list is sorted newest first, so by default the range starts with the oldest day that has a price.
+  const firstDate = from ?? dailyPrices.findLast(({ close }) => close !== null)?.day
+  const first = firstDate === undefined ? endDay : toDayNumber(firstDate)
+  const last = endDay - 1
+  if (first > last) throw new CommandError('no day in this range has ended yet (days are in UTC)')
+
+  // Records from after the range can prove that a day within it was never signed.
+  const lastRecordDay = last + 2 * HISTORY_DELAY_DAYS
+  const records = await reader.listDayRecords({ first, last: lastRecordDay, limit: lastRecordDay - first + 1 })
+  const closeIds = new Map(dailyPrices.map(({ day, closeId }) => [toDayNumber(day), closeId]))
+  return { first, last, records, closeIds }
+}
+
+/** In a simulated network, a "day" lasts 60 rounds and has no date. So this always selects the newest signed days. */
+async function readSimulatedRange(
+  reader: PriceReader,
+  network: string,
+  { from, to }: TimeRangeFlags,
+): Promise<ClosesRange> {
+  if (from !== undefined || to !== undefined) {
+    throw new CommandError(`${network} is simulated, so its days have 60 rounds and no dates: leave out the range`)
+  }
+
+  const records = await reader.listDayRecords({ first: 0, last: MAX_DAY_NUMBER, limit: DEFAULT_DAY_COUNT })
+  const newestDay = records[0]?.record.day
+  const oldestDay = records.at(-1)?.record.day
+  if (oldestDay === undefined || newestDay === undefined) {
+    throw new CommandError(`no day of ${network} is signed yet: in a simulated network, a day lasts 60 rounds`)
+  }
+  return { first: Math.max(oldestDay, newestDay - DEFAULT_DAY_COUNT + 1), last: newestDay, records }
 }
 
 /**
- * Leaves out the last days as long as no signed record shows their last price, and names them. Earlier days without such a record
- * stay, and are named, too: `verify` does not take them for proven.
+ * Removes the days at the end of the range whose close isn't proven by a signed record yet, and warns about all unproven days.
+ * Unproven days in the middle stay in the file, where `verify` reports them.
  */
-function withoutUnsigned(proof: ClosesProof): ClosesProof {
+function dropTrailingUnprovenDays(proof: ClosesProof): ClosesProof {
   const { prices } = verifyClosesProof(proof)
-  const unproven = prices.filter(isUnproven).map(({ texts: [day] }) => day)
-  const end = prices.findLastIndex((price) => !isUnproven(price)) + 1
-  if (unproven.length > 0) {
-    const text = `no signed record shows the last price of ${formatList(unproven)}`
-    if (end === 0) throw new CommandError(`${text}: prices --daily lists it`)
-    process.stderr.write(`${text}${end < prices.length ? `: the file ends with ${prices[end - 1]?.texts[0]}` : ''}\n`)
+  const keptCount = prices.findLastIndex((price) => !isUnproven(price)) + 1
+  const unprovenDays = prices.filter(isUnproven).map(getDayName)
+
+  if (unprovenDays.length > 0) {
+    let message = `no signed record proves the last price of ${formatList(unprovenDays)}`
+    const lastKept = prices[keptCount - 1]
+    if (lastKept === undefined) throw new CommandError(`${message}: use prices --daily to list it without a proof`)
+    if (keptCount < prices.length) message += `: the file ends with ${getDayName(lastKept)}`
+    process.stderr.write(`${message}\n`)
   }
-  return { ...proof, days: proof.days.slice(0, end) }
+  return { ...proof, days: proof.days.slice(0, keptCount) }
 }
 
+/** `signed` means that the price has signatures, but that no record proves that it was the day's last price. */
 function isUnproven({ shown }: ListedPrice): boolean {
   return shown === 'unproven' || shown === 'signed'
 }
 
-interface DayRange extends Range {
-  readonly records: readonly DayProof[]
-  /** The last prices of days without a record. */
-  readonly closeIds?: ReadonlyMap<number, StatementId | null>
+function getDayName({ texts: [dayName] }: ListedPrice): string {
+  return dayName
 }
 
-/** The days of the range that have ended. */
-async function listDays(reader: PriceReader, pair: string, flags: TimeRangeFlags): Promise<DayRange> {
-  const [from] = getRangeDays(flags, '--html')
-  const today = Math.floor(systemClock.now().wallMs / DAY_MS)
-  const end = Math.min(today, flags.to === undefined ? today : flags.to / DAY_MS)
-  const [earliest, to] = [end - DAYS_LIMIT, end].map((day) => findDayStartingAt(day * DAY_MS))
-  const daily = await reader.listDailyPrices({ pair, timezone: 'UTC', from: from ?? earliest, to })
-  const start = from ?? daily.findLast(({ close }) => close !== null)?.day
-  const first = start === undefined ? end : Date.parse(start) / DAY_MS
-  if (first >= end) throw new CommandError('no day of this range has ended yet: days are those of UTC')
-  // Later ones prove that a day has none.
-  const last = end - 1 + 2 * HISTORY_DELAY_DAYS
-  const records = await reader.listDayRecords({ first, last, limit: last - first + 1 })
-  const closeIds = new Map(daily.map(({ day, closeId }) => [Date.parse(day) / DAY_MS, closeId]))
-  return { first, last: end - 1, records, closeIds }
+/** Returns `2026` for a whole year, and `2026-01-01-to-2026-03-31` for any other range. */
+function formatRangeName({ days }: ClosesProof): string {
+  const firstDate = toDate(days[0]?.day ?? 0)
+  const lastDate = toDate(days.at(-1)?.day ?? 0)
+  const year = firstDate?.slice(0, 4) ?? ''
+  const isWholeYear = firstDate === `${year}-01-01` && lastDate === `${year}-12-31`
+  return isWholeYear ? year : `${firstDate}-to-${lastDate}`
 }
 
-/** The newest signed days of a network whose days have 60 rounds. */
-async function listSimulated(reader: PriceReader, network: string, { from, to }: TimeRangeFlags): Promise<DayRange> {
-  if (from !== undefined || to !== undefined) {
-    throw new CommandError(`${network} is simulated: its days have 60 rounds. Leave out the range`)
-  }
-  const records = await reader.listDayRecords({ first: 0, last: 2 ** 31 - 1, limit: DAYS_LIMIT })
-  const [first, last] = [records.at(-1)?.record.day, records[0]?.record.day]
-  if (first === undefined || last === undefined) {
-    throw new CommandError(`no day of ${network} is signed yet: a day has 60 rounds there`)
-  }
-  return { first: Math.max(first, last - DAYS_LIMIT + 1), last, records }
+/** Converts a number of days since the Unix epoch into a date such as `2026-01-31`. */
+function toDate(dayNumber: number): string | undefined {
+  return findDayStartingAt(dayNumber * DAY_MS)
 }
 
-/** @param newest - a price that present signers have signed */
-async function proveCloses(
-  reader: PriceReader,
-  { first, last, records, closeIds }: DayRange,
-  { statement: { network, pair }, signatures: present }: Attestation,
-): Promise<ClosesProof> {
-  const days = Array.from({ length: last - first + 1 }, (_, index) => {
-    const day = (first + index) as DayNumber
-    const proof = records.find(({ record }) => record.day === day)
-    // The last price of the pair can be among those of others.
-    if (proof !== undefined) return { day, proof, unsigned: [], closes: proof.record.closes }
-    // Two later records can prove that the day has none.
-    const { exists, around } = findSurroundingRecords(day, records)
-    const unsigned = exists === false && around.length === 2 ? around : []
-    return { day, proof, unsigned, closes: [closeIds?.get(day) ?? []].flat() }
-  })
-  const ids = new Set(days.flatMap(({ closes }) => closes))
-  const found = new Map((await reader.getPricesByIds([...ids])).map(({ attestation }) => [attestation.id, attestation]))
-  if (found.size < ids.size) {
-    throw new CommandError('the database lacks prices of signed days, or they were changed: see gossip-price verify')
-  }
-  const proofs = days.flatMap(({ proof = [], unsigned }) => [proof, unsigned].flat())
-  const signed = [...new Set(proofs.map((proof) => proof.signed))]
-  const listed = ({ record, historyPath, signed: by }: DayProof): ListedDayProof => {
-    return { record, historyPath, signedBy: signed.indexOf(by) }
-  }
-  const proven = days.map(({ day, proof, unsigned, closes }): CloseProof => {
-    const prices = closes.flatMap((id) => found.get(id) ?? [])
-    const close = prices.find(({ statement }) => statement.pair === pair)
-    if (proof !== undefined) {
-      if (close !== undefined) return { day, close: textOf(close), proof: listed(proof) }
-      const others = prices.map((each) => Object.assign({ pair: each.statement.pair }, textOf(each)))
-      return { day, close: null, proof: listed(proof), others }
-    }
-    const absence = unsigned.length === 0 ? undefined : unsigned.map(listed)
-    if (close === undefined) return { day, close: null, unsigned: absence }
-    // Nobody can tell whether former signers have signed it in time.
-    const signatures = listSignatures(close.signatures).filter(({ signer }) => present.has(signer))
-    const isProven =
-      present.has(close.statement.proposer) && signatures.length >= Math.min(QUORUM, close.signatures.size)
-    if (!isProven) return { day, unsigned: absence, close: null, isUnproven: true }
-    return { day, unsigned: absence, close: textOf(close), signatures }
-  })
-  const recorded = proofs.map(({ record }) => record.day)
-  return {
-    network,
-    pair,
-    signed,
-    days: proven,
-    ...toTimestampsField(await findTimestamps(recorded, reader.timestamps)),
-  }
+function toDayNumber(date: string): number {
+  return Date.parse(date) / DAY_MS
 }
-
-function textOf({ statement }: Attestation): PriceFields {
-  const { price, round, observedAt, source, proposer } = statement
-  return { price: formatPrice(price), round, observedAt, source, proposer }
-}
-
-/** What readers expect by default. */
-const QUORUM = 3

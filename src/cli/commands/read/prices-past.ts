@@ -1,5 +1,7 @@
-import { describeMissingPrice, toPriceAtJson, formatApiTime } from '../../../api/formats/price-json.ts'
+/** `gossip-price prices --at` and `--daily`, which look up past prices by time or by day. */
+
 import { DAY_COLUMNS, ROUND_COLUMNS } from '../../../api/formats/csv.ts'
+import { describeMissingPrice, formatApiTime, toPriceAtJson } from '../../../api/formats/price-json.ts'
 import type { MultiNetworkReader } from '../../../db/read/multi-network-reader.ts'
 import type { PriceAtTime, PriceReader } from '../../../db/read/price-reader.ts'
 import { systemClock } from '../../../lib/clock.ts'
@@ -13,97 +15,157 @@ import {
   parseLocalTime,
   parseTime,
 } from '../../../lib/time.ts'
+import { readLatestPrice } from '../../connect/database.ts'
 import { CommandError } from '../../errors.ts'
 import type { PriceFilterFlags, TimeRangeFlags } from '../../options/flags.ts'
-import { readLatestPrice } from '../../connect/database.ts'
 import { type FormatFlags, createRowFormat, printPriceList } from './prices-formats.ts'
 
+/** A date like 31.01.2026 at the start of a text, as spreadsheets in much of Europe format it. */
+const DOTTED_DATE = /^(?<day>\d\d)\.(?<month>\d\d)\.(?<year>\d{4})/
+
 export interface PastPricesFlags extends PriceFilterFlags, TimeRangeFlags, FormatFlags {
-  /** Times, `@` and a file, or `-` for the standard input. */
+  /** Each value is a time, `@FILE` for a file with one time per line, or `-` for standard input. */
   readonly at?: readonly string[]
+  /** In seconds. */
   readonly maxAge?: number
   readonly daily?: boolean
   readonly hours?: DailyHours
-  /** Infinity for all. */
+  /** Infinity if there is no limit. */
   readonly limit: number
 }
 
-/** Prints the price at each moment. @throws {CommandError} after that, if some have none */
+/** A time range as dates such as `2026-01-31`. `to` is exclusive. */
+interface DateRange {
+  readonly from: string | undefined
+  readonly to: string | undefined
+}
+
+/**
+ * Prints the price at each time in `--at`.
+ *
+ * @returns whether anything was printed
+ * @throws {CommandError} after printing all rows, if some times have no price
+ */
 export async function printPricesAt(prices: MultiNetworkReader, flags: PastPricesFlags): Promise<boolean> {
-  const times = await readTimes(flags)
+  const times = await readRequestedTimes(flags)
   const { network, pair } = (await readLatestPrice(prices, flags.pair)).statement
-  const missing: string[] = []
-  async function* rows(): AsyncGenerator<JsonObject> {
+  const missingPriceReasons: string[] = []
+
+  async function* generateRows(): AsyncGenerator<JsonObject> {
     for (const timeMs of times) {
-      const { found, price } = await readPriceAt(prices.getReader(network), { ...flags, pair, timeMs })
-      if (price === undefined) missing.push(describeMissingPrice(found))
-      yield { at: formatApiTime(timeMs), ...(price ?? { pair, price: null, detail: missing.at(-1) }) }
+      const at = formatApiTime(timeMs)
+      const { lookup, priceJson } = await readPriceAt(prices.getReader(network), { ...flags, pair, timeMs })
+      if (priceJson !== undefined) {
+        yield { at, ...priceJson }
+        continue
+      }
+      const detail = describeMissingPrice(lookup)
+      missingPriceReasons.push(detail)
+      yield { at, pair, price: null, detail }
     }
   }
-  const found = await printPriceList(rows(), createRowFormat(['at', ...ROUND_COLUMNS]), flags)
-  if (missing.length > 0) throw new CommandError(missing.join('\n'))
-  return found
+
+  const hasRows = await printPriceList(generateRows(), createRowFormat(['at', ...ROUND_COLUMNS]), flags)
+  if (missingPriceReasons.length > 0) throw new CommandError(missingPriceReasons.join('\n'))
+  return hasRows
 }
 
-/** The moments of `--at`. @throws {CommandError} */
-export async function readTimes({ at = [], timezone }: PastPricesFlags): Promise<readonly number[]> {
-  const times = (await Promise.all(at.map(readLines))).flat().map((text) => readTime(text, timezone))
-  if (times.length === 0) throw new CommandError('--at got a list without times')
-  return times
+/**
+ * Prints the days in the requested range, or else the newest days.
+ *
+ * @returns whether anything was printed
+ */
+export async function printDailyPrices(prices: MultiNetworkReader, flags: PastPricesFlags): Promise<boolean> {
+  const { pair, timezone = 'UTC', hours, limit } = flags
+  const { from, to } = getRangeDays(flags, '--daily')
+  // Without a range, look back only as far as the limit requires, instead of aggregating the whole table.
+  const defaultFrom = to === undefined ? getDateDaysAgo(limit) : undefined
+  const rows = await prices.listDailyPrices({ pair, timezone, hours, from: from ?? defaultFrom, to })
+
+  // The limit counts days, and each day has a row for every network and pair.
+  const allDays = [...new Set(rows.map(({ day }) => day))]
+  const shownDays = new Set(allDays.slice(0, limit))
+  const shownRows = rows.filter(({ day }) => shownDays.has(day))
+
+  const columnsWithNetwork = DAY_COLUMNS.toSpliced(-1, 0, 'network')
+  return printPriceList(shownRows, createRowFormat(columnsWithNetwork), flags)
 }
 
+/**
+ * Returns the times in `--at`, in milliseconds since the Unix epoch.
+ *
+ * @throws {CommandError} if a time is invalid, or if there are none
+ */
+export async function readRequestedTimes({ at = [], timezone }: PastPricesFlags): Promise<readonly number[]> {
+  const texts = (await Promise.all(at.map(expandAtValue))).flat()
+  if (texts.length === 0) throw new CommandError('the list for --at contains no times')
+  return texts.map((text) => parseRequestedTime(text, timezone))
+}
+
+/** Looks up the price at a time. `priceJson` is undefined if there is none, and includes the signed day's proof with `--json`. */
 export async function readPriceAt(
   reader: PriceReader,
   { pair, timeMs, maxAge, json }: PastPricesFlags & { readonly pair: string; readonly timeMs: number },
-): Promise<{ readonly found: PriceAtTime; readonly price: JsonObject | undefined }> {
-  const found = await reader.getPriceAt({ pair, timeMs, maxAgeMs: maxAge && maxAge * 1_000 })
-  const attestation = json === true ? found.price?.price.attestation : undefined
-  return { found, price: toPriceAtJson(found, attestation && (await reader.findDayProof(attestation))) }
+): Promise<{ readonly lookup: PriceAtTime; readonly priceJson: JsonObject | undefined }> {
+  const lookup = await reader.getPriceAt({ pair, timeMs, maxAgeMs: maxAge && maxAge * 1_000 })
+  const attestation = lookup.price?.price.attestation
+  const dayProof = json === true && attestation !== undefined ? await reader.findDayProof(attestation) : undefined
+  return { lookup, priceJson: toPriceAtJson(lookup, dayProof) }
 }
 
-/** Prints the newest days, or those of a range. */
-export async function printDailyPrices(prices: MultiNetworkReader, flags: PastPricesFlags): Promise<boolean> {
-  const { pair, timezone = 'UTC', hours, limit } = flags
-  const [from, to] = getRangeDays(flags, '--daily')
-  // The newest days are not searched for in all years.
-  const oldest = systemClock.now().wallMs - limit * DAY_MS
-  const first = from ?? (to === undefined && oldest > 0 ? findDayStartingAt(oldest - (oldest % DAY_MS)) : undefined)
-  const days = await prices.listDailyPrices({ pair, timezone, hours, from: first, to })
-  const shown = new Set([...new Set(days.map(({ day }) => day))].slice(0, limit))
-  const rows = days.filter(({ day }) => shown.has(day))
-  return printPriceList(rows, createRowFormat(DAY_COLUMNS.toSpliced(-1, 0, 'network')), flags)
+/**
+ * Returns `--from` and `--to` as dates.
+ *
+ * @param option - the option that requires whole days, for the error message
+ * @throws {CommandError} if one of them has a time of day
+ */
+export function getRangeDays({ from, to }: TimeRangeFlags, option: string): DateRange {
+  function requireDate(ms: number | undefined): string | undefined {
+    if (ms === undefined) return undefined
+    const date = findDayStartingAt(ms)
+    if (date === undefined) throw new CommandError(`with ${option}, --from and --to must be dates without a time`)
+    return date
+  }
+  return { from: requireDate(from), to: requireDate(to) }
 }
 
-/** Start and end of a range as days. @param option - which needs them @throws {CommandError} when they are other times */
-export function getRangeDays({ from, to }: TimeRangeFlags, option: string): readonly (string | undefined)[] {
-  return [from, to].map((ms) => {
-    const day = ms === undefined ? undefined : findDayStartingAt(ms)
-    if (ms !== undefined && day === undefined) throw new CommandError(`with ${option}, --from and --to are days`)
-    return day
-  })
+/** Returns undefined if that would be before 1970, as it is for an unlimited number of days. */
+function getDateDaysAgo(dayCount: number): string | undefined {
+  const timeMs = systemClock.now().wallMs - dayCount * DAY_MS
+  return timeMs > 0 ? findDayStartingAt(timeMs - (timeMs % DAY_MS)) : undefined
 }
 
-async function readLines(text: string): Promise<readonly string[]> {
-  const isFile = text.startsWith('@')
-  if (!isFile && text !== '-') return [text]
-  const content = isFile ? readTextFile(text.slice(1)) : await readTextStream(process.stdin, 'standard input')
+/** Replaces `@FILE` and `-` with the non-empty lines of the file or of standard input. */
+async function expandAtValue(value: string): Promise<readonly string[]> {
+  const isFile = value.startsWith('@')
+  if (!isFile && value !== '-') return [value]
+
+  const content = isFile ? readTextFile(value.slice(1)) : await readTextStream(process.stdin, 'standard input')
   return content.split(/\r?\n/).filter((line) => line.trim() !== '')
 }
 
-/** Reads a time as people have it in a spreadsheet. @throws {CommandError} */
-function readTime(text: string, timezone: string | undefined): number {
-  const iso = text.trim().replace(/^(\d\d)\.(\d\d)\.(\d{4})/, '$3-$2-$1')
-  const exact = parseTime(iso)
-  if (timezone === undefined || (exact !== undefined && iso.length > 'YYYY-MM-DD'.length)) {
-    if (exact !== undefined) return exact
+/** Parses a time that may have been copied from a spreadsheet. Dates, and times without an offset, are in `timezone`. */
+function parseRequestedTime(text: string, timezone: string | undefined): number {
+  const isoText = text.trim().replace(DOTTED_DATE, '$<year>-$<month>-$<day>')
+  const absoluteMs = parseTime(isoText)
+  if (timezone === undefined) {
+    if (absoluteMs !== undefined) return absoluteMs
     throw new CommandError(
-      `"${text}" is no time for --at: write ${TIME_FORMAT_HINT}, or name the time zone of times without one with --timezone`,
+      `invalid time "${text}" for --at: expected ${TIME_FORMAT_HINT}. For times without an offset, pass --timezone`,
     )
   }
-  const [ms, second] = parseLocalTime(iso, timezone)
-  if (ms === undefined)
-    throw new CommandError(`there is no time "${text}" in ${timezone}: write it as 2026-01-31 14:05`)
-  if (second === undefined) return ms
-  const both = [ms, second].map(formatApiTime).join(' or ')
-  throw new CommandError(`clocks in ${timezone} showed ${text} twice, when summer time ended: write ${both}`)
+
+  const isDateOnly = isoText.length <= 'YYYY-MM-DD'.length
+  if (absoluteMs !== undefined && !isDateOnly) return absoluteMs
+
+  const [firstMs, secondMs] = parseLocalTime(isoText, timezone)
+  if (firstMs === undefined) {
+    throw new CommandError(`there is no time "${text}" in ${timezone}: use the format 2026-01-31 14:05`)
+  }
+  if (secondMs === undefined) return firstMs
+
+  const choices = `${formatApiTime(firstMs)} or ${formatApiTime(secondMs)}`
+  throw new CommandError(
+    `clocks in ${timezone} showed ${text} twice, when daylight saving time ended: write ${choices}`,
+  )
 }

@@ -5,20 +5,20 @@ import { POLL_INTERVAL_MS, PriceFollower } from '../../../db/read/price-follower
 import { systemClock } from '../../../lib/clock.ts'
 import { escapeUnprintable } from '../../../lib/text.ts'
 import type { Attestation } from '../../../protocol/statement.ts'
-import { type RpcFlags, createRpcOption } from '../../connect/chain-prices.ts'
-import { writeDailyClosesFile } from './prices-html.ts'
+import { withPriceReader } from '../../connect/database.ts'
 import { CommandError } from '../../errors.ts'
-import { type FilledPricesFlags, printFilledPrices } from './prices-filled.ts'
 import {
   type DatabaseFlags,
-  parseHours,
-  parseTimeZone,
-  assertValidRange,
-  createIntegerParser,
   addDatabaseFlags,
   addPriceFilterFlags,
   addTimeRangeFlags,
+  assertValidRange,
 } from '../../options/flags.ts'
+import { createIntegerParser, parseHoursArgument, parseIntervalSeconds, parseTimeZone } from '../../options/parsers.ts'
+import { type RpcFlags, createRpcOption } from '../../options/rpc-flags.ts'
+import { printLines } from '../../output/terminal.ts'
+import { createCommandLogger, runUntilStopped } from '../../runtime.ts'
+import { type FilledPricesFlags, printFilledPrices } from './prices-filled.ts'
 import {
   type PriceListFormat,
   ROUND_FORMAT,
@@ -26,10 +26,8 @@ import {
   createListFormatter,
   printPriceList,
 } from './prices-formats.ts'
+import { writeDailyClosesFile } from './prices-html.ts'
 import { printDailyPrices, printPricesAt } from './prices-past.ts'
-import { NoDatabaseError, withPriceReader } from '../../connect/database.ts'
-import { createCommandLogger, runUntilStopped } from '../../runtime.ts'
-import { printLines } from '../../output/terminal.ts'
 
 interface PricesFlags extends DatabaseFlags, FilledPricesFlags, RpcFlags {
   readonly all?: boolean
@@ -37,10 +35,13 @@ interface PricesFlags extends DatabaseFlags, FilledPricesFlags, RpcFlags {
   readonly html?: true
 }
 
-const DEFAULT_LIMIT = 20
-const parseYear = createIntegerParser(1970, 9_998)
+/** The options as the user passed them, before `--year` and the default limit are applied. */
+type RawPricesFlags = Partial<PricesFlags> & { readonly year?: number }
 
-/** The options that cannot be used with an option. */
+const DEFAULT_LIMIT = 20
+const FOLLOW_STOP_TIMEOUT_MS = 5_000
+
+/** For each option, the options that can't be combined with it. */
 const CONFLICTS: Readonly<Record<string, readonly string[]>> = {
   year: ['from', 'to', 'at', 'follow'],
   at: ['all', 'daily', 'follow', 'from', 'to', 'limit'],
@@ -50,6 +51,9 @@ const CONFLICTS: Readonly<Record<string, readonly string[]>> = {
   rpc: ['all', 'follow', 'html'],
   csv: ['json'],
 }
+
+/** Determining the price of a round requires more than the prices table. */
+const PERMISSION_ADVICE = 'let this role read equivocations, networks and undisputed_prices'
 
 export const HELP = `
 Prints the price of each round, newest first. That price is the median of the signers' proposals, and it can change until the
@@ -71,13 +75,17 @@ Examples:
   gossip-price prices --at "2026-11-20 14:05" --timezone Europe/Berlin
   gossip-price prices --daily --year 2026 --xlsx`
 
-/** `gossip-price prices`: the price of each round, or every row of the table. */
+/** `gossip-price prices` prints the price of each round, or every row of the prices table. */
 export function register(command: Command): void {
   const limitHelp = `maximum number of prices (default: ${DEFAULT_LIMIT}, or all with --from or --xlsx)`
   command
     .option('--all', "print every signer's proposal instead of one price per round")
     .option('--limit <number>', limitHelp, createIntegerParser(1, 100_000))
-  addTimeRangeFlags(command).option('--year <year>', 'use a whole year in UTC as the range', parseYear)
+  addTimeRangeFlags(command).option(
+    '--year <year>',
+    'use a whole year in UTC as the range',
+    createIntegerParser(1970, 9_998),
+  )
   addPriceFilterFlags(command)
     .option('--follow', 'print oldest first, and keep printing new prices until Ctrl-C')
     .option('--at <times...>', 'print the price at each of these times')
@@ -88,127 +96,173 @@ export function register(command: Command): void {
     )
     .option('--daily', "print each day's open, high, low, close and mean")
     .option('--timezone <name>', 'time zone for --at and --daily, for example Asia/Tokyo (default: UTC)', parseTimeZone)
-    .option('--hours <from-to>', 'with --daily, use only these hours of each day, for example 15:00-16:00', parseHours)
+    .option(
+      '--hours <from-to>',
+      'with --daily, use only these hours of each day, for example 15:00-16:00',
+      parseHoursArgument,
+    )
     .addOption(new Option('--xlsx [file]', 'write all prices in the range to an Excel file').preset('prices.xlsx'))
     .option('--html', 'write the daily closes to an HTML file that auditors can verify')
     .addOption(createRpcOption('compute prices that the network is missing'))
     .option(
       '--interval <seconds>',
       "with --rpc, the round length (default: the network's, or else GP_FETCHPRICEINTERVAL)",
-      createIntegerParser(1, 604_800),
+      parseIntervalSeconds,
     )
     .option('--csv', 'print CSV')
     .option('--json', 'print one JSON object per price, including its signatures')
   for (const option of command.options) option.conflicts([...(CONFLICTS[option.name()] ?? [])])
-  addDatabaseFlags(command).action(({ year, ...given }: Partial<PricesFlags> & { readonly year?: number }) => {
-    const flags = year === undefined ? given : { ...given, from: Date.UTC(year), to: Date.UTC(year + 1) }
-    const limit = flags.limit ?? (flags.from === undefined && flags.xlsx === undefined ? DEFAULT_LIMIT : Infinity)
-    return (flags.follow === true ? followPrices : printPrices)({ ...flags, limit })
+
+  addDatabaseFlags(command).action(async (rawFlags: RawPricesFlags) => {
+    const flags = applyDefaults(rawFlags)
+    if (flags.follow === true) await followPrices(flags)
+    else await printPrices(flags)
   })
 }
 
-async function printPrices(flags: PricesFlags): Promise<void> {
+function applyDefaults({ year, ...given }: RawPricesFlags): PricesFlags {
+  const flags = year === undefined ? given : { ...given, from: Date.UTC(year), to: Date.UTC(year + 1) }
+  const wantsWholeRange = flags.from !== undefined || flags.xlsx !== undefined
+  return { ...flags, limit: flags.limit ?? (wantsWholeRange ? Infinity : DEFAULT_LIMIT) }
+}
+
+/** Rejects the combinations of options that commander's `conflicts` can't express. */
+function assertCompatibleFlags(flags: PricesFlags): void {
+  const { from, limit, at, daily, timezone, hours, maxAge, html, rpc, interval } = flags
   assertValidRange(flags)
-  const { pair, from, to, limit, at, daily, timezone, hours, maxAge, html, rpc } = flags
   if (html === true && timezone !== undefined && timezone !== 'UTC') {
-    throw new CommandError('signers sign days of UTC: leave out --timezone, or use --daily with --csv or --xlsx')
+    throw new CommandError('signed days are in UTC: leave out --timezone, or use --daily with --csv or --xlsx')
   }
   if (timezone !== undefined && at === undefined && daily !== true && html !== true) {
     throw new CommandError('--timezone needs --at or --daily: the times of other lists are in UTC')
   }
   if (maxAge !== undefined && at === undefined) throw new CommandError('--max-age needs --at')
-  if (rpc !== undefined && limit === Infinity && (at ?? from) === undefined) {
-    throw new CommandError('with --rpc, --xlsx needs --from, --year or --limit')
-  }
-  if (flags.interval !== undefined && rpc === undefined) throw new CommandError('--interval needs --rpc')
+
+  const isUnbounded = limit === Infinity && at === undefined && from === undefined
+  if (rpc !== undefined && isUnbounded) throw new CommandError('with --rpc, --xlsx needs --from, --year or --limit')
+  if (interval !== undefined && rpc === undefined) throw new CommandError('--interval needs --rpc')
   if (hours !== undefined && daily !== true) throw new CommandError('--hours needs --daily')
-  const filter = { pair, fromMs: from, toMs: to, limit }
-  await withPriceReader(flags, async (prices, network) => {
-    if ((at ?? daily ?? html ?? rpc) !== undefined && !prices.canReadAllTables) {
-      throw new CommandError(`a right is missing: ${RIGHTS}`)
-    }
-    if (rpc !== undefined) return printFilledPrices(rpc, flags, prices)
-    if (html === true) return printLines([await writeDailyClosesFile(prices, flags)])
-    let found: boolean
-    if (at !== undefined) found = await printPricesAt(prices, flags)
-    else if (daily === true) found = await printDailyPrices(prices, flags)
-    else if (printsRows(flags, prices)) found = await printPriceList(prices.streamRows(filter), ROW_FORMAT, flags)
-    else found = await printPriceList(prices.streamRounds(filter), ROUND_FORMAT, flags)
-    if (!found) explainNone({ ...flags, network }, prices.networks)
-  }).catch((error: unknown) => {
-    if (rpc === undefined || !(error instanceof NoDatabaseError)) throw error
-    process.stderr.write('no node runs here: all prices are computed, and none is signed\n')
-    return printFilledPrices(rpc, flags)
-  })
 }
 
-const RIGHTS = 'let this role read equivocations, networks and undisputed_prices'
-const ROWS_ONLY = `every row is printed: for the price of each round, ${RIGHTS}`
-
-function printsRows(
-  { all, json }: PricesFlags,
-  { canReadAllTables: mayReadAll }: Pick<MultiNetworkReader, 'canReadAllTables'>,
-): boolean {
-  if (all === true || json === true) return true
-  if (!mayReadAll) process.stderr.write(`${ROWS_ONLY}\n`)
-  return !mayReadAll
-}
-
-function explainNone({ network, pair, from, to }: PricesFlags, networks: readonly string[]): void {
-  const of = `${pair === undefined ? '' : ` of ${pair}`}${network === undefined ? '' : ` of the network ${escapeUnprintable(network)}`}`
-  let text = `no prices${of} yet: the first row follows a quorum and its quiet period`
-  if (network !== undefined && !networks.includes(network) && networks.length > 0) {
-    text = `no prices${of} yet: the database has ${networks.map(escapeUnprintable).join(', ')}`
-  } else if (from !== undefined || to !== undefined) {
-    text = `no prices${of} were observed in that time`
-  } else if (pair !== undefined && networks.length > 0) {
-    text = `no prices${of} yet: gossip-price prices shows which pairs there are`
+async function printPrices(flags: PricesFlags): Promise<void> {
+  assertCompatibleFlags(flags)
+  try {
+    await withPriceReader(flags, (prices, network) => printFromDatabase(prices, network, flags))
+  } catch (error) {
+    const hasNoDatabase = error instanceof CommandError && error.code === 'no-database'
+    if (!hasNoDatabase || flags.rpc === undefined) throw error
+    process.stderr.write('no node is running here: all prices are computed, and none is signed\n')
+    await printFilledPrices(flags.rpc, flags)
   }
-  process.stderr.write(`${text}\n`)
 }
 
-/** Prints the newest prices, then new ones until it is stopped. */
+async function printFromDatabase(
+  prices: MultiNetworkReader,
+  network: string | undefined,
+  flags: PricesFlags,
+): Promise<void> {
+  const { at, daily, html, rpc } = flags
+  const needsAllTables = [at, daily, html, rpc].some((flag) => flag !== undefined)
+  if (needsAllTables && !prices.canReadAllTables) throw new CommandError(`permission denied: ${PERMISSION_ADVICE}`)
+
+  if (rpc !== undefined) {
+    await printFilledPrices(rpc, flags, prices)
+  } else if (html === true) {
+    printLines([await writeDailyClosesFile(prices, flags)])
+  } else {
+    const hasPrices = await printSelectedList(prices, flags)
+    if (!hasPrices) process.stderr.write(`${explainEmptyList({ ...flags, network }, prices.networks)}\n`)
+  }
+}
+
+/** Returns whether anything was printed. */
+async function printSelectedList(prices: MultiNetworkReader, flags: PricesFlags): Promise<boolean> {
+  if (flags.at !== undefined) return printPricesAt(prices, flags)
+  if (flags.daily === true) return printDailyPrices(prices, flags)
+
+  const filter = { pair: flags.pair, fromMs: flags.from, toMs: flags.to, limit: flags.limit }
+  if (chooseListKind(flags, prices) === 'rows') return printPriceList(prices.streamRows(filter), ROW_FORMAT, flags)
+  return printPriceList(prices.streamRounds(filter), ROUND_FORMAT, flags)
+}
+
+/** Falls back to listing every row, with a warning, if the database role isn't allowed to compute the prices of rounds. */
+function chooseListKind({ all, json }: PricesFlags, prices: MultiNetworkReader): 'rows' | 'rounds' {
+  if (all === true || json === true) return 'rows'
+  if (prices.canReadAllTables) return 'rounds'
+
+  process.stderr.write(`every row is printed: for the price of each round, ${PERMISSION_ADVICE}\n`)
+  return 'rows'
+}
+
+/** @param knownNetworks - the networks that have prices in the database */
+function explainEmptyList({ network, pair, from, to }: PricesFlags, knownNetworks: readonly string[]): string {
+  let noPrices = 'no prices'
+  if (pair !== undefined) noPrices += ` of ${pair}`
+  if (network !== undefined) noPrices += ` of the network ${escapeUnprintable(network)}`
+
+  const hasOtherPrices = knownNetworks.length > 0
+  if (hasOtherPrices && network !== undefined && !knownNetworks.includes(network)) {
+    return `${noPrices} yet: the database has ${knownNetworks.map(escapeUnprintable).join(', ')}`
+  }
+  if (from !== undefined || to !== undefined) return `${noPrices} were observed in that time`
+  if (hasOtherPrices && pair !== undefined) return `${noPrices} yet: gossip-price prices shows which pairs there are`
+  return `${noPrices} yet: the first price is written once it has a quorum and the quiet period has passed`
+}
+
+/** Prints the newest prices, and then each new price until the process is stopped. */
 async function followPrices(flags: PricesFlags): Promise<void> {
   const { pair, from: fromMs, to, limit } = flags
   if (to !== undefined) throw new CommandError('--follow cannot be combined with --to')
+
   const logger = createCommandLogger()
-  let isEmpty = true
-  // The reader has closed the output (`| head`), or it cannot be written.
+  // Without this, the command would keep running after its reader has closed the pipe (`| head`).
   process.stdout.on('error', () => process.exit())
-  function printWith<Item>(list: PriceListFormat<Item>): (items: readonly Item[]) => Promise<void> {
-    const format = createListFormatter(list, flags)
+
+  let hasPrinted = false
+  function createPrinter<Item>(format: PriceListFormat<Item>): (items: readonly Item[]) => Promise<void> {
+    const formatBatch = createListFormatter(format, flags)
     return async (items) => {
-      isEmpty = false
-      if (!process.stdout.write(format(items))) await once(process.stdout, 'drain')
+      hasPrinted = true
+      const hasBufferSpace = process.stdout.write(formatBatch(items))
+      if (!hasBufferSpace) await once(process.stdout, 'drain')
     }
   }
+
   await withPriceReader(flags, async (prices) => {
-    const isOfRows = printsRows(flags, prices)
+    const listKind = chooseListKind(flags, prices)
+    const listener =
+      listKind === 'rows' ? { onRows: createPrinter(ROW_FORMAT) } : { onRounds: createPrinter(ROUND_FORMAT) }
     const follower = new PriceFollower({
       clock: systemClock,
       logger,
       prices,
       pollIntervalMs: POLL_INTERVAL_MS.command,
       pair,
-      ...(isOfRows ? { onRows: printWith(ROW_FORMAT) } : { onRounds: printWith(ROUND_FORMAT) }),
+      ...listener,
       onReset: (reason) => logger.warn(reason),
     })
-    const filter = { pair, fromMs, limit }
-    async function* existing(): AsyncGenerator<Attestation> {
-      if (isOfRows) for await (const { attestation } of prices.streamRows(filter)) yield attestation
-      else for await (const { price } of prices.streamRounds(filter)) yield price.attestation
+
+    async function* streamExistingPrices(): AsyncGenerator<Attestation> {
+      const filter = { pair, fromMs, limit }
+      if (listKind === 'rows') {
+        for await (const { attestation } of prices.streamRows(filter)) yield attestation
+      } else {
+        for await (const { price } of prices.streamRounds(filter)) yield price.attestation
+      }
     }
+
     try {
-      await follower.start(existing())
+      await follower.start(streamExistingPrices())
     } catch (error) {
       follower.stop()
       throw error
     }
-    if (isEmpty) process.stderr.write('no prices yet: waiting for the first\n')
+    if (!hasPrinted) process.stderr.write('no prices yet: waiting for the first\n')
+
     const stop = (): Promise<void> => {
       follower.stop()
       return prices.close()
     }
-    await runUntilStopped(logger, () => Promise.resolve({ stop }), 5_000)
+    await runUntilStopped(logger, () => Promise.resolve({ stop }), FOLLOW_STOP_TIMEOUT_MS)
   })
 }

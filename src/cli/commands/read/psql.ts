@@ -11,13 +11,13 @@ import { CommandError } from '../../errors.ts'
 import { type DatabaseFlags, addDatabaseFlags } from '../../options/flags.ts'
 import { createCommandLogger } from '../../runtime.ts'
 
-const IN_COMPOSE = 'docker compose exec postgres psql -U postgres prices'
+const COMPOSE_COMMAND = 'docker compose exec postgres psql -U postgres prices'
 
 export const HELP = `
 Runs psql, which must be installed, and passes all other options and arguments on to it. If psql has an option with the same name
 as one above, put -- before it.
 
-With Docker Compose, use the psql in the Postgres container instead: ${IN_COMPOSE}
+With Docker Compose, use the psql in the Postgres container instead: ${COMPOSE_COMMAND}
 
 The exit code is that of psql, or 1 if psql is not installed or the database is unreachable.
 
@@ -26,42 +26,48 @@ Examples:
   gossip-price psql -c "SELECT network, pair, price, time FROM current_price"
   gossip-price psql -- --help`
 
-const NOT_INSTALLED = `psql is not installed. To install it:
+const NOT_INSTALLED_MESSAGE = `psql is not installed. To install it:
 
   Debian, Ubuntu   sudo apt install postgresql-client
   Fedora           sudo dnf install postgresql
   macOS            brew install libpq && brew link --force libpq
 
-With docker compose, use that of the container:
+With Docker Compose, use the psql in the Postgres container instead:
 
-  ${IN_COMPOSE}`
+  ${COMPOSE_COMMAND}`
 
-/** `gossip-price psql`: a database shell. */
+/** `gossip-price psql` opens a SQL shell on the database that the other commands would use. */
 export function register(command: Command): void {
   command.argument('[arguments...]', 'options and arguments for psql').allowUnknownOption()
-  addDatabaseFlags(command).action(async (args: readonly string[], flags: DatabaseFlags) => {
-    const env = createLibpqEnvironment(await queryDatabase(flags, requireReachable))
-    // Ctrl-C is for psql, which cancels a query.
-    process.on('SIGINT', () => undefined)
-    const psql = spawn('psql', args, { env, stdio: 'inherit' })
-    try {
-      const [exitCode] = (await once(psql, 'exit')) as [number | null]
-      process.exitCode = exitCode ?? EXIT_CODES.failed
-    } catch (cause) {
-      throw getErrorCode(cause) === 'ENOENT' ? new CommandError(NOT_INSTALLED, { cause }) : cause
-    }
-  })
+  addDatabaseFlags(command).action(runPsql)
 }
 
-/**
- * @returns the same URL
- * @throws {TableUnavailableError} when no server responds; psql reports other problems, or asks for a password
- */
-async function requireReachable(url: string): Promise<string> {
+async function runPsql(args: readonly string[], flags: DatabaseFlags): Promise<void> {
+  const databaseUrl = await queryDatabase(flags, async (url) => {
+    await assertReachable(url)
+    return url
+  })
+  const env = createLibpqEnvironment(databaseUrl)
+
+  // Leave Ctrl-C to psql, which uses it to cancel a query.
+  process.on('SIGINT', () => undefined)
+  const psql = spawn('psql', args, { env, stdio: 'inherit' })
+  try {
+    const [exitCode] = (await once(psql, 'exit')) as [number | null]
+    process.exitCode = exitCode ?? EXIT_CODES.failed
+  } catch (cause) {
+    if (getErrorCode(cause) === 'ENOENT') throw new CommandError(NOT_INSTALLED_MESSAGE, { cause })
+    throw cause
+  }
+}
+
+/** @throws {TableUnavailableError} if no server responds */
+async function assertReachable(url: string): Promise<void> {
   try {
     await closeClient(await connectDatabase({ logger: createCommandLogger() }, url))
   } catch (error) {
-    if (!(error instanceof TableUnavailableError) || error.code === 'unreachable') throw error
+    // If the server responds with an error, psql can report that itself, or prompt for a password.
+    const hasResponded = error instanceof TableUnavailableError && error.code !== 'unreachable'
+    if (!hasResponded) throw error
   }
-  return url
 }

@@ -1,114 +1,146 @@
-import { groupIntoRanges } from '../../../lib/ranges.ts'
-import { formatCount, escapeUnprintable } from '../../../lib/text.ts'
+import { type Range, groupIntoRanges } from '../../../lib/ranges.ts'
+import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
+import { formatRowNumbers } from '../../../payments/files/table.ts'
+import type { ValuationRule } from '../../../payments/mapping/mapping.ts'
+import { describeFile } from '../../../payments/summary.ts'
 import {
-  type CheckedRow,
   type CheckedPrices,
+  type CheckedRow,
   PRICE_TOLERANCE,
   checkPrices,
 } from '../../../payments/valuation/check-prices.ts'
-import type { ValuationRule } from '../../../payments/mapping/mapping.ts'
-import { describeFile } from '../../../payments/summary.ts'
-import { formatRowNumbers } from '../../../payments/files/table.ts'
 import { type OpenedPayments, type ValueRequest, requirePayments } from '../../../payments/value-files.ts'
 import { CommandError } from '../../errors.ts'
-import { createGroupsJson, formatRowGroups } from './value-row-groups.ts'
-import { type JsonFlag, type TableColumn, layOutTable, printResult } from '../../output/terminal.ts'
+import { type TableColumn, layOutTable } from '../../output/table.ts'
+import { type JsonFlag, printResult } from '../../output/terminal.ts'
 import { writeSiblingFiles } from '../../output/write-files.ts'
+import { createGroupsJson, formatRowGroups } from './value-row-groups.ts'
 
-const NAMES: Readonly<Record<ValuationRule, string>> = {
+/** A rule determines which price applies to a payment. */
+const RULE_NAMES: Readonly<Record<ValuationRule, string>> = {
   moment: 'last price before the payment',
   close: 'last price of the day',
   mean: 'mean of the day',
 }
 
-/** Compares the prices in a ledger with those of each rule, and writes these to a new file beside it. */
+const MAX_LISTED_RANGES = 8
+
+type RuleResult = CheckedPrices['rules'][number]
+
+/**
+ * `gossip-price value --check` compares the prices that a ledger already contains with the network's prices under each rule, and
+ * writes a copy of the ledger with those prices added. A rule "explains" a row if their prices match.
+ */
 export async function checkLedger(
   opened: OpenedPayments,
-  request: ValueRequest,
+  { answers, client }: ValueRequest,
   { column, ...flags }: JsonFlag & { readonly column: string },
 ): Promise<void> {
-  const { answers, client } = request
-  const { files, pair } = opened
   requirePayments(opened)
-  const [[file], [found, another]] = [files, files.flatMap(({ tables }) => tables)]
-  if (file === undefined || found === undefined || another !== undefined) {
-    throw new CommandError('--check compares one table: name one file, and its sheet with --sheet')
+  const { files, pair } = opened
+  const [ledger] = files
+  const [table, ...otherTables] = files.flatMap(({ tables }) => tables)
+  if (ledger === undefined || table === undefined || otherTables.length > 0) {
+    throw new CommandError('--check compares one table: pass one file, and select its sheet with --sheet')
   }
-  const checked = await checkPrices(found, column, { pair, client, decimal: answers.decimal })
-  const content = await file.file.write(new Map([[found.table, checked.added]]), checked.decimalMark)
-  const [name = ''] = await writeSiblingFiles(file.name, [{ suffix: '-checked', content }])
-  const unexplained = checked.lines.filter(({ explainedBy }) => explainedBy.length === 0)
-  if (unexplained.length > 0 || checked.lines.length === 0) process.exitCode = EXIT_CODES.failed
-  const { rules, areValues } = checked
-  const lines = checked.lines.map(({ row, ...line }) => Object.assign(line, { row: row + 1 }))
+
+  const checked = await checkPrices(table, column, { pair, client, decimal: answers.decimal })
+  const content = await ledger.file.write(new Map([[table.table, checked.added]]), checked.decimalMark)
+  const [outputFile = ''] = await writeSiblingFiles(ledger.name, [{ suffix: '-checked', content }])
+
+  const { rules, areValues, lines: rows } = checked
+  const unexplainedRows = rows.filter(({ explainedBy }) => explainedBy.length === 0)
+  if (unexplainedRows.length > 0 || rows.length === 0) process.exitCode = EXIT_CODES.failed
+
   const json = {
     pair,
-    timeZone: found.timeZone,
+    timeZone: table.timeZone,
     column,
     areValues,
     rules,
-    lines,
+    lines: rows.map(toRowJson),
     groups: createGroupsJson(files),
-    file: name,
+    file: outputFile,
   }
-  const kind = areValues ? 'values' : 'prices'
-  const texts = [
-    // All rules are compared.
-    ...describeFile({ ...file, tables: [{ ...found, rule: 'moment' }] }),
-    `${formatCount(checked.lines.length, 'line')} with ${kind} in "${column}"    ${name}`,
-    ...tableOf(checked),
-    ...describeOthers(checked, unexplained),
+  const lines = [
+    // All rules are compared, so the file is described with the default rule, which the description doesn't mention.
+    ...describeFile({ ...ledger, tables: [{ ...table, rule: 'moment' }] }),
+    `${formatCount(rows.length, 'line')} with ${areValues ? 'values' : 'prices'} in "${column}"    ${outputFile}`,
+    ...formatRuleTable(checked),
+    ...describeExceptions(checked, unexplainedRows),
     ...formatRowGroups(files),
   ]
-  printResult(flags, json, texts.map(escapeUnprintable))
+  printResult(flags, json, lines.map(escapeUnprintable))
 }
 
-function tableOf({ rules, lines }: CheckedPrices): readonly string[] {
-  const matches = `matches within ${percent(PRICE_TOLERANCE)}`
-  const columns: readonly TableColumn<CheckedPrices['rules'][number]>[] = [
-    { header: '', cell: ({ rule }) => NAMES[rule] },
-    { header: matches, align: 'right', cell: (each) => `${each.explained} of ${lines.length}` },
+/** The output counts rows from 1, as spreadsheets do. */
+function toRowJson({ row, ...fields }: CheckedRow): object {
+  return { ...fields, row: row + 1 }
+}
+
+function formatRuleTable({ rules, lines: rows }: CheckedPrices): readonly string[] {
+  const columns: readonly TableColumn<RuleResult>[] = [
+    { header: '', cell: ({ rule }) => RULE_NAMES[rule] },
+    {
+      header: `matches within ${formatPercentage(PRICE_TOLERANCE)}`,
+      align: 'right',
+      cell: ({ explained }) => `${explained} of ${rows.length}`,
+    },
     {
       header: 'median difference',
       align: 'right',
-      cell: (each) => (each.compared === 0 ? null : percent(each.median)),
+      cell: ({ compared, median }) => (compared === 0 ? null : formatPercentage(median)),
     },
     {
       header: 'largest difference',
       align: 'right',
-      cell: (each) => (each.compared === 0 ? null : percent(each.greatest)),
+      cell: ({ compared, greatest }) => (compared === 0 ? null : formatPercentage(greatest)),
     },
   ]
   return layOutTable(columns, { rows: rules, width: Infinity }).lines
 }
 
-function percent(part: number): string {
-  return `${(100 * part).toFixed(2)}%`
-}
+/** Describes the rows that the best-matching rule doesn't explain, and the rows that couldn't be compared. */
+function describeExceptions(
+  { rules, lines: rows }: CheckedPrices,
+  unexplainedRows: readonly CheckedRow[],
+): readonly string[] {
+  const bestRule = rules[0]?.rule
+  const exceptions = rows.filter(({ explainedBy }) => !explainedBy.some((rule) => rule === bestRule))
 
-/** Lines that the best rule does not explain: those of another one, and those of none. */
-function describeOthers({ rules, lines }: CheckedPrices, unexplained: readonly CheckedRow[]): readonly string[] {
-  const others = lines.filter(({ explainedBy }) => !explainedBy.some((rule) => rule === rules[0]?.rule))
-  const byRule = Map.groupBy(others, ({ explainedBy }) => explainedBy[0])
-  const texts = [...byRule].flatMap(([rule, own]) =>
-    rule ? `only the ${NAMES[rule]} explains ${rangesText(own)}` : [],
-  )
-  if (unexplained.length > 0) texts.push(`no rule explains ${rangesText(unexplained)}`)
-  for (const { rule, compared } of rules.filter((each) => each.compared < lines.length)) {
-    const left = formatCount(lines.length - compared, 'line')
-    texts.push(`${left} could not be compared with the ${NAMES[rule]}: there is none, or it is not known yet`)
+  const messages: string[] = []
+  for (const [rule, explainedRows] of Map.groupBy(exceptions, ({ explainedBy }) => explainedBy[0])) {
+    if (rule !== undefined) messages.push(`only the ${RULE_NAMES[rule]} explains ${formatRowRanges(explainedRows)}`)
   }
-  return texts
+  if (unexplainedRows.length > 0) messages.push(`no rule explains ${formatRowRanges(unexplainedRows)}`)
+
+  for (const { rule, compared } of rules) {
+    const skippedCount = rows.length - compared
+    if (skippedCount <= 0) continue
+    messages.push(
+      `${formatCount(skippedCount, 'line')} could not be compared with the ${RULE_NAMES[rule]}: there is none, or it is not known yet`,
+    )
+  }
+  return messages
 }
 
-/** Rows in a row as ranges: a month that was valued by another rule. */
-function rangesText(lines: readonly CheckedRow[]): string {
-  const rows = lines.map(({ row }) => row)
-  const ranges = groupIntoRanges(rows)
-  if (ranges.every(({ first, last }) => first === last)) return formatRowNumbers(rows)
-  const texts = ranges.map(({ first, last }) => (first === last ? `${first + 1}` : `${first + 1} to ${last + 1}`))
-  return `rows ${texts.slice(0, MOST_RANGES).join(', ')}${texts.length > MOST_RANGES ? ` and ${texts.length - MOST_RANGES} more parts` : ''}`
+/** Formats consecutive rows as ranges, because often a whole month was valued with a different rule. */
+function formatRowRanges(rows: readonly CheckedRow[]): string {
+  const indexes = rows.map(({ row }) => row)
+  const ranges = groupIntoRanges(indexes)
+  if (ranges.every(({ first, last }) => first === last)) return formatRowNumbers(indexes)
+
+  const listed = ranges.slice(0, MAX_LISTED_RANGES).map(formatRowRange)
+  const unlistedCount = ranges.length - listed.length
+  const text = `rows ${listed.join(', ')}`
+  return unlistedCount > 0 ? `${text} and ${unlistedCount} more ranges` : text
 }
 
-const MOST_RANGES = 8
+function formatRowRange({ first, last }: Range): string {
+  return first === last ? `${first + 1}` : `${first + 1} to ${last + 1}`
+}
+
+function formatPercentage(fraction: number): string {
+  return `${(100 * fraction).toFixed(2)}%`
+}

@@ -1,57 +1,55 @@
-import { readFile, stat } from 'node:fs/promises'
-import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
-import type { NodeProblem, PriceOptions } from '../../../client/client.d.ts'
-import { isLoopback } from '../../../lib/loopback.ts'
+import { readFile, stat, writeFile } from 'node:fs/promises'
 import { systemClock } from '../../../lib/clock.ts'
 import { getErrorCode } from '../../../lib/errors.ts'
-import type { ChainPrices } from '../../../payments/valuation/day-prices.ts'
-import { formatMappingFile } from '../../../payments/mapping/mapping-file.ts'
-import { QuestionError, formatOption, quoteArgument } from '../../../payments/mapping/questions.ts'
-import { createMappingFile } from '../../../payments/read-files.ts'
 import { type NamedBytes, requireFileSizeLimit } from '../../../payments/files/table-file.ts'
 import { TableError } from '../../../payments/files/table.ts'
+import { type MappingFile, formatMappingFile, parseMappingFile } from '../../../payments/mapping/mapping-file.ts'
+import { type Answers, QuestionError, formatOption, quoteArgument } from '../../../payments/mapping/questions.ts'
+import { createMappingFile } from '../../../payments/read-files.ts'
 import { type OpenedPayments, type ValueRequest, openPayments } from '../../../payments/value-files.ts'
-import { VERSIONS_PATH } from '../../../protocol/days/day-files.ts'
-import { formatSignerEntry } from '../../../protocol/signer-set.ts'
-import { UNISWAP } from '../../../protocol/uniswap-v3.ts'
-import { chooseIntervalMs, computeChainPrices } from '../../connect/chain-prices.ts'
 import { CommandError } from '../../errors.ts'
-import { findNode } from '../../connect/node-api.ts'
-import { readMappingFile, writeMappingFile } from './value-mappings.ts'
-import { printNote } from '../../output/terminal.ts'
-import type { ValueFlags } from './value.ts'
-import { type TrustFlags, parseTrustFlags, withDefaultThreshold } from '../../options/trust-flags.ts'
+import type { JsonFlag } from '../../output/terminal.ts'
+import { type PaymentPriceSource, type PriceSourceFlags, findPaymentPriceSource } from './value-source.ts'
 
-/** What the network signs, where its prices are, and its signed versions, if it has any. */
-type ValueSource = Pick<ValueRequest, 'pairs' | 'client' | 'chain'> & { readonly versions: readonly unknown[] }
+/** The options of `gossip-price value`. Most of them are {@link Answers} to questions about the layout of the input files. */
+export interface ValueFlags extends PriceSourceFlags, JsonFlag, Answers {
+  readonly pair?: string
+  readonly check?: string
+  readonly currency?: string
+  readonly rates?: string
+  readonly mapping?: string
+  readonly saveMapping?: string
+}
 
 /**
- * Reads the payments in some files, finds a source of prices, and passes both on. Open questions become an error that ends with the
- * command for answering them.
+ * Opens the input files of `gossip-price value`, finds a source of prices, and passes both to `processFiles`. If the files can't be
+ * interpreted without more information, this throws an error with the questions, and with a command that the user can complete.
  *
  * @throws {CommandError}
  */
 export async function withPaymentFiles(
-  names: readonly string[],
+  paths: readonly string[],
   flags: ValueFlags,
-  use: (opened: OpenedPayments, request: ValueRequest & ValueSource) => Promise<void>,
+  processFiles: (opened: OpenedPayments, request: ValueRequest & PaymentPriceSource) => Promise<void>,
 ): Promise<void> {
   try {
-    const named = await Promise.all(names.map(readNamed))
-    const rates = flags.rates === undefined ? undefined : await readNamed(flags.rates)
+    const files = await Promise.all(paths.map(readInputFile))
+    const rates = flags.rates === undefined ? undefined : await readInputFile(flags.rates)
     const mappingFile = flags.mapping === undefined ? undefined : await readMappingFile(flags.mapping)
-    const request = { ...(await withChain(flags)), answers: flags, mappingFile, rates, nowMs: systemClock.now().wallMs }
-    // `--check` compares all rules, and `close` is one that also accepts dates without a time.
-    const opened = await openPayments(
-      named,
-      flags.check === undefined ? request : { ...request, answers: { ...flags, rule: 'close' } },
-    )
+    const source = await findPaymentPriceSource(flags)
+    const request = { ...source, answers: flags, mappingFile, rates, nowMs: systemClock.now().wallMs }
+
+    // `--check` compares all rules, so it shouldn't ask for one. The rule `close` also accepts dates without a time.
+    const answers: Answers = flags.check === undefined ? flags : { ...flags, rule: 'close' }
+    const opened = await openPayments(files, { ...request, answers })
+
     if (flags.saveMapping !== undefined) {
       await writeMappingFile(flags.saveMapping, formatMappingFile(createMappingFile(opened.files, mappingFile)))
     }
-    await use(opened, request)
+    await processFiles(opened, request)
   } catch (cause) {
     if (!(cause instanceof QuestionError)) throw cause
+
     let message = describeQuestions(cause)
     if (flags.saveMapping !== undefined && cause.mappingFile !== undefined) {
       await writeMappingFile(flags.saveMapping, cause.mappingFile)
@@ -61,103 +59,77 @@ export async function withPaymentFiles(
   }
 }
 
-/** The command has no answers, since whoever copies it would take a guess for them. */
+async function readInputFile(name: string): Promise<NamedBytes> {
+  try {
+    const { size } = await stat(name)
+    requireFileSizeLimit(name, size)
+    return { name, bytes: await readFile(name) }
+  } catch (cause) {
+    if (cause instanceof TableError) throw cause
+    throw new CommandError(`${name} cannot be read (${getErrorCode(cause)})`, { cause })
+  }
+}
+
 function describeQuestions({ questions, message }: QuestionError): string {
-  const open = [...new Set(questions.map(({ option }) => formatOption(option)))]
-  // Earlier entries of --treat stay valid, and each new value needs its own.
-  const replaced = open.filter((option) => option !== '--treat')
-  const treatQuestions = new Set(questions.filter(({ option }) => option === 'treat').map(({ answers }) => answers[0]))
-  const needed = [...replaced, ...Array.from(treatQuestions, () => '--treat')]
-  const given = process.argv
-    .slice(2)
-    .filter((word, index, all) => !replaced.includes(word) && !replaced.includes(all[index - 1] ?? ''))
-  // All of such a URL is secret.
-  const shown = given.map((word, index) =>
-    word.replace(given[index - 1] === '--rpc' ? /^[^@].*/ : /(?<=^--rpc=)[^@].*/, 'URL'),
-  )
-  const command = ['gossip-price', ...shown.map(quoteArgument), ...needed.map((option) => `${option} ANSWER`)].join(' ')
-  const lines = message.split('\n').map((line) => `  - ${line}`)
   return [
     'nothing was valued, because more information is needed.',
-    ...lines,
-    `Run the command again with your answers:`,
-    `  ${command}`,
+    ...message.split('\n').map((line) => `  - ${line}`),
+    'Run the command again with your answers:',
+    `  ${formatRetryCommand(questions)}`,
   ].join('\n')
 }
 
-async function readNamed(name: string): Promise<NamedBytes> {
-  try {
-    requireFileSizeLimit(name, (await stat(name)).size)
-    return { name, bytes: await readFile(name) }
-  } catch (cause) {
-    throw cause instanceof TableError
-      ? cause
-      : new CommandError(`${name} cannot be read (${getErrorCode(cause)})`, { cause })
-  }
-}
-
-/** With `--rpc`, no node has to run. */
-async function withChain({ rpc, ...flags }: ValueFlags): Promise<ValueSource> {
-  if (rpc === undefined) return findSource(flags)
-  const source = await findSource(flags).catch((error: unknown): ValueSource => {
-    if (flags.url !== undefined || !(error instanceof CommandError)) throw error
-    process.stderr.write(`${error.message}\nSo all prices are computed, and none is signed.\n`)
-    return { pairs: [UNISWAP.pair], client: { nodes: [], signers: [] }, versions: [] }
-  })
-  const compute: ChainPrices['compute'] = async (starts) => {
-    const { prices, fault } = await computeChainPrices(rpc, starts)
-    if (fault !== undefined) throw new CommandError(fault)
-    return prices
-  }
-  const chain: ChainPrices = {
-    chooseIntervalMs: (networkIntervalMs) => chooseIntervalMs(flags.interval, networkIntervalMs),
-    compute,
-  }
-  return { ...source, chain }
-}
-
 /**
- * Where prices come from, and whose signatures count: by default the node of this directory, and the signers of its network.
- *
- * @throws {CommandError}
+ * Repeats the user's command, with the placeholder ANSWER for each open question. It never suggests a value, because people would
+ * copy our guess without checking it.
  */
-async function findSource({ url: urls, ...flags }: ValueFlags): Promise<ValueSource> {
-  const isNamed = flags.signers !== undefined || flags.pin !== undefined
-  if (urls !== undefined && !isNamed && !urls.every((url) => isLoopback(new URL(url)))) {
-    throw new CommandError(
-      'whoever runs another node could return any price: say whom you trust with --signers @FILE or --pin HASH',
-    )
-  }
-  const node = await findNode(urls?.[0] === undefined ? {} : { url: urls[0] })
-  const nodes = urls ?? [node.url]
-  const answer = await node.get<ApiJson<'Network'>>('/v1/network').catch((error: unknown) => {
-    // Archives are files, which do not say it.
-    if (isNamed) return undefined
-    throw error
+function formatRetryCommand(questions: QuestionError['questions']): string {
+  // A new answer replaces the old one, except for --treat, which is repeated once for each type of row.
+  const openOptions = new Set(questions.map(({ option }) => formatOption(option)))
+  const replacedOptions = [...openOptions].filter((option) => option !== '--treat')
+  const treatQuestions = questions.filter(({ option }) => option === 'treat')
+  const treatCount = new Set(treatQuestions.map(({ answers }) => answers[0])).size
+
+  const args = process.argv.slice(2)
+  const keptArgs = args.filter((arg, index) => {
+    const previous = args[index - 1] ?? ''
+    return !replacedOptions.includes(arg) && !replacedOptions.includes(previous)
   })
-  const trust = isNamed ? trustOf(flags) : answer?.client
-  if (trust === null || trust === undefined) {
-    throw new CommandError(`${node.url} does not say who signs its prices: name them with --signers @FILE`)
-  }
-  // Archives have the same file.
-  const versions = await node.get<readonly unknown[]>(`/${VERSIONS_PATH}`).catch(() => [])
-  const client = { nodes, ...trust, onProblem } as PriceOptions
-  const pairs = answer?.constants?.pairs ?? []
-  return { pairs, client, versions: Array.isArray(versions) ? versions : [] }
+
+  const words = ['gossip-price', ...redactRpcUrl(keptArgs).map(quoteArgument)]
+  for (const option of replacedOptions) words.push(option, 'ANSWER')
+  for (let count = 0; count < treatCount; count++) words.push('--treat', 'ANSWER')
+  return words.join(' ')
 }
 
-/** Others can have delivered the prices, but not their timestamps. */
-function onProblem({ node, code, message }: NodeProblem): void {
-  if (code === 'unreachable') printNote(`${node}: ${message}`)
+/** Replaces the value of `--rpc` with a placeholder, because the URL can contain an API key. An `@FILE` is kept. */
+function redactRpcUrl(args: readonly string[]): readonly string[] {
+  return args.map((arg, index) => {
+    if (args[index - 1] === '--rpc') return arg.replace(/^[^@].*/, 'URL')
+    return arg.replace(/^--rpc=[^@].*/, '--rpc=URL')
+  })
 }
 
-function trustOf({ pin, ...flags }: TrustFlags): Omit<PriceOptions, 'nodes'> {
-  if (pin !== undefined) return { pin }
-  const { network, signers = [], minimumSigners: minimum, intervalMs } = withDefaultThreshold(parseTrustFlags(flags))
-  return {
-    signers: signers.map(formatSignerEntry),
-    minimum,
-    ...(network && { network }),
-    ...(intervalMs && { intervalMs }),
+/** @throws {CommandError} if the file can't be read, or a {@link TableError} if it is not a mapping file */
+async function readMappingFile(path: string): Promise<MappingFile> {
+  const text = await readFile(path, 'utf8').catch((cause: unknown) => {
+    throw new CommandError(`cannot read the mapping file ${path} (${getErrorCode(cause)})`, { cause })
+  })
+  return parseMappingFile(path, text)
+}
+
+/** Saves a mapping, which describes the columns of a table. It may overwrite an earlier mapping file, but no other kind of file. */
+async function writeMappingFile(path: string, content: string): Promise<void> {
+  try {
+    await readMappingFile(path)
+  } catch (cause) {
+    // Any other error usually means that the file doesn't exist yet.
+    if (cause instanceof TableError) {
+      throw new CommandError(`${path} exists and is not a mapping file. Pass another name to --save-mapping`, { cause })
+    }
   }
+
+  await writeFile(path, content).catch((cause: unknown) => {
+    throw new CommandError(`cannot write the mapping file ${path} (${getErrorCode(cause)})`, { cause })
+  })
 }

@@ -1,32 +1,32 @@
+/**
+ * Shows how `gossip-price value` interpreted its input, so that the user can spot mistakes. Rows with the same asset, type and
+ * treatment (incoming, outgoing, skipped and so on) form one group.
+ */
+
 import { formatGrouped } from '../../../payments/cells/money.ts'
-import type { PaymentFile } from '../../../payments/read-files.ts'
-import { type RowGroup, describeTreatment, groupRows } from '../../../payments/mapping/review.ts'
 import { formatRowNumbers } from '../../../payments/files/table.ts'
-import { type TableColumn, layOutTable } from '../../output/terminal.ts'
+import { type RowGroup, describeTreatment, groupRows } from '../../../payments/mapping/review.ts'
+import type { PaymentFile } from '../../../payments/read-files.ts'
+import { type TableColumn, layOutTable } from '../../output/table.ts'
 
-function listGroups(files: readonly PaymentFile[]): readonly RowGroup[] {
-  return files.flatMap(({ tables }) => tables.flatMap(groupRows))
-}
-
-/** Returns a table with one line per group of rows, which shows how the mappings treated it. */
+/** Formats a table with one line per group. Columns that would be empty are left out. */
 export function formatRowGroups(files: readonly PaymentFile[]): readonly string[] {
   const groups = listGroups(files)
-  const columns: readonly (TableColumn<RowGroup> | false)[] = [
-    groups.some(({ table }) => table.name !== '') && { header: 'table', cell: ({ table }) => table.name },
-    { header: 'asset', cell: ({ asset }) => asset || null },
-    groups.some(({ label }) => label !== '') && { header: 'type and status', cell: ({ label }) => label || null },
+  const hasTableNames = groups.some(({ table }) => table.name !== '')
+  const hasLabels = groups.some(({ label }) => label !== '')
+
+  const columns: TableColumn<RowGroup>[] = []
+  if (hasTableNames) columns.push({ header: 'table', cell: ({ table }) => table.name })
+  columns.push({ header: 'asset', cell: ({ asset }) => asset || null })
+  if (hasLabels) columns.push({ header: 'type and status', cell: ({ label }) => label || null })
+  columns.push(
     { header: 'rows', align: 'right', cell: ({ rows }) => rows.length.toLocaleString('en') },
     { header: 'sum', align: 'right', cell: ({ sum }) => formatGrouped(sum) },
     { header: 'treated as', cell: describeGroup },
-  ]
-  const shown = columns.filter((column) => column !== false)
-  return layOutTable(shown, { rows: groups, width: Infinity }).lines.map((line) => `  ${line}`)
-}
+  )
 
-function describeGroup(group: RowGroup): string {
-  return group.reason === undefined
-    ? describeTreatment(group)
-    : `${describeTreatment(group)} (${formatRowNumbers(group.rows)})`
+  const { lines } = layOutTable(columns, { rows: groups, width: Infinity })
+  return lines.map((line) => `  ${line}`)
 }
 
 /** Returns the groups for `--json`. */
@@ -40,4 +40,14 @@ export function createGroupsJson(files: readonly PaymentFile[]): readonly object
     treatment,
     reason,
   }))
+}
+
+function listGroups(files: readonly PaymentFile[]): readonly RowGroup[] {
+  return files.flatMap(({ tables }) => tables.flatMap(groupRows))
+}
+
+/** If there is a special reason for the treatment, the row numbers are listed, so that the user can check those rows. */
+function describeGroup(group: RowGroup): string {
+  const treatment = describeTreatment(group)
+  return group.reason === undefined ? treatment : `${treatment} (${formatRowNumbers(group.rows)})`
 }

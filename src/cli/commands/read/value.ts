@@ -2,31 +2,22 @@ import { type Command, Option } from 'commander'
 import { escapeUnprintable } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
 import { DATE_ORDERS } from '../../../payments/cells/dates.ts'
+import { PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone } from '../../../payments/cells/time-zones.ts'
 import { VALUATION_RULES } from '../../../payments/mapping/mapping.ts'
-import type { Answers } from '../../../payments/mapping/questions.ts'
 import { isMainAmount } from '../../../payments/mapping/read-rows.ts'
+import type { PaymentFile } from '../../../payments/read-files.ts'
 import { groupByReason } from '../../../payments/summary.ts'
 import { type OpenedPayments, type ValueRequest, type ValuedFiles, valueFiles } from '../../../payments/value-files.ts'
-import { PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone } from '../../../payments/cells/time-zones.ts'
 import { createMomentsPageParts } from '../../../receipts/write-file.ts'
+import { collectValues, createParser, parseNodeUrl, parsePair } from '../../options/parsers.ts'
+import { createRpcOption } from '../../options/rpc-flags.ts'
+import { addTrustFlags } from '../../options/trust-flags.ts'
+import { formatJsonLine, printLines, printNote } from '../../output/terminal.ts'
+import { type SiblingFile, writeSiblingFiles } from '../../output/write-files.ts'
 import { checkLedger } from './value-check.ts'
-import { type RpcFlags, createRpcOption } from '../../connect/chain-prices.ts'
-import { parseNodeUrl, parsePair, createParser, collectValues } from '../../options/flags.ts'
-import { withPaymentFiles } from './value-inputs.ts'
+import { type ValueFlags, withPaymentFiles } from './value-inputs.ts'
 import { createGroupsJson, formatRowGroups } from './value-row-groups.ts'
-import { type JsonFlag, formatJsonLine, printLines, printNote } from '../../output/terminal.ts'
-import { type TrustFlags, addTrustFlags } from '../../options/trust-flags.ts'
-import { writeSiblingFiles } from '../../output/write-files.ts'
-
-export interface ValueFlags extends TrustFlags, RpcFlags, JsonFlag, Answers {
-  readonly pair?: string
-  readonly url?: readonly string[]
-  readonly check?: string
-  readonly currency?: string
-  readonly rates?: string
-  readonly mapping?: string
-  readonly saveMapping?: string
-}
+import type { PaymentPriceSource } from './value-source.ts'
 
 export const HELP = `
 Reads CSV or Excel files with one payment per row, and writes copies with extra columns: a code that links the row to the proof,
@@ -56,149 +47,173 @@ Exit codes:
   0  Every payment has a price. With --check: every price is explained by one of the rules.
   1  At least one does not, or the command failed.`
 
-/** `gossip-price value`: finds the values of payments. */
-export function register(command: Command): void {
-  addTrustFlags(
-    command
-      .argument('<files...>', 'CSV or .xlsx files')
-      .option(
-        '--timezone <name>',
-        'time zone of the times in the file, for example Europe/Berlin or +01:00',
-        createParser(PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone),
-      )
-      .addOption(
-        new Option('--rule <rule>', "use the price at the time of the payment, the day's close, or the day's mean")
-          .choices(VALUATION_RULES)
-          .conflicts('check'),
-      )
-      .option('--time <column>', 'header or letter of the column with the times')
-      .option('--amount <column>', 'header or letter of the column with the amounts')
-      .option('--out <column>', 'header or letter of a separate column for outgoing amounts')
-      .option('--asset <column>', 'header or letter of the column with the assets')
-      .option('--unit <unit>', 'unit of the amounts, for example ETH or wei')
-      .option('--types <types>', 'types or statuses of the rows that are payments, for example "deposit,sale"')
-      .option('--sent <types>', 'types of the rows that are outgoing but have no minus sign, or "all" or "none"')
-      .option(
-        '--treat <type=treatment>',
-        'count a type or status as in, out, signed or skip (repeatable)',
-        collectValues,
-      )
-      .option('--alias <name=asset>', 'another name for an asset, for example ETH2=ETH (repeatable)', collectValues)
-      .option('--other-side <column>', 'column or note with the other side of each trade, or "none"')
-      .option(
-        '--row <row=value>',
-        'set one row to skip, count, in, out, an amount or a time (repeatable)',
-        collectValues,
-      )
-      .option('--mapping <file>', 'read the tables with a saved mapping')
-      .addOption(
-        new Option('--save-mapping <file>', 'save the mapping, with your answers, for the next file').conflicts(
-          'check',
-        ),
-      )
-      .option('--sheet <names>', 'sheets to read, for example "May,June" (default: all sheets with payments)')
-      .addOption(new Option('--dates <order>', 'order of day, month and year in dates').choices(DATE_ORDERS))
-      .addOption(new Option('--decimal <mark>', 'decimal separator in amounts').choices(['point', 'comma']))
-      .option(
-        '--pair <pair>',
-        "the asset and the currency to value it in, for example ETH-USD (default: the network's pair)",
-        parsePair,
-      )
-      .addOption(new Option('--url <url...>', 'nodes or archives to read prices from').argParser(parseUrls))
-      .option('--network <name>', 'fail unless the prices belong to this network')
-      .addOption(createRpcOption('compute missing prices in USDC').conflicts('check'))
-      .option(
-        '--currency <currency>',
-        'your accounting currency; requires --rates unless the network signs prices in it',
-      )
-      .option('--rates <file>', "official daily exchange rates, such as the European Central Bank's eurofxref-hist.zip")
-      .addOption(
-        new Option(
-          '--own-prices <ignore>',
-          "continue even if the file's own prices or values disagree with the network's",
-        ).choices(['ignore']),
-      )
-      .option('--check <column>', "compare the prices or values in this column with the network's, under each rule")
-      .option('--json', 'print the result as JSON'),
-  ).action(async (names: readonly string[], flags: ValueFlags) =>
-    withPaymentFiles(names, flags, async (opened, request) =>
-      flags.check === undefined
-        ? writeValues(opened, request, flags)
-        : checkLedger(opened, request, { ...flags, column: flags.check }),
-    ),
-  )
-}
-
-function parseUrls(url: string, before: readonly string[] | undefined): readonly string[] {
-  return collectValues(parseNodeUrl(url), before)
-}
-
-/** Writes the values of the payments in some files, and their proof, to new files beside them. */
-async function writeValues(
-  opened: OpenedPayments,
-  request: ValueRequest & { readonly versions: readonly unknown[] },
-  { json }: ValueFlags,
-): Promise<void> {
-  const { nowMs, versions } = request
-  const result = await valueFiles(opened, request)
-  const { valued, contents, summary } = result
-  const page = valued.proof && createMomentsPageParts(valued.proof, { nowMs, versions })
-  const written: (readonly string[])[] = []
-  for (const [index, content] of contents.entries()) {
-    const proofs = index > 0 || page === undefined ? [] : [{ suffix: '-proof', extension: '.html', content: page }]
-    written.push(await writeSiblingFiles(opened.files[index]?.name ?? '', [{ suffix: '-valued', content }, ...proofs]))
-  }
-  const names = { tables: written.map(([table = '']) => table), proof: written[0]?.[1] }
-  if (json === true) printJson(result, names)
-  else printSummary(result, names)
-  if (summary.refused.length > 0) process.exitCode = EXIT_CODES.failed
-}
-
-/** The names of the files that were written. */
-interface Written {
+/** The paths of the files that the command has written. */
+interface OutputFiles {
+  /** One copy of each input file, with the values added. */
   readonly tables: readonly string[]
   readonly proof: string | undefined
 }
 
-function printJson({ files, valued, pair, summary }: ValuedFiles, { tables, proof }: Written): void {
-  const { count: payments, amount, total, converted, proven, computed } = valued
-  const [table] = files.flatMap((file) => file.tables)
-  const { time, clock, rule, timeZone } = table ?? {}
-  const amounts = table?.amounts.filter(isMainAmount) ?? []
-  const asset = amounts.find((each) => each.asset !== undefined)?.asset?.name
-  const amountNames = amounts.map(({ column }) => column.name).join(', ')
-  const columns = { time: time?.name, clock: clock?.name, amount: amountNames, asset }
-  const reasons = groupByReason(valued.others).map((lines) => {
-    const [{ table: of, kind, reason }] = lines
-    const rows = lines.map(({ row }) => row + 1)
-    return { table: of.name || undefined, kind: kind === 'refused' ? undefined : kind, reason, rows }
-  })
-  const { missing = [], others = [] } = Object.groupBy(reasons, ({ kind }) => (kind ? 'others' : 'missing'))
-  const json = { pair, payments, amount, total, converted, proven, computed, rule, timeZone, columns, missing, others }
-  process.stdout.write(
-    formatJsonLine({
-      ...json,
-      groups: createGroupsJson(files),
-      notes: summary.source,
-      file: tables[0],
-      files: tables,
-      proof,
-    }),
-  )
+/** `gossip-price value` works out what the payments in a spreadsheet were worth. */
+export function register(command: Command): void {
+  command.argument('<files...>', 'CSV or .xlsx files')
+  addMappingOptions(command)
+  addPriceOptions(command)
+  command
+    .option('--check <column>', "compare the prices or values in this column with the network's, under each rule")
+    .option('--json', 'print the result as JSON')
+  addTrustFlags(command).action(runValue)
 }
 
-function printSummary({ files, summary }: ValuedFiles, written: Written): void {
+/** Adds the options that say how to read the input files. */
+function addMappingOptions(command: Command): void {
+  const ruleHelp = "use the price at the time of the payment, the day's close, or the day's mean"
+  const saveMappingHelp = 'save the mapping, with your answers, for the next file'
+  command
+    .option(
+      '--timezone <name>',
+      'time zone of the times in the file, for example Europe/Berlin or +01:00',
+      createParser(PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone),
+    )
+    .addOption(new Option('--rule <rule>', ruleHelp).choices(VALUATION_RULES).conflicts('check'))
+    .option('--time <column>', 'header or letter of the column with the times')
+    .option('--amount <column>', 'header or letter of the column with the amounts')
+    .option('--out <column>', 'header or letter of a separate column for outgoing amounts')
+    .option('--asset <column>', 'header or letter of the column with the assets')
+    .option('--unit <unit>', 'unit of the amounts, for example ETH or wei')
+    .option('--types <types>', 'types or statuses of the rows that are payments, for example "deposit,sale"')
+    .option('--sent <types>', 'types of the rows that are outgoing but have no minus sign, or "all" or "none"')
+    .option('--treat <type=treatment>', 'count a type or status as in, out, signed or skip (repeatable)', collectValues)
+    .option('--alias <name=asset>', 'another name for an asset, for example ETH2=ETH (repeatable)', collectValues)
+    .option('--other-side <column>', 'column or note with the other side of each trade, or "none"')
+    .option('--row <row=value>', 'set one row to skip, count, in, out, an amount or a time (repeatable)', collectValues)
+    .option('--mapping <file>', 'read the tables with a saved mapping')
+    .addOption(new Option('--save-mapping <file>', saveMappingHelp).conflicts('check'))
+    .option('--sheet <names>', 'sheets to read, for example "May,June" (default: all sheets with payments)')
+    .addOption(new Option('--dates <order>', 'order of day, month and year in dates').choices(DATE_ORDERS))
+    .addOption(new Option('--decimal <mark>', 'decimal separator in amounts').choices(['point', 'comma']))
+}
+
+/** Adds the options that select the prices and exchange rates. */
+function addPriceOptions(command: Command): void {
+  const ownPricesHelp = "continue even if the file's own prices or values disagree with the network's"
+  command
+    .option(
+      '--pair <pair>',
+      "the asset and the currency to value it in, for example ETH-USD (default: the network's pair)",
+      parsePair,
+    )
+    .option('--url <url...>', 'nodes or archives to read prices from', collectNodeUrls)
+    .option('--network <name>', 'fail unless the prices belong to this network')
+    .addOption(createRpcOption('compute missing prices in USDC').conflicts('check'))
+    .option('--currency <currency>', 'your accounting currency; requires --rates unless the network signs prices in it')
+    .option('--rates <file>', "official daily exchange rates, such as the European Central Bank's eurofxref-hist.zip")
+    .addOption(new Option('--own-prices <ignore>', ownPricesHelp).choices(['ignore']))
+}
+
+function collectNodeUrls(url: string, previous: readonly string[] | undefined): readonly string[] {
+  return collectValues(parseNodeUrl(url), previous)
+}
+
+async function runValue(paths: readonly string[], flags: ValueFlags): Promise<void> {
+  await withPaymentFiles(paths, flags, async (opened, request) => {
+    if (flags.check !== undefined) {
+      await checkLedger(opened, request, { ...flags, column: flags.check })
+      return
+    }
+
+    const result = await valueFiles(opened, request)
+    const outputFiles = await writeOutputFiles(opened, result, request)
+    if (flags.json === true) process.stdout.write(formatJsonLine(toResultJson(result, outputFiles)))
+    else printSummary(result, outputFiles)
+    if (result.summary.refused.length > 0) process.exitCode = EXIT_CODES.failed
+  })
+}
+
+/** Writes each valued table next to its input file. There is one proof for all of them, which goes next to the first. */
+async function writeOutputFiles(
+  opened: OpenedPayments,
+  { valued, contents }: ValuedFiles,
+  { nowMs, versions }: ValueRequest & PaymentPriceSource,
+): Promise<OutputFiles> {
+  const proofPage = valued.proof && createMomentsPageParts(valued.proof, { nowMs, versions })
+  const tables: string[] = []
+  let proof: string | undefined
+  for (const [index, content] of contents.entries()) {
+    const files: SiblingFile[] = [{ suffix: '-valued', content }]
+    if (index === 0 && proofPage !== undefined) files.push({ suffix: '-proof', extension: '.html', content: proofPage })
+
+    const [tablePath = '', proofPath] = await writeSiblingFiles(opened.files[index]?.name ?? '', files)
+    tables.push(tablePath)
+    proof ??= proofPath
+  }
+  return { tables, proof }
+}
+
+function printSummary({ files, summary }: ValuedFiles, outputFiles: OutputFiles): void {
   const { source, value, proof, counts, withoutAmount, refused } = summary
-  const width = Math.max(value.length, proof.length) + 4
-  const results = [
-    `${value.padEnd(width)}${written.tables.join(', ')}`,
-    `${proof.padEnd(width)}${written.proof ?? ''}`.trimEnd(),
+  const fileColumn = Math.max(value.length, proof.length) + 4
+  const lines = [
+    ...source,
+    `${value.padEnd(fileColumn)}${outputFiles.tables.join(', ')}`,
+    `${proof.padEnd(fileColumn)}${outputFiles.proof ?? ''}`.trimEnd(),
+    counts,
+    ...formatRowGroups(files),
+    ...withoutAmount.map((line) => `  ${line}`),
   ]
-  printLines(
-    [...source, ...results, counts, ...formatRowGroups(files), ...withoutAmount.map((line) => `  ${line}`)].map(
-      escapeUnprintable,
-    ),
-  )
+  printLines(lines.map(escapeUnprintable))
+
   if (refused.length > 0) printNote('Without a price:')
   for (const line of refused) printNote(`  ${line}`)
+}
+
+/** Scripts read these fields. `rule`, `timeZone`, `columns` and `file` describe only the first table. */
+function toResultJson({ files, valued, pair, summary }: ValuedFiles, { tables, proof }: OutputFiles): object {
+  const { count: payments, amount, total, converted, proven, computed } = valued
+  const [firstTable] = files.flatMap((file) => file.tables)
+  const { missing, others } = groupUnvaluedRows(valued)
+  return {
+    pair,
+    payments,
+    amount,
+    total,
+    converted,
+    proven,
+    computed,
+    rule: firstTable?.rule,
+    timeZone: firstTable?.timeZone,
+    columns: toColumnsJson(firstTable),
+    missing,
+    others,
+    groups: createGroupsJson(files),
+    notes: summary.source,
+    file: tables[0],
+    files: tables,
+    proof,
+  }
+}
+
+/** Returns the names of the columns that were read. */
+function toColumnsJson(table: PaymentFile['tables'][number] | undefined): object {
+  const amounts = table?.amounts.filter(isMainAmount) ?? []
+  return {
+    time: table?.time?.name,
+    clock: table?.clock?.name,
+    amount: amounts.map(({ column }) => column.name).join(', '),
+    asset: amounts.find(({ asset }) => asset !== undefined)?.asset?.name,
+  }
+}
+
+/** Groups the rows without a value by reason. `missing` are payments that should have a value, and `others` are all other rows. */
+function groupUnvaluedRows(valued: ValuedFiles['valued']): { readonly missing: object[]; readonly others: object[] } {
+  const missing: object[] = []
+  const others: object[] = []
+  for (const group of groupByReason(valued.others)) {
+    const [{ table, kind, reason }] = group
+    const tableName = table.name || undefined
+    const rowNumbers = group.map(({ row }) => row + 1)
+    if (kind === 'refused') missing.push({ table: tableName, reason, rows: rowNumbers })
+    else others.push({ table: tableName, kind, reason, rows: rowNumbers })
+  }
+  return { missing, others }
 }

@@ -1,17 +1,20 @@
 import type { Command } from 'commander'
-import { readEnvironment } from '../../../config/environment.ts'
+import { type ClusterOptions, DEFAULT_CLUSTER_DIR, listUnusedVariables } from '../../../cluster/cluster-plan.ts'
+import { type Cluster, CLUSTER_STOP_TIMEOUT_MS, startCluster } from '../../../cluster/cluster.ts'
 import { requireVariables } from '../../../config/config.ts'
+import { readEnvironment } from '../../../config/environment.ts'
+import type { Environment } from '../../../config/variables.ts'
 import { systemClock } from '../../../lib/clock.ts'
+import type { LogLevel } from '../../../lib/logger.ts'
 import { getOrInsert } from '../../../lib/memoize.ts'
 import { formatList } from '../../../lib/text.ts'
 import { formatLine, parseRecord } from '../../../monitoring/log-format.ts'
 import type { StopRequest } from '../../../node/stop-signals.ts'
-import { formatClusterBanner, getLogPrefix, runClusterOnScreen } from './cluster-screen.ts'
-import { type ClusterOptions, DEFAULT_CLUSTER_DIR, listUnusedVariables } from '../../../cluster/cluster-plan.ts'
-import { type Cluster, CLUSTER_STOP_TIMEOUT_MS, startCluster } from '../../../cluster/cluster.ts'
-import { createParser, createIntegerParser } from '../../options/flags.ts'
+import { createIntegerParser, createParser, parseIntervalSeconds } from '../../options/parsers.ts'
+import { getLayout, supportsColor, supportsEscapeSequences } from '../../output/terminal.ts'
 import { createProcessLogger, runUntilStopped } from '../../runtime.ts'
-import { supportsColor, supportsEscapeSequences, getLayout } from '../../output/terminal.ts'
+import { formatClusterBanner, getLogPrefix } from './cluster-output.ts'
+import { runClusterOnScreen } from './cluster-screen.ts'
 
 export const HELP = `
 Starts Postgres, a bootstrap node and several signing nodes, and runs them until you press Ctrl-C. Keys and prices are kept in the
@@ -34,7 +37,7 @@ Exit codes:
   1   It could not start, for example because a port is in use.
   78  The configuration is invalid.`
 
-/** `gossip-price cluster`: a whole network on this machine. */
+/** `gossip-price cluster` runs a complete test network on this machine. */
 export function register(command: Command): void {
   command
     .option(
@@ -43,13 +46,11 @@ export function register(command: Command): void {
       createIntegerParser(1, 64),
       4,
     )
-    .option('--interval <seconds>', 'length of a round (default: 600)', createIntegerParser(1, 604_800))
+    .option('--interval <seconds>', 'length of a round (default: 600)', parseIntervalSeconds)
     .option(
       '--quiet-period <seconds>',
       'how long to wait after the last signature before writing a price (default: a fifth of a round, at most 30)',
-      createParser('a number of seconds above 0', (text) =>
-        /^\d+(\.\d+)?$/.test(text) && Number(text) > 0 ? Number(text) : undefined,
-      ),
+      createParser('a number of seconds above 0', parsePositiveNumber),
     )
     .option('--simulate', 'use simulated prices instead of an exchange')
     .option('--verbose', 'print the log instead of writing it to cluster.log in the data directory')
@@ -62,52 +63,73 @@ export function register(command: Command): void {
     .action(runCluster)
 }
 
+function parsePositiveNumber(text: string): number | undefined {
+  const value = Number(text)
+  return /^\d+(?:\.\d+)?$/.test(text) && value > 0 ? value : undefined
+}
+
 async function runCluster({ verbose, ...options }: ClusterOptions & { readonly verbose?: boolean }): Promise<void> {
   const env = readEnvironment()
-  const { logLevel: level, logFormat, httpAddress } = requireVariables(env, ['logLevel', 'logFormat', 'httpAddress'])
-  const unused = formatList(listUnusedVariables(env), Infinity)
-  if (unused !== '') {
-    process.stderr.write(
-      `gossip-price: a cluster does not use ${unused}: its data is in ${options.dataDir} (--data-dir), and its signers are its own nodes. To run one node, use gossip-price node\n`,
-    )
-  }
-  // The screen shows the overview of the node that serves HTTP.
-  const hasOverview = httpAddress.kind !== 'off'
-  if (supportsEscapeSequences(process.stdout) && verbose !== true && logFormat !== 'json' && hasOverview) {
-    return runClusterOnScreen(options, env, level)
-  }
+  const { logLevel, logFormat, httpAddress } = requireVariables(env, ['logLevel', 'logFormat', 'httpAddress'])
+  warnAboutUnusedVariables(env, options)
 
-  // Otherwise the lines of all processes are printed.
-  const format = logFormat === 'json' ? 'json' : 'text'
+  const wantsLog = verbose === true || logFormat === 'json'
+  // The live screen gets its data from the HTTP API of the first node.
+  const canShowScreen = supportsEscapeSequences(process.stdout) && httpAddress.kind !== 'off'
+  if (canShowScreen && !wantsLog) await runClusterOnScreen(options, env, logLevel)
+  else await runClusterWithLog(options, env, { level: logLevel, format: logFormat === 'json' ? 'json' : 'text' })
+}
+
+function warnAboutUnusedVariables(env: Environment, { dataDir }: ClusterOptions): void {
+  const unused = listUnusedVariables(env)
+  if (unused.length === 0) return
+  process.stderr.write(
+    `gossip-price: a cluster does not use ${formatList(unused, Infinity)}: its data is in ${dataDir} (--data-dir), and its signers are its own nodes. To run one node, use gossip-price node\n`,
+  )
+}
+
+/** Runs a cluster until it is stopped, and prints the log lines of all its processes. */
+async function runClusterWithLog(
+  options: ClusterOptions,
+  env: Environment,
+  { level, format }: { readonly level: LogLevel; readonly format: 'json' | 'text' },
+): Promise<void> {
   const colour = supportsColor(process.stdout)
   const logger = createProcessLogger({ level, format, prefix: getLogPrefix('cluster', options) })
   const isRepeated = createRepeatFilter()
   let isStarting = true
-  const onLine = (name: string, line: string): void => {
-    if (format === 'text' && isStarting && isRepeated(name, line)) return
-    const text = format === 'json' ? line : formatLine(line, { colour, prefix: getLogPrefix(name, options) })
-    logger.print(`${text}\n`)
+
+  function onLine(name: string, line: string): void {
+    if (format === 'json') {
+      logger.print(`${line}\n`)
+      return
+    }
+    if (isStarting && isRepeated(name, line)) return
+    logger.print(`${formatLine(line, { colour, prefix: getLogPrefix(name, options) })}\n`)
   }
-  const start = async ({ fail: onFatal }: StopRequest): Promise<Cluster> => {
-    const cluster = await startCluster({ clock: systemClock, logger, onLine, onFatal }, options, env)
+
+  async function start({ fail }: StopRequest): Promise<Cluster> {
+    const cluster = await startCluster({ clock: systemClock, logger, onLine, onFatal: fail }, options, env)
     isStarting = false
     if (format === 'text') logger.print(formatClusterBanner(cluster, options, getLayout(process.stdout).paint))
     return cluster
   }
+
   await runUntilStopped(logger, start, CLUSTER_STOP_TIMEOUT_MS)
 }
 
 /**
- * Finds lines that another node has logged already, such as those about the network.
- *
- * @returns whether a line is repeated; errors never are
+ * At startup, all nodes log the same lines about their network. This returns a function that detects whether another node has
+ * already logged a line. Errors never count as repeated.
  */
-export function createRepeatFilter(): (name: string, line: string) => boolean {
-  const firstNames = new Map<string, string>()
-  return (name, line) => {
+export function createRepeatFilter(): (nodeName: string, line: string) => boolean {
+  const firstNodeByLine = new Map<string, string>()
+  return (nodeName, line) => {
     const record = parseRecord(line)
     if (record?.part !== 'node' || record.level === 'error') return false
-    const text = JSON.stringify({ ...record, time: undefined })
-    return getOrInsert(firstNames, text, () => name) !== name
+
+    const lineWithoutTime = JSON.stringify({ ...record, time: undefined })
+    const firstNode = getOrInsert(firstNodeByLine, lineWithoutTime, () => nodeName)
+    return firstNode !== nodeName
   }
 }

@@ -1,12 +1,13 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { isErr } from '../../../lib/result.ts'
+import type { EntryOptions } from '../../../members/saved-network.ts'
 import { parseInvitation } from '../../../protocol/members/invitation.ts'
 import { isMemberName } from '../../../protocol/members/network-version.ts'
 import { CommandError } from '../../errors.ts'
 import { type DataDirFlags, addDataDirFlag } from '../../options/flags.ts'
 import { runNode } from './node.ts'
 
-/** How a node begins to take part in a network. */
+/** The options of the commands with which a node joins or creates a network. */
 export interface JoinFlags extends DataDirFlags {
   readonly name?: string
 }
@@ -26,37 +27,43 @@ Exit codes:
   1   The invitation is not usable, or the node failed.
   78  The configuration is invalid, or the data directory belongs to another network.`
 
-/** `gossip-price join`: a node for a network that exists. */
+/** `gossip-price join` starts a node that asks to become a member of an existing network. */
 export function register(command: Command): void {
   addJoinFlags(command)
     .argument('<invitation...>', 'the invitation (gp1…) from "gossip-price network invite", or @FILE')
-    .action(async (texts: readonly string[], flags: JoinFlags) => {
-      // Mail programs break long lines.
-      const text = texts.join('')
-      const invitation = text.startsWith('@') ? undefined : parseInvitation(text)
-      if (invitation !== undefined && isErr(invitation)) {
-        throw new CommandError(`this invitation cannot be used: ${invitation.error}`)
-      }
-      process.env['GP_JOIN'] = text
-      await runJoiningNode(flags, { createsNetwork: false })
-    })
+    .action(joinNetwork)
 }
 
 export function addJoinFlags(command: Command): Command {
+  const parseName = (name: string): string => {
+    if (!isMemberName(name)) throw new InvalidArgumentError('It should have at most 40 visible characters.')
+    return name
+  }
   return addDataDirFlag(command).option(
     '--name <name>',
     'the name under which the other members see this node',
-    (text) => {
-      if (isMemberName(text)) return text
-      throw new InvalidArgumentError('It should have at most 40 visible characters.')
-    },
+    parseName,
   )
 }
 
-/** Runs a node that enters a network, with the variables of this process. */
+/** Runs a node that joins or creates a network. The caller selects the network with GP_JOIN or GP_NETWORK in `process.env`. */
 export async function runJoiningNode(
   { name = '', ...flags }: JoinFlags,
-  entry: { readonly createsNetwork: boolean; readonly onInvitation?: (invitation: string) => void },
+  entry: Omit<EntryOptions, 'name'>,
 ): Promise<void> {
   await runNode(flags, { ...entry, name })
+}
+
+async function joinNetwork(chunks: readonly string[], flags: JoinFlags): Promise<void> {
+  // Email clients wrap long lines, so a pasted invitation can arrive as several arguments.
+  const invitationOrFile = chunks.join('')
+
+  // An @FILE is read and validated later, with the rest of the configuration.
+  if (!invitationOrFile.startsWith('@')) {
+    const invitation = parseInvitation(invitationOrFile)
+    if (isErr(invitation)) throw new CommandError(`invalid invitation: ${invitation.error}`)
+  }
+
+  process.env['GP_JOIN'] = invitationOrFile
+  await runJoiningNode(flags, { createsNetwork: false })
 }

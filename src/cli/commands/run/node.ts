@@ -4,8 +4,8 @@ import { readEnvironment } from '../../../config/environment.ts'
 import { systemClock } from '../../../lib/clock.ts'
 import type { EntryOptions } from '../../../members/saved-network.ts'
 import { DEFAULT_TIMESTAMP_SERVER } from '../../../protocol/timestamps/authorities.ts'
-import { type DataDirFlags, addDataDirFlag } from '../../options/flags.ts'
 import { httpAddressFile } from '../../connect/local-nodes.ts'
+import { type DataDirFlags, addDataDirFlag } from '../../options/flags.ts'
 import { createProcessLogger, runUntilStopped } from '../../runtime.ts'
 
 export const HELP = `
@@ -25,7 +25,7 @@ Exit codes:
   1   It failed, for example because a port is in use. A restart may help.
   78  The configuration is invalid. Restarting won't help until you fix it.`
 
-/** `gossip-price node`: one node, bootstrap or gossip, until it is stopped. */
+/** `gossip-price node` runs one signing node or bootstrap node. */
 export function register(command: Command): void {
   addDataDirFlag(command).action((flags: DataDirFlags) => runNode(flags))
 }
@@ -33,41 +33,53 @@ export function register(command: Command): void {
 /**
  * Runs a node until it is stopped.
  *
- * @param entry - how the node enters a network that it does not know yet
+ * @param entry - set by `join` and `network create`, for a node that doesn't belong to a network yet
  */
 export async function runNode({ dataDir }: DataDirFlags, entry?: EntryOptions): Promise<void> {
   if (dataDir !== undefined) process.env['GP_DATADIR'] = dataDir
+
+  // The logger depends on the configuration, so warnings about the configuration have to wait for it.
   const warnings: string[] = []
   const config = requireConfig(readEnvironment((warning) => warnings.push(warning)))
   const logger = createProcessLogger({ level: config.logLevel, format: config.logFormat })
   for (const warning of warnings) logger.warn(warning)
   if (entry !== undefined && config.stampServers.length === 0) {
     logger.info(
-      `to prove when each day was signed, accept the terms of Sectigo and set GP_TIMESTAMPURL=${DEFAULT_TIMESTAMP_SERVER}`,
+      `to prove when each day was signed, accept Sectigo's terms and set GP_TIMESTAMPURL=${DEFAULT_TIMESTAMP_SERVER}`,
     )
   }
-  // libp2p also makes errors for what is none, and their stacks, which only debug logs have, take longer than all else.
+
+  // libp2p creates Error objects during normal operation, and capturing their stack traces would dominate our CPU time. Only
+  // debug logs show stack traces.
   if (config.logLevel !== 'debug') Error.stackTraceLimit = 0
-  // A rejection that libp2p does not handle must not end the node.
+
+  // An unhandled rejection inside libp2p must not bring the node down.
   process.removeAllListeners('unhandledRejection')
   process.on('unhandledRejection', (error) => logger.error('unhandled rejection; please report this', { error }))
+
   await runUntilStopped(logger, async ({ fail, signal }) => {
-    // Only now, since libp2p takes long to load, and mistakes in the configuration should show at once.
+    // libp2p is slow to load. Importing it this late means that configuration errors are reported immediately.
     const { startNode } = await import('../../../node/start-node.ts')
     const { createMetrics } = await import('../../../monitoring/metrics.ts')
     const { measureProcess } = await import('../../../monitoring/process-metrics.ts')
+
     const metrics = createMetrics({ logger: logger.child('metrics') })
     measureProcess(metrics.registry)
     const { counters, gauges, histograms } = metrics
-    const onFailure = (error: unknown): void => logger.warn('cannot write http.json in GP_DATADIR', { error })
-    const onHttp = (url: string): Promise<void> => httpAddressFile.write(config.dataDir, url).catch(onFailure)
+
+    // Other commands find this node through http.json.
+    const onFileError = (error: unknown): void => logger.warn('failed to update http.json in GP_DATADIR', { error })
+    const onHttp = (url: string): Promise<void> => httpAddressFile.write(config.dataDir, url).catch(onFileError)
+
     const components = { clock: systemClock, random: Math.random, counters, gauges, histograms, metrics, logger }
     const node = await startNode({ ...components, onFatal: fail, onHttp, stopping: signal }, config, entry)
+    // If this node is part of a cluster, tell the parent process that it has started.
     process.send?.({ kind: 'ready', httpUrl: node.httpUrl })
+
     return {
       async stop() {
         await node.stop()
-        await httpAddressFile.remove(config.dataDir).catch(onFailure)
+        await httpAddressFile.remove(config.dataDir).catch(onFileError)
       },
     }
   })

@@ -2,14 +2,9 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { stripVTControlCharacters } from 'node:util'
 import { createProgressBar } from '../../../../src/cli/output/progress-bar.ts'
-import {
-  type TableColumn,
-  truncateToWidth,
-  supportsColor,
-  layOutTable,
-  getDisplayWidth,
-  wrapToWidth,
-} from '../../../../src/cli/output/terminal.ts'
+import { type TableColumn, layOutTable } from '../../../../src/cli/output/table.ts'
+import { truncateToWidth, getDisplayWidth, wrapToWidth } from '../../../../src/cli/output/text-width.ts'
+import { supportsColor } from '../../../../src/cli/output/terminal.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 
 interface Fruit {

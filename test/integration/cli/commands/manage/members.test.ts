@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { decodeQR } from 'qr/decode.js'
-import { renderQrCode } from '../../../../../src/cli/commands/manage/network.ts'
+import { renderQrCode } from '../../../../../src/cli/output/qr-code.ts'
 import { startControlServer } from '../../../../../src/members/control-socket.ts'
 import { getChangeId } from '../../../../../src/protocol/members/network-version.ts'
 import { defer } from '../../../../helpers/defer.ts'

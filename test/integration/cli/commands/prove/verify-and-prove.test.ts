@@ -10,7 +10,7 @@ import { type Hex, type TypedDataDefinition, hashTypedData, recoverTypedDataAddr
 import { getRoundAt } from '../../../../../src/protocol/statement.ts'
 import type { SignedVersion } from '../../../../../src/protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../../../../src/protocol/members/version-json.ts'
-import { createPriceProof } from '../../../../../src/cli/commands/prove/prove.ts'
+import { createPriceProof } from '../../../../../src/receipts/create-price-proof.ts'
 import { FALSE_ROW_CASES, rowsToFalsify, dropConstraints } from '../../../../helpers/verify/invalid-rows.ts'
 import { type TestDatabase, createTestDatabase } from '../../../../helpers/db/postgres.ts'
 import { VERSION, getSampleFile } from '../../../../helpers/receipts/price-files.ts'

@@ -6,7 +6,7 @@ import { toLatestJson } from '../../../../../src/api/formats/price-json.ts'
 import type { ApiJson } from '../../../../../src/api/schemas/api-schemas.ts'
 import { type Overview, formatOverview } from '../../../../../src/cli/commands/monitor/status-overview.ts'
 import { getRoundAt } from '../../../../../src/protocol/statement.ts'
-import { getDisplayWidth } from '../../../../../src/cli/output/terminal.ts'
+import { getDisplayWidth } from '../../../../../src/cli/output/text-width.ts'
 import { FakeNode, committed, healthOf, pending, seenNode } from '../../../../helpers/api/test-api.ts'
 import {
   INTERVAL_MS,

@@ -5,7 +5,7 @@ import {
   type ClusterState,
   formatClusterBanner,
   formatClusterScreen,
-} from '../../../../../src/cli/commands/run/cluster-screen.ts'
+} from '../../../../../src/cli/commands/run/cluster-output.ts'
 import type { Cluster } from '../../../../../src/cluster/cluster.ts'
 import { createSignerSet } from '../../../../../src/protocol/signer-set.ts'
 import { INTERVAL_MS, testSigners } from '../../../../helpers/protocol/statements.ts'

@@ -1,0 +1,157 @@
+/** The table of nodes in `gossip-price status`. Its data comes from the status messages that all nodes gossip. */
+
+import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
+import { escapeUnprintable, formatClockOffset, formatList } from '../../../lib/text.ts'
+import type { NetworkResponse } from '../../connect/node-api.ts'
+import { abbreviateAddress, abbreviateName, formatRoughDuration } from '../../output/abbreviate.ts'
+import { type Cell, type TableColumn, layOutTable } from '../../output/table.ts'
+import type { Layout, Paint } from '../../output/terminal.ts'
+import { wrapToWidth } from '../../output/text-width.ts'
+
+/** A clock offset of at least this much is highlighted. */
+const CLOCK_WARNING_MS = 1_000
+
+/** Explanations of the less obvious columns, keyed by header. */
+const LEGEND: Readonly<Record<string, string>> = {
+  node: '▸ the node that responds',
+  connection: 'connection: from that node',
+  clock: 'clock: compared with other nodes',
+  received: 'received: statements/signatures',
+  seen: 'seen: age of its latest status',
+  pending: 'pending: rows waiting for its database',
+  root: 'root: history root',
+}
+
+const NODE_STATES = {
+  here: { symbol: '●', label: 'online', color: 'green' },
+  behind: { symbol: '◐', label: 'behind', color: 'yellow' },
+  gone: { symbol: '○', label: 'offline', color: 'red' },
+} as const
+
+type NodeStatus = ApiJson<'Node'>
+
+interface NodeTable {
+  readonly lines: readonly string[]
+  /** Explains the columns, and lists those that didn't fit. */
+  readonly legend: string
+}
+
+/** Formats one line per node, followed by notes about nodes that are not connected or have fallen behind. */
+export function formatNodeTable(network: NetworkResponse, { width, paint }: Layout, nowMs: number): NodeTable {
+  const { nodes } = network
+  if (nodes.length === 0) return { lines: ['No status received.'], legend: '' }
+
+  const { lines, droppedHeaders } = layOutTable(createColumns(network, paint, nowMs), { rows: nodes, width, paint })
+  const noteLines = listNotes(nodes).flatMap((note) =>
+    wrapToWidth(escapeUnprintable(`  ${note}`), { width, indent: '    ' }),
+  )
+  return { lines: [...lines, ...noteLines.map(paint.yellow)], legend: formatLegend(droppedHeaders) }
+}
+
+/** Whether we receive a node's status only indirectly, through other nodes. Its status then says little about its health. */
+export function isUnconnected({ connection, state }: NodeStatus): boolean {
+  return connection === 'none' && state !== 'gone'
+}
+
+export function isNotSigning(node: NodeStatus, { health }: NetworkResponse): boolean {
+  return health.notSigning?.some(({ signer }) => signer === node.signer) === true
+}
+
+function listNotes(nodes: readonly NodeStatus[]): readonly string[] {
+  const notes: string[] = []
+  const unconnected = nodes.filter(isUnconnected).map(formatNodeId)
+  if (unconnected.length > 0) {
+    notes.push(
+      `${formatList(unconnected)}: known but not connected; their statuses are received, their signatures are not.`,
+    )
+  }
+  for (const node of nodes) {
+    if (typeof node.behindBecause === 'string') notes.push(`${formatNodeId(node)}: ${node.behindBecause}`)
+  }
+  return notes
+}
+
+function formatLegend(droppedHeaders: readonly string[]): string {
+  const visibleEntries = Object.entries(LEGEND).filter(([header]) => !droppedHeaders.includes(header))
+  const legend = `${visibleEntries.map(([, explanation]) => explanation).join('; ')}.`
+  if (droppedHeaders.length === 0) return legend
+  return `${legend} A wider terminal also shows ${droppedHeaders.join(', ')}.`
+}
+
+function createColumns(network: NetworkResponse, paint: Paint, nowMs: number): readonly TableColumn<NodeStatus>[] {
+  const { self, names = {} } = network
+  const highlight = (text: string): Cell => ({ text, paint: paint.yellow })
+  const isSelf = ({ signer }: NodeStatus): boolean => signer !== null && signer === self
+
+  function formatNode(node: NodeStatus): Cell {
+    if (isSelf(node)) return { text: `▸ ${formatNodeId(node)}`, paint: paint.bold }
+    return `  ${formatNodeId(node)}`
+  }
+
+  function formatState(node: NodeStatus): Cell {
+    if (node.state === 'here' && isNotSigning(node, network)) return highlight('◐ not signing')
+    const { symbol, label, color } = NODE_STATES[node.state]
+    if (isUnconnected(node)) return highlight(`◌ ${label}`)
+    return { text: `${symbol} ${label}`, paint: paint[color] }
+  }
+
+  function formatConnection(node: NodeStatus): Cell {
+    if (isSelf(node)) return { text: 'self', paint: paint.dim }
+    return isUnconnected(node) ? highlight('none') : node.connection
+  }
+
+  function formatSigning(node: NodeStatus): Cell {
+    return node.listed && !isNotSigning(node, network) ? 'yes' : highlight('no')
+  }
+
+  function formatClock({ clockOffsetMs }: NodeStatus): Cell {
+    if (clockOffsetMs === null) return null
+    const text = formatClockOffset(clockOffsetMs)
+    return Math.abs(clockOffsetMs) >= CLOCK_WARNING_MS ? highlight(text) : text
+  }
+
+  function formatPendingRows({ outbox: rowCount }: NodeStatus): Cell {
+    return rowCount ? highlight(`${rowCount}`) : rowCount
+  }
+
+  function formatLastCommit({ lastCommittedTime }: NodeStatus): Cell {
+    if (lastCommittedTime === null) return null
+    return `${formatRoughDuration(nowMs - Date.parse(lastCommittedTime))} ago`
+  }
+
+  const columns: readonly TableColumn<NodeStatus>[] = [
+    { header: 'node', cell: formatNode },
+    { header: 'name', dropPriority: 1, cell: ({ signer }) => abbreviateName(names[signer]) },
+    { header: 'state', cell: formatState },
+    { header: 'connection', dropPriority: 1, cell: formatConnection },
+    { header: 'seen', align: 'right', cell: ({ heardAgoMs }) => formatRoughDuration(heardAgoMs) },
+    { header: 'signs', dropPriority: 5, cell: formatSigning },
+    { header: 'up', align: 'right', dropPriority: 4, cell: formatUptime },
+    { header: 'peers', align: 'right', dropPriority: 3, cell: ({ peers }) => peers?.length },
+    { header: 'clock', align: 'right', dropPriority: 3, cell: formatClock },
+    { header: 'received', align: 'right', dropPriority: 4, cell: formatReceived },
+    { header: 'pending', align: 'right', dropPriority: 2, cell: formatPendingRows },
+    { header: 'committed', align: 'right', dropPriority: 2, cell: formatLastCommit },
+    { header: 'root', dropPriority: 6, cell: ({ historyRoot }) => historyRoot?.slice(2, 10) },
+    { header: 'version', dropPriority: 7, cell: ({ agent }) => agent.replace(/^gossip-price\//, '') },
+    { header: 'peer', dropPriority: 8, cell: ({ peerId }) => `…${peerId.slice(-8)}` },
+  ]
+  // The signers of a statically configured network have no names.
+  const hasNames = Object.keys(names).length > 0
+  return hasNames ? columns : columns.filter(({ header }) => header !== 'name')
+}
+
+function formatNodeId({ signer, peerId }: NodeStatus): string {
+  return signer === null ? `peer …${peerId.slice(-6)}` : abbreviateAddress(signer)
+}
+
+function formatUptime({ uptimeMs }: NodeStatus): Cell {
+  return uptimeMs === null ? null : formatRoughDuration(uptimeMs)
+}
+
+function formatReceived({ received }: NodeStatus): Cell {
+  if (received === null) return null
+  const statements = received.reduce((total, counts) => total + counts.statements, 0)
+  const signatures = received.reduce((total, counts) => total + counts.signatures, 0)
+  return `${statements}/${signatures}`
+}

@@ -1,0 +1,203 @@
+/** The summary that `gossip-price verify` prints after it has checked a database, as text or as JSON. */
+
+import { type Result, isErr } from '../../../lib/result.ts'
+import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
+import { type DayNumber, formatDay } from '../../../protocol/days/day-record.ts'
+import type { DatedRecord, UndatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
+import type { RowRange } from '../../../verify/row-sql.ts'
+import type { TrustSettings } from '../../../verify/trust-settings.ts'
+import type { NetworkDaysSummary } from '../../../verify/verify-days.ts'
+import type { VerifiedTables } from '../../../verify/verify-tables.ts'
+import { formatJsonLine } from '../../output/terminal.ts'
+import { wrapLine } from './verify-database-findings.ts'
+import { type LocalComparison, describeLocalComparison } from './verify-local-signers.ts'
+import { describeRecordTimestamps } from './verify-timestamps.ts'
+
+const MAX_LISTED_UNSIGNED_DAYS = 5
+
+/** What the user can do about a finding, keyed by the finding's code. */
+const ADVICE_BY_CODE: Readonly<Record<string, string>> = {
+  'below-threshold':
+    'if signers have left or joined, list the current signers, and list each former one as ADDRESS@-ROUND with its last round',
+  'missing-rows':
+    'running nodes restore missing rows of the last 14 days within two minutes; gossip-price resync copies older rows from nodes with another database',
+  'removed-days':
+    'if you deleted those days on purpose, pass that date with --from; otherwise restore a backup, or run gossip-price resync',
+  'missing-record': 'running nodes restore missing day records, or copy them from other nodes',
+}
+
+/** The signed days that the node at `--url` reports. */
+export interface NodeSignedDays {
+  readonly network: string
+  readonly days: readonly UndatedRecord[]
+}
+
+/** The result of `--rpc`. */
+export interface ChainReport {
+  readonly comparedCount: number
+  /** Set if some rows could not be compared. */
+  readonly failure: string | undefined
+}
+
+/** The result of verifying a database. */
+export interface DatabaseReport extends VerifiedTables {
+  readonly invalidRows: number
+  readonly dayProblems: number
+  /** The codes of all findings, in the order in which they first occurred. */
+  readonly codes: ReadonlySet<string>
+  /** Undefined if the table of signed days can't be read. */
+  readonly networks: readonly NetworkDaysSummary[] | undefined
+  /** The day records with their verified timestamps, keyed by network. */
+  readonly timestamps: ReadonlyMap<string, readonly DatedRecord[]>
+  /** Set with `--url`. It is an error if that node doesn't serve signed days. */
+  readonly node: Result<NodeSignedDays> | undefined
+  /** Set with `--rpc`. */
+  readonly chain: ChainReport | undefined
+  /** Set if the user didn't say whom to trust, and the rows were compared with the signers of a local node instead. */
+  readonly local: LocalComparison | undefined
+  readonly trusted: TrustSettings
+  readonly range: RowRange
+  /** How long the verification took. */
+  readonly seconds: number
+}
+
+/** Scripts read these fields, so their names are frozen. */
+export function formatSummaryJson(report: DatabaseReport): string {
+  const { rows, invalidRows, dayProblems, networks = [], timestamps, chain, range, seconds } = report
+  const { signers, minimumSigners, versions } = report.trusted
+  return formatJsonLine({
+    kind: 'summary',
+    true: invalidRows + dayProblems === 0,
+    rows,
+    falseRows: invalidRows,
+    dayFaults: dayProblems,
+    signedDays: networks.map((days) => toSignedDaysJson(days, timestamps.get(days.network))),
+    computedRows: chain?.comparedCount,
+    computeFault: chain?.failure,
+    from: toOptionalIsoTime(range.fromMs),
+    to: toOptionalIsoTime(range.toMs),
+    network: range.network,
+    signersChecked: signers !== undefined || versions !== undefined,
+    thresholdChecked: minimumSigners !== undefined || versions !== undefined,
+    version: versions?.at(-1)?.id,
+    localSigners: report.local,
+    seconds: Math.round(seconds * 1_000) / 1_000,
+  })
+}
+
+/** Formats the verdict, advice about the findings, and what the verification did and didn't cover. */
+export function formatSummary(report: DatabaseReport, width: number): string {
+  const { rows, invalidRows, dayProblems, codes, areConflictsTruncated, chain, local, trusted, seconds } = report
+  const findingCount = invalidRows + dayProblems
+  if (rows.prices + rows.equivocations + findingCount === 0) return 'no rows: nothing was verified\n'
+
+  let checked = `${formatCount(rows.prices, 'row')} of prices`
+  if (rows.equivocations > 0) checked += ` and ${rows.equivocations.toLocaleString('en')} of equivocations`
+  const verdict = findingCount === 0 ? 'all are valid' : `${formatCount(findingCount, 'finding')} above`
+  const lines = [`${checked} verified in ${seconds.toFixed(1)} s: ${verdict}`]
+
+  if (chain !== undefined)
+    lines.push(chain.failure ?? `${formatCount(chain.comparedCount, 'row')} recomputed from the chain`)
+  if (areConflictsTruncated) lines.push('more rows contradict each other than are listed')
+
+  for (const code of codes) {
+    // The advice about former signers only applies if the user has listed the signers.
+    if (code === 'below-threshold' && trusted.signers === undefined) continue
+    const advice = ADVICE_BY_CODE[code]
+    if (advice !== undefined) lines.push(advice)
+  }
+
+  lines.push(...(local === undefined ? describeTrust(trusted) : describeLocalComparison(local)))
+  lines.push(...describeSignedDays(report))
+  return lines.map((line) => wrapLine(line, width)).join('')
+}
+
+/** Says what the signers were checked against, and warns about the checks that the user might wrongly assume were made. */
+function describeTrust({ signers, minimumSigners, versions }: TrustSettings): readonly string[] {
+  const newest = versions?.at(-1)
+  if (newest !== undefined) {
+    return [`checked against the signed versions of ${newest.version.network}; the newest is ${newest.id}`]
+  }
+
+  const lines: string[] = []
+  if (signers === undefined) {
+    lines.push(
+      'the signer set was not checked: pass the trusted signers with --signers, or use --pin if gossip-price members prints a fingerprint',
+    )
+  }
+  if (minimumSigners === undefined) lines.push('the number of signers was not checked: set the quorum with --threshold')
+  return lines
+}
+
+/** Says for which days missing rows would have been detected, and for which they wouldn't. */
+function describeSignedDays(report: DatabaseReport): readonly string[] {
+  const { networks, node } = report
+  if (networks === undefined) {
+    return [
+      'missing rows cannot be detected: this role cannot read the table signed_days, or gossip-price migrate has not run',
+    ]
+  }
+
+  const lines = networks.flatMap((days) => describeNetworkDays(days, report))
+  if (isErr(node)) lines.push(`signed days were not compared: ${node.error}`)
+  return lines
+}
+
+function describeNetworkDays(
+  { network, signed, unsigned, lateRows }: NetworkDaysSummary,
+  { node, timestamps }: DatabaseReport,
+): readonly string[] {
+  const firstDay = signed[0]
+  const newestDay = signed.at(-1)
+  if (firstDay === undefined || newestDay === undefined) {
+    return [`${network} has no signed day yet, so missing rows cannot be detected`]
+  }
+
+  const lines = [
+    `newest signed day of ${network}: ${formatDay(newestDay, network)}; first of ${signed.length}: ${formatDay(firstDay, network)}`,
+    'missing rows cannot be detected on other days, such as today',
+  ]
+  if (unsigned.length > 0) {
+    const names = unsigned.slice(0, MAX_LISTED_UNSIGNED_DAYS).map((day) => formatDay(day, network))
+    if (unsigned.length > names.length) names.push('…')
+    lines.push(`${formatCount(unsigned.length, 'day')} between them not signed: ${names.join(', ')}`)
+  }
+  if (lateRows > 0) {
+    lines.push(
+      `${formatCount(lateRows, 'row')} of signed days excluded from prices: disputed, or written after the day was signed`,
+    )
+  }
+
+  if (node === undefined) {
+    lines.push(
+      'anyone who can delete rows can also delete the newest signed days: use --url to compare them with a node',
+    )
+  } else if (!isErr(node) && node.network === network && !node.days.some(({ day }) => day === newestDay)) {
+    lines.push('the node does not have the newest signed day yet')
+  }
+
+  const records = timestamps.get(network) ?? []
+  if (records.length > 0) lines.push(...describeRecordTimestamps(records).map(escapeUnprintable))
+  return lines
+}
+
+function toSignedDaysJson(
+  { network, signed, unsigned, lateRows }: NetworkDaysSummary,
+  records: readonly DatedRecord[] = [],
+): object {
+  const toName = (day: DayNumber | undefined): string | null => (day === undefined ? null : formatDay(day, network))
+  const timestampedInTime = records.filter(({ stamp, isLate }) => stamp !== undefined && !isLate)
+  return {
+    network,
+    signed: signed.length,
+    first: toName(signed[0]),
+    newest: toName(signed.at(-1)),
+    unsigned: unsigned.length,
+    lateRows,
+    stamped: timestampedInTime.length,
+  }
+}
+
+function toOptionalIsoTime(ms: number | undefined): string | undefined {
+  return ms === undefined ? undefined : new Date(ms).toISOString()
+}

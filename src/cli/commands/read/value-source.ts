@@ -1,0 +1,107 @@
+/** Decides where `gossip-price value` gets its prices, and whose signatures it trusts. */
+
+import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
+import type { NodeProblem, PriceOptions } from '../../../client/client.d.ts'
+import { isLoopback } from '../../../lib/loopback.ts'
+import type { ChainPrices } from '../../../payments/valuation/day-prices.ts'
+import type { ValueRequest } from '../../../payments/value-files.ts'
+import { VERSIONS_PATH } from '../../../protocol/days/day-files.ts'
+import { formatSignerEntry } from '../../../protocol/signer-set.ts'
+import { UNISWAP } from '../../../protocol/uniswap-v3.ts'
+import { computeChainPrices } from '../../connect/chain-prices.ts'
+import { findNode } from '../../connect/node-api.ts'
+import { CommandError } from '../../errors.ts'
+import { type RpcFlags, chooseIntervalMs } from '../../options/rpc-flags.ts'
+import { type TrustFlags, parseTrustFlags, withDefaultThreshold } from '../../options/trust-flags.ts'
+import { printNote } from '../../output/terminal.ts'
+
+export interface PriceSourceFlags extends TrustFlags, RpcFlags {
+  /** The nodes or archives to read prices from. */
+  readonly url?: readonly string[]
+}
+
+export interface PaymentPriceSource extends Pick<ValueRequest, 'pairs' | 'client' | 'chain'> {
+  /** The network's signed versions, to embed in the proof. It is empty for a statically configured network. */
+  readonly versions: readonly unknown[]
+}
+
+const NO_NODE: PaymentPriceSource = { pairs: [UNISWAP.pair], client: { nodes: [], signers: [] }, versions: [] }
+
+/**
+ * By default, prices come from the node in this directory, and that node's signers are trusted. With `--rpc`, missing prices are
+ * computed from the chain, and no node is required.
+ *
+ * @throws {CommandError}
+ */
+export async function findPaymentPriceSource(flags: PriceSourceFlags): Promise<PaymentPriceSource> {
+  const { rpc } = flags
+  if (rpc === undefined) return findNodeSource(flags)
+
+  let source = NO_NODE
+  try {
+    source = await findNodeSource(flags)
+  } catch (error) {
+    // If the user has specified a node, it has to work.
+    if (flags.url !== undefined || !(error instanceof CommandError)) throw error
+    process.stderr.write(`${error.message}\nSo all prices are computed, and none is signed.\n`)
+  }
+
+  const chain: ChainPrices = {
+    chooseIntervalMs: (networkIntervalMs) => chooseIntervalMs(flags.interval, networkIntervalMs),
+    async compute(roundStartsMs) {
+      const { prices, failure } = await computeChainPrices(rpc, roundStartsMs)
+      if (failure !== undefined) throw new CommandError(failure)
+      return prices
+    },
+  }
+  return { ...source, chain }
+}
+
+async function findNodeSource(flags: PriceSourceFlags): Promise<PaymentPriceSource> {
+  const { url: urls } = flags
+  const hasTrustFlags = flags.signers !== undefined || flags.pin !== undefined
+  if (!hasTrustFlags && urls?.some((url) => !isLoopback(new URL(url)))) {
+    throw new CommandError(
+      'a node on another machine could return any price: say whom you trust with --signers @FILE or --pin HASH',
+    )
+  }
+
+  const firstUrl = urls?.[0]
+  const node = await findNode(firstUrl === undefined ? {} : { url: firstUrl })
+  const network = await node.get<ApiJson<'Network'>>('/v1/network').catch((error: unknown) => {
+    // An archive doesn't have this route, and we can do without it if the user has said whom to trust.
+    if (hasTrustFlags) return undefined
+    throw error
+  })
+
+  const trustOptions = hasTrustFlags ? toClientTrustOptions(flags) : network?.client
+  if (trustOptions === null || trustOptions === undefined) {
+    throw new CommandError(`${node.url} does not report who signs its prices: specify the signers with --signers @FILE`)
+  }
+
+  // Both nodes and archives serve this path.
+  const versions = await node.get<unknown>(`/${VERSIONS_PATH}`).catch(() => [])
+  return {
+    pairs: network?.constants?.pairs ?? [],
+    client: { nodes: urls ?? [node.url], ...trustOptions, onProblem: reportUnreachableNode } as PriceOptions,
+    versions: Array.isArray(versions) ? versions : [],
+  }
+}
+
+/** The other nodes may provide all prices, but the proof could still be missing timestamps that only this node has. */
+function reportUnreachableNode({ node, code, message }: NodeProblem): void {
+  if (code === 'unreachable') printNote(`${node}: ${message}`)
+}
+
+/** Converts the command line options into those of the JavaScript client, which fetches and verifies the prices. */
+function toClientTrustOptions(flags: TrustFlags): Omit<PriceOptions, 'nodes'> {
+  if (flags.pin !== undefined) return { pin: flags.pin }
+
+  const { network, signers = [], minimumSigners, intervalMs } = withDefaultThreshold(parseTrustFlags(flags))
+  return {
+    signers: signers.map(formatSignerEntry),
+    minimum: minimumSigners,
+    ...(network && { network }),
+    ...(intervalMs && { intervalMs }),
+  }
+}

@@ -1,0 +1,122 @@
+/** Formats what `gossip-price cluster` shows about itself: startup progress, addresses, and the commands to try next. */
+
+import { basename, dirname } from 'node:path'
+import { type ClusterOptions, DEFAULT_CLUSTER_DIR, getNodeNames } from '../../../cluster/cluster-plan.ts'
+import type { Cluster } from '../../../cluster/cluster.ts'
+import { quoteForShell } from '../../../lib/files.ts'
+import { escapeUnprintable } from '../../../lib/text.ts'
+import { type FormatOptions, PREFIX_COLORS } from '../../../monitoring/log-format.ts'
+import { PACKAGE_DIRECTORY } from '../../../version.ts'
+import type { Layout, Paint } from '../../output/terminal.ts'
+import { wrapToWidth } from '../../output/text-width.ts'
+
+/** If rounds are longer than this, the screen suggests shorter ones, so that a new user doesn't have to wait for prices. */
+const LONG_INTERVAL_MS = 60_000
+const MAX_LINES_PER_NOTICE = 2
+const BANNER_WIDTH = 78
+
+/** In a clone of the repository, `gossip-price` is not on the PATH, so the suggested commands use npm. */
+const IS_INSTALLED = basename(dirname(PACKAGE_DIRECTORY)) === 'node_modules'
+const PROGRAM_COMMAND = IS_INSTALLED ? 'gossip-price' : 'npm run gossip-price --'
+const START_COMMAND = IS_INSTALLED ? 'gossip-price cluster' : 'npm start --'
+
+/** The state of a cluster, as far as the screen shows it. */
+export interface ClusterState {
+  /** How many signing nodes have started. Undefined until Postgres is running. */
+  readonly startedNodes?: number
+  /** Undefined until startup has finished. */
+  readonly cluster?: Cluster
+  /** A recent warning or error from the log. */
+  readonly warning?: string | undefined
+  readonly isStopping?: boolean
+}
+
+/** Returns the label for a process's log lines. Each signing node gets its own color. */
+export function getLogPrefix(name: string, { nodes }: ClusterOptions): FormatOptions['prefix'] {
+  const nodeIndex = getNodeNames(nodes).indexOf(name)
+  const colour = PREFIX_COLORS[nodeIndex % PREFIX_COLORS.length] ?? 'white'
+  return { text: name.padEnd('bootstrap'.length), colour }
+}
+
+/** Formats the top of the live screen, above the network overview. */
+export function formatClusterScreen(
+  { startedNodes, cluster, warning, isStopping = false }: ClusterState,
+  { options, logFile, paint, width }: Layout & { readonly options: ClusterOptions; readonly logFile: string },
+): readonly string[] {
+  const lines: string[] = []
+  if (cluster === undefined) {
+    lines.push(...formatStartupProgress(startedNodes, options, paint))
+  } else {
+    lines.push(`   dashboard  ${paint.bold(cluster.dashboardUrl ?? '')}`)
+    lines.push(`   database   ${formatCommand('psql', options)}`)
+    lines.push(formatTiming(cluster))
+  }
+  lines.push(`   log        ${quoteForShell(logFile)}`)
+  lines.push('   stop       Ctrl-C')
+
+  if (cluster !== undefined && cluster.constants.intervalMs > LONG_INTERVAL_MS) {
+    const simulateFlag = cluster.isSimulated ? ' --simulate' : ''
+    lines.push(paint.dim(`   For a price every 10 seconds: ${START_COMMAND}${simulateFlag} --interval 10`))
+  }
+
+  const notices = [cluster?.sourceWarning, isStopping ? 'Stopping the nodes, and then Postgres' : warning]
+  for (const notice of notices) {
+    if (notice === undefined) continue
+    const wrapped = wrapToWidth(` ${escapeUnprintable(notice)}`, { width, indent: ' ' })
+    lines.push(...wrapped.slice(0, MAX_LINES_PER_NOTICE).map(paint.yellow))
+  }
+  return lines
+}
+
+/** Formats the banner that is printed among the log lines after startup, if there is no live screen. */
+export function formatClusterBanner(cluster: Cluster, options: ClusterOptions, paint: Paint): string {
+  const { constants, dashboardUrl, isSimulated, sourceWarning } = cluster
+  const warnings: string[] = []
+  if (sourceWarning !== undefined) warnings.push(sourceWarning)
+  if (isSimulated)
+    warnings.push('PRICES ARE SIMULATED. They are signed in a separate network: use them only for tests.', '')
+
+  const lines = warnings.map((warning) => ` ${paint.yellow(warning)}`)
+  lines.push(` ${paint.bold(constants.network)}: ${options.nodes} signing nodes and a bootstrap node`, '')
+  if (dashboardUrl !== undefined) {
+    lines.push(`   dashboard  ${paint.bold(dashboardUrl)}`)
+    lines.push(`   terminal   ${formatCommand('status', options)}`)
+  }
+  lines.push(`   newest     ${formatCommand('prices', options)}`)
+  lines.push(`   database   ${formatCommand('psql', options)}`)
+  lines.push(formatTiming(cluster))
+  lines.push('   stop       Ctrl-C')
+
+  const border = '─'.repeat(BANNER_WIDTH)
+  return ['', border, ...lines, border, '', ''].join('\n')
+}
+
+function formatStartupProgress(
+  startedNodes: number | undefined,
+  { nodes }: ClusterOptions,
+  paint: Paint,
+): readonly string[] {
+  function formatStep(name: string, isDone: boolean, detail: string): string {
+    const checkmark = isDone ? paint.green('✓') : ' '
+    return `   ${checkmark} ${name.padEnd(13)}${detail}`.trimEnd()
+  }
+
+  const isPostgresRunning = startedNodes !== undefined
+  return [
+    ` ${paint.bold('Starting a network on this machine')}`,
+    '',
+    formatStep('Postgres', isPostgresRunning, isPostgresRunning ? '' : 'starting'),
+    formatStep('nodes', startedNodes === nodes, `${startedNodes ?? 0} of ${nodes}`),
+    '',
+  ]
+}
+
+function formatTiming({ constants: { intervalMs, quietPeriodMs } }: Cluster): string {
+  return `   timing     a round every ${intervalMs / 1_000} s, quiet period ${quietPeriodMs / 1_000} s`
+}
+
+/** Formats a command to copy, with `--data-dir` if the command needs it to find the cluster. */
+function formatCommand(name: string, { dataDir }: ClusterOptions): string {
+  const command = `${PROGRAM_COMMAND} ${name}`
+  return dataDir === DEFAULT_CLUSTER_DIR ? command : `${command} --data-dir ${quoteForShell(dataDir)}`
+}
