@@ -181,7 +181,7 @@ describe('yields a price when it reaches a quorum, and again when it is written'
     await writeFiles(directory, new Map([...files, [path, `${text}\r\n`]]))
     const result = await runCli(['verify', directory, ...PIN], { directory })
     assert.deepEqual([result.exitCode, invalidIn(result, directory)], [1, [path]])
-    assert.match(result.stdout, /its content is right/)
+    assert.match(result.stdout, /its content is correct/)
     assert.doesNotMatch(result.stderr, /delete/i)
   })
 

@@ -54,7 +54,7 @@ describe('gossip-price verify --rpc', () => {
     const { run, rows, priceAt } = await prepare(t, [72, 24], [24])
     const right = await run('verify', '--from', '2025-03-03')
     assert.equal(right.exitCode, 0, right.stderr)
-    assert.match(right.stdout, /all are valid\n1 row computed again from the chain\n/)
+    assert.match(right.stdout, /all are valid\n1 row recomputed from the chain\n/)
 
     const { id, statement } = rows[1]?.attestation ?? assert.fail()
     const { exitCode, stdout } = await run('verify')
@@ -71,7 +71,7 @@ describe('gossip-price verify --rpc', () => {
     assert.match(stderr, /it is not an archive node.* 1 of 2 prices were computed, back to 2025-03-04T00:00:00Z/)
     const none = await run('verify', '--to', '2025-01-01')
     assert.deepEqual([none.exitCode, /there are none/.test(none.stderr)], [2, true])
-    assert.match((await run('verify', 'receipt.html')).stderr, /--rpc is for a database/)
+    assert.match((await run('verify', 'receipt.html')).stderr, /--rpc only works for a database/)
   })
 })
 
@@ -131,7 +131,10 @@ describe('gossip-price prices --rpc', () => {
     provider.quota = 3
     const stopped = await run(...command)
     assert.deepEqual([stopped.exitCode, stopped.stdout], [1, ''])
-    assert.match(stopped.stderr, /1 of 2 prices were computed, back to 2025-03-04.*The same command continues/)
+    assert.match(
+      stopped.stderr,
+      /1 of 2 prices were computed, back to 2025-03-04.*Run the same command again to resume/,
+    )
     provider.quota = Infinity
     provider.requests.length = 0
     assert.deepEqual(linesOf(await run(...command), 'price').flat(), [priceAt(72), priceAt(24)])

@@ -291,7 +291,7 @@ describe('verifying signed days', () => {
     const equal = await cli('--url', server.url)
     assert.deepEqual([equal.exitCode, equal.stderr], [0, ''])
     node.days = records
-    assert.match((await cli('--url', server.url)).stdout, /missing records of days/)
+    assert.match((await cli('--url', server.url)).stdout, /restore missing day records/)
     const { exitCode, stdout } = await cli('--url', server.url, '--json')
     assert.equal(exitCode, 1)
     const lines = stdout

@@ -69,9 +69,9 @@ describe('the command line', () => {
       ['prices --from 31.1.2026', /It should be a day in UTC, such as 2026-01-31, or a time/],
       ['verify --to 2025-01-01T12:00', /It should be a day in UTC/],
       ['verify --threshold 1.5', /It should be a whole number/],
-      ['resync --from 2025-02-30', /It should be a day, as 2025-01-31/],
-      [`prove 0x${'1'.repeat(65)}`, /It should be 0x and 64 hexadecimal digits/],
-      ['why last', /It should be 0x and 64 hexadecimal digits or the first 6/],
+      ['resync --from 2025-02-30', /It should be a date, for example 2025-01-31/],
+      [`prove 0x${'1'.repeat(65)}`, /It should be 0x followed by 6 to 64 hexadecimal digits/],
+      ['why last', /It should be 0x followed by 6 to 64 hexadecimal digits, or latest/],
       ['keys export --raw --out key.json', /'--raw' cannot be used with option '--out/],
       ['status --url ftp://h', /It should be a URL/],
       ['health --url nowhere', /It should be a URL/],
@@ -191,7 +191,7 @@ describe('gossip-price keys', () => {
     assert.deepEqual(shown, { address: made.address, from: made.keystore })
     const again = await cli('keys new --light')
     assert.equal(again.exitCode, 1)
-    assert.match(again.stderr, /signing-key\.json exists/)
+    assert.match(again.stderr, /signing-key\.json already exists/)
     assert.match(succeeded(await cli('keys new --light --if-missing')), new RegExp(`^address   ${made.address}\n`))
 
     await writeFile(join(directory, made.password), 'hunter2\n')
@@ -270,7 +270,7 @@ describe('a command that cannot run', () => {
     await writeFile(join(directory, 'connection.json'), `{"url":"postgres://u:hunter2@${address}/prices"}`)
     const ended = await cli('prices --data-dir .')
     assert.equal(ended.exitCode, 1)
-    assert.match(ended.stderr, /connection\.json does not respond: /)
+    assert.match(ended.stderr, /failed to connect to the database in \S*connection\.json: /)
     // Exit code 1 of verify means that a row is false.
     const unreachable = await cli(`verify --database postgres://u:hunter2@${address}/d`)
     assert.equal(unreachable.exitCode, 2)
@@ -284,7 +284,7 @@ describe('a command that cannot run', () => {
   it('rejects options that contradict each other', async (test) => {
     const { cli } = await cliIn(test)
     for (const [args, code, message] of [
-      ['verify --from 2025-01-02 --to 2025-01-02', 2, /--from is not before --to/],
+      ['verify --from 2025-01-02 --to 2025-01-02', 2, /--from must be before --to/],
       ['prices --to 2025-01-02 --follow', 1, /--follow cannot be combined with --to/],
     ] as const) {
       const { exitCode, stdout, stderr } = await cli(args)
@@ -298,7 +298,7 @@ describe('a command that cannot run', () => {
     const url = `http://127.0.0.1:${await freePorts(1)}`
     const { exitCode, stdout, stderr } = await cli(`health --url ${url}`)
     assert.deepEqual([exitCode, stdout], [1, ''])
-    assert.match(stderr, /^gossip-price: no answer from [^\n]* \(ECONNREFUSED\): [^\n]*\n$/)
+    assert.match(stderr, /^gossip-price: no response from [^\n]* \(ECONNREFUSED\): [^\n]*\n$/)
     assert.ok(stderr.includes(` ${url}/`), stderr)
     assert.match((await cli('status --data-dir nowhere')).stderr, / nowhere .*: start it/)
   })

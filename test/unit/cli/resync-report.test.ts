@@ -33,8 +33,8 @@ describe('the resync report', () => {
       c: {},
     })
     const [invalidData, interrupted, ...others] = listResyncProblems(result)
-    assert.match(invalidData ?? '', /^peer a gave a false response \(bad-signature\)/)
-    assert.match(interrupted ?? '', /^synchronising with peer b stopped \(timeout\)/)
+    assert.match(invalidData ?? '', /^peer a sent an invalid response \(bad-signature\)/)
+    assert.match(interrupted ?? '', /^syncing with peer b stopped \(timeout\)/)
     assert.deepEqual(others, [])
     assert.match(summarizeResync(result), /^no rows .* 1 other node$/)
     assert.deepEqual(toResyncJson(result)['peers'], [

@@ -138,7 +138,7 @@ describe('gossip-price prices', () => {
       '',
     ])
     assert.equal(stderr, '')
-    assert.match((await run(['--daily', '--from', '2025-03-01T12:00:00Z'])).stderr, /are days/)
+    assert.match((await run(['--daily', '--from', '2025-03-01T12:00:00Z'])).stderr, /must be dates/)
   })
 })
 

@@ -168,7 +168,7 @@ describe('list of invalid rows', () => {
   it('shows the problems below each row on a terminal, as described in the header', () => {
     const listing = new FindingFormatter({ json: false, width: 40 }).formatInvalidRow(FOUND)
     assert.deepEqual(listing.split('\n'), [
-      'False rows, with id, table and reasons:',
+      'Invalid rows, with id, table and reasons:',
       `${ROW_ID}  prices`,
       '  the columns have another digest, which',
       '    is not the id',

@@ -76,7 +76,7 @@ describe('a command with https:// for a node without TLS', () => {
     defer(t, () => server.close())
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const node = await findNode({ url: `https://127.0.0.1:${(server.address() as AddressInfo).port}` })
-    await assert.rejects(node.get('/v1/network'), /write http:\/\//)
+    await assert.rejects(node.get('/v1/network'), /use http:\/\//)
   })
 })
 

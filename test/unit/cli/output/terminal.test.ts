@@ -92,13 +92,13 @@ describe('a progress bar', () => {
       clock.compute(10)
     }
     assert.equal(written.length, 4)
-    assert.equal(written[1]?.trim(), `${'█'.repeat(4)}${'░'.repeat(20)}  20 % rows, 1 s left`)
+    assert.equal(written[1]?.trim(), `${'█'.repeat(4)}${'░'.repeat(20)}  20% rows, 1 s left`)
   })
 
   it('always shows the last step', () => {
     const { written, bar } = barOf()
     bar.update(1, () => 'the rest')
-    assert.match(written[0] ?? '', / 100 % the rest$/)
+    assert.match(written[0] ?? '', / 100% the rest$/)
   })
 
   it('fits the terminal width and omits the bar if there is no room', () => {
@@ -106,7 +106,7 @@ describe('a progress bar', () => {
       const { written, clock, bar } = barOf({ columns })
       clock.compute(100)
       bar.update(0.5, () => 'x'.repeat(40))
-      assert.equal(written[0]?.trimStart(), ` 50 % ${'x'.repeat(40)}`.slice(0, columns - 1).trimStart())
+      assert.equal(written[0]?.trimStart(), ` 50% ${'x'.repeat(40)}`.slice(0, columns - 1).trimStart())
     }
   })
 
@@ -117,7 +117,7 @@ describe('a progress bar', () => {
       clock.compute(1_000)
     }
     bar.clear()
-    assert.deepEqual(written, [' 50 % rows, 10 s left\n', ' 50 % rows, 20 s left\n'])
+    assert.deepEqual(written, [' 50% rows, 10 s left\n', ' 50% rows, 20 s left\n'])
   })
 })
 

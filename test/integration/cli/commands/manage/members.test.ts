@@ -86,7 +86,7 @@ describe('fails with an error that reports where it ends', { timeout: 300_000 },
     const three = { ...current, members: current.members.slice(0, 3) }
     const { cli } = await startWithCli(t, { ...rest, current: three, electors: electors.slice(0, 3) })
     const { stdout } = await cli('members', 'remove', 'lima')
-    assert.match(stdout, /has to approve it, too, since a change needs 3 of 3 .* found a new network .* four members/)
+    assert.match(stdout, /must approve it too, because a change needs 3 of 3 .* create a new network .* four members/)
     assert.match((await cli('members', 'rename', 'lima', 'quito')).stdout, / 2 more approvals needed/)
   })
 

@@ -100,7 +100,7 @@ describe('is rejected, because that day could have prices', { timeout: 300_000 }
     assert.match(stderr, / status 200, .* URL /)
     const health = await runCli(['health', '--url', url], { directory })
     assert.equal(health.exitCode, 1)
-    assert.match(health.stdout, / status 200, but not as a node/)
+    assert.match(health.stdout, /unexpected response from .* \(status 200\): start the node/)
   })
 
   it('reports the reason if a node stays rate-limited for too long', { skip: !HAS_TERMINALS }, async (t) => {
@@ -269,7 +269,7 @@ describe(
         const child = spawn(process.execPath, [MAIN, ...args], { stdio: ['ignore', full.fd, 'pipe'] })
         const closed = once(child, 'close') as Promise<[number | null]>
         const stderr = await text(child.stderr as Readable)
-        assert.match(stderr, /^gossip-price: the output cannot be written: ENOSPC.*\n.+\n$/, args.join(' '))
+        assert.match(stderr, /^gossip-price: failed to write the output: ENOSPC.*\n.+\n$/, args.join(' '))
         assert.equal((await closed)[0], 1)
       }
     })

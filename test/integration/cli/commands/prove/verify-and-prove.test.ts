@@ -64,7 +64,7 @@ describe("don't need valid signatures, and identify the record that proves them"
     assert.deepEqual([against.exitCode, against.stdout.includes('not checked')], [0, false])
     const outdated = await cli('verify', '--signers', dave.address, '--threshold', '1')
     assert.equal(outdated.exitCode, 1)
-    assert.match(outdated.stdout, /former ones as ADDRESS@-ROUND/)
+    assert.match(outdated.stdout, /each former one as ADDRESS@-ROUND/)
   })
 
   it('are not accepted as complete if they only form a subtree of the signed day', async (t) => {
@@ -159,9 +159,9 @@ describe("don't need valid signatures, and identify the record that proves them"
     t.after(() => server.close())
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
     const { exitCode, stdout } = await cli('verify', '--pin', TEST_CHAIN[0]?.id ?? '', '--url', url)
-    assert.deepEqual([exitCode, /signed days .*earlier version/.test(stdout)], [0, true])
+    assert.deepEqual([exitCode, /signed days .*older release/.test(stdout)], [0, true])
     const alone = await cli('verify', '--url', url)
-    assert.deepEqual([alone.exitCode, /earlier version/.test(alone.stderr)], [2, true])
+    assert.deepEqual([alone.exitCode, /older release/.test(alone.stderr)], [2, true])
   })
 
   it('are read from a slow node when no other node has them', async (t) => {
@@ -368,7 +368,7 @@ describe("signed by former signers are proven by the current signers' record, no
     assert.match(stdout, /: valid: ETH-USD .* signed by 3 of your signers; without an independent timestamp/)
     const other = await verify(`0x${'1'.repeat(64)}`)
     assert.equal(other.exitCode, 1)
-    assert.match(other.stdout, /: INVALID: its network has another fingerprint/)
+    assert.match(other.stdout, /: INVALID: its network has a different fingerprint/)
   })
 
   it('reports a gap that a record proves', async (t) => {

@@ -133,9 +133,9 @@ describe('an auditor with a list of the current signers', () => {
     assert.match(stdout, /^noon\.html: NOT PROVEN: [^;]*: 2025-01-01;/)
     const refused: readonly (readonly [reason: RegExp, ...args: string[]])[] = [
       [/choose one:/],
-      [/days of UTC/, '--pair', 'ETH-USD', '--timezone', 'Europe/Berlin'],
+      [/signed days are in UTC/, '--pair', 'ETH-USD', '--timezone', 'Europe/Berlin'],
       [/has ended/, '--pair', 'ETH-USD', '--year', '2999'],
-      [/are days/, '--pair', 'ETH-USD', '--from', '2024-01-01T12:00:00Z'],
+      [/must be dates/, '--pair', 'ETH-USD', '--from', '2024-01-01T12:00:00Z'],
     ]
     for (const [reason, ...args] of refused) {
       const result = await cli('prices', '--html', ...args)

@@ -65,7 +65,7 @@ describe('the member list', () => {
     })
     assert.match(text, /a price needs 2 signatures/)
     assert.match(text, /lagos +until 1970-01-01T17:00:00Z\n.*oslo +from 1970-01-01T17:00:00Z/)
-    assert.match(text, /begins at 1970-01-01T17:00:00Z, in 20 min:\n {2}quorum, .*: 2 → 3/)
+    assert.match(text, /takes effect at 1970-01-01T17:00:00Z, in 20 min:\n {2}quorum, .*: 2 → 3/)
   })
 
   it('reports that a network can never change again, and what to do', () => {

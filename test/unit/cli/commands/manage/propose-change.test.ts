@@ -47,11 +47,11 @@ describe('a membership change', () => {
     const founding = testMembership({ state: 'founding', current: { ...current, members } })
     assert.throws(() => addMembers(founding, ['kyoto']), /add 1 more /)
     assert.throws(() => addMembers(founding, ['kyoto', stranger]), /has not asked/)
-    assert.throws(() => addMembers(membership, [oslo]), /is a member already/)
-    assert.throws(() => addMembers(membership, [kyoto, 'Lagos']), /have one name/)
+    assert.throws(() => addMembers(membership, [oslo]), /is already a member/)
+    assert.throws(() => addMembers(membership, [kyoto, 'Lagos']), /have the same name/)
     assert.throws(() => addMembers(membership, [kyoto, 'a\u202eb']), /40 visible characters/)
     assert.throws(() => addMembers(membership, ['quito']), /nobody .*: quito/)
-    assert.throws(() => addMembers(testMembership({ current: undefined }), ['kyoto']), /only the founder/)
+    assert.throws(() => addMembers(testMembership({ current: undefined }), ['kyoto']), /only the creator/)
   })
 
   it('does not give a member the name of another node with a join request, which may be the intended one', () => {
@@ -68,7 +68,7 @@ describe('a membership change', () => {
         .map(({ name }) => name),
       ['quito', 'kyoto'],
     )
-    assert.throws(() => renameMembers(asked, ['oslo', 'kyoto']), /cannot get the name/)
+    assert.throws(() => renameMembers(asked, ['oslo', 'kyoto']), /cannot take the name/)
   })
 
   it('renames members', () => {
@@ -77,8 +77,8 @@ describe('a membership change', () => {
       change.members.map(({ name }) => name),
       ['abuja', 'bergen', 'lima', 'pune'],
     )
-    assert.throws(() => renameMembers(membership, ['lagos']), /a name after each member/)
-    assert.throws(() => renameMembers(membership, ['lagos', 'oslo']), /have one name/)
+    assert.throws(() => renameMembers(membership, ['lagos']), /a new name after each member/)
+    assert.throws(() => renameMembers(membership, ['lagos', 'oslo']), /have the same name/)
   })
 
   it('lowers a quorum that would need all remaining members, if a smaller one is safe', () => {
@@ -135,7 +135,7 @@ describe('a membership change', () => {
     assert.equal(selectPendingChange(testMembership({ pending: [change] }), undefined).change, current)
     const two = testMembership({ pending: [change, { ...change, id: `0x${'ab'.repeat(32)}` }] })
     assert.equal(selectPendingChange(two, id.slice(0, 8)).change, current)
-    assert.throws(() => selectPendingChange(two, undefined), /name one of /)
+    assert.throws(() => selectPendingChange(two, undefined), /specify one of /)
     assert.throws(() => selectPendingChange(membership, id), /no such change/)
   })
 

@@ -152,7 +152,7 @@ describe('gossip-price status', () => {
   it('reports if no status of a signer has been received', () => {
     const node = new FakeNode()
     node.described = { nodes: [], constants: null }
-    assert.match(text(node), /● Ready: no status of a signer received/)
+    assert.match(text(node), /● Ready: no status received from any signer/)
   })
 
   it('shows one line per node with the values of its status, and a dash for missing values', () => {
