@@ -85,7 +85,7 @@ describe('gossip-price cluster', OPTIONS, () => {
     await t.test('makes a second cluster in the same directory exit with an error', async () => {
       const { exitCode, stderr } = await runCli(['cluster', '--simulate'], { directory })
       assert.equal(exitCode, 1)
-      assert.match(stderr, /\.gossip-price already: .* --data-dir$/m)
+      assert.match(stderr, /already running in \.gossip-price: .* --data-dir$/m)
     })
 
     await t.test('restarts killed nodes with the same keys', async () => {
@@ -93,7 +93,7 @@ describe('gossip-price cluster', OPTIONS, () => {
       assert.equal(nodes.length, NODES + 1)
       // Each start of a node costs much, and all are started by the same code.
       for (const { pid } of nodes.slice(2)) process.kill(pid, 'SIGKILL')
-      const killed = await cluster.printed(/\b(\w+) ended \(SIGKILL\)/, nodes.length - 2)
+      const killed = await cluster.printed(/\b(\w+) exited \(SIGKILL\)/, nodes.length - 2)
       const signing = killed.filter(([, name]) => name !== 'bootstrap')
       assert.deepEqual(await signersOf(cluster, NODES + signing.length), signers)
     })

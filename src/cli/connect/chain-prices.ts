@@ -59,7 +59,8 @@ export async function computeChainPrices(
 /** @throws {ChainError} if a round should have been confirmed by now, which means that the endpoint is out of sync */
 function selectConfirmedRounds(starts: readonly number[], newestBlockMs: number): readonly number[] {
   const isConfirmed = (startMs: number): boolean => startMs + UNISWAP.confirmationMs <= newestBlockMs
-  const isOverdue = (startMs: number): boolean => startMs + CHAIN_SETTLE_TIME_MS <= systemClock.now().wallMs
+  const nowMs = systemClock.now().wallMs
+  const isOverdue = (startMs: number): boolean => startMs + CHAIN_SETTLE_TIME_MS <= nowMs
   if (starts.some((startMs) => !isConfirmed(startMs) && isOverdue(startMs))) {
     throw new ChainError(`the --rpc endpoint is behind: its newest block is from ${formatUtcTime(newestBlockMs)}`)
   }

@@ -13,7 +13,7 @@ import { findHttpAddresses, getSearchDirectories } from './local-nodes.ts'
 const REQUEST_TIMEOUT_MS = 15_000
 /** Container health checks give up after five seconds. */
 const HEALTH_TIMEOUT_MS = 4_000
-const HEALTH_PATHS = ['/livez', '/readyz', '/healthz']
+const HEALTH_PATHS = new Set(['/livez', '/readyz', '/healthz'])
 /** The largest response is a signed day, which has 40 MB with one-second rounds and four signers. */
 const MAX_RESPONSE_BYTES = 200_000_000
 
@@ -73,7 +73,7 @@ export class NodeApi {
     const url = this.#resolveUrl(path)
     try {
       const { status, data } = await axios.get<Buffer>(url, {
-        timeout: HEALTH_PATHS.includes(path) ? HEALTH_TIMEOUT_MS : REQUEST_TIMEOUT_MS,
+        timeout: HEALTH_PATHS.has(path) ? HEALTH_TIMEOUT_MS : REQUEST_TIMEOUT_MS,
         ...(signal && { signal }),
         maxContentLength: MAX_RESPONSE_BYTES,
         maxRedirects: 0,

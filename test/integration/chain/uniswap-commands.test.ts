@@ -59,8 +59,8 @@ describe('gossip-price verify --rpc', () => {
     const { id, statement } = rows[1]?.attestation ?? assert.fail()
     const { exitCode, stdout } = await run('verify')
     assert.equal(exitCode, 1)
-    assert.match(stdout, new RegExp(`${id} .* has ${formatPrice(statement.price)} .* the chain ${priceAt(24)} `))
-    assert.match(stdout, /: 1 finding above\n2 rows computed/)
+    assert.match(stdout, new RegExp(`${id} .* has ${formatPrice(statement.price)} .* the chain has ${priceAt(24)} `))
+    assert.match(stdout, /: 1 finding above\n2 rows recomputed/)
   })
 
   it('reports how far back a non-archive node reached, and when there is nothing to compute', async (t) => {
@@ -118,10 +118,10 @@ describe('gossip-price prices --rpc', () => {
       [priceAt(24), COMPUTED],
       [null, null],
     ])
-    assert.match(found.stderr, /none is signed\n.*\n.*no price of 1 round, at 2020-01-01/)
+    assert.match(found.stderr, /none is signed\n.*\n.*no price for 1 round, at 2020-01-01/)
     assert.equal(found.exitCode, 1)
-    assert.match((await run('prices', '--pair', 'ETH-USD')).stderr, /computes ETH-USDC, and not ETH-USD/)
-    assert.match((await run('prices')).stderr, /is behind: its newest block is of 2025-03-04/)
+    assert.match((await run('prices', '--pair', 'ETH-USD')).stderr, /can only compute ETH-USDC, not ETH-USD/)
+    assert.match((await run('prices')).stderr, /is behind: its newest block is from 2025-03-04/)
     assert.equal((await run('prices', '--rpc', provider.url.replace('http', 'htp'))).exitCode, 78)
   })
 

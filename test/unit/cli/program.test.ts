@@ -246,7 +246,7 @@ describe('gossip-price keys', () => {
     await mkdir(directory)
     const show = ['keys', 'show', '--address-only', '--key-file', 'my key.json']
     const missing = await runCli(show, { directory })
-    const [, making = ''] = /does not exist: gossip-price (.*) creates it\n$/.exec(missing.stderr) ?? []
+    const [, making = ''] = /does not exist: create it with gossip-price (.*)\n$/.exec(missing.stderr) ?? []
     // Let a shell split the command into words.
     const words = execFileSync('sh', ['-c', `printf '%s\\n' ${making}`], { encoding: 'utf8' })
     assert.equal((await runCli([...words.trim().split('\n'), '--light'], { directory })).exitCode, 0)

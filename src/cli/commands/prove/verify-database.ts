@@ -92,7 +92,7 @@ class DatabaseVerification {
   readonly #range: RowRange
   readonly #findings: FindingFormatter
   readonly #progressBar = createProgressBar(process.stderr)
-  /** The ids of rows whose content was changed. They are reported as invalid rows, and not again as missing from their day. */
+  /** The ids of rows whose content was changed. The check of signed days reports those as changed rather than missing. */
   readonly #changedRows = new Set<string>()
   /** The rows to recompute, collected only with `--rpc`. */
   readonly #chainRows: ChainRow[] = []

@@ -21,7 +21,7 @@ interface CheckedFile {
 }
 
 /** The errors that a genuine file can have if the network's signers have changed. */
-const UNKNOWN_SIGNER_CODES = ['below-threshold', 'proposer-missing']
+const UNKNOWN_SIGNER_CODES = new Set(['below-threshold', 'proposer-missing'])
 
 const FORMER_SIGNERS_ADVICE = `Signers may have changed since your list or the file was created. Ask for the current list of signers and for a new file
 (gossip-price prove ID --html): once a price's day is signed, the current signers confirm it. You can also list former signers
@@ -51,7 +51,7 @@ export async function verifyFiles(paths: readonly string[], context: VerifyConte
   for await (const { name, result } of files) {
     const paymentPrices = getPaymentPrices(result)
     printFileResult(name, result, { flags: context, tables: paymentPrices && comparisons?.get(paymentPrices) })
-    if (result.status === 'invalid' && UNKNOWN_SIGNER_CODES.includes(result.code)) hasUnknownSigners = true
+    if (result.status === 'invalid' && UNKNOWN_SIGNER_CODES.has(result.code)) hasUnknownSigners = true
   }
   if (hasUnknownSigners) process.stderr.write(`${FORMER_SIGNERS_ADVICE}\n`)
 }

@@ -214,13 +214,17 @@ export function toTimestampJson({ name, id, stamp, isLate = false, problem }: Da
 
 /** The same record can be found in several places. This keeps only the copy with the earliest timestamp. */
 function keepEarliestCopies(records: readonly FoundRecord[]): Conflict {
-  const getTimeMs = ({ stamp }: FoundRecord): number => stamp?.timeMs ?? Infinity
   const earliestById = new Map<string, FoundRecord>()
   for (const record of records) {
     const earliest = earliestById.get(record.id)
-    if (earliest === undefined || getTimeMs(record) < getTimeMs(earliest)) earliestById.set(record.id, record)
+    if (earliest === undefined || getTimestampMs(record) < getTimestampMs(earliest)) earliestById.set(record.id, record)
   }
   return [...earliestById.values()] as [FoundRecord, ...FoundRecord[]]
+}
+
+/** A record without a timestamp sorts last. */
+function getTimestampMs({ stamp }: FoundRecord): number {
+  return stamp?.timeMs ?? Infinity
 }
 
 function printConflict(records: Conflict, flags: JsonFlag): void {

@@ -64,7 +64,7 @@ export async function checkLedger(
     file: outputFile,
   }
   const lines = [
-    // All rules are compared, so the file is described with the default rule, which the description doesn't mention.
+    // The table was opened with the rule `close` only as a placeholder, so its description must not mention that rule.
     ...describeFile({ ...ledger, tables: [{ ...table, rule: 'moment' }] }),
     `${formatCount(rows.length, 'line')} with ${areValues ? 'values' : 'prices'} in "${column}"    ${outputFile}`,
     ...formatRuleTable(checked),

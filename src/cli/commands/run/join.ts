@@ -35,14 +35,10 @@ export function register(command: Command): void {
 }
 
 export function addJoinFlags(command: Command): Command {
-  const parseName = (name: string): string => {
-    if (!isMemberName(name)) throw new InvalidArgumentError('It should have at most 40 visible characters.')
-    return name
-  }
   return addDataDirFlag(command).option(
     '--name <name>',
     'the name under which the other members see this node',
-    parseName,
+    parseMemberName,
   )
 }
 
@@ -52,6 +48,11 @@ export async function runJoiningNode(
   entry: Omit<EntryOptions, 'name'>,
 ): Promise<void> {
   await runNode(flags, { ...entry, name })
+}
+
+function parseMemberName(name: string): string {
+  if (!isMemberName(name)) throw new InvalidArgumentError('It should have at most 40 visible characters.')
+  return name
 }
 
 async function joinNetwork(chunks: readonly string[], flags: JoinFlags): Promise<void> {

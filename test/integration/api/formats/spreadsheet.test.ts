@@ -123,6 +123,6 @@ describe('a spreadsheet', () => {
     assert.deepEqual(row?.slice(0, 3), [new Date(OBSERVED_AT), 'ETH-USD', 3021.455])
     const again = await write()
     assert.deepEqual([again.exitCode, again.stdout], [1, ''])
-    assert.match(again.stderr, /prices\.xlsx exists already/)
+    assert.match(again.stderr, /prices\.xlsx already exists/)
   })
 })

@@ -109,7 +109,7 @@ describe('an incorrect intervalMs', { timeout: 300_000 }, () => {
       let errorOutput = ''
       child.stderr.on('data', (chunk: Buffer) => {
         errorOutput += chunk.toString()
-        if (errorOutput.includes('asking')) child.kill('SIGINT')
+        if (errorOutput.includes('syncing with')) child.kill('SIGINT')
       })
       const [exitCode] = (await once(child, 'close')) as [number | null]
       await unblock()
