@@ -35,7 +35,7 @@ function adaptCommands(commands: string, firstPort: number): string {
     .replaceAll(new RegExp(README_PORTS.join('|'), 'g'), (port) => String(firstPort + README_PORTS.indexOf(port)))
 }
 
-it("the Python client's test suite passes", OPTIONS, async (t) => {
+it('the README starts a bootstrap node and three signers, and its queries return their prices', OPTIONS, async (t) => {
   const directory = await temporaryDirectory(t)
   const firstPort = await freePorts(README_PORTS.length)
   const runInShell = (commands: string) =>

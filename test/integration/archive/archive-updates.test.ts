@@ -43,7 +43,7 @@ async function createArchive(t: TestContext, files: Files = new Map()) {
   }
 }
 
-describe('client requests', () => {
+describe('an archive whose signers have all been replaced', () => {
   /** The first day that the new signers sign. */
   const CHANGE = TODAY - 6
   /** By this day, the history covers all days of the former signers. The commands don't mind that it is in the future. */
@@ -73,7 +73,7 @@ describe('client requests', () => {
   const recent = createFiles(CHANGE + 5)
   const settled = createFiles(LAST)
 
-  it('are retried on a new connection after a gateway drops idle connections', async (t) => {
+  it('can be published and verified with only the current signers, and gains its last days once they are confirmed', async (t) => {
     const archive = await createArchive(t)
     const first = await archive.publish(recent, trust(CURRENT))
     assert.equal(first.exitCode, 0)
@@ -91,7 +91,7 @@ describe('client requests', () => {
     assert.doesNotMatch((await archive.verify(PIN)).stdout, /member list|INVALID/)
   })
 
-  it("rethrow a framework's control-flow errors, and tell Next.js not to cache responses", async (t) => {
+  it('gives clients the same prices, except for the omitted days', async (t) => {
     const archive = await createArchive(t)
     await archive.publish(recent, trust(CURRENT))
     const published = new Map([...recent, [DAY_INDEX_PATH, await archive.read(DAY_INDEX_PATH)]])
@@ -101,7 +101,7 @@ describe('client requests', () => {
     assert.equal((await prices('ETH-USD', from, to, options)).length, 8 * 144)
   })
 
-  it('close an event stream that cannot be parsed', async (t) => {
+  it('is not reported as invalid while it contains recent days of the former signers, and keeps those days', async (t) => {
     const archive = await createArchive(t, recent)
     const { exitCode, stdout, stderr } = await archive.verify(trust(CURRENT))
     assert.deepEqual([exitCode, stderr], [2, ''])
@@ -115,7 +115,7 @@ describe('client requests', () => {
     for (const [path, text] of recent) assert.equal(await archive.read(path), text)
   })
 
-  it('work in browsers from 2022, which older phones still run', async (t) => {
+  it('is rejected if former or unknown signers have signed its newest day', async (t) => {
     for (const forgers of [FORMER, STRANGERS]) {
       const forged = createFiles(LAST, () => forgers)
       for (const flags of [trust(CURRENT), PIN]) {
@@ -130,7 +130,7 @@ describe('client requests', () => {
     }
   })
 
-  it('explain the failure when an https page blocks an http node', async (t) => {
+  it('never accepts a recent day that unknown signers have inserted', async (t) => {
     const forgedDay = LAST - 2
     const forged = createFiles(LAST, (day) => (day === forgedDay ? STRANGERS : getSigners(day)))
     const copy = await createArchive(t, forged)
@@ -147,7 +147,7 @@ describe('client requests', () => {
     assert.equal(await archive.read(DAY_INDEX_PATH), settled.get(DAY_INDEX_PATH))
   })
 
-  it('latestPrice, against the test cases shared with the other clients', async (t) => {
+  it('keeps its member list when a node serves a forged one', async (t) => {
     const archive = await createArchive(t, settled)
     for (const [chain, reason] of [
       [createVersions(STRANGERS), /doesn't continue/],
@@ -186,14 +186,14 @@ describe('a well-formed day file with wrong content', () => {
     }
   })
 
-  it("returns the median of all nodes' statements, with its signatures", async (t) => {
+  it('is reported if the node has no better copy', async (t) => {
     const archive = await createArchive(t, partial)
     const { exitCode, stderr } = await archive.publish(partial, trust(FORMER))
     assert.equal(exitCode, 1)
     assert.ok(stderr.includes(`prices/${path} could not be repaired: it contains only 16 of the day's rounds`), stderr)
   })
 
-  it('reports nodes without a valid price, and uses the other nodes', async (t) => {
+  it('is never copied from a node', async (t) => {
     const archive = await createArchive(t)
     const { exitCode, stderr } = await archive.publish(partial, trust(FORMER))
     assert.equal(exitCode, 1)
@@ -201,7 +201,7 @@ describe('a well-formed day file with wrong content', () => {
     await assert.rejects(archive.read(path), { code: 'ENOENT' })
   })
 
-  it('derives the signers and the quorum from the versions that follow a pinned version', async (t) => {
+  it('does not replace a complete file while another pair is downloaded', async (t) => {
     const local = new Map(files)
     local.delete(getDayPath(TODAY - 2, 'ETH-EUR'))
     const archive = await createArchive(t, local)

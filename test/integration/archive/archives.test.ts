@@ -44,7 +44,7 @@ function invalidIn({ stdout }: CliResult, directory: string): readonly string[] 
   return Array.from(stdout.matchAll(/^(.*): INVALID: /gm), ([, file = '']) => file.slice(directory.length + 1))
 }
 
-describe('rejects conflicting network versions, and reports which node serves which', () => {
+describe('gossip-price publish', () => {
   it('writes the same files that the node serves, and only the missing ones on later runs', async (t) => {
     const directory = await temporaryDirectory(t)
     const pairs = ['ETH-EUR', 'ETH-USD']
@@ -64,7 +64,7 @@ describe('rejects conflicting network versions, and reports which node serves wh
     assert.equal(exitCode, 0, stdout)
   })
 
-  it('watchPrices', async (t) => {
+  it('exits with 1 if the newest day is old, or a file is missing or invalid', async (t) => {
     const directory = await temporaryDirectory(t)
     const [damaged, missing] = [...files.keys()].filter((path) => path.includes('ETH-USD')) as [string, string]
     const incomplete = new Map(files)
@@ -87,7 +87,7 @@ describe('rejects conflicting network versions, and reports which node serves wh
     assert.equal((await runCli(['verify', 'prices', ...PIN], { directory })).exitCode, 0)
   })
 
-  it('yields every round, including rounds missed during an interruption', async (t) => {
+  it('replaces corrupt files, even while another command is writing them', async (t) => {
     const directory = await temporaryDirectory(t)
     const { url } = await serveFiles(t, files)
     const publish = (): Promise<CliResult> => runCli(['publish', 'prices', '--url', url, ...PIN], { directory })
@@ -104,7 +104,7 @@ describe('rejects conflicting network versions, and reports which node serves wh
     assert.match((await publish()).stdout, /; 0 new files/)
   })
 
-  it('watchPrices with a pinned network version', async (t) => {
+  it('writes nothing when the index lists an old record as a day after the newest one', async (t) => {
     const directory = await temporaryDirectory(t)
     const text = files.get(DAY_INDEX_PATH) ?? ''
     const day = Object.keys(getHistoryByDay(parseDayIndex(JSON.parse(text)))).at(-1)
@@ -118,7 +118,7 @@ describe('rejects conflicting network versions, and reports which node serves wh
     await assert.rejects(readFile(join(directory, 'prices', DAY_INDEX_PATH)), { code: 'ENOENT' })
   })
 
-  it('remembers the newest version, so that older conflicting versions do not stop it', async (t) => {
+  it('writes the days that are proven after most signers have changed', async (t) => {
     const directory = await temporaryDirectory(t)
     const change = FIRST + 10
     const signers = (day: number): readonly TestSigner[] => (day < change ? [alice, bob, carol] : [dave])
@@ -153,8 +153,8 @@ describe('rejects conflicting network versions, and reports which node serves wh
   })
 })
 
-describe('yields a price when it reaches a quorum, and again when it is written', () => {
-  it('the gossip-price-client package', async (t) => {
+describe('gossip-price verify DIRECTORY', () => {
+  it('reports exactly the files in which one bit was changed', async (t) => {
     const directory = await temporaryDirectory(t)
     const random = seededRandom(1)
     const days = [...files.keys()].filter((path) => path.includes('ETH-USD'))
@@ -175,7 +175,7 @@ describe('yields a price when it reaches a quorum, and again when it is written'
     }
   })
 
-  it('is a single file without imports', async (t) => {
+  it('does not report a file as lost if only its trailing whitespace differs', async (t) => {
     const directory = await temporaryDirectory(t)
     const [path = '', text] = [...files].find(([name]) => name.includes('ETH-USD')) ?? []
     await writeFiles(directory, new Map([...files, [path, `${text}\r\n`]]))
@@ -185,7 +185,7 @@ describe('yields a price when it reaches a quorum, and again when it is written'
     assert.doesNotMatch(result.stderr, /delete/i)
   })
 
-  it('creates no Intl object on import, which would dominate the import time', async (t) => {
+  it('reports an index whose days are null', async (t) => {
     const directory = await temporaryDirectory(t)
     await writeFiles(
       directory,
@@ -195,7 +195,7 @@ describe('yields a price when it reaches a quorum, and again when it is written'
     assert.deepEqual([result.exitCode, invalidIn(result, directory)], [1, [DAY_INDEX_PATH]])
   })
 
-  it('includes a browser bundle without WebAssembly that is smaller than 30 kB compressed', async (t) => {
+  it('reports files that are missing or do not belong in an archive', async (t) => {
     const directory = await temporaryDirectory(t)
     const missing = [...files.keys()].find((path) => path.includes('ETH-USD')) ?? ''
     const other = 'v1/days/ETH-USD/2001-01-01.json'
@@ -235,7 +235,7 @@ async function verify(t: TestContext, archive: Files): Promise<readonly [number 
 
 describe('a day in an archive', () => {
   const [day = ''] = [...changing.keys()].filter((path) => path.startsWith('v1/days/ETH-USD/')).slice(9)
-  it('works with the commands from the manual while a node is running', async (t) => {
+  it('can be published and verified if a pair existed for only part of the day', async (t) => {
     const directory = await temporaryDirectory(t)
     const { url } = await serveFiles(t, changing)
     const { exitCode, stderr } = await runCli(['publish', 'prices', '--url', url, ...PIN], { directory })
@@ -250,13 +250,13 @@ describe('a day in an archive', () => {
     }
   })
 
-  it('running nodes whose network changes its signers, quorum, quiet period, pairs and source', async (t) => {
+  it("is invalid if the index omits a pair, whether or not the pair's files exist", async (t) => {
     const hidden = withIndex(changing, (text) => text.replace('"ETH-EUR",', ''))
     assert.deepEqual(await verify(t, hidden), [1, [DAY_INDEX_PATH]])
     assert.deepEqual(await verify(t, without(hidden, 'v1/days/ETH-EUR')), [1, [DAY_INDEX_PATH]])
   })
 
-  it('miss no round, and apply the old rules to statements of earlier rounds, even after a restart', async (t) => {
+  it('is valid without a pair that never had a price, which older indexes omit', async (t) => {
     const unpriced = sample(12, { pairs: PAIRS, unpriced: ['ETH-EUR'] })
     const earlier = without(
       withIndex(unpriced, (text) => text.replace('"ETH-EUR",', '')),
@@ -299,7 +299,7 @@ describe('an archive on a web server', () => {
   const complete = sample(12, { unsigned: [] })
   const someDay = [...complete.keys()].findLast((path) => path.includes('ETH-USD')) ?? ''
 
-  it('prints the scenario, and the number of messages and SQL statements per row', { skip }, async (t) => {
+  it('serves clients when all nodes are stopped', { skip }, async (t) => {
     const incomplete = new Map(complete)
     incomplete.delete(someDay)
     const older = sample(11, { unsigned: [] })
@@ -365,7 +365,7 @@ print(json.dumps({"found": ids, "told": [[problem.code, problem.message] for pro
     })
   })
 
-  it('prints one readable line per event with --trace', { skip }, async (t) => {
+  it('lets the Python client read a removed pair when the newest price is old, as a node does', { skip }, async (t) => {
     const removedAt = (FIRST + 1.5) * DAY_MS
     const hasPair = (pair: string, round: number): boolean => pair === 'ETH-USD' || round * INTERVAL_MS < removedAt
     const attestation = attest(statement({ pair: 'ETH-EUR', observedAt: removedAt - INTERVAL_MS }), alice, bob, carol)

@@ -17,8 +17,8 @@ signal.signal(signal.SIGTERM, lambda *_: os.kill(child, signal.SIGTERM))
 sys.exit(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 `
 
-describe('is rejected with a suggestion', { skip: missingPython('pty', 'termios') }, () => {
-  it('prices from signed days', async (t) => {
+describe('on a terminal that is paused with Ctrl-S', { skip: missingPython('pty', 'termios') }, () => {
+  it('a process keeps running, and can be stopped', async (t) => {
     const port = await freePorts(1)
     const command = startCommand(t, ['simulate-prices', '--listen', `127.0.0.1:${port}`], {
       directory: await temporaryDirectory(t),

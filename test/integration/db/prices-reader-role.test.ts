@@ -21,8 +21,8 @@ async function createReader(
   return { role, url, run: () => database.query(text) }
 }
 
-describe('reports the gap instead of returning an older price', () => {
-  it('priceAt with a table column', async (t) => {
+describe('sql/prices-reader.sql', () => {
+  it('allows its role to read all tables and views, and to run all read-only commands', async (t) => {
     const database = await createTestDatabase(t)
     const row = priceRow()
     await tableOf(database).write([row])

@@ -17,7 +17,7 @@ const ENV = {
 }
 const BOOTSTRAP = { ...ENV, GP_BOOTSTRAP: 'true' }
 
-describe("doesn't poll repeatedly while there is no round after afterRound", () => {
+describe('the data directory of a node', () => {
   it('cannot be used by two nodes at the same time, and is available again after the first is killed', async (t) => {
     const directory = await temporaryDirectory(t)
     const http = { GP_HTTPADDR: `127.0.0.1:${await freePorts(1)}` }
@@ -35,7 +35,7 @@ describe("doesn't poll repeatedly while there is no round after afterRound", () 
     await second.printed(/the bootstrap node is listening/)
   })
 
-  it('returns the last price before each time', async (t) => {
+  it('can be used with a warning if it cannot be locked', async (t) => {
     const directory = await temporaryDirectory(t)
     await mkdir(join(directory, 'shared', 'node.lock'), { recursive: true })
     const node = startCommand(t, ['node'], { directory, env: BOOTSTRAP })

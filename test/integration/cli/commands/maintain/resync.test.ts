@@ -74,11 +74,11 @@ async function blockTable({ url }: TestDatabase): Promise<() => Promise<void>> {
   return () => blocker.end()
 }
 
-describe('an incorrect intervalMs', { timeout: 300_000 }, () => {
-  it('is identified in the error message', async (t) => {
+describe('gossip-price resync', { timeout: 300_000 }, () => {
+  it('copies the history of other nodes into a database', async (t) => {
     const { full, resync, environment } = await createNetwork(t)
 
-    await t.test('options from untyped programs', async () => {
+    await t.test('starts at --from, and prints the result as JSON', async () => {
       const { exitCode, stdout, stderr } = await resync(['--from', '2025-01-02', '--json'])
       assert.equal(exitCode, 0, stderr)
       const { rows, disputed, history, peers, troubles } = JSON.parse(stdout) as Record<string, unknown>
@@ -89,13 +89,13 @@ describe('an incorrect intervalMs', { timeout: 300_000 }, () => {
       assert.equal(Array.isArray(peers) && peers.length, 1)
     })
 
-    await t.test('cause an options error when they are missing or have the wrong type', async () => {
+    await t.test('copies only the missing rows', async () => {
       const { exitCode, stdout, stderr } = await resync()
       assert.equal(exitCode, 0, stderr)
       assert.match(stdout, /^restored 33 rows from 1 node; .* 93 rows in 3 days, .* 1 other node\n$/)
     })
 
-    await t.test('may include a timeout that exceeds the maximum timer delay', async () => {
+    await t.test('fails when all other nodes use the same database', async () => {
       const { exitCode, stderr } = await resync([], { GP_DATABASEURL: full.url })
       assert.equal(exitCode, 1)
       assert.match(stderr, / same database/)

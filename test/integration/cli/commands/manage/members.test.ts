@@ -25,8 +25,8 @@ async function startWithCli(t: TestContext, state = testMembership()) {
   return { control, cli }
 }
 
-describe('fails with an error that reports where it ends', { timeout: 300_000 }, () => {
-  it('does no harm next to an honest node if it ${what}', async (t) => {
+describe('gossip-price members', { timeout: 300_000 }, () => {
+  it('shows members, join requests and changes, and escapes control characters in names', async (t) => {
     const [own = assert.fail(), , , , kyoto = assert.fail()] = ADDRESSES
     const { current = assert.fail(), ...rest } = testMembership()
     const change = { ...current, minimum: 4 }
@@ -50,7 +50,7 @@ describe('fails with an error that reports where it ends', { timeout: 300_000 },
     assert.match((await cli('members', 'list')).stdout, /^acme-eth: 3 of 4 members online/)
   })
 
-  it('is retried after a connection failure, even if it is missing the newest days', async (t) => {
+  it("proposes changes, and approves other members' changes with the same command or by id", async (t) => {
     const { cli, control } = await startWithCli(t)
     const added = await cli('members', 'add', 'kyoto')
     assert.equal(added.exitCode, 0, added.stderr)
@@ -71,7 +71,7 @@ describe('fails with an error that reports where it ends', { timeout: 300_000 },
     assert.deepEqual(control.approved[2]?.pairs, ['ETH-USD', 'BTC-USD'])
   })
 
-  it('with a missing day causes an error that identifies the day, unless a second archive fills the gap', async (t) => {
+  it('reports when an approved change is blocked by a signed one', async (t) => {
     const { current = assert.fail(), electors } = testMembership()
     const change = { ...current, deviation: 1 }
     const id = getChangeId(change)
@@ -81,7 +81,7 @@ describe('fails with an error that reports where it ends', { timeout: 300_000 },
     assert.match(stdout, new RegExp(`signed by oslo\\..*members approve ${id.slice(0, 10)}`, 's'))
   })
 
-  it('a pair that the network only had for part of the time', async (t) => {
+  it('explains that a member whose approval is needed cannot be removed against its will', async (t) => {
     const { current = assert.fail(), electors, ...rest } = testMembership()
     const three = { ...current, members: current.members.slice(0, 3) }
     const { cli } = await startWithCli(t, { ...rest, current: three, electors: electors.slice(0, 3) })
@@ -90,7 +90,7 @@ describe('fails with an error that reports where it ends', { timeout: 300_000 },
     assert.match((await cli('members', 'rename', 'lima', 'quito')).stdout, / 2 more approvals needed/)
   })
 
-  it("returns the prices that exist from ${what === 'node' ? 'a node' : 'an archive'}", async (t) => {
+  it('shows the current fault tolerance, and the new one after every change to the members or the quorum', async (t) => {
     const { cli } = await startWithCli(t)
     const output = async (...args: string[]) => (await cli(...args)).stdout
     assert.match(await output('members'), /3 out of 4 tolerates 1 offline member or 1 dishonest member/)
@@ -108,7 +108,7 @@ describe('fails with an error that reports where it ends', { timeout: 300_000 },
     assert.match(json.warnings.join(), /use a quorum of 3/)
   })
 
-  it('is rejected if an archive hides one of its files, or part of a file', async (t) => {
+  it('warns about a change that makes day records too large to send', async (t) => {
     const { cli } = await startWithCli(t, testMembership({ interval: 2_000 }))
     assert.doesNotMatch((await cli('members')).stdout, /record of a day/)
     const warning = /record of a day needs about 28 MB.* at least 3 seconds/
@@ -116,7 +116,7 @@ describe('fails with an error that reports where it ends', { timeout: 300_000 },
     assert.match((await cli('members')).stdout, warning)
   })
 
-  it('causes an error if the network never had the pair', async (t) => {
+  it('prints the signers for older nodes and the invitation without any other text', async (t) => {
     const { cli } = await startWithCli(t)
     assert.equal((await cli('members', 'signers')).stdout, `${ADDRESSES.slice(0, 4).join(',')}\n`)
     assert.equal((await cli('network', 'invite')).stdout, 'gp1qtest\n')
@@ -131,7 +131,7 @@ describe('fails with an error that reports where it ends', { timeout: 300_000 },
     assert.deepEqual(control.approved, [control.state.current])
   })
 
-  it('returns its prices from a node, even for a period that ends after the removal', async (t) => {
+  it('reports that no node is running', async (t) => {
     const directory = await temporaryDirectory(t)
     const { exitCode, stderr } = await runCli(['members'], { directory })
     assert.equal(exitCode, 1)
@@ -139,8 +139,8 @@ describe('fails with an error that reports where it ends', { timeout: 300_000 },
   })
 })
 
-describe('cannot be faked by a node, whether it serves or hides the later signed days', () => {
-  it('an index with a missing day', () => {
+describe('a QR code on a terminal', () => {
+  it('can be scanned', () => {
     const text = 'GP1QQYXZCMDV5KK2ARG4W46H2AT4W46H2AT4W46H2AT4W46H2ATPQZVVVMYQURP7SQ3F70Y6'
     const { width, lines } = renderQrCode(text)
     const rows = lines.flatMap((line) => {

@@ -40,79 +40,72 @@ async function startNetwork(t: TestContext, size: number, settings: Environment 
 
 const HEALTHY = /^healthy\n$/
 
-describe(
-  "don't have to recover a lost record immediately if all of its signers have left",
-  { timeout: 480_000 },
-  () => {
-    it('fails on every node when one of three signers has a wrong price, while all of them stay ready', async (t) => {
-      const { network, first, last, nodes, lastSource, cli, healthz } = await startNetwork(t, 3)
-      await healthz(first, HEALTHY)
-      lastSource.always(answers.ok('1.00'))
+describe('the health of real nodes', { timeout: 480_000 }, () => {
+  it('fails on every node when one of three signers has a wrong price, while all of them stay ready', async (t) => {
+    const { network, first, last, nodes, lastSource, cli, healthz } = await startNetwork(t, 3)
+    await healthz(first, HEALTHY)
+    lastSource.always(answers.ok('1.00'))
 
-      const cause = `too few signatures; observed another price: ${network.signer(last.name)}`
-      for (const node of nodes) {
-        assert.equal((await healthz(node, new RegExp(`^ETH-USD is overdue: .*${cause}`))).status, 503)
-        assert.deepEqual(node.readiness(), [])
-      }
-      const health = await cli(first, 'health', '--json')
-      const report = JSON.parse(health.stdout) as { ready: boolean; healthy: boolean; reasons: string[] }
-      assert.deepEqual([health.exitCode, report.ready, report.healthy], [1, true, false])
-      assert.match(report.reasons.join(), /^ETH-USD is overdue: the newest price in the table is from /)
-      const readiness = await cli(first, 'health', '--ready')
-      assert.deepEqual([readiness.exitCode, readiness.stdout], [0, 'ready\n'])
-      assert.match(
-        (await cli(first, 'status')).stdout,
-        /● Unhealthy: 3 of 3 signers online\.\n {2}- ETH-USD is overdue/,
+    const cause = `too few signatures; observed another price: ${network.signer(last.name)}`
+    for (const node of nodes) {
+      assert.equal((await healthz(node, new RegExp(`^ETH-USD is overdue: .*${cause}`))).status, 503)
+      assert.deepEqual(node.readiness(), [])
+    }
+    const health = await cli(first, 'health', '--json')
+    const report = JSON.parse(health.stdout) as { ready: boolean; healthy: boolean; reasons: string[] }
+    assert.deepEqual([health.exitCode, report.ready, report.healthy], [1, true, false])
+    assert.match(report.reasons.join(), /^ETH-USD is overdue: the newest price in the table is from /)
+    const readiness = await cli(first, 'health', '--ready')
+    assert.deepEqual([readiness.exitCode, readiness.stdout], [0, 'ready\n'])
+    assert.match((await cli(first, 'status')).stdout, /● Unhealthy: 3 of 3 signers online\.\n {2}- ETH-USD is overdue/)
+    const metrics = await first.metrics.text()
+    for (const line of ['gp_ready 1', 'gp_healthy 0', 'gp_price_overdue{pair="ETH-USD"} 1']) {
+      assert.ok(metrics.includes(`\n${line}\n`), line)
+    }
+
+    lastSource.always(answers.ok())
+    for (const node of nodes) await healthz(node, HEALTHY)
+  })
+
+  it('fails when the exchange delists one of several pairs, and reports only that pair', async (t) => {
+    const { network, first, lastSource, cli, healthz } = await startNetwork(t, 3, { GP_PAIRS: 'ETH-USD,ETH-EUR' })
+    for (const source of [network.coinbase, lastSource]) source.always(answers.without('EUR'))
+
+    await healthz(first, /^ETH-EUR is overdue: .* no signer proposed a price; this node reports: .*EUR.*\n$/)
+    const { exitCode, stdout } = await cli(first, 'health')
+    assert.equal(exitCode, 1)
+    assert.match(stdout, /^ETH-EUR is overdue: /m)
+    const { health } = (await get(first, '/v1/network')).json() as ApiJson<'Network'>
+    assert.deepEqual(
+      [health.ready, health.problems.map(({ code, pairs }) => [code, pairs])],
+      [true, [['overdue', ['ETH-EUR']]]],
+    )
+  })
+
+  it('fails only on the node whose signatures do not count, while the other three warn about it', async (t) => {
+    const { network, first, last, lastSource, cli, healthz } = await startNetwork(t, 4)
+    const signingSigners = (count: number) =>
+      network.until(
+        async () => (await first.metrics.text()).includes(`\ngp_signing_signers{pair="ETH-USD"} ${count}\n`),
+        `${count} signers are signing`,
       )
-      const metrics = await first.metrics.text()
-      for (const line of ['gp_ready 1', 'gp_healthy 0', 'gp_price_overdue{pair="ETH-USD"} 1']) {
-        assert.ok(metrics.includes(`\n${line}\n`), line)
-      }
+    await signingSigners(4)
+    lastSource.always(answers.ok('1.00'))
 
-      lastSource.always(answers.ok())
-      for (const node of nodes) await healthz(node, HEALTHY)
-    })
+    await healthz(last, /^This node is online but not signing ETH-USD: .* It refused: it observed 1 /)
+    assert.equal((await cli(last, 'health')).exitCode, 1)
+    assert.equal((await cli(last, 'health', '--ready')).exitCode, 0)
 
-    it('returns the same past prices as a node', async (t) => {
-      const { network, first, lastSource, cli, healthz } = await startNetwork(t, 3, { GP_PAIRS: 'ETH-USD,ETH-EUR' })
-      for (const source of [network.coinbase, lastSource]) source.always(answers.without('EUR'))
+    await signingSigners(3)
+    assert.match(await first.metrics.text(), /^gp_reachable_signers 4$/m)
+    const warning = `Signer ${network.signer(last.name)} is online but not signing ETH-USD`
+    const health = await cli(first, 'health')
+    assert.deepEqual([health.exitCode, health.stdout, health.stderr.includes(warning)], [0, 'ready\n', true])
+    assert.match((await cli(first, 'status')).stdout, /● Ready: 3 of 4 signers signing, 1 online but not signing;/)
+    await network.until(() => first.line('warn', new RegExp(warning)) ?? false, 'the warning is logged')
 
-      await healthz(first, /^ETH-EUR is overdue: .* no signer proposed a price; this node reports: .*EUR.*\n$/)
-      const { exitCode, stdout } = await cli(first, 'health')
-      assert.equal(exitCode, 1)
-      assert.match(stdout, /^ETH-EUR is overdue: /m)
-      const { health } = (await get(first, '/v1/network')).json() as ApiJson<'Network'>
-      assert.deepEqual(
-        [health.ready, health.problems.map(({ code, pairs }) => [code, pairs])],
-        [true, [['overdue', ['ETH-EUR']]]],
-      )
-    })
-
-    it('serves the days whose files exist, even if its index is much newer', async (t) => {
-      const { network, first, last, lastSource, cli, healthz } = await startNetwork(t, 4)
-      const signingSigners = (count: number) =>
-        network.until(
-          async () => (await first.metrics.text()).includes(`\ngp_signing_signers{pair="ETH-USD"} ${count}\n`),
-          `${count} signers are signing`,
-        )
-      await signingSigners(4)
-      lastSource.always(answers.ok('1.00'))
-
-      await healthz(last, /^This node is online but not signing ETH-USD: .* It refused: it observed 1 /)
-      assert.equal((await cli(last, 'health')).exitCode, 1)
-      assert.equal((await cli(last, 'health', '--ready')).exitCode, 0)
-
-      await signingSigners(3)
-      assert.match(await first.metrics.text(), /^gp_reachable_signers 4$/m)
-      const warning = `Signer ${network.signer(last.name)} is online but not signing ETH-USD`
-      const health = await cli(first, 'health')
-      assert.deepEqual([health.exitCode, health.stdout, health.stderr.includes(warning)], [0, 'ready\n', true])
-      assert.match((await cli(first, 'status')).stdout, /● Ready: 3 of 4 signers signing, 1 online but not signing;/)
-      await network.until(() => first.line('warn', new RegExp(warning)) ?? false, 'the warning is logged')
-
-      lastSource.always(answers.ok())
-      await healthz(last, HEALTHY)
-      await signingSigners(4)
-    })
-  },
-)
+    lastSource.always(answers.ok())
+    await healthz(last, HEALTHY)
+    await signingSigners(4)
+  })
+})

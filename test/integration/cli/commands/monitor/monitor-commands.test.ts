@@ -55,8 +55,8 @@ function inTerminal(t: TestContext, api: TestApi, args: string) {
   return { isDrawn, ended, shown: () => shown, type: (keys: string) => void child.stdin.write(keys) }
 }
 
-describe('is rejected, because that day could have prices', { timeout: 300_000 }, () => {
-  it("a period that starts before an archive's first day", async (t) => {
+describe('gossip-price status', { timeout: 300_000 }, () => {
+  it('prints one table without escape sequences when the output is not a terminal', async (t) => {
     const { cli, server } = await startNodeWithCli(t)
     const { exitCode, stdout, stderr } = await cli('status')
     assert.deepEqual([exitCode, stderr], [0, ''])
@@ -65,7 +65,7 @@ describe('is rejected, because that day could have prices', { timeout: 300_000 }
     assert.ok(!stdout.includes('\u001b'))
   })
 
-  it('returns the archived prices, and reports where they begin', async (t) => {
+  it('prints the response of /v1/network with --json', async (t) => {
     const { cli, ask } = await startNodeWithCli(t)
     const { exitCode, stdout } = await cli('status --json')
     assert.equal(exitCode, 0)
@@ -89,7 +89,7 @@ describe('is rejected, because that day could have prices', { timeout: 300_000 }
     assert.deepEqual([here.exitCode, here.stdout.includes(server.url)], [0, true], here.stderr)
   })
 
-  it('waits for a rate-limited node, even on the first request', async (t) => {
+  it('reports that the server at the URL is not a node', async (t) => {
     const otherServer = createServer((_request, response) => response.end('<html>')).listen(0, '127.0.0.1')
     defer(t, async () => void otherServer.close())
     await once(otherServer, 'listening')
@@ -103,17 +103,21 @@ describe('is rejected, because that day could have prices', { timeout: 300_000 }
     assert.match(health.stdout, /unexpected response from .* \(status 200\): start the node/)
   })
 
-  it('reports the reason if a node stays rate-limited for too long', { skip: !HAS_TERMINALS }, async (t) => {
-    const { isDrawn, ended, shown, type } = inTerminal(t, await startApi(t), 'status')
-    await isDrawn
-    type('\u0003')
-    assert.equal((await ended)[0], 0, shown())
-    assert.ok(shown().startsWith('\u001b[?1049h\u001b[?25l'))
-    assert.ok(shown().endsWith('\u001b[?25h\u001b[?1049l'))
-    assert.ok(shown().includes('\u001b[32m● online'))
-  })
+  it(
+    'redraws on a terminal until Ctrl-C, then restores the terminal and exits with 0',
+    { skip: !HAS_TERMINALS },
+    async (t) => {
+      const { isDrawn, ended, shown, type } = inTerminal(t, await startApi(t), 'status')
+      await isDrawn
+      type('\u0003')
+      assert.equal((await ended)[0], 0, shown())
+      assert.ok(shown().startsWith('\u001b[?1049h\u001b[?25l'))
+      assert.ok(shown().endsWith('\u001b[?25h\u001b[?1049l'))
+      assert.ok(shown().includes('\u001b[32m● online'))
+    },
+  )
 
-  it('treats a list that contains null instead of a price as invalid', { skip: !HAS_TERMINALS }, async (t) => {
+  it('prints once on a terminal with --once, in color and within 100 columns', { skip: !HAS_TERMINALS }, async (t) => {
     const { ended, shown } = inTerminal(t, await startApi(t), 'status --once')
     assert.equal((await ended)[0], 0)
     assert.ok(!shown().includes('\u001b[?1049h'))
@@ -122,8 +126,8 @@ describe('is rejected, because that day could have prices', { timeout: 300_000 }
   })
 })
 
-describe('resumes after a failed request', { timeout: 300_000 }, () => {
-  it('rejects a period whose end no node has reached, and returns results that serialize to JSON', async (t) => {
+describe('gossip-price why', { timeout: 300_000 }, () => {
+  it('explains a statement, selected by id, id prefix or round', async (t) => {
     const { cli } = await startNodeWithCli(t)
     const { id, round } = pending()
     const { exitCode, stdout, stderr } = await cli(`why ${id}`)
@@ -150,7 +154,7 @@ describe('resumes after a failed request', { timeout: 300_000 }, () => {
     assert.deepEqual(phases.toSorted(), ['collecting', 'committed'])
   })
 
-  it('reports that the local clock is behind if several nodes have prices from the future', async (t) => {
+  it('finds a pending statement by its id prefix while the database is down', async (t) => {
     const { cli, table } = await startNodeWithCli(t)
     table.isDown = true
     const { id } = pending()
@@ -159,7 +163,7 @@ describe('resumes after a failed request', { timeout: 300_000 }, () => {
     assert.match(stdout, new RegExp(`^${id}: collecting\n`))
   })
 
-  it('times out a request whose response body never ends', async (t) => {
+  it('exits with 1 when the statement or round is unknown', async (t) => {
     const { cli, node } = await startNodeWithCli(t)
     const unknown = await cli(`why 0x${'12'.repeat(32)}`)
     assert.deepEqual([unknown.exitCode, unknown.stderr], [1, ''])
@@ -173,7 +177,7 @@ describe('resumes after a failed request', { timeout: 300_000 }, () => {
     assert.match(stdout, /^It is over\.\n$/)
   })
 
-  it("doesn't report node problems for a period before the network existed", async (t) => {
+  it('exits with 0 when the node can explain why a round has no statement', async (t) => {
     const { cli } = await startNodeWithCli(t)
     const { exitCode, stdout, stderr } = await cli('why 1')
     assert.deepEqual([exitCode, stderr], [0, ''])
@@ -193,8 +197,8 @@ async function checkServer(t: TestContext, responses: Record<string, [number, st
   return runCli(['health', '--url', url, ...flags], { directory: await temporaryDirectory(t) })
 }
 
-describe('reads from a node that runs release 0.1', { timeout: 300_000 }, () => {
-  it('reports the missing period when no node returns it', async (t) => {
+describe('gossip-price health', { timeout: 300_000 }, () => {
+  it('exits with 0 when the node is ready, otherwise with 1 and the reasons', async (t) => {
     const { cli, node, server } = await startNodeWithCli(t)
     node.described = { requests: [] }
     assert.deepEqual(await cli('health'), { exitCode: 0, stdout: 'ready\n', stderr: '' })
@@ -216,7 +220,7 @@ describe('reads from a node that runs release 0.1', { timeout: 300_000 }, () => 
     })
   })
 
-  it('rejects a period that ends before it starts, or is in the future', async (t) => {
+  it('fails for an overdue price, unless only readiness is checked', async (t) => {
     const { cli, node, server } = await startNodeWithCli(t)
     node.described = { requests: [] }
     node.problems = [{ code: 'overdue', pairs: ['ETH-USD'], sentence: 'ETH-USD is overdue.' }]
@@ -228,7 +232,7 @@ describe('reads from a node that runs release 0.1', { timeout: 300_000 }, () => 
     }
   })
 
-  it("doesn't rely on a node that is missing rounds that other nodes returned before they failed", async (t) => {
+  it('checks only readiness with a node of release 0.5', async (t) => {
     const released: Record<string, [number, string]> = {
       '/readyz': [200, 'ready\n'],
       '/v1/network': [200, '{"health":{"ready":true,"sentences":[],"codes":[]},"requests":[]}'],
@@ -241,7 +245,7 @@ describe('reads from a node that runs release 0.1', { timeout: 300_000 }, () => 
     assert.deepEqual(founding, { exitCode: 1, stdout: 'waiting\n', stderr: '' })
   })
 
-  it("returns rounds that one node hides, and doesn't let another node stall it", async (t) => {
+  it('does not pass silently if a proxy does not forward /healthz', async (t) => {
     const proxy: Record<string, [number, string]> = {
       '/readyz': [200, 'ready\n'],
       '*': [404, '<html>Not Found</html>'],
@@ -254,30 +258,26 @@ describe('reads from a node that runs release 0.1', { timeout: 300_000 }, () => 
   })
 })
 
-describe(
-  'fails for rounds that only former signers have signed',
-  { skip: !HAS_FULL_DEVICE && 'needs /dev/full', timeout: 300_000 },
-  () => {
-    it('omits invalid statements, whichever nodes list them', async (t) => {
-      const { server } = await startNodeWithCli(t)
-      const full = await open('/dev/full', 'w')
-      defer(t, () => full.close())
-      for (const args of [
-        ['status', '--url', server.url],
-        ['config', 'table'],
-      ]) {
-        const child = spawn(process.execPath, [MAIN, ...args], { stdio: ['ignore', full.fd, 'pipe'] })
-        const closed = once(child, 'close') as Promise<[number | null]>
-        const stderr = await text(child.stderr as Readable)
-        assert.match(stderr, /^gossip-price: failed to write the output: ENOSPC.*\n.+\n$/, args.join(' '))
-        assert.equal((await closed)[0], 1)
-      }
-    })
-  },
-)
+describe('unwritable output', { skip: !HAS_FULL_DEVICE && 'needs /dev/full', timeout: 300_000 }, () => {
+  it('is reported as an error with exit code 1', async (t) => {
+    const { server } = await startNodeWithCli(t)
+    const full = await open('/dev/full', 'w')
+    defer(t, () => full.close())
+    for (const args of [
+      ['status', '--url', server.url],
+      ['config', 'table'],
+    ]) {
+      const child = spawn(process.execPath, [MAIN, ...args], { stdio: ['ignore', full.fd, 'pipe'] })
+      const closed = once(child, 'close') as Promise<[number | null]>
+      const stderr = await text(child.stderr as Readable)
+      assert.match(stderr, /^gossip-price: failed to write the output: ENOSPC.*\n.+\n$/, args.join(' '))
+      assert.equal((await closed)[0], 1)
+    }
+  })
+})
 
 describe('commands whose output is closed by the reader', { timeout: 300_000 }, () => {
-  it('yields all rounds after afterRound through a slow proxy', async (t) => {
+  it('exit without an error or stack trace', async (t) => {
     const { server } = await startNodeWithCli(t)
     for (const args of [
       ['status', '--url', server.url],

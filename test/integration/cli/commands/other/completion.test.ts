@@ -24,7 +24,7 @@ async function runShell(t: TestContext, shell: string, script: string): Promise<
   return stdout.trimEnd().split('\n')
 }
 
-describe('produces the same events for the same seed', () => {
+describe('shell completion', () => {
   it('suggests commands, options and allowed values, and leaves file names to the shell', async (t) => {
     const directory = await temporaryDirectory(t)
     for (const [typed, expected] of [
@@ -46,7 +46,7 @@ describe('produces the same events for the same seed', () => {
     }
   })
 
-  it('sign every day, including the first, when there are no faults', skipWithout('bash'), async (t) => {
+  it('works in bash', skipWithout('bash'), async (t) => {
     const script = `eval "$(gossip-price completion bash)"
       COMP_WORDS=(gossip-price members re) COMP_CWORD=2
       _gossip_price gossip-price re members
@@ -64,7 +64,7 @@ describe('produces the same events for the same seed', () => {
     assert.deepEqual(await runShell(t, 'zsh', script), ['rename:Rename members'])
   })
 
-  it('never sign two records for a day when one signer is dishonest', skipWithout('fish'), async (t) => {
+  it('works in fish', skipWithout('fish'), async (t) => {
     const script = `gossip-price completion fish | source
       complete -C 'gossip-price members ren'
       complete -C 'gossip-price verify pro'`

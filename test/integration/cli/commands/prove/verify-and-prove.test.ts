@@ -48,8 +48,8 @@ async function databaseWith(t: TestContext, rows = rowsToFalsify()) {
   return { database, ...(await cliOn(t, database)) }
 }
 
-describe("don't need valid signatures, and identify the record that proves them", () => {
-  it('are read from the next node if one returns ${name}', async (t) => {
+describe('gossip-price verify', () => {
+  it('exits with 0 and a summary when all rows are valid, and lists what was not checked', async (t) => {
     const { cli, directory } = await databaseWith(t)
     const { exitCode, stdout, stderr } = await cli('verify')
     assert.deepEqual([exitCode, stderr], [0, ''])
@@ -67,7 +67,7 @@ describe("don't need valid signatures, and identify the record that proves them"
     assert.match(outdated.stdout, /each former one as ADDRESS@-ROUND/)
   })
 
-  it('are not accepted as complete if they only form a subtree of the signed day', async (t) => {
+  it('needs only the fingerprint of a network version, and checks each price against the version of its round', async (t) => {
     const members = [alice, bob, carol, dave].map(({ address }) => ({ signer: address, name: '' }))
     const [first] = TEST_CHAIN as [SignedVersion]
     const change = {
@@ -124,7 +124,7 @@ describe("don't need valid signatures, and identify the record that proves them"
     assert.equal((await cli('verify', '--pin', next.id)).exitCode, 1)
   })
 
-  it('are rejected if the only node withholds all or part of a signed day', async (t) => {
+  it('can also read the network versions from a node', async (t) => {
     const { cli, directory } = await databaseWith(t, [priceRow()])
     const { server, node } = await startApi(t)
     node.chain = TEST_CHAIN
@@ -148,7 +148,7 @@ describe("don't need valid signatures, and identify the record that proves them"
     }
   })
 
-  it('are read from one honest node, whatever the others withhold', async (t) => {
+  it('reads the network versions from a node of an older release, which has no signed days', async (t) => {
     const { cli } = await databaseWith(t, [priceRow()])
     const server = createServer(({ url }, response) => {
       const hasPath = url === '/v1/network/versions'
@@ -164,7 +164,7 @@ describe("don't need valid signatures, and identify the record that proves them"
     assert.deepEqual([alone.exitCode, /older release/.test(alone.stderr)], [2, true])
   })
 
-  it('are read from a slow node when no other node has them', async (t) => {
+  it('exits with 1 and a table of the invalid rows', async (t) => {
     const rows = rowsToFalsify()
     const { database, cli } = await databaseWith(t, rows)
     await dropConstraints(database)
@@ -204,7 +204,7 @@ describe("don't need valid signatures, and identify the record that proves them"
     assert.deepEqual(objects.find(({ id }) => id === rows[0]?.attestation.id).faults.length, 1)
   })
 
-  it('are retried on a node that was busy, instead of verifying thousands of signatures', async (t) => {
+  it('verifies rows of a time range, and reports an empty range', async (t) => {
     const { cli } = await databaseWith(t)
     const { stdout } = await cli('verify', '--from', '2025-01-01T00:20:00Z', '--to', '2025-01-01T00:40:00Z', '--json')
     const { rows, from, to } = JSON.parse(stdout)
@@ -214,7 +214,7 @@ describe("don't need valid signatures, and identify the record that proves them"
     assert.match(empty.stdout, /^no rows: nothing was verified\n/)
   })
 
-  it('are read from the next node after a failure, or from the same node if there is no other', async (t) => {
+  it('reports that it cannot read signed days with the role or tables of an older release', async (t) => {
     const { database, directory, cli } = await databaseWith(t)
     const { role, url } = await database.createRole()
     await database.query(`GRANT SELECT ON prices, equivocations, networks TO ${role}`)
@@ -226,7 +226,7 @@ describe("don't need valid signatures, and identify the record that proves them"
     }
   })
 
-  it("are requested one day at a time, so that a slow connection doesn't time out", async (t) => {
+  it('suggests the migrate command when the database has no tables', async (t) => {
     const { cli } = await cliOn(t, await createTestDatabase(t, { migrated: false }))
     const { exitCode, stderr } = await cli('verify')
     assert.equal(exitCode, 2)
@@ -241,8 +241,8 @@ interface Proof {
   readonly signatures: readonly { readonly signer: Hex; readonly signature: Hex }[]
 }
 
-describe("signed by former signers are proven by the current signers' record, not by their own signatures", () => {
-  it('fail with advice when neither records nor signatures prove them', async (t) => {
+describe('gossip-price verify FILE', () => {
+  it('verifies proofs and receipts without a database, and compares their signers with a list', async (t) => {
     const row = priceRow()
     const { cli, directory } = await databaseWith(t, [row])
     const { stdout: proof } = await cli('prove', 'latest')
@@ -282,7 +282,7 @@ describe("signed by former signers are proven by the current signers' record, no
     assert.equal((await verify('edited.json', 'other.html')).exitCode, 1)
   })
 
-  it('are rejected when a day has two signed records', async (t) => {
+  it('does not report a file as valid if its page can show other prices, and prints the signed ones', async (t) => {
     const directory = await temporaryDirectory(t)
     const verify = (file: string) => runCli(['verify', file, '--signers', SIGNERS], { directory })
     const signedPrices = [
@@ -308,7 +308,7 @@ describe("signed by former signers are proven by the current signers' record, no
     }
   })
 
-  it('are no longer read once the signal is aborted', async (t) => {
+  it('reports names as unconfirmed without --pin, and unsigned inputs as unsigned', async (t) => {
     const directory = await temporaryDirectory(t)
     await writeFile(join(directory, 'closes.html'), getSampleFile('closes'))
     const verify = (...args: string[]) => runCli(['verify', 'closes.html', ...args], { directory })
@@ -329,7 +329,7 @@ describe("signed by former signers are proven by the current signers' record, no
     assert.match(stdout, /^forged\.html: NOT PROVEN: .*ETH-USD 4000.*\n$/)
   })
 
-  it('needs no additional request for a single time', async (t) => {
+  it('accepts files of earlier releases for the days that they prove, and lists the other days', async (t) => {
     const directory = await temporaryDirectory(t)
     const judge = async (html: string) => {
       await writeFile(join(directory, 'closes.html'), html)
@@ -358,7 +358,7 @@ describe("signed by former signers are proven by the current signers' record, no
     }
   })
 
-  it('reads each day only once for many times', async (t) => {
+  it('reads the network versions from the file, without a node or database', async (t) => {
     const { cli, directory, database } = await databaseWith(t, [priceRow()])
     await tableOf(database).saveVersions(TEST_CHAIN)
     const receipt = (await cli('prove', 'latest', '--html')).stdout.trim()
@@ -371,7 +371,7 @@ describe("signed by former signers are proven by the current signers' record, no
     assert.match(other.stdout, /: INVALID: its network has a different fingerprint/)
   })
 
-  it('reports a gap that a record proves', async (t) => {
+  it('verifies the price at a given time, and lists of prices', async (t) => {
     const { cli, directory, database } = await databaseWith(t, [
       priceRow(),
       priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS }),
@@ -425,7 +425,7 @@ describe("signed by former signers are proven by the current signers' record, no
     assert.match((await verify('other.json', '--interval', '600')).stdout, /INVALID: .*observed in round/)
   })
 
-  it('reports which days are completely signed', async (t) => {
+  it("uses the day's record to accept a price whose signers have left, and reports the price's role in its round", async (t) => {
     const directory = await temporaryDirectory(t)
     const present = [dave, testSigner(5), testSigner(6)]
     const signed = attest(statement(), alice, bob, carol)
@@ -464,7 +464,7 @@ describe('gossip-price prove', () => {
     assert.deepEqual(written, [`${name}.html\n`, second, `${name}.html\n`])
   })
 
-  it('warns once if the network stopped signing long ago', async (t) => {
+  it('prints a proof that can be verified with viem', async (t) => {
     const row = priceRow({ price: price('999999999999999999.999999999999999999') })
     const { cli } = await databaseWith(t, [row])
     const { id } = row.attestation
@@ -502,7 +502,7 @@ describe('gossip-price prove', () => {
     assert.match(unknown.stderr, /^gossip-price: no row .* 0x000000: [^\n]+\n$/)
   })
 
-  it('survives outages, and warns once per outage', async (t) => {
+  it('also proves rows of the equivocations table', async (t) => {
     const [row, other] = [priceRow(), priceRow({ price: price('77') })]
     const { cli } = await databaseWith(t, [row, other])
     const proofs = await Promise.all([row, other].map(({ attestation }) => cli('prove', attestation.id)))
@@ -510,7 +510,7 @@ describe('gossip-price prove', () => {
     assert.deepEqual(tables.toSorted(), ['equivocations', 'prices'])
   })
 
-  it("watchPrices doesn't warn if onProblem is set", async (t) => {
+  it('fails for an invalid row', async (t) => {
     const row = priceRow()
     const { database, cli } = await databaseWith(t, [row])
     await dropConstraints(database)

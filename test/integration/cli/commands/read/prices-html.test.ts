@@ -90,7 +90,7 @@ describe('an auditor with a list of the current signers', () => {
     assert.equal((await cli('verify', receipt, '--signers', FORMER_LIST ?? '')).exitCode, 0)
   })
 
-  it('shrinking a failed scenario', async (t) => {
+  it('verifies the daily closes of a range', async (t) => {
     const { cli, directory } = await start(t)
     const range = ['--from', '2024-01-01', '--to', '2024-01-04', '--pair', 'ETH-USD']
     const written = await cli('prices', '--html', ...range)

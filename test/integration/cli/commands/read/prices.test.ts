@@ -80,7 +80,7 @@ describe('gossip-price prices', () => {
     assert.deepEqual(await linesOf('--pair', 'btc-usd'), [])
   })
 
-  it('holds against the same signer with the range check, even in a moving market', async (t) => {
+  it('reads long lists in pages, and exits when its output is closed', async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write([priceRow()])
     await database.query(MORE_ROUNDS)
@@ -118,7 +118,7 @@ describe('gossip-price prices', () => {
     for (const row of rows) assert.equal((await prove(row)).length, 3)
   })
 
-  it('members agree on one change after another despite lost messages, crashes and membership changes', async (t) => {
+  it('prints rows of one network only, and reports when there are none', async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write(ROWS)
     const directory = await temporaryDirectory(t)
@@ -131,7 +131,7 @@ describe('gossip-price prices', () => {
     assert.match(ofPair.stderr, /^no prices of DOGE-USD .*gossip-price prices /)
   })
 
-  it('removes ${dishonest} dishonest and ${offline} offline members out of ${members} in time, without a split', async (t) => {
+  it('prints rows of a time range; a date given as --to is excluded', async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write([...ROWS, priceRow({ observedAt: OBSERVED_AT + 86_400_000 })])
     const directory = await temporaryDirectory(t)
@@ -147,7 +147,7 @@ describe('gossip-price prices', () => {
     assert.deepEqual(await ask('--to', '2025-01-01'), none)
   })
 
-  it('the members command lists failed seeds and explains invalid options', async (t) => {
+  it('suggests the migrate command when the database has no tables', async (t) => {
     const database = await createTestDatabase(t, { migrated: false })
     const { exitCode, stderr } = await runCli(['prices', '--database', database.url], {
       directory: await temporaryDirectory(t),
@@ -157,8 +157,8 @@ describe('gossip-price prices', () => {
   })
 })
 
-describe('a founder that changes the member list while signatures are delayed creates only one first version', () => {
-  it('no statement is lost or written twice', async (t) => {
+describe('gossip-price migrate', () => {
+  it('creates the tables, and reports on the second run that they are up to date', async (t) => {
     const database = await createTestDatabase(t, { migrated: false })
     const directory = await temporaryDirectory(t)
     const env = { GP_DATABASEURL: database.url }

@@ -19,8 +19,8 @@ async function directoryWithPsql(t: TestContext): Promise<string> {
   return directory
 }
 
-describe('summarizes the rounds that start on each day in a time zone, and counts rounds without a price', () => {
-  it('rejects a period if no node has all of its last day', async (t) => {
+describe('gossip-price psql', () => {
+  it('starts psql with its arguments and exit code, and the password only in the environment', async (t) => {
     const { url } = await createTestDatabase(t)
     const directory = await directoryWithPsql(t)
     const args = ['-X', '-c', 'SELECT 1; -- ~', '--csv']
@@ -41,7 +41,7 @@ describe('summarizes the rounds that start on each day in a time zone, and count
     assert.deepEqual(found, { ...started, stdout: printed('') })
   })
 
-  it('summarizes the given hours of each day in a time zone', async (t) => {
+  it('explains how to install psql, or to use that of docker compose', async (t) => {
     const { url } = await createTestDatabase(t)
     const directory = await temporaryDirectory(t)
     const env = { PATH: directory, GP_DATABASEURL: url }

@@ -29,7 +29,7 @@ function listVerdicts(stdout: string): readonly string[] {
   return stdout.match(/^\S+: (?:valid|INVALID)/gm) ?? []
 }
 
-it('with real signatures, in a worker thread', async (t) => {
+it('verify --table reports the rows that differ from their proof', async (t) => {
   const { run, write, valued } = await valuePayments(t)
   const verify = (table: string, ...args: string[]) => run('verify', 'paid-proof.html', '--table', table, ...args)
   const right = await verify('paid-valued.csv', '--json')
@@ -41,7 +41,7 @@ it('with real signatures, in a worker thread', async (t) => {
   assert.equal((await verify('paid.csv')).exitCode, 1)
 })
 
-it('without faults, in which case every statement is written and none is disputed or refused', async (t) => {
+it('verify --table finds the proof of each table by content, and gives one verdict for both', async (t) => {
   const { run, write, url, valued } = await valuePayments(t)
   await write('other.csv', ['Time,Amount', `${TIMES[0]?.slice(0, 10)} 14:05,5 ETH`])
   assert.equal((await run('value', 'other.csv', '--url', url, '--timezone', '+01:00')).exitCode, 0)
@@ -61,7 +61,7 @@ it('without faults, in which case every statement is written and none is dispute
   assert.deepEqual([unrelated.exitCode, unrelated.stderr], [1, 'paid.csv does not belong to any of these proofs.\n'])
 })
 
-it('a simulator run', async (t) => {
+it('value --check reports the rows that no rule explains', async (t) => {
   const { run, write, url } = await valuePayments(t)
   const { prices } = JSON.parse((await run('verify', 'paid-proof.html', '--json')).stdout)
   const lines = TIMES.map((time, index) => `${time},2 ETH,${index === 1 ? '1.5' : prices[index].price}`)
