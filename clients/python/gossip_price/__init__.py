@@ -1,9 +1,10 @@
-"""Reads prices of a gossip-price network, and verifies their signatures where they are used."""
+"""Reads prices from a gossip-price network, and verifies their signatures locally."""
 
-from ._past import daily_prices, price_at, prices
-from ._prices import latest_price, watch_prices
+from ._latest_price import latest_price
+from ._past_prices import daily_prices, price_at, prices
 from ._settings import Options
 from ._types import DailyPrice, NodeProblem, Price, PriceError, Signature
+from ._watch_prices import watch_prices
 
 __all__ = [
     "DailyPrice",

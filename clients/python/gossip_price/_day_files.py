@@ -1,131 +1,194 @@
-"""Signed days as files: nodes and archives have them at the same addresses."""
+"""Fetches signed days. Nodes and archives serve them as static files under the same paths.
+
+A signed day is a day whose prices are fixed by a record that the signers have signed. Nothing in this module verifies
+signatures: `ProvenDays` does that.
+"""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any
-from urllib.parse import urlencode
 
-from ._merkle_tree import merkle_nodes, merkle_path, read_hash, record_leaf
-from ._pages import time_of
-from ._request import TOO_MANY_REQUESTS, request_json
+from ._errors import NodeError
+from ._merkle_tree import build_merkle_tree, get_merkle_path, hash_record_leaf, parse_hash
+from ._request import get_resource_url, is_not_found, request_json
 from ._settings import Settings
-from ._verify import DataFault
+from ._time import DAY_MS, divide_rounding_up, to_datetime
 
-DAY_MS = 86_400_000
-_SIMULATED_ROUNDS = 60
-"""In networks of simulated prices, a "day" has so many rounds."""
-_INDEX = "v1/days/index.json"
-_PARALLEL = 4
-"""How many files of a page are requested at once."""
+_INDEX_PATH = "v1/days/index.json"
+_ROUNDS_PER_SIMULATED_DAY = 60
+_MAX_PARALLEL_FILES = 4
 
 
-def length_of_day(network: str, interval_ms: int) -> int:
-    """Milliseconds."""
-    return _SIMULATED_ROUNDS * interval_ms if network.endswith("-simulated") else DAY_MS
+def get_day_length_ms(network: str, interval_ms: int) -> int:
+    """Networks with simulated prices have shorter "days"."""
+    return _ROUNDS_PER_SIMULATED_DAY * interval_ms if _is_simulated(network) else DAY_MS
 
 
-def request_days(
+def get_rounds_of_day(day: int, day_length_ms: int, interval_ms: int) -> range:
+    """Returns the rounds that start on a day. Days are numbered from the Unix epoch."""
+    first_round = divide_rounding_up(day * day_length_ms, interval_ms)
+    end_round = divide_rounding_up((day + 1) * day_length_ms, interval_ms)
+    return range(first_round, end_round)
+
+
+def fetch_signed_days(
     node: str, settings: Settings, start_ms: int, end_ms: int, limit: int, cursor: str | None = None
 ) -> Any:
-    """The newest signed days of a period, as nodes return them at /v1/rounds/signed. Raises DataFault."""
-    files = find_files(node, settings)
+    """Fetches the newest signed days of a period, in the format of /v1/rounds/signed. Prefers the static files.
+
+    :raises NodeError: if a request fails
+    """
+    files = find_day_files(node, settings)
     if files is not None:
-        return files.read(settings, start_ms, end_ms, limit, cursor)
-    start, end = (time_of(each).isoformat(timespec="milliseconds") for each in (start_ms, end_ms))
-    query = {"pair": settings.pair, "from": start, "to": end, "limit": limit} | ({"cursor": cursor} if cursor else {})
-    return request_json(f"{node}v1/rounds/signed?{urlencode(query)}", settings.timeout)
+        return files.read_page(settings, start_ms, end_ms, limit, cursor)
+
+    query = {
+        "pair": settings.pair,
+        "from": to_datetime(start_ms).isoformat(timespec="milliseconds"),
+        "to": to_datetime(end_ms).isoformat(timespec="milliseconds"),
+        "limit": str(limit),
+    }
+    if cursor:
+        query["cursor"] = cursor
+    return request_json(get_resource_url(node, "v1/rounds/signed", query), settings.timeout)
 
 
-def find_files(node: str, settings: Settings) -> DayFiles | None:
-    """Returns None if the node serves no day files, as in release 0.3. Raises DataFault."""
-    if node not in settings.files:
-        index = _request(node + _INDEX, settings)
-        settings.files[node] = DayFiles(node, index) if isinstance(index, dict) and "days" in index else None
-    files: DayFiles | None = settings.files[node]
+def find_day_files(node: str, settings: Settings) -> DayFiles | None:
+    """Fetches and caches a node's index of day files. Returns None if it serves no day files, as in release 0.3.
+
+    :raises NodeError: if the request fails or the index is malformed
+    """
+    if node not in settings.day_files:
+        index = _request_optional_file(node + _INDEX_PATH, settings)
+        is_index = isinstance(index, dict) and "days" in index
+        settings.day_files[node] = DayFiles(node, index) if is_index else None
+    files: DayFiles | None = settings.day_files[node]
     return files
 
 
 class DayFiles:
-    """The files at an address. Nothing of them is trusted."""
+    """The day files of one node or archive. Their content is untrusted."""
 
     def __init__(self, node: str, index: Any) -> None:
-        """Raises DataFault when the index is malformed."""
+        """Raises NodeError if the index is malformed."""
         self._node = node
         try:
             self.network: str = index["network"]
             self.interval_ms = int(index["intervalMs"])
             self.pairs: list[str] = index["pairs"]
-            self._signed: list[dict[str, Any]] = index["signed"]
-            self._places = {each["record"]["day"]: place for place, each in enumerate(self._signed)}
-            self._leaves = {int(day): record_leaf(id_) for day, id_ in index["days"].items()}
-            # The newest record contains all that do not prove themselves.
-            self._history = merkle_nodes([leaf for day, leaf in self._leaves.items() if day not in self._places])
-            root = self._history[-1] if self._history else bytes(32)
-            self._is_whole = root == read_hash(self._signed[0]["record"]["history"])
-            self._is_simulated = self.network.endswith("-simulated")
+            self._is_simulated = _is_simulated(self.network)
+
+            # The index includes signatures for the most recent records only, newest first.
+            self._signed_records: list[dict[str, Any]] = index["signed"]
+            self._signed_index_by_day = {
+                signed["record"]["day"]: position for position, signed in enumerate(self._signed_records)
+            }
+
+            # All older records are leaves of the newest record's `history` tree.
+            self._leaves_by_day = {int(day): hash_record_leaf(record_id) for day, record_id in index["days"].items()}
+            older_leaves = [leaf for day, leaf in self._leaves_by_day.items() if day not in self._signed_index_by_day]
+            self._history_tree = build_merkle_tree(older_leaves)
+            history_root = self._history_tree[-1] if self._history_tree else bytes(32)
+            self._is_index_complete = history_root == parse_hash(self._signed_records[0]["record"]["history"])
         except Exception as error:
-            raise DataFault("invalid", f"its {_INDEX} is malformed") from error
-
-    def read(self, settings: Settings, start_ms: int, end_ms: int, limit: int, cursor: str | None) -> Any:
-        """The newest days of a period before that of the cursor. Those that lack a file are left out."""
-        length_ms = length_of_day(self.network, self.interval_ms)
-        before = int(cursor) if cursor else -(-end_ms // length_ms)
-        days = sorted((day for day in self._leaves if start_ms // length_ms <= day < before), reverse=True)
-        page = days[:limit] if settings.pair in self.pairs else []
-        with ThreadPoolExecutor(_PARALLEL) as pool:
-            listed = [each for each in pool.map(partial(self._read_day, settings), page) if each is not None]
-        return {"days": listed, "signed": self._signed, "next": str(page[-1]) if len(page) < len(days) and page else None}
-
-    def read_pairs(self, settings: Settings, day: int) -> Any:
-        """A day with all pairs, which show whether this one lacks any rounds."""
-        listed = self._read_day(settings, day, True) if day in self._leaves else None
-        return {"days": [] if listed is None else [listed], "signed": self._signed, "next": None}
+            raise NodeError("invalid", f"invalid {_INDEX_PATH}: the file is malformed") from error
 
     @property
     def days(self) -> Collection[int]:
-        """Those that have a record, if `proof_of` them counts; none if one is missing or was added."""
-        return self._leaves if self._is_whole else ()
+        """The days that have a record, provided that the signatures from `get_proving_record` are valid.
 
-    def proof_of(self, day: int) -> Any:
-        """The signed record that proves that of a day."""
-        return self._signed[self._places.get(day, 0)]
+        It is empty if the index doesn't match the newest record, which means that a day was removed or added.
+        """
+        return self._leaves_by_day if self._is_index_complete else ()
 
-    def _read_day(self, settings: Settings, day: int, is_suspect: bool = False) -> Any:
-        """None if there is no file. If the pair lacks rounds, the others show whether it had more."""
-        own = self._request(settings.pair, settings, day)
-        length_ms = length_of_day(self.network, self.interval_ms)
-        first, next_ = (-(-each * length_ms // self.interval_ms) for each in (day, day + 1))
-        is_part = is_suspect if own is None else len(own["rounds"]) < next_ - first
-        names = [pair for pair in self.pairs if pair != settings.pair] if is_part else []
-        files = {pair: file for pair in names if (file := self._request(pair, settings, day)) is not None}
-        if own is None and not files:
-            return None
+    def get_proving_record(self, day: int) -> Any:
+        """Returns the day's own signed record if the index has it, and otherwise the newest signed record."""
+        return self._signed_records[self._signed_index_by_day.get(day, 0)]
+
+    def read_page(self, settings: Settings, start_ms: int, end_ms: int, limit: int, cursor: str | None) -> Any:
+        """Reads a period's newest days, in the format of /v1/rounds/signed. Days without a file are omitted.
+
+        :param cursor: the number of the oldest day on the previous page
+        """
+        day_length_ms = get_day_length_ms(self.network, self.interval_ms)
+        first_day = start_ms // day_length_ms
+        end_day = int(cursor) if cursor else divide_rounding_up(end_ms, day_length_ms)
+        days = sorted((day for day in self._leaves_by_day if first_day <= day < end_day), reverse=True)
+        page_days = days[:limit] if settings.pair in self.pairs else []
+
+        with ThreadPoolExecutor(_MAX_PARALLEL_FILES) as pool:
+            listed_days = list(pool.map(partial(self._read_day, settings), page_days))
+
+        has_more = 0 < len(page_days) < len(days)
         return {
-            "record": (own or next(iter(files.values())))["record"],
-            "historyPath": [] if day in self._places else merkle_path(self._history, self._leaves[day]),
-            "signedBy": self._places.get(day, 0),
-            "pairPath": own["pairPath"] if own else [],
-            "rounds": own["rounds"] if own else [],
-            "others": [{"pair": pair, "rounds": file["rounds"]} for pair, file in files.items()],
+            "days": [listed for listed in listed_days if listed is not None],
+            "signed": self._signed_records,
+            "next": str(page_days[-1]) if has_more else None,
         }
 
-    def _request(self, pair: str, settings: Settings, day: int) -> Any:
-        """None if there is no such file, or something else in its place."""
-        name = str(day) if self._is_simulated else time_of(day * DAY_MS).date().isoformat()
-        file = _request(f"{self._node}v1/days/{pair}/{name}.json", settings)
-        is_file = isinstance(file, dict) and {"record", "pairPath", "rounds"} <= file.keys()
-        return file if is_file and isinstance(file["rounds"], list) else None
+    def read_all_pairs(self, settings: Settings, day: int) -> Any:
+        """Reads one day even if our pair has no file for it. The other pairs show whether it should have one."""
+        listed = self._read_day(settings, day, check_missing_file=True) if day in self._leaves_by_day else None
+        return {"days": [] if listed is None else [listed], "signed": self._signed_records, "next": None}
+
+    def _read_day(self, settings: Settings, day: int, check_missing_file: bool = False) -> Any:
+        """Returns an item of /v1/rounds/signed, or None if there is no file.
+
+        If our pair doesn't have every round of the day, the other pairs are read too. Only all pairs together can prove
+        that no rounds were withheld.
+        """
+        pair_file = self._fetch_file(settings.pair, settings, day)
+        if pair_file is None:
+            needs_other_pairs = check_missing_file
+        else:
+            all_rounds = get_rounds_of_day(day, get_day_length_ms(self.network, self.interval_ms), self.interval_ms)
+            needs_other_pairs = len(pair_file["rounds"]) < len(all_rounds)
+
+        other_files = self._fetch_other_pairs(settings, day) if needs_other_pairs else {}
+        if pair_file is None and not other_files:
+            return None
+
+        any_file = pair_file or next(iter(other_files.values()))
+        has_signatures = day in self._signed_index_by_day
+        return {
+            "record": any_file["record"],
+            "historyPath": [] if has_signatures else get_merkle_path(self._history_tree, self._leaves_by_day[day]),
+            "signedBy": self._signed_index_by_day.get(day, 0),
+            "pairPath": pair_file["pairPath"] if pair_file else [],
+            "rounds": pair_file["rounds"] if pair_file else [],
+            "others": [{"pair": pair, "rounds": file["rounds"]} for pair, file in other_files.items()],
+        }
+
+    def _fetch_other_pairs(self, settings: Settings, day: int) -> dict[str, Any]:
+        files_by_pair = {}
+        for pair in self.pairs:
+            if pair == settings.pair:
+                continue
+            file = self._fetch_file(pair, settings, day)
+            if file is not None:
+                files_by_pair[pair] = file
+        return files_by_pair
+
+    def _fetch_file(self, pair: str, settings: Settings, day: int) -> Any:
+        """Returns None if the file doesn't exist, or if the server returns something that is not a day file."""
+        name = str(day) if self._is_simulated else to_datetime(day * DAY_MS).date().isoformat()
+        file = _request_optional_file(f"{self._node}v1/days/{pair}/{name}.json", settings)
+        has_required_fields = isinstance(file, dict) and {"record", "pairPath", "rounds"} <= file.keys()
+        return file if has_required_fields and isinstance(file["rounds"], list) else None
 
 
-def _request(url: str, settings: Settings) -> Any:
-    """None if there is no such file. Some object stores refuse what does not exist."""
+def _is_simulated(network: str) -> bool:
+    return network.endswith("-simulated")
+
+
+def _request_optional_file(url: str, settings: Settings) -> Any:
+    """Returns None if the file doesn't exist."""
     try:
         return request_json(url, settings.timeout)
-    except DataFault as fault:
-        if fault.status is None or fault.status >= 500 or fault.status == TOO_MANY_REQUESTS:
-            raise
-        return None
+    except NodeError as error:
+        if is_not_found(error):
+            return None
+        raise

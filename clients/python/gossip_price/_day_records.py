@@ -1,3 +1,9 @@
+"""Verifies day records, and the prices that they prove.
+
+After each day, the signers sign a record. It contains the root of a Merkle tree of the day's prices, with one subtree per
+pair, and the root of a tree of earlier records.
+"""
+
 from __future__ import annotations
 
 import math
@@ -9,195 +15,237 @@ from typing import Any
 
 from eth_hash.auto import keccak
 
-from ._day_files import DAY_MS, length_of_day
-from ._merkle_tree import hash_pair, leaf_of, merkle_nodes, read_hash, record_leaf
-from ._pages import time_of
-from ._rounds import decimal_of
+from ._day_files import get_day_length_ms, get_rounds_of_day
+from ._lazy_price import LazyPrice, fetch_signatures, to_decimal
+from ._merkle_tree import compute_merkle_root, hash_leaf, hash_pair, hash_record_leaf, parse_hash
 from ._settings import Settings, ignore
-from ._signatures import LazyPrice, signatures_of
+from ._signatures import (
+    compute_statement_id,
+    compute_struct_digest,
+    hash_string,
+    parse_signatures,
+    select_valid_signatures,
+)
+from ._time import DAY_MS, to_datetime
 from ._types import NodeProblem, Price
-from ._verify import hash_of_text, message_digest, price_digest, read_signatures, valid_among
 
-_DAY_TYPE = keccak(b"Day(uint64 day,bytes32 prices,bytes32[] closes,bytes32 history)")
-_SIGNATURES_LIMIT = 1_024
-"""As many members as a network can have. A node could otherwise keep its clients busy with invalid ones."""
+# A record's `history` covers the records of all days that are at least this many days older.
+HISTORY_DELAY_DAYS = 8
 
-
-HISTORY_DELAY = 8
-"""The `history` of a record contains records up to so many days before it."""
+_DAY_TYPE_HASH = keccak(b"Day(uint64 day,bytes32 prices,bytes32[] closes,bytes32 history)")
+# No network has more members. Without this limit, a node could make clients verify any number of invalid signatures.
+_MAX_SIGNATURES = 1_024
 
 
-class RecordFault(Exception):
-    """What is wrong with the record of a day, or with what it is to prove: the end of a sentence."""
+class InvalidRecordError(Exception):
+    """Raised when a day's record is malformed, or doesn't match the data that it should prove."""
 
 
 @dataclass(frozen=True)
-class Record:
-    """What signers sign after a day."""
+class DayRecord:
+    """The data that the signers sign after each day."""
 
     id: str
     day: int
-    """Since 1970."""
+    """The number of days since the Unix epoch."""
     prices: bytes
+    """The Merkle root of the day's prices."""
     history: bytes
+    """The Merkle root of earlier records."""
 
 
 @dataclass(frozen=True)
 class DayRules:
-    """Which days a network has, and who signs them."""
+    """Defines how a network's rounds are grouped into days, and who has to sign a day's record."""
 
     settings: Settings
     interval_ms: int
 
     @property
-    def length_ms(self) -> int:
-        return length_of_day(self.settings.network, self.interval_ms)
+    def day_length_ms(self) -> int:
+        return get_day_length_ms(self.settings.network, self.interval_ms)
 
-    def day_of(self, round_: int) -> int:
-        """The day in which a round begins."""
-        return round_ * self.interval_ms // self.length_ms
+    def get_day(self, round_: int) -> int:
+        """Returns the day on which a round starts."""
+        return round_ * self.interval_ms // self.day_length_ms
 
-    def rounds_of(self, day: int) -> range:
-        first, next_ = (-(-each * self.length_ms // self.interval_ms) for each in (day, day + 1))
-        return range(first, next_)
+    def get_rounds(self, day: int) -> range:
+        return get_rounds_of_day(day, self.day_length_ms, self.interval_ms)
 
-    def name_of(self, day: int) -> str:
-        if self.length_ms == DAY_MS:
+    def format_day(self, day: int) -> str:
+        if self.day_length_ms == DAY_MS:
             return (date(1970, 1, 1) + timedelta(days=day)).isoformat()
-        rounds = self.rounds_of(day)
+        rounds = self.get_rounds(day)
         return f"rounds {rounds[0]} to {rounds[-1]}"
 
-    def signers_fault(self, record: Record, signatures: Any) -> str | None:
-        """Why the signatures of a record do not make it count."""
-        # Whoever signs has seen all of the day.
-        next_round = self.rounds_of(record.day).stop
-        read = read_signatures(signatures)[:_SIGNATURES_LIMIT]
-        listed = [each for each in read if self.settings.allows(each.signer, next_round)]
-        signers = valid_among(record.id, listed)
-        needed = self._needed_in(next_round)
-        if len(signers) < needed:
-            return f"{len(signers)} of your signers have signed the record of a day, not {needed}"
-        # Former signers can sign a day of their time today.
-        present = [each for each in signers if self.settings.allows(each, math.inf)]
-        is_present = 2 * len(present) >= self._needed_in(math.inf)
-        return None if is_present else "only former signers have signed the record of a day"
+    def find_signature_problem(self, record: DayRecord, signatures: Any) -> str | None:
+        """Returns the reason why the signatures don't prove the record, or None if they do."""
+        # A day is signed after it ends, so the signers of the following round are responsible for it.
+        signing_round = self.get_rounds(record.day).stop
+        listed = parse_signatures(signatures)[:_MAX_SIGNATURES]
+        trusted = [
+            signature for signature in listed if self.settings.is_trusted_signer(signature.signer, signing_round)
+        ]
+        signers = select_valid_signatures(record.id, trusted).keys()
+        required = self._get_required_signers(signing_round)
+        if len(signers) < required:
+            return f"too few signatures on a day's record: expected {required} from your signers, got {len(signers)}"
 
-    def _needed_in(self, round_: float) -> int:
-        size = sum(self.settings.allows(each, round_) for each in self.settings.signers)
-        return max(self.settings.minimum_in(round_), 2 * size // 3 + 1)
-
-
-def read_record(json: Any, network: str) -> Record:
-    """Raises RecordFault."""
-    try:
-        day, prices, history = json["day"], read_hash(json["prices"]), read_hash(json["history"])
-        closes = keccak(b"".join(read_hash(each) for each in json["closes"]))
-        message = _DAY_TYPE + day.to_bytes(32, "big") + prices + closes + history
-    except Exception as error:
-        raise RecordFault("the record of a day is malformed") from error
-    return Record(message_digest(network, message), day, prices, history)
-
-
-def has_record(day: int, before: Record, after: Record) -> bool | None:
-    """Whether a day has a record that counts, as two later ones show.
-
-    The history of the second one is the first that can contain it. None if they do not show it.
-    """
-    settled = day + HISTORY_DELAY
-    if before.day >= settled or after.day < settled:
+        # Former signers could still forge a record for a day of their time, so current signers must have signed it too.
+        current_signers = [signer for signer in signers if self.settings.is_trusted_signer(signer, math.inf)]
+        if 2 * len(current_signers) < self._get_required_signers(math.inf):
+            return "only former signers have signed a day's record"
         return None
-    if before.history == after.history:
+
+    def _get_required_signers(self, round_: float) -> int:
+        """A record needs more than two thirds of the signers, and at least a quorum."""
+        signer_count = sum(self.settings.is_trusted_signer(signer, round_) for signer in self.settings.signers)
+        return max(self.settings.get_quorum(round_), 2 * signer_count // 3 + 1)
+
+
+def parse_record(json: Any, network: str) -> DayRecord:
+    """Raises InvalidRecordError if the record is malformed."""
+    try:
+        day = json["day"]
+        prices = parse_hash(json["prices"])
+        history = parse_hash(json["history"])
+        encoded = _DAY_TYPE_HASH + day.to_bytes(32, "big") + prices + _hash_list(json["closes"]) + history
+    except Exception as error:
+        raise InvalidRecordError("the record is malformed") from error
+    return DayRecord(compute_struct_digest(network, encoded), day, prices, history)
+
+
+def infer_has_record(day: int, earlier: DayRecord, later: DayRecord) -> bool | None:
+    """Infers whether a day has a record, from one record that is too early to cover it and one that would cover it.
+
+    :returns: None if the two records don't settle the question
+    """
+    first_covering_day = day + HISTORY_DELAY_DAYS
+    if earlier.day >= first_covering_day or later.day < first_covering_day:
+        return None
+    if earlier.history == later.history:
         return False
-    # Otherwise, they can differ by the record of another day.
-    return True if (before.day, after.day) == (settled - 1, settled) else None
+
+    # Unless the records are from consecutive days, another day's record could explain the difference.
+    are_consecutive = earlier.day == first_covering_day - 1 and later.day == first_covering_day
+    return True if are_consecutive else None
 
 
-def verify_contained(record: Record, path: Any, signed: Record) -> None:
-    """Verifies that a record is, or is contained in, one that was verified. Raises RecordFault."""
-    if record.id != signed.id and _root_of_path(record_leaf(record.id), path) != signed.history:
-        raise RecordFault("the signed record does not contain that of its day")
+def verify_record_in_history(record: DayRecord, path: Any, signed_record: DayRecord) -> None:
+    """Raises InvalidRecordError unless `record` is `signed_record` itself, or is part of its history."""
+    if record.id == signed_record.id:
+        return
+    if _compute_root_from_path(hash_record_leaf(record.id), path) != signed_record.history:
+        raise InvalidRecordError("the day's record is not in the history of the signed record")
 
 
-def is_complete_day(prices: bytes, pairs: Sequence[tuple[str, Any]]) -> bool:
-    """Whether these are all prices of a day: its pairs together give `prices` of its record.
+def is_complete_day(prices_root: bytes, rounds_by_pair: Sequence[tuple[str, Any]]) -> bool:
+    """Checks that the rounds of these pairs are all of a day's prices, by rebuilding the root in its record.
 
-    Each pair must be there once, with its rounds in ascending order. Then a pair that is not among them had no price. If a
-    pair has all rounds of the day, the others need not be read.
+    Each pair must appear once, with its rounds in ascending order. If the root matches, no other pair had a price.
     """
-    roots = []
-    pairs = [(pair, rounds) for pair, rounds in pairs if rounds]
-    for pair, rounds in pairs:
-        numbers = [item["round"] for item in rounds]
-        if numbers != sorted(set(numbers)):
+    pairs_with_rounds = [(pair, rounds) for pair, rounds in rounds_by_pair if rounds]
+    pair_roots = []
+    for pair, rounds in pairs_with_rounds:
+        round_numbers = [item["round"] for item in rounds]
+        if round_numbers != sorted(set(round_numbers)):
             return False
-        name = hash_of_text(pair)
-        roots.append(merkle_nodes([_round_leaf(name, item["round"], item["ids"]) for item in rounds])[-1])
-    is_each_once = len({pair for pair, _ in pairs}) == len(pairs)
-    return bool(roots) and is_each_once and merkle_nodes(roots)[-1] == prices
+        pair_hash = hash_string(pair)
+        pair_roots.append(compute_merkle_root([_hash_round_leaf(pair_hash, item) for item in rounds]))
+
+    has_duplicate_pair = len({pair for pair, _ in pairs_with_rounds}) < len(pairs_with_rounds)
+    if not pair_roots or has_duplicate_pair:
+        return False
+    return compute_merkle_root(pair_roots) == prices_root
 
 
-def _round_leaf(pair: bytes, round_: int, ids: Any) -> bytes:
-    return leaf_of(pair + round_.to_bytes(32, "big") + keccak(b"".join(read_hash(each) for each in ids)))
+def verify_day(record: DayRecord, json: Any, rules: DayRules, problems: Sequence[NodeProblem]) -> list[Price] | None:
+    """Verifies an item of /v1/rounds/signed against the day's record.
 
-
-def verify_day(record: Record, json: Any, rules: DayRules, problems: Sequence[NodeProblem]) -> list[Price] | None:
-    """The price of each round of a day that has one, in ascending order.
-
-    None if others can be missing: the tree of some rounds can be a part of the one that was signed. Raises RecordFault when
-    they are not what was signed.
+    :returns: the day's prices, oldest first, or None if some may be missing. A Merkle path alone doesn't rule that out,
+        because a subtree with only some of the rounds has a valid path too
+    :raises InvalidRecordError: if the rounds don't match the record
     """
-    # Prices keep their settings, and can be pickled.
-    settings = replace(rules.settings, on_problem=ignore, on_progress=ignore, files={})
-    pair = hash_of_text(settings.pair)
-    found: list[Price] = []
+    # Each price keeps the settings to fetch its signatures later. Without callbacks and caches, it can be pickled.
+    rules = replace(rules, settings=replace(rules.settings, on_problem=ignore, on_progress=ignore, day_files={}))
+    pair_hash = hash_string(rules.settings.pair)
+    prices: list[Price] = []
     leaves: list[bytes] = []
     try:
         for item in json["rounds"]:
-            round_, ids, price = item["round"], item["ids"], item["price"]
-            leaves.append(_round_leaf(pair, round_, ids))
-            if not ids:
-                continue
-            value, observed_ms, source = int(price["price"]), int(price["observedAt"]), price["source"]
-            proposer = f"0x{int(price['proposer'], 16):040x}"
-            id_ = price_digest(settings, value, round_, observed_ms, source, proposer)
-            # The middle one, or the lower one of the middle two.
-            if id_ != ids[(len(ids) - 1) // 2]:
-                raise RecordFault(f"the price of round {round_} is not what was signed")
-            if observed_ms // rules.interval_ms != round_:
-                raise RecordFault(f"its rounds do not last {rules.interval_ms / 1000:g} s")
-            found.append(LazyPrice(
-                network=settings.network,
-                pair=settings.pair,
-                price=decimal_of(value),
-                value=value,
-                time=time_of(observed_ms),
-                round=round_,
-                provisional=False,
-                id=id_,
-                source=source,
-                proposer=proposer,
-                problems=tuple(problems),
-                day_record=record.id,
-                _find_signatures=partial(signatures_of, id_, round_, settings),
-            ))
-        root = _root_of_path(merkle_nodes(leaves)[-1], json["pairPath"]) if leaves else record.prices
-        is_complete = [item["round"] for item in json["rounds"]] == list(rules.rounds_of(record.day))
-        if not is_complete:
-            others = [(each["pair"], each["rounds"]) for each in json.get("others", ())]
-            is_complete = is_complete_day(record.prices, [(settings.pair, json["rounds"]), *others])
-    except RecordFault:
+            listed_price = item["price"]
+            leaves.append(_hash_round_leaf(pair_hash, item))
+            if item["ids"]:
+                prices.append(_verify_round_price(item["round"], item["ids"], listed_price, record, rules, problems))
+
+        root = _compute_root_from_path(compute_merkle_root(leaves), json["pairPath"]) if leaves else record.prices
+        is_complete = _has_all_prices(record, json, rules)
+    except InvalidRecordError:
         raise
     except Exception as error:
-        raise RecordFault("its rounds are malformed") from error
+        raise InvalidRecordError("the rounds are malformed") from error
+
     if root != record.prices:
-        raise RecordFault("its rounds are not those that were signed")
-    return found if is_complete else None
+        raise InvalidRecordError("the rounds don't match the signed record")
+    return prices if is_complete else None
 
 
-def _root_of_path(hash_: bytes, path: Any) -> bytes:
+def _verify_round_price(
+    round_: int, statement_ids: Any, json: Any, record: DayRecord, rules: DayRules, problems: Sequence[NodeProblem]
+) -> Price:
+    """Verifies that the price in `json` is the median of the round's statements, whose ids are ordered by price."""
+    settings = rules.settings
+    value = int(json["price"])
+    observed_ms = int(json["observedAt"])
+    source = json["source"]
+    proposer = f"0x{int(json['proposer'], 16):040x}"
+
+    statement_id = compute_statement_id(settings, value, round_, observed_ms, source, proposer)
+    median_id = statement_ids[(len(statement_ids) - 1) // 2]
+    if statement_id != median_id:
+        raise InvalidRecordError(f"the price of round {round_} doesn't match what was signed")
+    if observed_ms // rules.interval_ms != round_:
+        raise InvalidRecordError(f"the round length is not {rules.interval_ms / 1000:g} s")
+
+    return LazyPrice(
+        network=settings.network,
+        pair=settings.pair,
+        price=to_decimal(value),
+        value=value,
+        time=to_datetime(observed_ms),
+        round=round_,
+        provisional=False,
+        id=statement_id,
+        source=source,
+        proposer=proposer,
+        problems=tuple(problems),
+        day_record=record.id,
+        _load_signatures=partial(fetch_signatures, statement_id, round_, settings),
+    )
+
+
+def _has_all_prices(record: DayRecord, json: Any, rules: DayRules) -> bool:
+    """If the pair has every round of the day, nothing can be missing. Otherwise the other pairs have to prove it."""
+    listed_rounds = [item["round"] for item in json["rounds"]]
+    if listed_rounds == list(rules.get_rounds(record.day)):
+        return True
+    other_pairs = [(other["pair"], other["rounds"]) for other in json.get("others", ())]
+    return is_complete_day(record.prices, [(rules.settings.pair, json["rounds"]), *other_pairs])
+
+
+def _hash_round_leaf(pair_hash: bytes, item: Any) -> bytes:
+    return hash_leaf(pair_hash + item["round"].to_bytes(32, "big") + _hash_list(item["ids"]))
+
+
+def _hash_list(hashes: Any) -> bytes:
+    return bytes(keccak(b"".join(parse_hash(hash_) for hash_ in hashes)))
+
+
+def _compute_root_from_path(leaf: bytes, path: Any) -> bytes:
+    root = leaf
     try:
-        for each in path:
-            hash_ = hash_pair(hash_, read_hash(each))
+        for sibling in path:
+            root = hash_pair(root, parse_hash(sibling))
     except Exception as error:
-        raise RecordFault("a path to the record of its day is malformed") from error
-    return hash_
+        raise InvalidRecordError("a Merkle path is malformed") from error
+    return root

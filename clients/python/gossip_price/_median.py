@@ -1,33 +1,40 @@
+"""Selects the statement that provides the price of a round."""
+
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Sequence
 
-from ._verify import Statement
+from ._verify_statement import ListedStatement
 
 
-def undisputed(statements: Sequence[Statement]) -> list[Statement]:
-    """The undisputed statements of a round, each once."""
-    ids: defaultdict[tuple[int, str], set[str]] = defaultdict(set)
-    for each in statements:
-        ids[each.slot].add(each.id)
-    # No single node can exclude a statement: it would have to show another one of its slot.
-    found = [each for each in statements if not each.disputed and len(ids[each.slot]) == 1]
-    # What one node has written is no longer provisional.
-    found.sort(key=lambda each: not each.provisional)
-    return list({each.id: each for each in found}.values())
+def select_undisputed(statements: Sequence[ListedStatement]) -> list[ListedStatement]:
+    """Returns the undisputed statements of one round, without duplicates."""
+    ids_by_slot: defaultdict[tuple[int, str], set[str]] = defaultdict(set)
+    for statement in statements:
+        ids_by_slot[statement.slot].add(statement.id)
+
+    # The `disputed` flag only removes the copy of the node that set it. To exclude a statement that other nodes list, a
+    # node has to present a second statement for the same slot.
+    undisputed = [
+        statement for statement in statements if not statement.disputed and len(ids_by_slot[statement.slot]) == 1
+    ]
+    # A statement is no longer provisional once any node has written it. Written copies go last, so they win below.
+    undisputed.sort(key=lambda statement: not statement.provisional)
+    return list({statement.id: statement for statement in undisputed}.values())
 
 
-def statement_of_round(statements: Sequence[Statement]) -> Statement | None:
-    """The statement whose price is that of its round, of all statements that nodes list of it.
+def find_median_statement(statements: Sequence[ListedStatement]) -> ListedStatement | None:
+    """Returns the median of one round's undisputed statements, or the lower of the middle two.
 
-    This is the median, or the lower one of two. Of several sources, the one with the most statements counts.
+    If the statements come from several sources, only the source with the most statements is considered.
     """
-    sources: defaultdict[str, list[Statement]] = defaultdict(list)
-    for each in undisputed(statements):
-        sources[each.source].append(each)
-    if not sources:
+    by_source: defaultdict[str, list[ListedStatement]] = defaultdict(list)
+    for statement in select_undisputed(statements):
+        by_source[statement.source].append(statement)
+    if not by_source:
         return None
-    source = min(sources, key=lambda name: (-len(sources[name]), name))
-    ordered = sorted(sources[source], key=lambda each: (each.value, each.id))
+
+    main_source = min(by_source, key=lambda source: (-len(by_source[source]), source))
+    ordered = sorted(by_source[main_source], key=lambda statement: (statement.value, statement.id))
     return ordered[(len(ordered) - 1) // 2]

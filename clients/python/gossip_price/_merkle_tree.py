@@ -1,4 +1,4 @@
-"""Merkle trees as `MerkleProof` of OpenZeppelin verifies them."""
+"""Merkle trees that are compatible with OpenZeppelin's `MerkleProof`."""
 
 from __future__ import annotations
 
@@ -8,38 +8,48 @@ from collections.abc import Sequence
 from eth_hash.auto import keccak
 
 
-def leaf_of(value: bytes) -> bytes:
+def hash_leaf(value: bytes) -> bytes:
+    """Hashes the value twice, so that a leaf can't be mistaken for an inner node."""
     return bytes(keccak(keccak(value)))
 
 
-def record_leaf(id_: str) -> bytes:
-    """The leaf of a record in the `history` of later ones."""
-    return leaf_of(read_hash(id_))
-
-
-def merkle_nodes(hashes: Sequence[bytes]) -> list[bytes]:
-    """First the hashes in ascending order, then that of each two in turn. The last one is the root."""
-    nodes = sorted(hashes)
-    for index in range(0, 2 * len(hashes) - 2, 2):
-        nodes.append(hash_pair(nodes[index], nodes[index + 1]))
-    return nodes
-
-
-def merkle_path(nodes: Sequence[bytes], leaf: bytes) -> list[str]:
-    """The hashes that lead from a leaf to the root."""
-    path = []
-    index = nodes.index(leaf)
-    while index < len(nodes) - 1:
-        path.append(f"0x{nodes[index ^ 1].hex()}")
-        index = (len(nodes) + 1) // 2 + index // 2
-    return path
+def hash_record_leaf(record_id: str) -> bytes:
+    """Returns the leaf that represents a day's record in the `history` tree of later records."""
+    return hash_leaf(parse_hash(record_id))
 
 
 def hash_pair(a: bytes, b: bytes) -> bytes:
+    """Hashes two siblings in sorted order, so that a path needn't say which one is on the left."""
     return bytes(keccak(a + b if a < b else b + a))
 
 
-def read_hash(text: str) -> bytes:
+def build_merkle_tree(leaves: Sequence[bytes]) -> list[bytes]:
+    """Returns all nodes of the tree: the sorted leaves, then the parent of each pair in turn. The root comes last."""
+    tree = sorted(leaves)
+    for index in range(0, 2 * len(leaves) - 2, 2):
+        tree.append(hash_pair(tree[index], tree[index + 1]))
+    return tree
+
+
+def compute_merkle_root(leaves: Sequence[bytes]) -> bytes:
+    """There must be at least one leaf."""
+    return build_merkle_tree(leaves)[-1]
+
+
+def get_merkle_path(tree: Sequence[bytes], leaf: bytes) -> list[str]:
+    """Returns the sibling hashes on the way from a leaf to the root."""
+    leaf_count = (len(tree) + 1) // 2
+    root_index = len(tree) - 1
+    path = []
+    index = tree.index(leaf)
+    while index < root_index:
+        sibling = tree[index ^ 1]
+        path.append(f"0x{sibling.hex()}")
+        index = leaf_count + index // 2
+    return path
+
+
+def parse_hash(text: str) -> bytes:
     if re.fullmatch("0x[0-9a-f]{64}", text) is None:
-        raise ValueError(f"{text} is no hash")
+        raise ValueError(f"invalid hash: {text}")
     return bytes.fromhex(text[2:])

@@ -1,113 +1,207 @@
+"""HTTP requests to nodes."""
+
 from __future__ import annotations
 
 import json
+import queue
 import re
+import threading
 import time
 import zlib
+from collections.abc import Callable
 from http.client import HTTPException, HTTPResponse
 from typing import Any
 from urllib.error import HTTPError
 from urllib.parse import urlencode, urlsplit
 from urllib.request import ProxyHandler, Request, build_opener, getproxies, proxy_bypass, urlopen
 
-from ._verify import DataFault
+from ._errors import TIMEOUT_MESSAGE, NodeError
+from ._settings import Settings
 
+# Once one node has returned a usable response, the other nodes get this much longer.
+GRACE_PERIOD_SECONDS = 1.0
+MAX_RETRIES = 5
+_INITIAL_RETRY_SECONDS = 1.0
+
+# Some proxies reject urllib's default user agent.
 _HEADERS = {"User-Agent": "gossip-price-client/1.0.0"}
-"""Some proxies refuse the default one."""
-_DIRECT = build_opener(ProxyHandler({}))
-"""For this computer, which a proxy cannot reach."""
+# Requests to localhost bypass the proxy, which couldn't reach this machine.
+_DIRECT_OPENER = build_opener(ProxyHandler({}))
+_TOO_MANY_REQUESTS = 429
+
 _CHUNK_BYTES = 65_536
-_GZIP = 16 + zlib.MAX_WBITS
-_LARGEST_BYTES = 1 << 28
-"""A short response could otherwise fill the memory."""
-_DEEPEST = 64
-"""Responses of nodes have at most 10 levels."""
-_OTHER_BYTES = bytes(set(range(256)) - set(b"[]{}"))
-TOO_MANY_REQUESTS = 429
+# This value of `wbits` selects the gzip format.
+_GZIP_WBITS = 16 + zlib.MAX_WBITS
+# Without a limit, a small compressed response could exhaust the memory.
+_MAX_DECOMPRESSED_BYTES = 1 << 28
+# Real responses are at most 10 levels deep.
+_MAX_JSON_DEPTH = 64
+_NON_BRACKET_BYTES = bytes(set(range(256)) - set(b"[]{}"))
 
 
-def resource_url(node: str, path: str, query: dict[str, str]) -> str:
+def get_resource_url(node: str, path: str, query: dict[str, str]) -> str:
     return f"{node}{path}?{urlencode(query)}"
 
 
+def get_retry_delay_seconds(failures: int) -> float:
+    return _INITIAL_RETRY_SECONDS * (1 << failures)
+
+
+def is_not_found(error: NodeError) -> bool:
+    """Treats almost any 4xx status as a missing resource, because some object stores respond with 403 instead of 404."""
+    return error.status is not None and error.status < 500 and error.status != _TOO_MANY_REQUESTS
+
+
+def request_from_all_nodes(
+    settings: Settings, request_from: Callable[[str], Any], is_usable: Callable[[Any], bool]
+) -> dict[str, Any]:
+    """Calls `request_from` for all nodes in parallel, and waits only briefly after the first usable result.
+
+    :returns: the result or the NodeError of each node that finished in time, fastest node first
+    """
+    results: dict[str, Any] = {}
+    arrivals: queue.Queue[Any] = queue.Queue()
+
+    def run_request(node: str) -> None:
+        result: Any
+        try:
+            result = request_from(node)
+        except NodeError as error:
+            result = error
+        results[node] = result
+        arrivals.put(result)
+
+    for node in settings.nodes:
+        threading.Thread(target=run_request, args=(node,), daemon=True).start()
+
+    deadline = time.monotonic() + settings.timeout
+    for _ in settings.nodes:
+        try:
+            result = arrivals.get(timeout=max(0.0, deadline - time.monotonic()))
+        except queue.Empty:
+            break
+        if is_usable(result):
+            deadline = min(deadline, time.monotonic() + GRACE_PERIOD_SECONDS)
+
+    # Return a copy, because the threads of slow nodes may still add their results.
+    return dict(results)
+
+
 def request(url: str, timeout: float, headers: dict[str, str] | None = None) -> HTTPResponse:
-    """Raises DataFault when there is no response, or an error."""
-    open_ = _DIRECT.open if _is_local(url) else urlopen
+    """Sends a GET request. If the node is rate-limited, waits and retries for as long as the timeout allows.
+
+    :raises NodeError: if there is no response, or if it has an error status
+    """
+    open_url = _DIRECT_OPENER.open if _is_localhost(url) else urlopen
     try:
-        response: HTTPResponse = open_(Request(url, headers=_HEADERS | (headers or {})), timeout=timeout)
+        response: HTTPResponse = open_url(Request(url, headers=_HEADERS | (headers or {})), timeout=timeout)
         return response
     except HTTPError as error:
-        detail = _detail_of(error)
-        after = error.headers.get("Retry-After", "")
-        if error.code == TOO_MANY_REQUESTS and after.isdecimal() and 0 < int(after) < timeout:
-            time.sleep(int(after))
-            return request(url, timeout - int(after), headers)
-        proxy = _proxy_of(url)
-        who = f"it, or the proxy {proxy}," if proxy and not detail else "it"
-        raise DataFault("unreachable", f"{who} responded with HTTP {error.code}{detail}", status=error.code) from error
+        detail = _read_error_detail(error)
+        retry_after = error.headers.get("Retry-After", "")
+        if error.code == _TOO_MANY_REQUESTS and retry_after.isdecimal() and 0 < int(retry_after) < timeout:
+            time.sleep(int(retry_after))
+            return request(url, timeout - int(retry_after), headers)
+
+        message = _describe_http_error(error.code, detail, _find_proxy_host(url))
+        raise NodeError("unreachable", message, status=error.code) from error
     except (OSError, HTTPException) as error:
-        raise _unreachable(error, _proxy_of(url)) from error
-
-
-def _is_local(url: str) -> bool:
-    return re.fullmatch(r"(.+\.)?localhost|127\.[\d.]+|0\.0\.0\.0|::1", urlsplit(url).hostname or "") is not None
-
-
-def _proxy_of(url: str) -> str | None:
-    """The host of the proxy that the environment names for an address, without its password."""
-    proxy = None if _is_local(url) or proxy_bypass(urlsplit(url).netloc) else getproxies().get(urlsplit(url).scheme)
-    return proxy and re.sub(r"^(\w+://)?(.*@)?|/$", "", proxy)
-
-
-def parse_json(text: bytes) -> Any:
-    """Raises ValueError when it is no JSON, or nested so deeply that parsing it could end the process.
-
-    `py_ecc`, which comes with `eth-account`, raises Python's limit of recursion beyond what fits the stack.
-    """
-    outside_strings = text.replace(b"\\\\", b"").replace(b'\\"', b"").split(b'"')[::2]
-    brackets = b"".join(outside_strings).translate(None, _OTHER_BYTES)
-    for _ in range(_DEEPEST):
-        brackets = brackets.replace(b"[]", b"").replace(b"{}", b"")
-    if brackets:
-        raise ValueError("it is nested too deeply, or incomplete")
-    # Python would also read other encodings, in which strings end elsewhere.
-    return json.loads(text.decode("utf-8-sig"))
-
-
-def _detail_of(error: HTTPError) -> str:
-    """What the node says about an error: the end of a sentence."""
-    with error:
-        try:
-            detail = parse_json(error.read(_CHUNK_BYTES))["detail"]
-        except (OSError, HTTPException, ValueError, LookupError, TypeError):
-            return ""
-    return f": {detail}" if isinstance(detail, str) else ""
+        proxy = _find_proxy_host(url)
+        summary = f"failed to connect through the proxy {proxy}" if proxy else "failed to connect"
+        raise _to_unreachable_error(summary, error) from error
 
 
 def request_json(url: str, timeout: float) -> Any:
-    """None when the response is no JSON. `timeout` is for the whole response. Raises DataFault as `request` does."""
+    """Requests a JSON resource. Returns None if the response is not JSON.
+
+    :param timeout: covers the whole response, including its body
+    :raises NodeError: in the same cases as `request`, and if the body is incomplete
+    """
     deadline = time.monotonic() + timeout
-    body = bytearray()
     with request(url, timeout, {"Accept-Encoding": "gzip"}) as response:
-        try:
-            while chunk := response.read1(_CHUNK_BYTES):
-                body += chunk
-                if time.monotonic() > deadline:
-                    raise TimeoutError
-        except (OSError, HTTPException) as error:
-            raise _unreachable(error) from error
-        if response.length:
-            raise DataFault("unreachable", "it closed the connection within its response")
+        body = _read_body(response, deadline)
         is_compressed = response.headers.get("Content-Encoding") == "gzip"
+
     try:
-        return parse_json(zlib.decompressobj(_GZIP).decompress(body, _LARGEST_BYTES) if is_compressed else bytes(body))
+        if is_compressed:
+            body = zlib.decompressobj(_GZIP_WBITS).decompress(body, _MAX_DECOMPRESSED_BYTES)
+        return parse_json(body)
     except (ValueError, zlib.error):
         return None
 
 
-def _unreachable(error: Exception, proxy: str | None = None) -> DataFault:
+def parse_json(data: bytes) -> Any:
+    """Parses untrusted JSON.
+
+    The depth is checked first. `eth-account` depends on `py_ecc`, which raises Python's recursion limit beyond what the
+    stack can hold, so parsing deeply nested JSON could crash the process.
+
+    :raises ValueError: if the data is not JSON, or is nested too deeply
+    """
+    without_escapes = data.replace(b"\\\\", b"").replace(b'\\"', b"")
+    outside_strings = b"".join(without_escapes.split(b'"')[::2])
+    brackets = outside_strings.translate(None, _NON_BRACKET_BYTES)
+    # Each pass removes the innermost brackets.
+    for _ in range(_MAX_JSON_DEPTH):
+        brackets = brackets.replace(b"[]", b"").replace(b"{}", b"")
+    if brackets:
+        raise ValueError("the JSON is incomplete or nested too deeply")
+
+    # Given bytes, `json.loads` would also accept UTF-16 and UTF-32, for which the check above is not valid.
+    return json.loads(data.decode("utf-8-sig"))
+
+
+def _read_body(response: HTTPResponse, deadline: float) -> bytes:
+    body = bytearray()
+    try:
+        while chunk := response.read1(_CHUNK_BYTES):
+            body += chunk
+            if time.monotonic() > deadline:
+                raise TimeoutError
+    except (OSError, HTTPException) as error:
+        raise _to_unreachable_error("failed to read the response", error) from error
+
+    # `length` counts the bytes that were announced but have not arrived.
+    if response.length:
+        raise NodeError("unreachable", "the connection closed before the response was complete")
+    return bytes(body)
+
+
+def _is_localhost(url: str) -> bool:
+    return re.fullmatch(r"(.+\.)?localhost|127\.[\d.]+|0\.0\.0\.0|::1", urlsplit(url).hostname or "") is not None
+
+
+def _find_proxy_host(url: str) -> str | None:
+    """Returns the host and port of the proxy that the environment configures for a URL, without any credentials."""
+    parts = urlsplit(url)
+    if _is_localhost(url) or proxy_bypass(parts.netloc):
+        return None
+    proxy_url = getproxies().get(parts.scheme)
+    if not proxy_url:
+        return None
+    return re.sub(r"^(\w+://)?(.*@)?|/$", "", proxy_url)
+
+
+def _read_error_detail(error: HTTPError) -> str | None:
+    """Returns the explanation that nodes include in their error responses."""
+    with error:
+        try:
+            detail = parse_json(error.read(_CHUNK_BYTES))["detail"]
+        except (OSError, HTTPException, ValueError, LookupError, TypeError):
+            return None
+    return detail if isinstance(detail, str) else None
+
+
+def _describe_http_error(status: int, detail: str | None, proxy: str | None) -> str:
+    if detail is not None:
+        return f"the node responded with HTTP {status}: {detail}"
+    if proxy:
+        return f"the node, or the proxy {proxy}, responded with HTTP {status}"
+    return f"the node responded with HTTP {status}"
+
+
+def _to_unreachable_error(summary: str, error: Exception) -> NodeError:
     reason = getattr(error, "reason", error)
     if isinstance(reason, TimeoutError):
-        return DataFault("unreachable", "it did not respond in time")
-    way = f" through the proxy {proxy}" if proxy else ""
-    return DataFault("unreachable", f"it cannot be reached{way}: {reason or type(reason).__name__}")
+        return NodeError("unreachable", TIMEOUT_MESSAGE)
+    return NodeError("unreachable", f"{summary}: {reason or type(reason).__name__}")

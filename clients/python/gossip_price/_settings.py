@@ -1,3 +1,5 @@
+"""The options that users pass, and their validation."""
+
 from __future__ import annotations
 
 import difflib
@@ -13,189 +15,263 @@ from eth_utils.address import is_checksum_address
 
 from ._types import NodeProblem, PriceError
 
+_DEFAULT_NETWORK = "gossip-price"
+_DEFAULT_MINIMUM = 3
+_DEFAULT_MAX_AGE_SECONDS = 900
+_DEFAULT_TIMEOUT_SECONDS = 10
+
+_SIGNER_PATTERN = re.compile(r"(?P<address>0x[0-9a-fA-F]{40})(?:@(?P<first_round>\d*)-(?P<last_round>\d*))?")
+_TIME_OF_DAY_PATTERN = re.compile(r"([01]\d|2[0-3]):[0-5]\d|24:00")
+
+# Maps each signer's address to the periods in which it may sign, as pairs of first and last round.
+SignerRounds = dict[str, list[tuple[int, float]]]
+
 
 class Options(TypedDict, total=False):
-    """What every function takes. Those that only concern other functions are ignored."""
+    """The keyword arguments that every function accepts. A function ignores the options that don't apply to it."""
 
     nodes: Sequence[str]
-    """Addresses of nodes, also with a path. All are asked, and one that responds is enough. Required."""
+    """The URLs of nodes, which may include a path. Required. All nodes are queried, and one working node is enough."""
     signers: Sequence[str] | None
-    """All signers of the network, as in GP_SIGNERS. Required without `pin`."""
+    """The addresses of all of the network's signers, as in GP_SIGNERS. Required unless you pass `pin`."""
     minimum: int
-    """How many of them must have signed a price. By default 3."""
+    """How many of the signers must have signed a price. The default is 3."""
     network: str
-    """The name of the network, as in GP_NETWORK. By default gossip-price."""
+    """The name of the network, as in GP_NETWORK. The default is gossip-price."""
     interval: int | None
-    """The length of a round, in seconds. Without it, any whole number of seconds counts that fits a price, and the key of a
-    former signer could sign old rounds today."""
+    """The round length in seconds. Set it if a former signer's key may be stolen: by default, any whole number of
+    seconds that fits a price is accepted, so that key could sign today's prices with old round numbers."""
     pin: str | None
-    """In place of signers, minimum, network and interval, the hash of any version of a network that is described by signed
-    versions: they follow from it for each round, also after changes."""
+    """The fingerprint of any version of a network that manages its own membership. It replaces `signers`, `minimum`,
+    `network` and `interval`, which the client derives for each round, even after the network changes."""
     max_age: float | None
-    """The greatest age of a price, in seconds. By default 900, and two rounds for the price at a moment."""
+    """The maximum age of a price in seconds. The default is 900, or two rounds for `price_at`."""
     timeout: float
-    """How long a node may take for each response, in seconds. By default 10. For the newest price, the others have one
-    second more than the first."""
+    """How many seconds to wait for each response. The default is 10. Once one node has returned the newest price, the
+    other nodes get at most one more second."""
     provisional: bool
-    """Whether prices count as soon as they are signed, within seconds, and not only when they are written: as soon as
-    `minimum` proposals of a round have enough signatures. Such a price may still change."""
+    """If True, a price is returned as soon as `minimum` proposals of its round have a quorum, which takes seconds,
+    instead of when they are written to the database. A provisional price may still change."""
     time_zone: str | None
-    """In which days begin, such as Europe/Berlin, and times without a time zone are. By default, days are in UTC and times
-    local."""
+    """The time zone for days and for times that have no zone, for example Europe/Berlin. By default, days are in UTC
+    and such times are in local time."""
     hours: tuple[str, str] | None
-    """For `daily_prices`: only the rounds that begin in these hours of each day, in `time_zone`, such as ("15:00", "16:00")."""
+    """For `daily_prices`: only include rounds that start between these times of day in `time_zone`, for example
+    ("15:00", "16:00")."""
     on_missing: Callable[[PriceError, int], None] | None
-    """For `price_at` with a list: is told of each moment without a price, also where the list has no time, and of its index. The
-    result then has None there; without this function, the whole request fails."""
+    """For `price_at` with a list: called with the error and the index of each entry that is empty or has no price. The
+    result contains None at that index. Without this callback, the whole call fails."""
     after_round: int | None
-    """For `watch_prices`: begin with the round after this one, to continue where an earlier process stopped."""
+    """For `watch_prices`: start with the round after this one, to resume where an earlier process stopped."""
     on_problem: Callable[[NodeProblem], None] | None
     """Called for each node that doesn't respond or returns invalid data. It replaces the warnings of `watch_prices`."""
     on_progress: Callable[[float], None] | None
-    """Is told how much of a long request is done, from 0 to 1."""
+    """Called with the completed fraction of a long request, from 0 to 1."""
 
 
 @dataclass(frozen=True)
 class Settings:
-    """Valid options."""
+    """Validated options with their defaults applied, and the state of one call. Durations are in seconds."""
 
     pair: str
     nodes: tuple[str, ...]
-    """Each once, with a slash at its end."""
-    signers: dict[str, list[tuple[int, float]]]
-    """The first and last rounds in which each may sign."""
+    """Node URLs without duplicates. Each ends with a slash."""
+    signers: SignerRounds
     quorums: tuple[tuple[int, int], ...]
-    """How many signers make a quorum, each from a first round on."""
+    """Pairs of a round and the quorum that applies from that round on, oldest first."""
     max_age: float
-    """Seconds."""
     network: str
     interval_ms: int | None
     timeout: float
-    """Seconds."""
     provisional: bool
     pin: str | None
-    """The hash of a version of the network, from which network, signers, quorums and interval follow."""
+    """If set, `refresh_trust` derives `network`, `signers`, `quorums` and `interval_ms` from this fingerprint."""
     time_zone: ZoneInfo | None
     hours: tuple[str, str] | None
     after_round: int | None
     on_problem: Callable[[NodeProblem], None]
     on_progress: Callable[[float], None]
     versions: tuple[dict[str, Any], ...] = ()
-    """The versions of the network that the others follow from, if one is pinned and they are known."""
-    files: dict[str, Any] = field(default_factory=dict, compare=False)
-    """The files of signed days that each node has, or None, as far as it was asked."""
+    """The network versions that have been verified from `pin` so far."""
+    day_files: dict[str, Any] = field(default_factory=dict, compare=False)
+    """Caches the `DayFiles` of each node that has been queried. The value is None if the node serves none."""
 
-    def minimum_in(self, round_: float) -> int:
-        return next((minimum for first, minimum in reversed(self.quorums) if first <= round_), self.quorums[0][1])
+    def get_quorum(self, round_: float) -> int:
+        for first_round, quorum in reversed(self.quorums):
+            if first_round <= round_:
+                return quorum
+        _, first_quorum = self.quorums[0]
+        return first_quorum
 
-    def allows(self, signer: object, round_: float) -> bool:
-        ranges = self.signers.get(signer, []) if isinstance(signer, str) else []
-        return any(first <= round_ <= last for first, last in ranges)
+    def is_trusted_signer(self, signer: object, round_: float) -> bool:
+        periods = self.signers.get(signer, []) if isinstance(signer, str) else []
+        return any(first <= round_ <= last for first, last in periods)
 
 
 def ignore(event: object) -> None:
-    """Instead of a callback."""
+    """The default for optional callbacks. Unlike a lambda, it can be pickled."""
 
 
-def read_settings(pair: str, options: Mapping[str, Any]) -> Settings:
-    """Raises PriceError when an option is invalid: nothing is left unverified by mistake."""
-    for name in options.keys() - Options.__annotations__.keys():
-        near = difflib.get_close_matches(name.lower(), Options.__annotations__, 1)
-        hint = f"did you mean {near[0]}?" if near else f"there are {', '.join(Options.__annotations__)}"
-        raise TypeError(f"there is no option {name}: {hint}")
+def parse_settings(pair: str, options: Mapping[str, Any]) -> Settings:
+    """Validates the options strictly, so that a mistake can't turn verification off.
+
+    :raises PriceError: if an option is missing or invalid
+    :raises TypeError: if an option is unknown
+    """
+    _reject_unknown_options(options)
     if not re.fullmatch(r"[A-Z0-9]{1,16}-[A-Z0-9]{1,16}", str(pair)):
-        _fail("pair", pair, "BASE-QUOTE in capitals, such as ETH-USD")
-    network = options.get("network", "gossip-price")
+        _reject_option("pair", pair, "BASE-QUOTE in uppercase, such as ETH-USD")
+
+    network = options.get("network", _DEFAULT_NETWORK)
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}", str(network)):
-        _fail("network", network, "the name of a network")
+        _reject_option("network", network, "a network name")
+
     max_age = options.get("max_age")
-    max_age = 900 if max_age is None else max_age
-    timeout = options.get("timeout", 10)
-    for name, seconds in (("max_age", max_age), ("timeout", timeout)):
-        if not isinstance(seconds, (int, float)) or math.isnan(seconds) or seconds <= 0:
-            _fail(name, seconds, "a positive number of seconds")
+    if max_age is None:
+        max_age = _DEFAULT_MAX_AGE_SECONDS
+    timeout = options.get("timeout", _DEFAULT_TIMEOUT_SECONDS)
+    _require_positive_seconds("max_age", max_age)
+    _require_positive_seconds("timeout", timeout)
+
     interval = options.get("interval")
     if interval is not None and (not isinstance(interval, int) or interval <= 0):
-        _fail("interval", interval, "the length of a round, a whole number of seconds, such as 600")
+        _reject_option("interval", interval, "the round length in whole seconds, such as 600")
+
     provisional = options.get("provisional", False)
     if not isinstance(provisional, bool):
-        _fail("provisional", provisional, "True or False")
-    signers, minimum, pin = options.get("signers"), options.get("minimum", 3), options.get("pin")
-    allowed: dict[str, list[tuple[int, float]]] = {}
-    if pin is not None:
-        pin = pin.strip() if isinstance(pin, str) else pin
-        is_alone = signers is None and minimum == 3 and network == "gossip-price" and interval is None
-        if not is_alone or not re.fullmatch(r"0x[0-9a-f]{64}", str(pin)):
-            _fail("pin", pin, "the fingerprint of a network, without signers, minimum, network and interval")
-    elif signers is None:
-        raise PriceError("options", "pin or signers is required: pass the network's fingerprint, or its signers' addresses")
-    else:
-        for text in _texts("signers", signers):
-            address, first, last = _read_signer(text)
-            allowed.setdefault(address, []).append((first, last))
-        if isinstance(minimum, bool) or not isinstance(minimum, int) or not 1 <= minimum <= len(allowed):
-            _fail("minimum", minimum, f"a whole number from 1 to the number of signers, {len(allowed)}")
+        _reject_option("provisional", provisional, "True or False")
+
+    pin = _parse_pin(options)
+    signers: SignerRounds = {}
+    quorums: tuple[tuple[int, int], ...] = ()
+    if pin is None:
+        signers = _parse_signers(options.get("signers"))
+        quorums = ((0, _parse_minimum(options.get("minimum", _DEFAULT_MINIMUM), len(signers))),)
+
+    node_urls = [_parse_node_url(url) for url in _parse_string_list("nodes", options.get("nodes"))]
     return Settings(
         pair=pair,
-        nodes=tuple(dict.fromkeys(_node_url(text) for text in _texts("nodes", options.get("nodes")))),
-        signers=allowed,
-        quorums=() if pin is not None else ((0, minimum),),
+        nodes=tuple(dict.fromkeys(node_urls)),
+        signers=signers,
+        quorums=quorums,
         max_age=max_age,
         network=network,
         interval_ms=None if interval is None else 1000 * interval,
         timeout=timeout,
         provisional=provisional,
         pin=pin,
-        time_zone=_time_zone(options.get("time_zone")),
-        hours=_hours(options.get("hours")),
+        time_zone=_parse_time_zone(options.get("time_zone")),
+        hours=_parse_hours(options.get("hours")),
         after_round=options.get("after_round"),
         on_problem=options.get("on_problem") or ignore,
         on_progress=options.get("on_progress") or ignore,
     )
 
 
-def _hours(hours: Any) -> tuple[str, str] | None:
+def _reject_unknown_options(options: Mapping[str, Any]) -> None:
+    known_names = Options.__annotations__
+    for name in options.keys() - known_names.keys():
+        suggestions = difflib.get_close_matches(name.lower(), known_names, 1)
+        hint = f"did you mean {suggestions[0]}?" if suggestions else f"the options are {', '.join(known_names)}"
+        raise TypeError(f"unknown option {name}: {hint}")
+
+
+def _require_positive_seconds(name: str, seconds: Any) -> None:
+    if not isinstance(seconds, (int, float)) or math.isnan(seconds) or seconds <= 0:
+        _reject_option(name, seconds, "a positive number of seconds")
+
+
+def _parse_pin(options: Mapping[str, Any]) -> str | None:
+    pin: str | None = options.get("pin")
+    if pin is None:
+        return None
+    if isinstance(pin, str):
+        # A value from a file or an environment variable may end with a newline.
+        pin = pin.strip()
+
+    has_conflicting_option = (
+        options.get("signers") is not None
+        or options.get("minimum", _DEFAULT_MINIMUM) != _DEFAULT_MINIMUM
+        or options.get("network", _DEFAULT_NETWORK) != _DEFAULT_NETWORK
+        or options.get("interval") is not None
+    )
+    if has_conflicting_option or not re.fullmatch(r"0x[0-9a-f]{64}", str(pin)):
+        _reject_option(
+            "pin", pin, "a network's fingerprint, without the options signers, minimum, network and interval"
+        )
+    return pin
+
+
+def _parse_signers(entries: Sequence[str] | None) -> SignerRounds:
+    if entries is None:
+        message = "pin or signers is required: pass the network's fingerprint, or its signers' addresses"
+        raise PriceError("options", message)
+
+    signers: SignerRounds = {}
+    for entry in _parse_string_list("signers", entries):
+        address, first_round, last_round = _parse_signer(entry)
+        signers.setdefault(address, []).append((first_round, last_round))
+    return signers
+
+
+def _parse_signer(entry: str) -> tuple[str, int, float]:
+    """Returns the address, and the first and last round in which it may sign."""
+    match = _SIGNER_PATTERN.fullmatch(entry.strip())
+    if match is None:
+        _reject_option("signers", entry, "ADDRESS or ADDRESS@FROM-TO")
+
+    address = match["address"]
+    digits = address[2:]
+    is_mixed_case = digits not in (digits.lower(), digits.upper())
+    if is_mixed_case and not is_checksum_address(address):
+        _reject_option("signers", entry, "an address with a valid checksum, or in lowercase")
+
+    first_round = int(match["first_round"] or 0)
+    last_round = int(match["last_round"]) if match["last_round"] else math.inf
+    return address.lower(), first_round, last_round
+
+
+def _parse_minimum(minimum: Any, signer_count: int) -> int:
+    if isinstance(minimum, bool) or not isinstance(minimum, int) or not 1 <= minimum <= signer_count:
+        _reject_option("minimum", minimum, f"an integer from 1 to the number of signers ({signer_count})")
+    return minimum
+
+
+def _parse_hours(hours: Any) -> tuple[str, str] | None:
     if hours is None:
         return None
-    texts = [str(each) for each in hours]
-    is_valid = len(texts) == 2 and all(re.fullmatch(r"([01]\d|2[0-3]):[0-5]\d|24:00", each) for each in texts)
-    if not is_valid or texts[0] >= texts[1]:
-        _fail("hours", hours, 'two times, such as ("15:00", "16:00")')
-    return texts[0], texts[1]
+    times = [str(time_of_day) for time_of_day in hours]
+    is_well_formed = len(times) == 2 and all(_TIME_OF_DAY_PATTERN.fullmatch(time_of_day) for time_of_day in times)
+    if not is_well_formed or times[0] >= times[1]:
+        _reject_option("hours", hours, 'a start and an end time, such as ("15:00", "16:00")')
+    return times[0], times[1]
 
 
-def _time_zone(name: Any) -> ZoneInfo | None:
+def _parse_time_zone(name: Any) -> ZoneInfo | None:
+    if name is None:
+        return None
     try:
-        return None if name is None else ZoneInfo(name)
-    except Exception:  # Of several kinds, by what is wrong with the name.
-        _fail("time_zone", name, "a time zone, such as UTC or Europe/Berlin; on Windows, install tzdata")
+        return ZoneInfo(name)
+    except Exception:  # The type of the exception depends on what is wrong with the name.
+        _reject_option("time_zone", name, "a time zone, such as UTC or Europe/Berlin (on Windows, install tzdata)")
 
 
-def _texts(name: str, value: Sequence[str] | None) -> Sequence[str]:
+def _parse_string_list(name: str, value: Sequence[str] | None) -> Sequence[str]:
     if isinstance(value, str) or not value or not all(isinstance(item, str) for item in value):
-        _fail(name, value, "a list with at least one text")
+        _reject_option(name, value, "a non-empty list of strings")
     return value
 
 
-def _read_signer(text: str) -> tuple[str, int, float]:
-    match = re.fullmatch(r"(0x[0-9a-fA-F]{40})(?:@(\d*)-(\d*))?", text.strip())
-    if match is None:
-        _fail("signers", text, "ADDRESS or ADDRESS@FROM-TO")
-    address, first, last = match.groups()
-    digits = address[2:]
-    if digits not in (digits.lower(), digits.upper()) and not is_checksum_address(address):
-        _fail("signers", text, "an address with a correct checksum, or without capitals")
-    return address.lower(), int(first or 0), int(last) if last else math.inf
-
-
-def _node_url(text: str) -> str:
+def _parse_node_url(text: str) -> str:
+    """Returns the URL with a trailing slash."""
     url = urlsplit(text.strip())
     if "@" in url.netloc:
-        _fail("nodes", f"{url.scheme}://…@{url.hostname}", "an address without a user and password")
+        # The password must not appear in the message.
+        _reject_option("nodes", f"{url.scheme}://…@{url.hostname}", "a URL without a username and password")
     if url.scheme not in ("http", "https") or not url.netloc:
-        _fail("nodes", text, "an address with https:// or http://")
+        _reject_option("nodes", text, "a URL that starts with https:// or http://")
     return f"{url.scheme}://{url.netloc}{url.path.rstrip('/')}/"
 
 
-def _fail(name: str, value: object, expected: str) -> NoReturn:
-    raise PriceError("options", f"{name} is {value!r}, it must be {expected}")
+def _reject_option(name: str, value: object, expected: str) -> NoReturn:
+    raise PriceError("options", f"invalid {name}: expected {expected}, got {value!r}")

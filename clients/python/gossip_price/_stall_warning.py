@@ -1,43 +1,50 @@
+"""The warning that `watch_prices` issues when it gets no prices."""
+
 from __future__ import annotations
 
 import time
 import warnings
 from collections.abc import Sequence
 
-from ._nodes import Answer
+from ._errors import to_price_error
+from ._query_nodes import NodeResult
 from ._settings import Settings
-from ._types import NodeProblem, Price, error_of
+from ._types import NodeProblem, Price
 
+# A price is written at most this long after its last signature: the default quiet period, plus a margin.
 _FINALITY_SECONDS = 90
-"""How long after its last signature a price may be written: the default quiet period, and a margin."""
 
 
 def is_stalled(
-    answers: Sequence[Answer], prices: Sequence[Price], problems: Sequence[NodeProblem], max_age: float
+    results: Sequence[NodeResult], prices: Sequence[Price], problems: Sequence[NodeProblem], max_age: float
 ) -> bool:
-    """Whether problems keep `watch_prices` from yielding prices, as opposed to the normal wait for the next round."""
+    """Distinguishes problems that keep `watch_prices` from yielding prices from the normal wait for the next round."""
     failing_nodes = {problem.node for problem in problems}
-    if not failing_nodes or any(answer.node not in failing_nodes for answer in answers):
+    has_working_node = any(result.node not in failing_nodes for result in results)
+    if not failing_nodes or has_working_node:
         return False
     return not prices or _is_next_price_overdue(prices[-1], max_age)
 
 
 def _is_next_price_overdue(newest: Price, max_age: float) -> bool:
-    """If rounds are longer than `max_age`, even a healthy network's newest price is too old for a part of each round."""
-    observed = newest.time.timestamp()
+    """If rounds are longer than `max_age`, even a healthy network's newest price is too old for part of each round."""
+    observed_at = newest.time.timestamp()
     # Rounds are numbered from the Unix epoch, and the time of a price is within its round.
-    interval = observed // max(newest.round, 1)
+    interval = observed_at // max(newest.round, 1)
     # The next round can collect signatures until the round after it ends.
-    next_round_final = (newest.round + 3) * interval + _FINALITY_SECONDS
-    return time.time() > max(observed + max_age, next_round_final)
+    next_round_final_at = (newest.round + 3) * interval + _FINALITY_SECONDS
+    return time.time() > max(observed_at + max_age, next_round_final_at)
 
 
 def warn_about_stall(problems: Sequence[NodeProblem], settings: Settings) -> None:
-    """Attributes the warning to the code that iterates over `watch_prices`, and never raises."""
-    suspects = "pair, nodes, signers and network" if settings.pin is None else "pair, nodes and pin"
+    """Issues the warning, and never raises.
+
+    Call it directly from the generator, so that the warning points at the code that iterates over `watch_prices`.
+    """
+    options_to_check = "pair, nodes, signers and network" if settings.pin is None else "pair, nodes and pin"
     message = (
-        f"watch_prices is not getting prices of {settings.pair}, and keeps trying. {error_of(problems)}. "
-        f"Check the {suspects}. To handle such problems yourself, pass on_problem."
+        f"watch_prices is not getting prices for {settings.pair}, and keeps trying. {to_price_error(problems)}. "
+        f"Check the {options_to_check}. To handle such problems yourself, pass on_problem."
     )
     try:
         warnings.warn(message, RuntimeWarning, stacklevel=3)

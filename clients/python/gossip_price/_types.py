@@ -1,60 +1,69 @@
+"""The public result types and the public exception."""
+
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from datetime import date, datetime, timezone
+from datetime import date, datetime
 from decimal import Decimal
 from typing import Any
-
-CODES = ("too-old", "too-few-signers", "invalid", "no-price", "unreachable")
-"""Why a node has no valid price; the most informative first."""
 
 
 @dataclass(frozen=True)
 class NodeProblem:
+    """The reason why one node didn't contribute to a result."""
+
     node: str
+    """The node's URL."""
     code: str
+    """One of the codes of :class:`PriceError`, other than `options`."""
     message: str
 
 
 @dataclass(frozen=True)
 class Signature:
+    """A signer's signature of a price."""
+
     signer: str
+    """The signer's address."""
     signature: str
-    """r, s, v."""
+    """The values r, s and v, as a hex string."""
 
 
 @dataclass(frozen=True)
 class Price:
-    """A price that enough signers have signed."""
+    """A price that a quorum of the trusted signers has signed."""
 
     network: str
     pair: str
     price: Decimal
-    """Exact."""
+    """The exact price."""
     value: int
-    """The price times 10^18."""
+    """The price multiplied by 10^18."""
     time: datetime
-    """When it was observed, in UTC."""
+    """When the price was observed, in UTC."""
     round: int
+    """The number of the round: the Unix time divided by the round length, rounded down."""
     provisional: bool
-    """Whether some statements of the round are not written yet, so that its price may still change."""
+    """True if some of the round's statements have not been written to a database yet, so the price may still change."""
     id: str
-    """Of the statement that was signed: its EIP-712 digest."""
+    """The id of the signed statement, which is its EIP-712 digest."""
     source: str
+    """The exchange or other source of the price."""
     proposer: str
+    """The address of the signer that observed the price."""
     signatures: tuple[Signature, ...] = field(repr=False, compare=False)
-    """Of your signers, in ascending order. If `day_record` proves the price, they are read from the nodes when they are first
-    used, and can be fewer than a quorum."""
+    """The signatures of your trusted signers, sorted by address. If `day_record` proves the price, the signatures are
+    fetched from the nodes on first access, and there may be fewer than a quorum."""
     problems: tuple[NodeProblem, ...]
-    """Nodes that did not contribute to this price."""
+    """The nodes that didn't contribute to this price, and why."""
     day_record: str | None = None
-    """The id of the signed record of its day, which proves past prices; None if its own signatures do."""
+    """The id of the signed day record that proves this price, or None if the price's signatures prove it."""
 
 
 @dataclass(frozen=True)
 class DailyPrice:
-    """The prices of a day; None if no round has one."""
+    """A summary of one day's prices. The prices are None if no round of the day has a price."""
 
     day: date
     open: Decimal | None
@@ -62,19 +71,27 @@ class DailyPrice:
     low: Decimal | None
     close: Decimal | None
     close_id: str | None
-    """Of the statement with the last price: its proof is at /v1/prices/ID of every node."""
+    """The id of the closing price's statement. Every node serves its proof at /v1/prices/ID."""
     mean: Decimal | None
-    """Of the prices of all rounds, rounded to 18 decimals."""
+    """The mean of the prices of all rounds, rounded to 18 decimals."""
     rounds: int
-    """How many rounds have a price."""
+    """The number of rounds that have a price."""
     missing: int
-    """How many have none, until now."""
+    """The number of rounds so far that have no price."""
     signed: bool = False
-    """Whether signed records prove all of the day: nobody can add, remove or change a price of it any more."""
+    """True if signed records cover the whole day, so that its prices can no longer be added to, removed or changed."""
 
 
 class PriceError(Exception):
-    """There is no valid price. `code` is one of too-old, too-few-signers, invalid, no-price, unreachable, options."""
+    """Raised when there is no valid price. `problems` lists what went wrong with each node, and `code` is one of:
+
+    - too-old: the newest price is older than `max_age`
+    - too-few-signers: fewer than `minimum` of your signers signed the price
+    - invalid: the data doesn't match its signatures, or belongs to another network
+    - no-price: there is no price for this pair
+    - unreachable: the node didn't respond, or responded with an HTTP error
+    - options: an option is missing or invalid
+    """
 
     def __init__(self, code: str, message: str, problems: Sequence[NodeProblem] = ()) -> None:
         super().__init__(message)
@@ -82,28 +99,5 @@ class PriceError(Exception):
         self.problems = tuple(problems)
 
     def __reduce__(self) -> tuple[Any, ...]:
-        # Otherwise worker processes could not return it, which breaks their pool.
+        # Worker processes return exceptions by pickling them. An exception that can't be unpickled breaks their pool.
         return type(self), (self.code, str(self), self.problems), self.__dict__
-
-
-OF_FUTURE = "its price is from the future: check the clock of this device"
-
-
-def error_of(problems: Sequence[NodeProblem]) -> PriceError:
-    """The error of a request to which no node had a price."""
-    ahead = sum(problem.message == OF_FUTURE for problem in problems)
-    if ahead > 1 and 2 * ahead > len(problems):
-        now = datetime.now(timezone.utc).isoformat(timespec="seconds")
-        text = f"the clock of this device is slow: it shows {now}, and the newest prices of {ahead} nodes are later"
-        return PriceError("invalid", f"{text}. Set the clock", problems)
-    message = list_problems(problems) or "the newest rounds have no undisputed price"
-    return PriceError(code_of(problems), message, problems)
-
-
-def code_of(problems: Sequence[NodeProblem]) -> str:
-    codes = [problem.code for problem in problems]
-    return next((each for each in CODES if each in codes), "no-price")
-
-
-def list_problems(problems: Sequence[NodeProblem]) -> str:
-    return "; ".join(f"{problem.node}: {problem.message}" for problem in problems)

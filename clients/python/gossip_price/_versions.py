@@ -1,13 +1,31 @@
+"""Verifies a chain of network versions, starting from one trusted fingerprint.
+
+A network version is a signed list of the network's members and settings. Each version contains the id (fingerprint) of its
+parent, and must be signed by the parent's members. docs/protocol.md specifies the rules.
+"""
+
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from ._signatures import compute_typed_data_digest, is_valid_signature
+from ._time import DAY_MS
 from ._types import Signature
-from ._verify import digest_of, is_valid
 
-_TYPES = {
+# The message that members sign, as /v1/network/versions returns it.
+Version = dict[str, Any]
+# An item of /v1/network/versions, with the fields `version` and `signatures`.
+SignedVersion = dict[str, Any]
+# All copies of each version, by id. Nodes may have different signatures for the same version.
+_CopiesById = dict[str, list[SignedVersion]]
+
+CONFLICT_ADVICE = (
+    "former members can sign a competing version. Pin a newer fingerprint that you get from someone you trust"
+)
+
+_EIP712_TYPES = {
     "NetworkVersion": [
         {"name": "network", "type": "string"},
         {"name": "number", "type": "uint64"},
@@ -29,156 +47,210 @@ _TYPES = {
         {"name": "toRound", "type": "uint64"},
     ],
 }
-_CHANGEABLE = ("pairs", "source", "quietPeriod", "minimum", "deviation")
-_NO_VERSION = "0x" + "00" * 32
-
-Version = dict[str, Any]
-"""The message that members signed, as /v1/network/versions has it."""
-
-SignedVersion = dict[str, Any]
-"""An element of /v1/network/versions: a `version`, and `signatures`."""
+_CHANGEABLE_SETTINGS = ("pairs", "source", "quietPeriod", "minimum", "deviation")
+# The `parent` of a network's first version.
+_NO_PARENT = "0x" + "00" * 32
+# Two versions that make the same change may start at most this far apart. Without a limit, members that the change removed
+# could postpone their removal by signing it again.
+_MAX_REPEAT_DELAY_MS = 7 * DAY_MS
 
 
-_REPEAT_MS = 7 * 86_400_000
-"""A change can be repeated for so long: later, members that it excluded could postpone it."""
+class VersionConflictError(Exception):
+    """Raised when two valid versions contradict each other, and there is no way to tell which one is genuine."""
 
-ADVICE = "former members can sign a second one. Pin a newer version, whose hash you get from somebody whom you trust"
-
-
-class Contradiction(Exception):
-    """Two versions follow the same one, and nothing says which is true."""
-
-    def __init__(self, rivals: dict[str, str]) -> None:
-        described = "; and ".join(f"{id_}, signed by {signers}" for id_, signers in rivals.items())
-        super().__init__(f"two versions of the network contradict each other: {described}: {ADVICE}")
-        self.rivals = rivals
-        """Who has signed each of the two, by id."""
+    def __init__(self, signers_by_version: dict[str, str]) -> None:
+        versions = "; and ".join(
+            f"{version_id}, signed by {signers}" for version_id, signers in signers_by_version.items()
+        )
+        super().__init__(f"two network versions contradict each other: {versions}: {CONFLICT_ADVICE}")
+        # Maps the id of each of the two versions to a formatted list of its signers.
+        self.signers_by_version = signers_by_version
 
 
-def pinned_versions(items: Sequence[Any], pin: str, known: Sequence[SignedVersion] = ()) -> list[SignedVersion]:
-    """The versions of a network that are trusted because one of them is pinned, from the first to the newest.
+def verify_pinned_chain(
+    items: Sequence[Any], pin: str, known_chain: Sequence[SignedVersion] = ()
+) -> list[SignedVersion]:
+    """Returns the versions that can be trusted given the pinned fingerprint, from the first to the newest.
 
-    Whoever supplies them can add others, which are ignored, and leave out newer ones, but cannot change what the
-    members decided. The result is empty if the pinned version or one before it is missing.
+    The items are untrusted. Their supplier can add versions, which are ignored, and can omit newer ones, but can't change
+    what the members decided. The result is empty if the pinned version or one of its ancestors is missing.
 
-    Raises Contradiction, unless `known`, an earlier result for the same pin, decides which versions are true.
+    :param known_chain: an earlier result for the same pin. Chains that conflict with it are ignored
+    :raises VersionConflictError: if two of the remaining chains conflict
     """
-    copies: dict[str, list[SignedVersion]] = {}
-    for signed in [*known, *_read(items)]:
-        # Some may lack signatures.
-        copies.setdefault(_id_of(signed["version"]), []).append(signed)
-    start: list[SignedVersion] = []
-    id_ = pin
-    while id_ in copies:
-        start.insert(0, copies[id_][0])
-        id_ = start[0]["version"]["parent"]
-    if not start or id_ != _NO_VERSION:
+    copies_by_id: _CopiesById = {}
+    for signed in [*known_chain, *_parse_versions(items)]:
+        copies_by_id.setdefault(_compute_version_id(signed["version"]), []).append(signed)
+
+    pinned_chain = _find_chain_up_to(pin, copies_by_id)
+    if not pinned_chain:
         return []
-    best = list(known) or start
-    for chain in _chains_from(start, copies):
-        if _contradiction(known, chain) is not None:
+
+    best_chain = list(known_chain) or pinned_chain
+    for chain in _extend_chain(pinned_chain, copies_by_id):
+        if _find_conflict_index(known_chain, chain) is not None:
             continue
-        place = _contradiction(best, chain)
-        if place is not None:
-            parent = best[place - 1]["version"]
-            raise Contradiction({_id_of(each["version"]): _signers(parent, each) for each in (best[place], chain[place])})
-        # Members decide on one change, but two attempts to make it may have succeeded: the later one counts.
-        best = max(best, chain, key=lambda each: (len(each), each[-1]["version"]["number"]))
-    return best
+        conflict_index = _find_conflict_index(best_chain, chain)
+        if conflict_index is not None:
+            raise _create_conflict_error(best_chain, chain, conflict_index)
+        best_chain = max(best_chain, chain, key=_rank_chain)
+    return best_chain
 
 
-def ids_in(items: Sequence[Any]) -> set[str]:
-    """The hashes of all versions in a response."""
-    return {_id_of(signed["version"]) for signed in _read(items)}
+def get_version_ids(items: Sequence[Any]) -> set[str]:
+    """Returns the ids of all well-formed versions in a node's response."""
+    return {_compute_version_id(signed["version"]) for signed in _parse_versions(items)}
 
 
-def _read(items: Sequence[Any]) -> Iterator[SignedVersion]:
+def _parse_versions(items: Sequence[Any]) -> Iterator[SignedVersion]:
+    """Skips malformed items, and drops all fields that aren't signed."""
+    field_names = [field["name"] for field in _EIP712_TYPES["NetworkVersion"]]
     for item in items:
         try:
-            # Without what else is in the JSON.
-            version = {each["name"]: item["version"][each["name"]] for each in _TYPES["NetworkVersion"]}
-            _id_of(version)
+            version = {name: item["version"][name] for name in field_names}
+            # Hashing fails if a field has the wrong type.
+            _compute_version_id(version)
             yield {"version": version, "signatures": item["signatures"]}
-        except Exception:  # It is no version.
+        except Exception:
             continue
 
 
-def _chains_from(chain: list[SignedVersion], copies: dict[str, list[SignedVersion]]) -> Iterator[list[SignedVersion]]:
-    parent = chain[-1]["version"]
-    candidates = [each for each in copies.values() if each[0]["version"]["parent"] == _id_of(parent)]
-    found = [next(filter(None, (_follower(parent, copy) for copy in each)), None) for each in candidates]
-    followers = [each for each in found if each is not None]
-    if not followers:
+def _find_chain_up_to(pin: str, copies_by_id: _CopiesById) -> list[SignedVersion]:
+    """Returns the pinned version and its ancestors, oldest first. Their hashes prove them, so signatures aren't checked."""
+    chain: list[SignedVersion] = []
+    version_id = pin
+    while version_id in copies_by_id:
+        signed = copies_by_id[version_id][0]
+        chain.insert(0, signed)
+        version_id = signed["version"]["parent"]
+    return chain if version_id == _NO_PARENT else []
+
+
+def _extend_chain(chain: list[SignedVersion], copies_by_id: _CopiesById) -> Iterator[list[SignedVersion]]:
+    """Yields every valid chain that starts with `chain` and can't be extended any further."""
+    successors = _find_successors(chain[-1]["version"], copies_by_id)
+    if not successors:
         yield chain
-    for follower in followers:
-        yield from _chains_from([*chain, follower], copies)
+    for successor in successors:
+        yield from _extend_chain([*chain, successor], copies_by_id)
 
 
-def _contradiction(one: Sequence[SignedVersion], other: Sequence[SignedVersion]) -> int | None:
-    """The first place in which two chains have versions that honest members cannot both have signed."""
-    for place, (a, b) in enumerate(zip(one, other)):
-        later_ms = abs(a["version"]["firstRound"] - b["version"]["firstRound"]) * a["version"]["interval"]
-        if _change(a["version"]) != _change(b["version"]) or later_ms > _REPEAT_MS:
-            return place
-    return None
+def _find_successors(parent: Version, copies_by_id: _CopiesById) -> list[SignedVersion]:
+    parent_id = _compute_version_id(parent)
+    successors = []
+    for copies in copies_by_id.values():
+        if copies[0]["version"]["parent"] != parent_id:
+            continue
+        for copy in copies:
+            successor = _verify_successor(parent, copy)
+            if successor is not None:
+                successors.append(successor)
+                break
+    return successors
 
 
-def _signers(parent: Version, signed: SignedVersion) -> str:
-    names = {each["signer"]: each["name"] for each in parent["members"]}
-    signers = sorted({each["signer"] for each in signed["signatures"]})
-    return ", ".join(f"{each} {json.dumps(names[each], ensure_ascii=False)}" if names[each] else each for each in signers)
-
-
-def _follower(parent: Version, signed: SignedVersion) -> SignedVersion | None:
-    """A version with the signatures that count, if the members of another one have decided that it follows."""
+def _verify_successor(parent: Version, signed: SignedVersion) -> SignedVersion | None:
+    """Returns the version with only its valid signatures, or None unless the parent's members have approved it."""
     version = signed["version"]
     try:
         if version["number"] <= parent["number"] or version["firstRound"] <= parent["firstRound"]:
             return None
-        if version != _successor(parent, version):
+        if version != _build_expected_successor(parent, version):
             return None
-        id_ = _id_of(version)
-        electors = {each["signer"] for each in parent["members"] if each["toRound"] == 0}
+
+        version_id = _compute_version_id(version)
+        electors = {member["signer"] for member in _get_current_members(parent)}
         signatures = [
-            each
-            for each in signed["signatures"]
-            if each["signer"] in electors and is_valid(id_, Signature(each["signer"], each["signature"]))
+            item
+            for item in signed["signatures"]
+            if item["signer"] in electors
+            and is_valid_signature(version_id, Signature(item["signer"], item["signature"]))
         ]
-        needed = max(parent["minimum"], len(electors) // 2 + 1)
-        is_decided = len({each["signer"] for each in signatures}) >= needed
-        return {"version": version, "signatures": signatures} if is_decided else None
+
+        majority = len(electors) // 2 + 1
+        if len({item["signer"] for item in signatures}) < max(parent["minimum"], majority):
+            return None
+        return {"version": version, "signatures": signatures}
     except Exception:  # The signatures are malformed.
         return None
 
 
-def _successor(parent: Version, version: Version) -> Version:
-    """The version that follows another by a change: all that cannot change, as who could sign before, is as it was."""
+def _build_expected_successor(parent: Version, version: Version) -> Version:
+    """Applies the change that `version` makes to its parent. The fixed settings and the membership history carry over."""
     first_round = version["firstRound"]
-    names = {each["signer"]: each["name"] for each in version["members"] if each["toRound"] == 0}
+    names_by_signer = {member["signer"]: member["name"] for member in _get_current_members(version)}
+
     members = []
     for member in parent["members"]:
-        if member["toRound"] != 0 or member["signer"] in names:
-            members.append({**member, "name": names.get(member["signer"], member["name"])})
+        has_left = member["toRound"] != 0
+        if has_left or member["signer"] in names_by_signer:
+            members.append({**member, "name": names_by_signer.get(member["signer"], member["name"])})
         elif member["fromRound"] < first_round:
+            # This change removes the member. A member that never got to sign is dropped from the list entirely.
             members.append({**member, "toRound": first_round - 1})
-    current = {each["signer"] for each in members if each["toRound"] == 0}
-    for signer in names.keys() - current:
-        left = [each["toRound"] + 1 for each in members if each["signer"] == signer]
-        members.append({"signer": signer, "name": names[signer], "fromRound": max(first_round, *left, 0), "toRound": 0})
+
+    remaining_signers = {member["signer"] for member in members if member["toRound"] == 0}
+    for signer in names_by_signer.keys() - remaining_signers:
+        # A returning member's new period must not overlap its earlier ones.
+        earlier_ends = [member["toRound"] + 1 for member in members if member["signer"] == signer]
+        from_round = max(first_round, *earlier_ends, 0)
+        members.append({"signer": signer, "name": names_by_signer[signer], "fromRound": from_round, "toRound": 0})
+
     return {
         **parent,
-        **{name: version[name] for name in _CHANGEABLE},
-        "parent": _id_of(parent),
+        **{name: version[name] for name in _CHANGEABLE_SETTINGS},
+        "parent": _compute_version_id(parent),
         "number": version["number"],
         "firstRound": first_round,
-        "members": sorted(members, key=lambda each: (each["signer"], each["fromRound"])),
+        "members": sorted(members, key=lambda member: (member["signer"], member["fromRound"])),
     }
 
 
-def _change(version: Version) -> tuple[object, ...]:
-    members = sorted((each["signer"], each["name"]) for each in version["members"] if each["toRound"] == 0)
-    return tuple(version[name] for name in _CHANGEABLE), members
+def _rank_chain(chain: list[SignedVersion]) -> tuple[int, int]:
+    """The longer chain wins. If two attempts at the same change both succeeded, the later attempt wins."""
+    return len(chain), chain[-1]["version"]["number"]
 
 
-def _id_of(version: Version) -> str:
-    return digest_of(version["network"], _TYPES, version)
+def _find_conflict_index(chain_a: Sequence[SignedVersion], chain_b: Sequence[SignedVersion]) -> int | None:
+    """Returns the first index at which the chains have two versions that honest members can't both have signed."""
+    for index, (signed_a, signed_b) in enumerate(zip(chain_a, chain_b)):
+        a = signed_a["version"]
+        b = signed_b["version"]
+        delay_ms = abs(a["firstRound"] - b["firstRound"]) * a["interval"]
+        if _get_change(a) != _get_change(b) or delay_ms > _MAX_REPEAT_DELAY_MS:
+            return index
+    return None
+
+
+def _create_conflict_error(
+    chain_a: list[SignedVersion], chain_b: list[SignedVersion], index: int
+) -> VersionConflictError:
+    parent = chain_a[index - 1]["version"]
+    rivals = (chain_a[index], chain_b[index])
+    return VersionConflictError(
+        {_compute_version_id(rival["version"]): _format_signers(parent, rival) for rival in rivals}
+    )
+
+
+def _format_signers(parent: Version, signed: SignedVersion) -> str:
+    names_by_signer = {member["signer"]: member["name"] for member in parent["members"]}
+    labels = []
+    for signer in sorted({item["signer"] for item in signed["signatures"]}):
+        name = names_by_signer[signer]
+        labels.append(f"{signer} {json.dumps(name, ensure_ascii=False)}" if name else signer)
+    return ", ".join(labels)
+
+
+def _get_change(version: Version) -> tuple[object, ...]:
+    """Returns what the members decided on: the settings and the member list, but not when they take effect."""
+    settings = tuple(version[name] for name in _CHANGEABLE_SETTINGS)
+    members = sorted((member["signer"], member["name"]) for member in _get_current_members(version))
+    return settings, members
+
+
+def _get_current_members(version: Version) -> list[Any]:
+    return [member for member in version["members"] if member["toRound"] == 0]
+
+
+def _compute_version_id(version: Version) -> str:
+    return compute_typed_data_digest(version["network"], _EIP712_TYPES, version)

@@ -1,4 +1,7 @@
-"""Run with `python -m unittest discover -s tests`. The vectors are those of the JavaScript client."""
+"""Tests the newest price, with the same test vectors as the JavaScript client.
+
+Run all tests with `python -m unittest discover -s tests`.
+"""
 
 from __future__ import annotations
 
@@ -16,17 +19,17 @@ from unittest.mock import patch
 from urllib.parse import urlsplit
 
 from gossip_price import PriceError, daily_prices, latest_price, prices, watch_prices
-from gossip_price._versions import Contradiction, pinned_versions
+from gossip_price._versions import VersionConflictError, verify_pinned_chain
 
-FOLDER = Path(__file__).parents[3] / "test/vectors"
-VECTORS = json.loads((FOLDER / "clients.json").read_text())
-VERSIONS = json.loads((FOLDER / "versions.json").read_text())
+VECTORS_FOLDER = Path(__file__).parents[3] / "test/vectors"
+VECTORS = json.loads((VECTORS_FOLDER / "clients.json").read_text())
+VERSIONS = json.loads((VECTORS_FOLDER / "versions.json").read_text())
 NODE_OPTIONS: dict[str, Any] = {"signers": VECTORS["options"]["signers"], "network": VECTORS["options"]["network"]}
 OPTIONS: dict[str, Any] = NODE_OPTIONS | {"max_age": VECTORS["options"]["maxAgeMs"] / 1000}
 
 
 class Nodes(ThreadingHTTPServer):
-    """Serves rows by the first part of the path, as several nodes below a path each."""
+    """Simulates several nodes on one port. The first segment of the path selects the node."""
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
@@ -53,7 +56,9 @@ class Handler(BaseHTTPRequestHandler):
             return
         is_provisional = rest == ["provisional"]
         # Release 0.1 serves proofs only at /v1/prices/ID. None of these mock nodes serves signed days.
-        is_refused = resource == "rounds" or (self.server.is_first_release and (is_provisional or "proof=" in self.path))
+        is_refused = resource == "rounds" or (
+            self.server.is_first_release and (is_provisional or "proof=" in self.path)
+        )
         self.send_response(400 if is_refused else 200)
         self.end_headers()
         if is_refused:
@@ -79,7 +84,7 @@ class Handler(BaseHTTPRequestHandler):
 
 
 class Proxy(BaseHTTPRequestHandler):
-    """Refuses all requests."""
+    """A proxy that rejects every request."""
 
     def do_GET(self) -> None:
         self.send_error(403)
@@ -98,7 +103,7 @@ class ClientTest(unittest.TestCase):
         self.addCleanup(self.nodes.shutdown)
         self.addCleanup(self.nodes.streams.set)
 
-    def test_vectors(self) -> None:
+    def test_passes_the_shared_test_vectors(self) -> None:
         for case in VECTORS["cases"]:
             with self.subTest(case["name"]):
                 self.nodes.is_first_release = case.get("isFirstRelease", False)
@@ -117,7 +122,7 @@ class ClientTest(unittest.TestCase):
 
     def test_cannot_be_used_without_verification(self) -> None:
         node = self.nodes.add("exact")
-        wrong: list[dict[str, Any]] = [
+        invalid_options: list[dict[str, Any]] = [
             {"signers": []},
             {"signers": OPTIONS["signers"][:2]},
             {"signers": ["0x1234"]},
@@ -129,27 +134,26 @@ class ClientTest(unittest.TestCase):
             {"pin": VERSIONS["ids"]["first"]},
             {"pin": "0x12", "signers": None, "network": "gossip-price"},
         ]
-        for options in wrong:
+        for options in invalid_options:
             given: dict[str, Any] = {"nodes": [node], **OPTIONS, **options}
             with self.subTest(options), self.assertRaises(PriceError) as caught:
                 latest_price("ETH-USD", **given)
             self.assertEqual(caught.exception.code, "options")
 
-    def test_pinned_versions(self) -> None:
+    def test_verifies_the_version_chains_of_the_test_vectors(self) -> None:
         ids = VERSIONS["ids"]
         for case in VERSIONS["cases"]:
             with self.subTest(case["name"]):
-                known, items = (
-                    [VERSIONS["versions"][name] for name in case.get(key, [])] for key in ("known", "versions")
-                )
+                known = [VERSIONS["versions"][name] for name in case.get("known", [])]
+                items = [VERSIONS["versions"][name] for name in case.get("versions", [])]
                 pin = ids[case["pin"]]
                 try:
-                    found = pinned_versions([None, {"version": 7}, *items], pin, pinned_versions(known, pin))
-                    self.assertEqual([each["version"]["number"] for each in found], case["numbers"])
-                except Contradiction as contradiction:
-                    self.assertEqual(contradiction.rivals.keys(), {ids[name] for name in case["contradiction"]})
+                    found = verify_pinned_chain([None, {"version": 7}, *items], pin, verify_pinned_chain(known, pin))
+                    self.assertEqual([signed["version"]["number"] for signed in found], case["numbers"])
+                except VersionConflictError as conflict:
+                    self.assertEqual(conflict.signers_by_version.keys(), {ids[name] for name in case["contradiction"]})
 
-    def test_contradicting_versions(self) -> None:
+    def test_rejects_conflicting_versions_unless_one_is_already_trusted(self) -> None:
         options: dict[str, Any] = {"max_age": OPTIONS["max_age"], "pin": VERSIONS["ids"]["first"]}
         nodes = [self.nodes.add("of the round before"), self.nodes.add("of the round before")]
         self.nodes.versions = ["first", "second"]
@@ -162,15 +166,15 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(len(caught.exception.problems), 2)
         self.assertRegex(str(caught.exception), 'contradict each other: 0x.*, signed by 0x.* "lagos", .*Pin a newer')
 
-        # What was verified before decides.
+        # The watcher verified the second version earlier, so it ignores the conflicting one.
         self.nodes.rows = {path: ["exact", "of the round before"] for path in self.nodes.rows}
         self.nodes.streams.set()
         self.assertEqual(next(watched).price, Decimal("3021.455"))
 
-    def test_signers_and_quorum_follow_from_a_pinned_version(self) -> None:
+    def test_derives_signers_and_quorum_from_a_pinned_version(self) -> None:
         self.nodes.versions = ["first", "second"]
         options: dict[str, Any] = {"max_age": OPTIONS["max_age"], "pin": VERSIONS["ids"]["first"]}
-        # Four signers make a quorum from the round of "exact" on, and three before.
+        # The quorum rises from three to four in the round of the row "exact".
         for rows, price in ((["exact", "one"], "3021.455"), (["of the round before"], "9")):
             found = latest_price("ETH-USD", nodes=[self.nodes.add(*rows)], **options)
             self.assertEqual((found.price, found.network), (Decimal(price), "test-network"))
@@ -179,36 +183,39 @@ class ClientTest(unittest.TestCase):
                 latest_price("ETH-USD", nodes=[self.nodes.add(*rows)], **options | {"pin": VERSIONS["ids"][pin]})
             self.assertEqual(caught.exception.code, code)
 
-    def test_prices_of_a_period(self) -> None:
+    def test_returns_a_period_only_if_the_nodes_have_reached_its_end(self) -> None:
         node = self.nodes.add("one", "of the round before", "old")
         start, end = (datetime(2024, 12, 31, tzinfo=timezone.utc), datetime(2025, 1, 1, 0, 10, tzinfo=timezone.utc))
         found = prices("ETH-USD", start, end, nodes=[node], **NODE_OPTIONS)
-        values = found["price"].tolist() if hasattr(found, "columns") else [each.price for each in found]
+        values = found["price"].tolist() if hasattr(found, "columns") else [price.price for price in found]
         self.assertEqual(values, [Decimal(9), Decimal(1)])
         for read in (prices, daily_prices):
             with self.assertRaises(PriceError) as caught:
                 read("ETH-USD", start, nodes=[node], **NODE_OPTIONS)
             self.assertEqual(caught.exception.code, "too-old")
 
-    def test_a_slow_clock(self) -> None:
+    def test_reports_a_local_clock_that_is_behind(self) -> None:
         nodes = [self.nodes.add("of the future") for _ in range(3)]
-        for count, text in ((1, "^http.*: its price is from the future"), (3, "^the clock of this device is slow: .* 3 nodes")):
+        for count, text in (
+            (1, "^http.*: the price's timestamp is in the future"),
+            (3, "^this device's clock is behind: .* 3 nodes"),
+        ):
             with self.assertRaisesRegex(PriceError, text):
                 latest_price("ETH-USD", nodes=nodes[:count], **OPTIONS)
 
-    def test_an_error_of_a_worker_process(self) -> None:
+    def test_errors_can_be_pickled_by_worker_processes(self) -> None:
         with self.assertRaises(PriceError) as caught:
             latest_price("ETH-USD", nodes=[self.nodes.add("old")], **OPTIONS)
         error = pickle.loads(pickle.dumps(caught.exception))
         self.assertEqual(str(error), str(caught.exception))
         self.assertEqual((error.code, error.problems), ("too-old", caught.exception.problems))
 
-    def test_the_password_in_an_address_is_in_no_error(self) -> None:
-        with self.assertRaisesRegex(PriceError, "without a user and password") as caught:
+    def test_keeps_a_password_in_a_url_out_of_the_error(self) -> None:
+        with self.assertRaisesRegex(PriceError, "without a username and password") as caught:
             latest_price("ETH-USD", nodes=["http://joe:secret@127.0.0.1:1"], **OPTIONS)
         self.assertNotIn("secret", str(caught.exception))
 
-    def test_a_proxy_that_refuses(self) -> None:
+    def test_bypasses_the_proxy_for_localhost_and_names_it_in_errors(self) -> None:
         proxy = HTTPServer(("127.0.0.1", 0), Proxy)
         threading.Thread(target=proxy.serve_forever, args=(0.01,), daemon=True).start()
         self.addCleanup(proxy.server_close)
@@ -216,15 +223,18 @@ class ClientTest(unittest.TestCase):
         address = f"127.0.0.1:{proxy.server_port}"
         variables = {f"{scheme}_proxy": f"http://user:secret@{address}" for scheme in ("http", "https")}
         variables |= {"no_proxy": "", "NO_PROXY": ""}
-        # It is kept with the proxies of the first request.
+        # urllib caches its opener, along with the proxies that were configured at the first request.
         with patch.dict(os.environ, variables), patch("urllib.request._opener", None):
             found = latest_price("ETH-USD", nodes=[self.nodes.add("exact")], **OPTIONS)
             self.assertEqual(found.price, Decimal("3021.455"))
-            for scheme, text in (("http", f"or the proxy {address}, responded with HTTP 403"), ("https", f"the proxy {address}: ")):
+            for scheme, text in (
+                ("http", f"or the proxy {address}, responded with HTTP 403"),
+                ("https", f"the proxy {address}: "),
+            ):
                 with self.assertRaisesRegex(PriceError, text):
                     latest_price("ETH-USD", nodes=[f"{scheme}://prices.example"], **OPTIONS)
 
-    def test_watch(self) -> None:
+    def test_watch_yields_the_next_round_after_an_event(self) -> None:
         node = self.nodes.add("of the round before")
         watched = watch_prices("ETH-USD", nodes=[node], **OPTIONS)
         self.assertEqual(next(watched).price, Decimal(9))

@@ -1,4 +1,4 @@
-"""Past prices, from nodes that are slow, interrupted or dishonest."""
+"""Tests reading past prices from nodes that are slow, interrupted or dishonest."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import unittest
 import warnings
 from collections import Counter
 from collections.abc import Callable
-from datetime import date, datetime, timedelta, timezone
+from datetime import datetime, timedelta, timezone
 from decimal import Decimal
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -23,10 +23,11 @@ from eth_keys.main import KeyAPI
 from eth_utils.crypto import keccak
 
 from gossip_price import PriceError, daily_prices, latest_price, price_at, prices, watch_prices
-from gossip_price import _nodes, _pages, _prices
-from gossip_price._moments import EPOCH, read_moment
-from gossip_price._settings import ignore, read_settings
-from gossip_price._verify import is_round_at, price_digest
+from gossip_price import _price_pages, _query_nodes, _request, _watch_prices
+from gossip_price._settings import ignore, parse_settings
+from gossip_price._signatures import compute_statement_id
+from gossip_price._time import EPOCH, parse_time
+from gossip_price._verify_statement import is_time_in_round
 
 INTERVAL = 600
 ROUNDS = 40
@@ -38,11 +39,13 @@ FIRST = LAST - ROUNDS + 1
 CASES = json.loads((Path(__file__).parents[3] / "test/vectors/rounds.json").read_text())["cases"]
 
 
-def row_of(round_: int, key: KeyAPI.PrivateKey = KEY) -> dict[str, Any]:
-    """The price of a round, observed at its start: the number of the round from 1."""
-    settings = read_settings("ETH-USD", OPTIONS | {"nodes": ["http://node"]})
-    value, observed_ms, signer = (round_ - FIRST + 1) * 10**18, round_ * INTERVAL * 1000, key.public_key.to_address()
-    id_ = price_digest(settings, value, round_, observed_ms, "coinbase", signer)
+def create_row(round_: int, key: KeyAPI.PrivateKey = KEY) -> dict[str, Any]:
+    """Creates a row that was observed at the start of a round. Its price is 1 in the first round, 2 in the second, etc."""
+    settings = parse_settings("ETH-USD", OPTIONS | {"nodes": ["http://node"]})
+    value = (round_ - FIRST + 1) * 10**18
+    observed_ms = round_ * INTERVAL * 1000
+    signer = key.public_key.to_address()
+    id_ = compute_statement_id(settings, value, round_, observed_ms, "coinbase", signer)
     parts = key.sign_msg_hash(bytes.fromhex(id_[2:])).to_bytes()
     signature = "0x" + (parts[:64] + bytes([parts[64] + 27])).hex()
     message = {"pair": "ETH-USD", "price": str(value), "round": str(round_), "observedAt": str(observed_ms)}
@@ -51,24 +54,24 @@ def row_of(round_: int, key: KeyAPI.PrivateKey = KEY) -> dict[str, Any]:
     return {"network": "gossip-price", "round": round_, "disputed": False, "proof": proof}
 
 
-ROWS = [row_of(round_) for round_ in range(LAST, FIRST - 1, -1)]
+ROWS = [create_row(round_) for round_ in range(LAST, FIRST - 1, -1)]
 
 
 class Nodes(ThreadingHTTPServer):
-    """Several nodes, each below a path."""
+    """Simulates several nodes on one port. The first segment of the path selects the node."""
 
     daemon_threads = True
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
         self.rows: dict[str, list[Any]] = {}
-        self.answers: dict[str, Callable[[int], bool]] = {}
-        """Whether a request gets a response, by its number from 0."""
+        self.responds: dict[str, Callable[[int], bool]] = {}
+        """Decides whether a node responds to its nth request, counting from 0."""
         self.requests: Counter[str] = Counter()
         self.agents: set[str] = set()
 
-    def add(self, name: str, rows: list[Any] = ROWS, answers: Callable[[int], bool] = lambda number: True) -> str:
-        self.rows[name], self.answers[name] = rows, answers
+    def add(self, name: str, rows: list[Any] = ROWS, responds: Callable[[int], bool] = lambda number: True) -> str:
+        self.rows[name], self.responds[name] = rows, responds
         return f"http://127.0.0.1:{self.server_port}/{name}"
 
 
@@ -81,40 +84,51 @@ class Handler(BaseHTTPRequestHandler):
         _, node, *_, resource = url.path.split("/")
         if resource == "stream":
             return
-        if resource in ("signed", "index.json"):  # The node is older than signed days.
+        if resource in ("signed", "index.json"):  # These nodes don't serve signed days.
             self.send_error(404)
             return
         number = self.server.requests[node]
         self.server.requests[node] += 1
-        if not self.server.answers[node](number):
+        if not self.server.responds[node](number):
             return
         query = dict(parse_qsl(url.query))
-        end_ms = (datetime.fromisoformat(query.get("to", "9999-01-01T00:00:00+00:00")) - EPOCH) / timedelta(milliseconds=1)
+        end_ms = (datetime.fromisoformat(query.get("to", "9999-01-01T00:00:00+00:00")) - EPOCH) / timedelta(
+            milliseconds=1
+        )
         rows = [row for row in self.server.rows[node] if row["round"] * INTERVAL * 1000 < end_ms]
         start = int(query.get("cursor", 0))
         end = start + int(query["limit"])
         self.send_response(200)
         self.end_headers()
-        self.wfile.write(json.dumps({"prices": rows[start:end], "next": str(end) if end < len(rows) else None}).encode())
+        self.wfile.write(
+            json.dumps({"prices": rows[start:end], "next": str(end) if end < len(rows) else None}).encode()
+        )
 
     def log_message(self, format: str, *args: object) -> None:
         pass
 
 
 def at(round_: float) -> datetime:
-    """The time of a round from 1."""
+    """Returns the start of the nth test round, counting from 1. A fraction gives a time within the round."""
     return EPOCH + timedelta(seconds=(FIRST - 1 + round_) * INTERVAL)
 
 
-def numbers(found: Any) -> list[int]:
-    return [int(each) for each in (found["price"] if hasattr(found, "columns") else (price.price for price in found))]
+def to_integers(found: Any) -> list[int]:
+    """Returns the prices of a DataFrame or a list as integers."""
+    values = found["price"] if hasattr(found, "columns") else [price.price for price in found]
+    return [int(value) for value in values]
 
 
 class PastTest(unittest.TestCase):
     def setUp(self) -> None:
-        # Pages are small, and nobody waits for time to pass.
-        changes = ((_pages, "_FIRST_PAGE", 5), (_pages, "_LARGEST_PAGE", 10), (_pages, "FIRST_RETRY_SECONDS", 0))
-        for module, name, value in (*changes, (_nodes, "OTHERS_SECONDS", 0), (_prices, "_RETRY_SECONDS", 0)):
+        # Use small pages, and remove all delays.
+        for module, name, value in (
+            (_price_pages, "_INITIAL_PAGE_SIZE", 5),
+            (_price_pages, "_MAX_PAGE_SIZE", 10),
+            (_request, "_INITIAL_RETRY_SECONDS", 0),
+            (_query_nodes, "GRACE_PERIOD_SECONDS", 0),
+            (_watch_prices, "_RETRY_SECONDS", 0),
+        ):
             patched = patch.object(module, name, value)
             patched.start()
             self.addCleanup(patched.stop)
@@ -124,16 +138,16 @@ class PastTest(unittest.TestCase):
         self.addCleanup(self.nodes.shutdown)
 
     def test_returns_every_round_from_interrupted_nodes_and_reports_progress(self) -> None:
-        node = self.nodes.add("restarted", answers=lambda number: number not in (2, 3, 5))
-        parts: list[float] = []
-        found = prices("ETH-USD", at(1), nodes=[node], on_progress=parts.append, **OPTIONS)
-        self.assertEqual(numbers(found), list(range(1, ROUNDS + 1)))
-        self.assertEqual((parts, parts[-1]), (sorted(parts), 1))
+        node = self.nodes.add("restarted", responds=lambda number: number not in (2, 3, 5))
+        progress: list[float] = []
+        found = prices("ETH-USD", at(1), nodes=[node], on_progress=progress.append, **OPTIONS)
+        self.assertEqual(to_integers(found), list(range(1, ROUNDS + 1)))
+        self.assertEqual((progress, progress[-1]), (sorted(progress), 1))
         self.assertNotIn("urllib", str(self.nodes.agents))
 
-    def test_names_what_is_missing(self) -> None:
-        node = self.nodes.add("stopped", answers=lambda number: number < 3)
-        with self.assertRaisesRegex(PriceError, f"from {at(1):%Y-%m-%dT%H:%M}.* to .* could not be read") as caught:
+    def test_reports_the_period_that_could_not_be_read(self) -> None:
+        node = self.nodes.add("stopped", responds=lambda number: number < 3)
+        with self.assertRaisesRegex(PriceError, f"failed to read .* from {at(1):%Y-%m-%dT%H:%M}.* to ") as caught:
             prices("ETH-USD", at(1), nodes=[node], **OPTIONS)
         self.assertEqual(caught.exception.code, "unreachable")
 
@@ -141,55 +155,61 @@ class PastTest(unittest.TestCase):
         is_delivered = threading.Event()
         hiding = self.nodes.add("hiding", ROWS[:3] + ROWS[-3:])
         # The first request is for the newest price.
-        slow = self.nodes.add("slow", answers=lambda number: number == 0 or is_delivered.wait(60))
-        parts: list[float] = []
+        slow = self.nodes.add("slow", responds=lambda number: number == 0 or is_delivered.wait(60))
+        progress: list[float] = []
 
-        def on_progress(part: float) -> None:
-            parts.append(part)
+        def on_progress(fraction: float) -> None:
+            progress.append(fraction)
             is_delivered.set()
 
         found = prices("ETH-USD", at(1), nodes=[hiding, slow], on_progress=on_progress, **OPTIONS)
-        self.assertEqual(numbers(found), list(range(1, ROUNDS + 1)))
+        self.assertEqual(to_integers(found), list(range(1, ROUNDS + 1)))
 
     def test_watches_all_rounds_after_a_given_one(self) -> None:
-        node = self.nodes.add("restarted", answers=lambda number: number not in (1, 3))
+        node = self.nodes.add("restarted", responds=lambda number: number not in (1, 3))
         watched = watch_prices("ETH-USD", nodes=[node], after_round=FIRST + 4, **OPTIONS)
         self.assertEqual([int(next(watched).price) for _ in range(ROUNDS - 5)], list(range(6, ROUNDS + 1)))
 
-    def test_price_at_a_moment(self) -> None:
-        options = OPTIONS | {"nodes": [self.nodes.add("node", [row for row in ROWS if not 20 < row["round"] - FIRST < 30])]}
+    def test_price_at_returns_the_last_price_or_reports_the_gap(self) -> None:
+        options = OPTIONS | {
+            "nodes": [self.nodes.add("node", [row for row in ROWS if not 20 < row["round"] - FIRST < 30])]
+        }
         self.assertEqual(price_at("ETH-USD", at(3.5), **options).price, Decimal(3))
-        self.assertEqual(numbers(price_at("ETH-USD", [at(7), at(2.9)], **options)), [7, 2])
+        self.assertEqual(to_integers(price_at("ETH-USD", [at(7), at(2.9)], **options)), [7, 2])
         self.assertEqual(price_at("ETH-USD", [at(7), at(2.9)], plain=True, **options), [7.0, 2.0])
         gap = f"between {at(21).isoformat()} and {at(25).isoformat()}"
         with self.assertRaisesRegex(PriceError, gap.replace("+", r"\+")):
             price_at("ETH-USD", at(25), **options)
         self.assertEqual(price_at("ETH-USD", at(25), max_age=3600, **options).price, Decimal(21))
         missing: list[tuple[str, int]] = []
-        found = price_at("ETH-USD", [at(25), at(7)], on_missing=lambda error, index: missing.append((error.code, index)), **options)
-        self.assertEqual(([each and each.price for each in found], missing), ([None, Decimal(7)], [("too-old", 0)]))
+        found = price_at(
+            "ETH-USD", [at(25), at(7)], on_missing=lambda error, index: missing.append((error.code, index)), **options
+        )
+        self.assertEqual(([price and price.price for price in found], missing), ([None, Decimal(7)], [("too-old", 0)]))
 
-    def test_a_column_with_an_empty_time(self) -> None:
+    def test_price_at_reports_empty_cells_with_their_index(self) -> None:
         options = OPTIONS | {"nodes": [self.nodes.add("node")]}
         column: list[Any] = [at(7), None, math.nan, at(2.9)]
         missing: list[tuple[str, int]] = []
-        found = price_at("ETH-USD", column, on_missing=lambda error, index: missing.append((error.code, index)), **options)
-        self.assertEqual([each and each.price for each in found], [Decimal(7), None, None, Decimal(2)])
+        found = price_at(
+            "ETH-USD", column, on_missing=lambda error, index: missing.append((error.code, index)), **options
+        )
+        self.assertEqual([price and price.price for price in found], [Decimal(7), None, None, Decimal(2)])
         self.assertEqual(missing, [("no-price", 1), ("no-price", 2)])
-        with self.assertRaisesRegex(PriceError, "no time at index 1; there is no time at index 2$"):
+        with self.assertRaisesRegex(PriceError, "missing time at index 1; missing time at index 2$"):
             price_at("ETH-USD", column, **options)
-        with self.assertRaisesRegex(PriceError, "the time at index 1 is 'yesterday'"):
+        with self.assertRaisesRegex(PriceError, "invalid time at index 1: .*, got 'yesterday'"):
             price_at("ETH-USD", [" ", "yesterday"], on_missing=ignore, **options)
-        with self.assertRaisesRegex(PriceError, "at index 9; and 990 more: on_missing"):
+        with self.assertRaisesRegex(PriceError, "at index 9; and 990 more: pass on_missing"):
             price_at("ETH-USD", [None] * 1000, **options)
 
-    def test_a_number_is_no_time(self) -> None:
+    def test_rejects_a_number_as_a_time(self) -> None:
         seconds: Any = int(at(7).timestamp())
         for moment in (seconds, [seconds]):
-            with self.assertRaisesRegex(PriceError, f"is {seconds}, it must be a date"):
+            with self.assertRaisesRegex(PriceError, f"expected a date.*, got {seconds}"):
                 price_at("ETH-USD", moment, **OPTIONS | {"nodes": [self.nodes.add("node")]})
 
-    def test_daily_prices(self) -> None:
+    def test_summarizes_days_in_a_time_zone(self) -> None:
         node = self.nodes.add("node", [row for row in ROWS if row["round"] != FIRST + 9])
         for zone in (None, "Asia/Tokyo"):
             found = daily_prices("ETH-USD", at(1), nodes=[node], time_zone=zone, **OPTIONS)
@@ -205,13 +225,13 @@ class PastTest(unittest.TestCase):
         with self.assertRaisesRegex(PriceError, "hours"):
             daily_prices("ETH-USD", at(1), nodes=[node], hours=("16:00", "15:00"), **OPTIONS)
 
-    def test_moments(self) -> None:
+    def test_accepts_dates_and_strings_and_explains_invalid_arguments(self) -> None:
         options = OPTIONS | {"nodes": [self.nodes.add("node")]}
         day = at(1).date()
         for start in (day, day.isoformat(), datetime(day.year, day.month, day.day, tzinfo=timezone.utc)):
-            self.assertEqual(numbers(prices("ETH-USD", start, at(3), **options)), [1, 2])
+            self.assertEqual(to_integers(prices("ETH-USD", start, at(3), **options)), [1, 2])
         exported = [at(2.5).strftime(f"%Y-%m-%d %H:%M:%S{end}") for end in (" UTC", ".25+00", "Z")]
-        self.assertEqual(numbers(price_at("ETH-USD", exported, **options)), [2, 2, 2])
+        self.assertEqual(to_integers(price_at("ETH-USD", exported, **options)), [2, 2, 2])
         with self.assertRaises(PriceError):
             prices("ETH-USD", "20.11.2026", **options)
         with self.assertRaisesRegex(PriceError, "is after the end"):
@@ -220,49 +240,55 @@ class PastTest(unittest.TestCase):
             self.assertEqual(len(prices("ETH-USD", at(3), at(1), **options)), 0)
         with self.assertRaisesRegex(PriceError, "in the future"):
             daily_prices("ETH-USD", "2999-01-01", "2999-02-01", **options)
-        with self.assertRaisesRegex(PriceError, "its rounds last 600 s, but interval is 60"):
+        with self.assertRaisesRegex(PriceError, "the node's rounds last 600 s, but interval is 60"):
             latest_price("ETH-USD", interval=60, **options)
         with self.assertRaisesRegex(TypeError, "did you mean max_age"):
             latest_price("ETH-USD", maxAge=5, **options)
 
-    def test_warns_of_local_times_that_clocks_skipped_or_showed_twice(self) -> None:
+    def test_warns_about_local_times_that_a_clock_change_skipped_or_repeated(self) -> None:
         berlin = ZoneInfo("Europe/Berlin")
         for text, start, warning in (
-            ("2025-03-30T02:30:00", "2025-03-30T01:30:00Z", "never showed 2025-03-30 02:30:00"),
-            ("2025-10-26T02:30:00", "2025-10-26T00:30:00Z", "twice: .* 2025-10-26T00:30:00.*, not 2025-10-26T01:30:00"),
+            ("2025-03-30T02:30:00", "2025-03-30T01:30:00Z", "skipped 2025-03-30 02:30:00"),
+            (
+                "2025-10-26T02:30:00",
+                "2025-10-26T00:30:00Z",
+                "repeated .* 2025-10-26T00:30:00.*, not 2025-10-26T01:30:00",
+            ),
         ):
             with self.assertWarnsRegex(UserWarning, warning):
-                self.assertEqual(read_moment(text, berlin), read_moment(start, berlin))
+                self.assertEqual(parse_time(text, berlin), parse_time(start, berlin))
         with warnings.catch_warnings():
             warnings.simplefilter("error")
             for moment in ("2025-03-30T03:00:00", "2025-10-26T02:30:00+01:00", datetime(2025, 10, 26, 2, 30, fold=1)):
-                read_moment(moment, berlin)
+                parse_time(moment, berlin)
 
-    def test_warns_of_times_without_a_time_zone(self) -> None:
+    def test_warns_about_times_without_a_time_zone(self) -> None:
         options = OPTIONS | {"nodes": [self.nodes.add("node")]}
         local = at(7).astimezone().replace(tzinfo=None)
-        with self.assertWarnsRegex(UserWarning, "read as local time, .*time_zone='UTC'") as warned:
-            self.assertEqual(numbers(price_at("ETH-USD", [local], **options)), [7])
+        with self.assertWarnsRegex(UserWarning, "interpreted as local time .*time_zone='UTC'") as warned:
+            self.assertEqual(to_integers(price_at("ETH-USD", [local], **options)), [7])
         self.assertEqual(warned.filename, __file__)
         with warnings.catch_warnings():
             warnings.simplefilter("error")
-            self.assertEqual(numbers(price_at("ETH-USD", [at(7).replace(tzinfo=None)], time_zone="UTC", **options)), [7])
+            self.assertEqual(
+                to_integers(price_at("ETH-USD", [at(7).replace(tzinfo=None)], time_zone="UTC", **options)), [7]
+            )
 
-    def test_prices_without_a_price(self) -> None:
+    def test_returns_an_empty_result_if_there_are_no_prices(self) -> None:
         node = self.nodes.add("node")
         now = datetime.now(timezone.utc)
         self.assertEqual(len(prices("ETH-USD", now + timedelta(minutes=9), now, nodes=[node], **OPTIONS)), 0)
         empty = self.nodes.add("empty", [])
         self.assertEqual(len(prices("ETH-USD", at(1), nodes=[empty], **OPTIONS)), 0)
-        silent = self.nodes.add("silent", answers=lambda number: False)
-        with self.assertRaisesRegex(PriceError, "silent/: it cannot be reached"):
+        silent = self.nodes.add("silent", responds=lambda number: False)
+        with self.assertRaisesRegex(PriceError, "silent/: failed to connect"):
             prices("ETH-USD", at(1), nodes=[empty, silent], **OPTIONS)
 
-    def test_rounds_and_times(self) -> None:
+    def test_checks_that_a_time_is_within_its_round(self) -> None:
         for case in CASES:
             with self.subTest(case["name"]):
-                known = is_round_at(case["round"], case["observedAt"], 1000 * case["interval"])
-                unknown = is_round_at(case["round"], case["observedAt"], None)
+                known = is_time_in_round(case["round"], case["observedAt"], 1000 * case["interval"])
+                unknown = is_time_in_round(case["round"], case["observedAt"], None)
                 self.assertEqual((known, unknown), (case["isValid"], case["fitsWholeSeconds"]))
 
 

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from typing import Any
 from unittest.mock import patch
 
-from gossip_price import PriceError, _prices, latest_price, watch_prices
+from gossip_price import PriceError, _watch_prices, latest_price, watch_prices
 from test_clients import OPTIONS, VECTORS, VERSIONS, Nodes
 
 ROW = VECTORS["rows"]["exact"]
@@ -38,7 +38,7 @@ class WatchWarningTest(unittest.TestCase):
         """Makes a watch poll again immediately, as if a node had announced a round, and ends it after POLLS polls."""
         announce: list[Callable[[float], None]] = []
         subscribed = threading.Event()
-        with_trust = _prices.with_trust
+        refresh_trust = _watch_prices.refresh_trust
         polls = iter(range(POLLS))
 
         def follow_rounds(node: str, pair: str, provisional: bool, stop: Any, on_round: Any, on_gap: Any) -> None:
@@ -52,15 +52,15 @@ class WatchWarningTest(unittest.TestCase):
             subscribed.wait()
             announce[0](float("inf"))
             before_poll(poll)
-            return with_trust(settings)
+            return refresh_trust(settings)
 
-        with patch.multiple(_prices, follow_rounds=follow_rounds, with_trust=start_poll, _RETRY_SECONDS=0):
+        with patch.multiple(_watch_prices, follow_rounds=follow_rounds, refresh_trust=start_poll, _RETRY_SECONDS=0):
             yield
 
     def watch(
         self, action: Any = "always", before_poll: Callable[[int], None] = lambda poll: None, **options: Any
     ) -> list[warnings.WarningMessage]:
-        """Returns the warnings. `action` is that of the warning filter."""
+        """Runs a watch and returns its warnings. `action` is passed to `warnings.simplefilter`."""
         with warnings.catch_warnings(record=True) as caught, self.poll_without_waiting(before_poll):
             warnings.simplefilter("ignore")
             warnings.simplefilter(action, RuntimeWarning)
@@ -72,11 +72,11 @@ class WatchWarningTest(unittest.TestCase):
         self.nodes.versions = ["first"]
         wrong_pin = {"pin": VERSIONS["ids"]["third"], "signers": None, "network": "gossip-price"}
         mistakes: dict[str, tuple[dict[str, Any], str]] = {
-            "a wrong pin": (wrong_pin, "lead to the pinned one"),
+            "a wrong pin": (wrong_pin, "lead to the pinned fingerprint"),
             "wrong signers": ({"signers": [f"0x{'1' * 40}"], "minimum": 1}, "node0/: .*sign"),
             "a wrong network": ({"network": "other-network"}, "test-network"),
-            "an unknown pair": ({"nodes": [self.nodes.add()]}, "it has no price of ETH-USD"),
-            "a dead node": ({"nodes": [self.dead_node]}, "cannot be reached"),
+            "an unknown pair": ({"nodes": [self.nodes.add()]}, "the node has no price for ETH-USD"),
+            "a dead node": ({"nodes": [self.dead_node]}, "failed to connect"),
         }
         for name, (options, cause) in mistakes.items():
             for after_round in (None, ROW["round"] - 1):
@@ -102,10 +102,10 @@ class WatchWarningTest(unittest.TestCase):
 
         self.assertEqual(len(self.watch(before_poll=serve_only_second_poll)), 2)
 
-    def test_goes_on_if_warnings_are_errors(self) -> None:
+    def test_continues_if_warnings_are_errors(self) -> None:
         self.assertEqual(len(self.watch("error", nodes=[self.dead_node])), 1)
 
-    def test_leaves_problems_to_on_problem(self) -> None:
+    def test_does_not_warn_if_on_problem_is_set(self) -> None:
         problems: list[Any] = []
         self.assertEqual(self.watch(nodes=[self.dead_node], on_problem=problems.append), [])
         self.assertEqual([problem.code for problem in problems], ["unreachable"] * POLLS)

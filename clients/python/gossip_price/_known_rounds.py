@@ -1,0 +1,313 @@
+"""Finds out which rounds a network has, and reads the prices of past rounds."""
+
+from __future__ import annotations
+
+import math
+import threading
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any
+
+from ._day_records import DayRules
+from ._errors import format_problems, select_problem_code, to_price_error
+from ._price_pages import PriceQuery
+from ._proven_days import MAX_PARALLEL_REQUESTS, ProvenDays, query_newest_days
+from ._query_nodes import compute_first_complete_round, query_nodes
+from ._round_prices import compute_prices_up_to, compute_round_prices
+from ._settings import Settings, ignore
+from ._time import get_now_ms, parse_time, to_datetime
+from ._types import NodeProblem, Price, PriceError
+from ._verify_statement import get_possible_intervals
+
+_DEFAULT_QUIET_PERIOD_SECONDS = 30
+# Verifying the signatures of more rounds than this takes longer than waiting for an unreachable node once more.
+_MAX_ROUNDS_WITHOUT_RETRY = 1_000
+_FORMER_SIGNERS_HINT = (
+    "No node has a valid record for these days: try another node, or add former signers as ADDRESS@-ROUND"
+)
+
+
+@dataclass(frozen=True)
+class KnownRounds:
+    """The range of rounds for which the nodes have prices, and the signed days that have been read so far."""
+
+    settings: Settings
+    interval_ms: int
+    newest_round: int
+    """The newest round that has a price."""
+    newest_time: datetime
+    """When the newest price was observed."""
+    proven_days: ProvenDays
+    archive: str | None = None
+    """The URL of an archive. It is only set if no live node has prices, so that signed days are all there is."""
+    archive_start_ms: float = -math.inf
+    archive_end_ms: float = math.inf
+
+    def find_archive_range_error(self, time_ms: int) -> PriceError | None:
+        """Returns an error if only archives are available, and they don't cover the time."""
+        pair = self.settings.pair
+        if time_ms < self.archive_start_ms:
+            start = to_datetime(int(self.archive_start_ms)).isoformat()
+            return PriceError(
+                "no-price", f"the signed days for {pair} begin at {start}, and no node has earlier prices"
+            )
+        if time_ms >= self.archive_end_ms:
+            end = to_datetime(int(self.archive_end_ms)).isoformat()
+            return PriceError("too-old", f"the signed days for {pair} end at {end}, and no node has later prices")
+        return None
+
+    def report_archive_start(self, start_ms: int) -> None:
+        """Reports a problem if a period starts before the archive, which can't tell whether there were earlier prices."""
+        error = self.find_archive_range_error(start_ms)
+        if self.archive is not None and error is not None:
+            problem = NodeProblem(self.archive, "no-price", str(error))
+            self.proven_days.problems.append(problem)
+            self.settings.on_problem(problem)
+
+    def require_period_end(self, start_ms: int, end_ms: int) -> int:
+        """Checks that the nodes are up to date enough to cover the end of a period.
+
+        :returns: the last round that is known either to have a price or to have none
+        :raises PriceError: if the end of the period would be missing
+        """
+        if end_ms > self.archive_end_ms:
+            error = self.find_archive_range_error(end_ms)
+            if error is not None:
+                raise error
+
+        # Even in a healthy network, the newest price can be more than one round old.
+        interval = self.interval_ms / 1000
+        max_age = max(self.settings.max_age, 1.5 * interval, interval + 2 * _DEFAULT_QUIET_PERIOD_SECONDS)
+        end_ms = min(end_ms, get_now_ms())
+        if self.newest_time.timestamp() >= end_ms / 1000 - max_age:
+            return self.newest_round
+
+        first_remaining = max(self.newest_round + 1, start_ms // self.interval_ms)
+        last_round = (end_ms - 1) // self.interval_ms
+        if self.proven_days.proves_no_price(range(first_remaining, last_round + 1)):
+            return last_round
+
+        message = (
+            f"the newest price for {self.settings.pair} is from {self.newest_time.isoformat()}, "
+            "before the end of the requested period"
+        )
+        raise PriceError("too-old", message)
+
+    def get_rounds_before(self, time_ms: int, max_age_ms: int) -> range:
+        """Returns the rounds that can contain the last price at or before a time."""
+        return range(max(0, time_ms - max_age_ms) // self.interval_ms, time_ms // self.interval_ms + 1)
+
+
+def load_known_rounds(settings: Settings, start_ms: int, end_ms: int) -> KnownRounds:
+    """Fetches the newest price, which reveals the round length, and the newest signed days of a period."""
+    end_ms = min(end_ms, get_now_ms())
+    start_ms = max(0, min(start_ms, end_ms))
+    settings = replace(settings, on_problem=_deduplicate(settings.on_problem))
+
+    with ThreadPoolExecutor(1) as pool:
+        first_pages = pool.submit(query_newest_days, settings, start_ms, end_ms)
+        newest_rounds = compute_round_prices(query_nodes(settings), settings)
+    if not newest_rounds.prices:
+        return _load_archive(settings, first_pages.result(), start_ms, end_ms, newest_rounds.problems)
+
+    newest = newest_rounds.prices[-1]
+    interval_ms = settings.interval_ms or _infer_interval_ms(newest)
+    proven_days = ProvenDays(DayRules(settings, interval_ms), first_pages.result(), start_ms, end_ms)
+    return KnownRounds(settings, interval_ms, newest.round, newest.time, proven_days)
+
+
+def read_rounds(known: KnownRounds, first: int, last: int, on_progress: Callable[[float], None]) -> list[Price]:
+    """Returns the prices of the rounds from `first` to `last` inclusive, oldest first.
+
+    Prices are proven by signed days where possible, and by their own signatures otherwise.
+
+    :raises PriceError: if any of the rounds couldn't be read
+    """
+    if known.archive is not None:
+        first_archived = known.archive_start_ms / known.interval_ms
+        first = int(max(first, min(first_archived, last + 1)))
+    rounds = range(first, min(last, known.newest_round) + 1)
+    if not rounds:
+        return []
+
+    proven_days = known.proven_days
+    days = proven_days.get_ended_days(rounds)
+    gaps = _read_signed_days(known, rounds, days, on_progress)
+    try:
+        gap_prices = _read_gaps(known, gaps, len(rounds), on_progress)
+    except PriceError:
+        # The prices may be from former signers, in which case only signed days can prove them. Look harder for those.
+        proven_days.retry_unreachable_nodes(days)
+        proven_days.find_withheld_day(rounds, check_all_gaps=True)
+        if proven_days.get_gaps(rounds) == gaps:
+            raise
+        return read_rounds(known, first, last, ignore)
+    return sorted(proven_days.get_prices(rounds) + gap_prices, key=lambda price: price.round)
+
+
+def _infer_interval_ms(price: Price) -> int:
+    intervals = get_possible_intervals(price.round, parse_time(price.time, None))
+    if len(intervals) > 1:
+        message = "interval is required: the round length can't be inferred if rounds last half a day or longer"
+        raise PriceError("options", message)
+    return 1000 * intervals[0]
+
+
+def _load_archive(
+    settings: Settings, first_pages: dict[str, Any], start_ms: int, end_ms: int, node_problems: Sequence[NodeProblem]
+) -> KnownRounds:
+    """Falls back to signed days when no node has a current price. They are enough for past prices.
+
+    :param node_problems: why each node has no current price
+    :raises PriceError: if no node has valid signed days either
+    """
+    problems = list(node_problems)
+    for node, files in settings.day_files.items():
+        if files is None:
+            continue
+        # An archive is not expected to have a current price.
+        problems = [problem for problem in problems if problem.node != node]
+
+        if files.network != settings.network:
+            message = (
+                f"wrong network: expected signed days from {settings.network}, got {files.network}. "
+                "Check the network option"
+            )
+            problems.append(NodeProblem(node, "invalid", message))
+            continue
+        if settings.pair not in files.pairs:
+            problems.append(NodeProblem(node, "no-price", f"the node has no price for {settings.pair}"))
+            continue
+
+        rules = DayRules(settings, settings.interval_ms or files.interval_ms)
+        proven_days = ProvenDays(rules, dict(first_pages), start_ms, end_ms)
+        newest_day = proven_days.find_newest_day()
+        first_round = proven_days.find_first_archived_round()
+        if newest_day is None or first_round is None:
+            message = "the signed days are incomplete, or were not signed by your signers"
+            problems += [*proven_days.problems, NodeProblem(node, "invalid", message)]
+            continue
+
+        end_round = rules.get_rounds(newest_day).stop
+        archive_end_ms = end_round * rules.interval_ms
+        return KnownRounds(
+            settings,
+            rules.interval_ms,
+            newest_round=end_round - 1,
+            newest_time=to_datetime(archive_end_ms),
+            proven_days=proven_days,
+            archive=node,
+            archive_start_ms=first_round * rules.interval_ms,
+            archive_end_ms=archive_end_ms,
+        )
+    raise to_price_error(problems)
+
+
+def _deduplicate(on_problem: Callable[[NodeProblem], None]) -> Callable[[NodeProblem], None]:
+    """Wraps the callback so that a node that fails several requests in the same way is only reported once."""
+    reported: set[NodeProblem] = set()
+
+    def report_once(problem: NodeProblem) -> None:
+        if problem not in reported:
+            reported.add(problem)
+            on_problem(problem)
+
+    return report_once
+
+
+def _read_signed_days(
+    known: KnownRounds, rounds: range, days: range, on_progress: Callable[[float], None]
+) -> list[range]:
+    """Reads the signed days that contain the rounds. Returns the ranges of rounds that they don't cover.
+
+    :raises PriceError: if the nodes withhold a signed day
+    """
+    proven_days = known.proven_days
+    is_archive = known.archive is not None
+
+    def count_uncovered_rounds() -> int:
+        return sum(len(gap) for gap in proven_days.get_gaps(rounds))
+
+    def report_progress() -> None:
+        on_progress(1 - count_uncovered_rounds() / len(rounds))
+
+    proven_days.read(days, report_progress)
+    withheld_day = proven_days.find_withheld_day(rounds, check_all_gaps=is_archive)
+    if withheld_day is not None or count_uncovered_rounds() > _MAX_ROUNDS_WITHOUT_RETRY:
+        proven_days.retry_unreachable_nodes(days, report_progress)
+        withheld_day = proven_days.find_withheld_day(rounds, check_all_gaps=is_archive)
+
+    gaps = proven_days.get_gaps(rounds)
+    report_progress()
+    if withheld_day is not None:
+        message = f"no node returned all prices for {withheld_day}, although it has a signed record: try another node"
+        raise PriceError("invalid", message, proven_days.problems)
+    return gaps
+
+
+def _read_gaps(
+    known: KnownRounds, gaps: Sequence[range], total_rounds: int, on_progress: Callable[[float], None]
+) -> list[Price]:
+    """Reads the rounds that signed days don't cover, several gaps at a time."""
+    progress_by_gap = [0.0] * len(gaps)
+    lock = threading.Lock()
+
+    def read_gap(index: int) -> list[Price]:
+        def report_progress(fraction: float) -> None:
+            with lock:
+                progress_by_gap[index] = fraction
+                remaining_rounds = sum(len(gap) * (1 - done) for gap, done in zip(gaps, progress_by_gap))
+                on_progress(1 - remaining_rounds / total_rounds)
+
+        return _read_by_signatures(known, gaps[index], report_progress)
+
+    prices: list[Price] = []
+    with ThreadPoolExecutor(MAX_PARALLEL_REQUESTS) as pool:
+        for gap_prices in pool.map(read_gap, range(len(gaps))):
+            prices.extend(gap_prices)
+    return prices
+
+
+def _read_by_signatures(known: KnownRounds, rounds: range, on_progress: Callable[[float], None]) -> list[Price]:
+    """Fetches the statements of the rounds, and verifies their signatures.
+
+    :raises PriceError: unless some node returned all of the rounds
+    """
+    settings = known.settings
+    oldest_read: float = rounds.stop
+
+    # Reading and verifying take about equally long, so each counts for half of the progress.
+    def on_read(round_: float) -> None:
+        nonlocal oldest_read
+        oldest_read = max(rounds.start, min(oldest_read, round_))
+        on_progress((rounds.stop - oldest_read) / len(rounds) / 2)
+
+    def on_verified(fraction: float) -> None:
+        on_progress((1 + fraction) / 2)
+
+    query = PriceQuery(first_round=rounds.start, end_ms=rounds.stop * known.interval_ms, is_range=True)
+    results = query_nodes(settings, query, on_read, on_verified)
+
+    problems = [result.problem for result in results if result.problem is not None]
+    if known.proven_days.prices_by_day and not any(result.statements for result in results):
+        # The nodes do have prices for the pair. These rounds are just older than its first price.
+        problems = [problem for problem in problems if problem.code != "no-price"]
+    for problem in problems:
+        settings.on_problem(problem)
+
+    complete_from = min(rounds.stop, compute_first_complete_round(results, rounds.start))
+    if complete_from > rounds.start:
+        raise _create_missing_rounds_error(known, range(rounds.start, int(complete_from)), problems)
+    return compute_prices_up_to(rounds.stop - 1, results, settings, problems)
+
+
+def _create_missing_rounds_error(known: KnownRounds, missing: range, problems: Sequence[NodeProblem]) -> PriceError:
+    start = to_datetime(missing.start * known.interval_ms).isoformat()
+    end = to_datetime(missing.stop * known.interval_ms).isoformat()
+    message = f"failed to read the prices for {known.settings.pair} from {start} to {end}: {format_problems(problems)}"
+    code = select_problem_code(problems)
+    if code == "too-few-signers" and known.settings.pin is None:
+        message += f". {_FORMER_SIGNERS_HINT}"
+    return PriceError(code, message, problems)

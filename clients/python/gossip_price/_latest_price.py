@@ -1,0 +1,59 @@
+"""The public function `latest_price`."""
+
+from __future__ import annotations
+
+import math
+import time
+from datetime import datetime, timezone
+from typing import TYPE_CHECKING
+
+from ._errors import to_price_error
+from ._pinned_trust import refresh_trust
+from ._price_pages import PriceQuery
+from ._query_nodes import query_nodes
+from ._round_prices import RoundPrices, compute_round_prices
+from ._settings import Options, Settings, parse_settings
+from ._types import Price, PriceError
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+
+def latest_price(pair: str, **options: Unpack[Options]) -> Price:
+    """Returns the newest price of a pair, which is the median of the signed statements that the nodes have for its round.
+
+    :param pair: for example ETH-USD
+    :param options: see :class:`Options`. `nodes` is required, and so is either `signers` or `pin`
+    :raises PriceError: if no node has a price that satisfies the options
+    """
+    settings = refresh_trust(parse_settings(pair, options))
+    newest_rounds = _fetch_newest_rounds(settings)
+    for problem in newest_rounds.problems:
+        settings.on_problem(problem)
+    if not newest_rounds.prices:
+        raise to_price_error(newest_rounds.problems)
+
+    newest = newest_rounds.prices[-1]
+    if newest.time.timestamp() < time.time() - settings.max_age:
+        now = datetime.now(timezone.utc).isoformat(timespec="seconds")
+        message = (
+            f"the newest price for {pair} is older than max_age: it is from {newest.time.isoformat()}, "
+            f"and this device's clock shows {now}"
+        )
+        raise PriceError("too-old", message, newest_rounds.problems)
+    return newest
+
+
+def _fetch_newest_rounds(settings: Settings) -> RoundPrices:
+    newest_rounds = compute_round_prices(query_nodes(settings), settings)
+    settled_round = newest_rounds.settled_round
+    if settled_round == math.inf:
+        return newest_rounds
+
+    has_settled_price = bool(newest_rounds.prices) and newest_rounds.prices[-1].round == settled_round
+    if has_settled_price and not newest_rounds.unsettled_round:
+        return newest_rounds
+
+    # Either some nodes only returned a later round, or all statements of the settled round are disputed.
+    wider_query = PriceQuery(first_round=int(settled_round) - 1)
+    return compute_round_prices(query_nodes(settings, wider_query), settings)

@@ -1,0 +1,81 @@
+"""Prices whose full list of signatures is only verified or fetched if the user accesses it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from decimal import Decimal
+from functools import cached_property
+from typing import Any
+
+from ._errors import NodeError, to_price_error
+from ._request import request_json
+from ._settings import Settings
+from ._signatures import parse_signatures, select_valid_signatures
+from ._types import NodeProblem, Price, Signature
+from ._verify_statement import MALFORMED_PRICE_MESSAGE
+
+_PRICE_DECIMALS = 18
+
+
+class LazyPrice(Price):
+    """Loads `signatures` on first access, because each signature takes up to 9 ms to verify and may need a request."""
+
+    _load_signatures: Callable[[], tuple[Signature, ...]]
+
+    def __init__(self, **fields: Any) -> None:
+        # Price is a frozen dataclass, so its attributes can't be assigned in the normal way.
+        vars(self).update(fields)
+
+    @cached_property
+    def signatures(self) -> tuple[Signature, ...]:
+        return self._load_signatures()
+
+
+def to_decimal(value: int) -> Decimal:
+    """Converts a price scaled by 10^18 to an exact Decimal without trailing zeros.
+
+    The Decimal is built from a string, because division would round it to 28 digits.
+    """
+    decimals = _PRICE_DECIMALS
+    while decimals > 0 and value % 10 == 0:
+        value //= 10
+        decimals -= 1
+    return Decimal(f"{value}E-{decimals}")
+
+
+def get_valid_signatures(statement_id: str, signatures: Iterable[Signature]) -> tuple[Signature, ...]:
+    """Returns one valid signature per signer, sorted by address."""
+    valid = select_valid_signatures(statement_id, signatures)
+    return tuple(sorted(valid.values(), key=lambda signature: signature.signer))
+
+
+def fetch_signatures(statement_id: str, round_: int, settings: Settings) -> tuple[Signature, ...]:
+    """Fetches a statement's valid signatures from trusted signers, sorted by address.
+
+    The result may be smaller than a quorum if some of the statement's signers have since left the network.
+
+    :raises PriceError: if no node returns the statement
+    """
+    longest: tuple[Signature, ...] | None = None
+    problems: list[NodeProblem] = []
+    for node in settings.nodes:
+        try:
+            proof = request_json(f"{node}v1/prices/{statement_id}", settings.timeout)["proof"]
+            listed = parse_signatures(proof["signatures"])
+        except NodeError as error:
+            problems.append(error.to_problem(node))
+            continue
+        except Exception:
+            problems.append(NodeProblem(node, "invalid", MALFORMED_PRICE_MESSAGE))
+            continue
+
+        trusted = [signature for signature in listed if settings.is_trusted_signer(signature.signer, round_)]
+        valid = get_valid_signatures(statement_id, trusted)
+        if len(valid) >= settings.get_quorum(round_):
+            return valid
+        if longest is None or len(valid) > len(longest):
+            longest = valid
+
+    if longest is None:
+        raise to_price_error(problems)
+    return longest

@@ -1,0 +1,344 @@
+"""The public functions for past prices: `prices`, `price_at` and `daily_prices`."""
+
+from __future__ import annotations
+
+import math
+import time
+from bisect import bisect_left
+from collections.abc import Callable, Iterable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from datetime import date, datetime, timedelta
+from typing import TYPE_CHECKING, Any, overload
+
+from ._errors import format_problems
+from ._known_rounds import KnownRounds, load_known_rounds, read_rounds
+from ._lazy_price import to_decimal
+from ._pinned_trust import refresh_trust
+from ._price_pages import PriceQuery
+from ._proven_days import MAX_PARALLEL_REQUESTS
+from ._query_nodes import query_nodes
+from ._round_prices import compute_round_prices
+from ._settings import Options, Settings, ignore, parse_settings
+from ._time import (
+    DAY_MS,
+    HOUR_MS,
+    Moment,
+    divide_rounding_up,
+    get_now_ms,
+    is_empty_cell,
+    parse_period,
+    parse_time,
+    resolve_time_of_day,
+    to_date,
+    to_datetime,
+    warn_at_caller,
+)
+from ._types import DailyPrice, Price, PriceError
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+# A table can have thousands of times without a price, which is too many for one error message.
+_MAX_LISTED_ERRORS = 10
+
+
+def prices(
+    pair: str, start: Moment, end: Moment | None = None, *, plain: bool = False, **options: Unpack[Options]
+) -> Any:
+    """Returns the price of every round from `start` (inclusive) to `end` (exclusive), oldest first.
+
+    Rounds without a price are omitted, which shows as a gap in the `round` numbers. The result is empty if the pair has no
+    prices, or if the period hasn't started yet.
+
+    :param end: the default is now
+    :param plain: if True, the DataFrame contains floats, and naive times in `time_zone`, as spreadsheets and statistics
+        libraries expect
+    :param options: see :class:`Options`
+    :returns: a pandas DataFrame indexed by time if pandas is installed, and otherwise a list of :class:`Price`
+    :raises PriceError: if any part of the period couldn't be read. The message says which part
+    """
+    settings = refresh_trust(parse_settings(pair, options))
+    zone = settings.time_zone
+    if end is not None and parse_time(end, zone) < parse_time(start, zone) <= time.time() * 1000:
+        # Programs written for release 0.2 expect an empty result here, not an error.
+        warn_at_caller(f"the start {start} is after the end {end}, so the result is empty")
+        end = start
+
+    period_prices = _read_period(settings, start, end)
+    columns = ["time", "price", "round", "id", "source", "proposer"]
+    frame = _to_data_frame(period_prices, columns, float_columns=["price"] if plain else [])
+    if frame is None:
+        return period_prices
+    if plain and period_prices:
+        frame["time"] = frame["time"].dt.tz_convert(zone or "UTC").dt.tz_localize(None)
+    return frame.set_index("time")
+
+
+@overload
+def price_at(pair: str, moment: Moment, **options: Unpack[Options]) -> Price: ...  # type: ignore[overload-overlap]
+@overload
+def price_at(pair: str, moment: Iterable[Moment | None], **options: Unpack[Options]) -> list[Price]: ...
+@overload
+def price_at(
+    pair: str, moment: Moment | Iterable[Moment | None], *, plain: bool, **options: Unpack[Options]
+) -> Any: ...
+def price_at(
+    pair: str, moment: Moment | Iterable[Moment | None], *, plain: bool = False, **options: Unpack[Options]
+) -> Any:
+    """Returns the last price that was observed at or before a time. Given a list of times, returns a price for each.
+
+    :param plain: if True, the results are floats, for example for a DataFrame column
+    :param options: see :class:`Options`. A price older than `max_age`, which defaults to two rounds, is not used
+    :raises PriceError: if there is no such price. The message describes the gap
+    """
+    settings = refresh_trust(parse_settings(pair, options))
+    is_list = isinstance(moment, Iterable) and not isinstance(moment, str)
+    entries = _parse_time_list(moment, settings) if is_list else [parse_time(moment, settings.time_zone)]
+    times_ms = [entry for entry in entries if isinstance(entry, int)]
+
+    known = load_known_rounds(settings, min(times_ms, default=0) - HOUR_MS, max(times_ms, default=0) + 1)
+    max_age = options.get("max_age")
+    max_age_ms = 2 * known.interval_ms if max_age is None else int(1000 * max_age)
+    _prefetch_days(known, times_ms, max_age_ms)
+
+    on_missing = options.get("on_missing") if is_list else None
+    found = _find_prices_at(known, entries, max_age_ms, on_missing)
+    results = [math.nan if price is None else float(price.price) for price in found] if plain else found
+    return results if is_list else results[0]
+
+
+def daily_prices(
+    pair: str, start: Moment, end: Moment | None = None, *, plain: bool = False, **options: Unpack[Options]
+) -> Any:
+    """Returns the open, high, low, close and mean of each day, from the day that contains `start` up to `end` (exclusive).
+
+    A price belongs to the day on which its round starts, in `time_zone`.
+
+    :param end: the default is now
+    :param plain: if True, the DataFrame contains floats
+    :param options: see :class:`Options`
+    :returns: a pandas DataFrame indexed by day if pandas is installed, and otherwise a list of :class:`DailyPrice`
+    :raises PriceError: in the same cases as :func:`prices`
+    """
+    settings = refresh_trust(parse_settings(pair, options))
+    zone = settings.time_zone
+    start_ms, end_ms = parse_period(start, end, zone)
+    end_ms = min(end_ms, get_now_ms())
+    first_day = to_date(start_ms, zone)
+
+    known = load_known_rounds(settings, start_ms, end_ms)
+    last_known_round = known.require_period_end(parse_time(first_day, zone), end_ms)
+    known.report_archive_start(start_ms)
+    summaries = _summarize_days(known, _get_rounds_by_day(known, first_day, end_ms, last_known_round))
+
+    price_columns = ["open", "high", "low", "close", "mean"]
+    columns = ["day", *price_columns, "rounds", "missing", "close_id", "signed"]
+    frame = _to_data_frame(summaries, columns, float_columns=price_columns if plain else [])
+    if frame is None:
+        return summaries
+    frame["day"] = frame["day"].astype("datetime64[ns]")
+    return frame.set_index("day")
+
+
+def _read_period(settings: Settings, start: Moment, end: Moment | None) -> list[Price]:
+    try:
+        start_ms, end_ms = parse_period(start, end, settings.time_zone)
+        known = load_known_rounds(settings, start_ms, end_ms)
+        known.require_period_end(start_ms, end_ms)
+        known.report_archive_start(start_ms)
+    except PriceError as error:
+        # Programs written for release 0.2 poll for new prices, and expect an empty result when there are none.
+        if error.code == "no-price" and all(problem.code == "no-price" for problem in error.problems):
+            return []
+        raise
+
+    first_round = start_ms // known.interval_ms
+    last_round = (end_ms - 1) // known.interval_ms
+    start_time = to_datetime(start_ms)
+    end_time = to_datetime(end_ms)
+    round_prices = read_rounds(known, first_round, last_round, settings.on_progress)
+    return [price for price in round_prices if start_time <= price.time < end_time]
+
+
+def _parse_time_list(values: Any, settings: Settings) -> list[int | PriceError]:
+    """Returns a timestamp for each value, or an error for an empty cell."""
+    entries: list[int | PriceError] = []
+    for index, value in enumerate(values):
+        if is_empty_cell(value):
+            entries.append(PriceError("no-price", f"missing time at index {index}"))
+        else:
+            entries.append(parse_time(value, settings.time_zone, index))
+    return entries
+
+
+def _prefetch_days(known: KnownRounds, times_ms: Sequence[int], max_age_ms: int) -> None:
+    """Reads each signed day once, however many of the times fall on it. This is the first half of the progress."""
+    proven_days = known.proven_days
+    days: set[int] = set()
+    for time_ms in times_ms:
+        days.update(proven_days.get_ended_days(known.get_rounds_before(time_ms, max_age_ms)))
+
+    def report_progress() -> None:
+        days_read = sum(day in proven_days.prices_by_day for day in days)
+        known.settings.on_progress(days_read / len(days) / 2)
+
+    proven_days.read(sorted(days), report_progress)
+
+
+def _find_prices_at(
+    known: KnownRounds,
+    entries: Sequence[int | PriceError],
+    max_age_ms: int,
+    on_missing: Callable[[PriceError, int], None] | None,
+) -> list[Price | None]:
+    """Looks up the price for each timestamp. This is the second half of the progress.
+
+    :raises PriceError: if an entry has no price and there is no `on_missing` callback
+    """
+
+    def look_up(entry: int | PriceError) -> Price | PriceError:
+        return _find_price_at(known, entry, max_age_ms) if isinstance(entry, int) else entry
+
+    found: list[Price | None] = []
+    errors: list[PriceError] = []
+    with ThreadPoolExecutor(MAX_PARALLEL_REQUESTS) as pool:
+        for index, outcome in enumerate(pool.map(look_up, entries)):
+            if not isinstance(outcome, PriceError):
+                found.append(outcome)
+            elif on_missing is None:
+                errors.append(outcome)
+            else:
+                on_missing(outcome, index)
+                found.append(None)
+            known.settings.on_progress((1 + (index + 1) / len(entries)) / 2)
+
+    if errors:
+        raise _combine_errors(errors)
+    return found
+
+
+def _combine_errors(errors: Sequence[PriceError]) -> PriceError:
+    messages = [str(error) for error in errors[:_MAX_LISTED_ERRORS]]
+    if len(errors) > _MAX_LISTED_ERRORS:
+        messages.append(f"and {len(errors) - _MAX_LISTED_ERRORS} more: pass on_missing to receive all of them")
+    return PriceError(errors[0].code, "; ".join(messages), errors[0].problems)
+
+
+def _find_price_at(known: KnownRounds, time_ms: int, max_age_ms: int) -> Price | PriceError:
+    """Returns the last price at or before a time, or an error that explains why there is none."""
+    requested_time = to_datetime(time_ms)
+    if time_ms > time.time() * 1000:
+        return PriceError("no-price", f"{requested_time.isoformat()} is in the future")
+    archive_error = known.find_archive_range_error(time_ms)
+    if archive_error is not None:
+        return archive_error
+
+    rounds = known.get_rounds_before(time_ms, max_age_ms)
+    price = _find_last_price(known.proven_days.get_prices(rounds), requested_time)
+    # If signed days cover everything since that price, earlier rounds don't matter. An archive may not even have them.
+    if price is None or known.proven_days.get_gaps(range(price.round, rounds.stop)):
+        price = _find_last_price(read_rounds(known, rounds.start, rounds.stop - 1, ignore), requested_time)
+
+    if price is not None and price.time >= to_datetime(max(0, time_ms - max_age_ms)):
+        return price
+    return _explain_missing_price(known, time_ms)
+
+
+def _find_last_price(ascending_prices: Sequence[Price], latest_time: datetime) -> Price | None:
+    for price in reversed(ascending_prices):
+        if price.time <= latest_time:
+            return price
+    return None
+
+
+def _explain_missing_price(known: KnownRounds, time_ms: int) -> PriceError:
+    """Looks for an older price, so that the error can say where the gap starts."""
+    settings = known.settings
+    proven_days = known.proven_days
+    older = compute_round_prices(query_nodes(settings, PriceQuery(end_ms=time_ms + 1)), settings)
+    preceding_day = known.get_rounds_before(time_ms, DAY_MS)
+    if known.archive is not None:
+        proven_days.read(proven_days.get_ended_days(preceding_day))
+
+    requested_time = to_datetime(time_ms)
+    candidates = proven_days.get_prices(preceding_day) + older.prices
+    gap_start = max((price.time for price in candidates if price.time <= requested_time), default=None)
+    if gap_start is not None:
+        message = f"no price for {settings.pair} between {gap_start.isoformat()} and {requested_time.isoformat()}"
+        return PriceError("too-old", message, older.problems)
+
+    message = f"no price for {settings.pair} before {requested_time.isoformat()}"
+    if older.problems:
+        message += f": {format_problems(older.problems)}"
+    return PriceError("no-price", message, older.problems)
+
+
+def _get_rounds_by_day(known: KnownRounds, first_day: date, end_ms: int, last_round: int) -> dict[date, range]:
+    """Returns the rounds up to `last_round` that start on each day, or within the day's `hours`."""
+    zone = known.settings.time_zone
+    hours = known.settings.hours
+    rounds_by_day = {}
+    day = first_day
+    while parse_time(day, zone) < end_ms:
+        next_day = day + timedelta(days=1)
+        if hours is None:
+            from_ms = parse_time(day, zone)
+            to_ms = parse_time(next_day, zone)
+        else:
+            from_ms = resolve_time_of_day(day, hours[0], zone)
+            to_ms = resolve_time_of_day(day, hours[1], zone)
+
+        first_round = divide_rounding_up(from_ms, known.interval_ms)
+        end_round = divide_rounding_up(to_ms, known.interval_ms)
+        rounds_by_day[day] = range(first_round, min(end_round, last_round + 1))
+        day = next_day
+    return rounds_by_day
+
+
+def _summarize_days(known: KnownRounds, rounds_by_day: dict[date, range]) -> list[DailyPrice]:
+    if not rounds_by_day:
+        return []
+    ranges = list(rounds_by_day.values())
+    all_prices = read_rounds(known, ranges[0].start, ranges[-1].stop - 1, known.settings.on_progress)
+    round_numbers = [price.round for price in all_prices]
+
+    summaries = []
+    for day, rounds in rounds_by_day.items():
+        day_prices = all_prices[bisect_left(round_numbers, rounds.start) : bisect_left(round_numbers, rounds.stop)]
+        is_signed = len(rounds) > 0 and not known.proven_days.get_gaps(rounds)
+        summaries.append(_summarize_day(day, day_prices, len(rounds), is_signed))
+    return summaries
+
+
+def _summarize_day(day: date, day_prices: Sequence[Price], round_count: int, is_signed: bool) -> DailyPrice:
+    if not day_prices:
+        return DailyPrice(day, None, None, None, None, None, None, rounds=0, missing=round_count, signed=is_signed)
+
+    values = [price.value for price in day_prices]
+    # Integer division that rounds half up.
+    mean = (2 * sum(values) + len(values)) // (2 * len(values))
+    return DailyPrice(
+        day=day,
+        open=day_prices[0].price,
+        high=to_decimal(max(values)),
+        low=to_decimal(min(values)),
+        close=day_prices[-1].price,
+        close_id=day_prices[-1].id,
+        mean=to_decimal(mean),
+        rounds=len(values),
+        missing=round_count - len(values),
+        signed=is_signed,
+    )
+
+
+def _to_data_frame(rows: Sequence[object], columns: Sequence[str], float_columns: Sequence[str]) -> Any:
+    """Returns None if pandas is not installed. Float columns only exist in a DataFrame, so they require pandas."""
+    try:
+        import pandas
+    except ImportError:
+        if float_columns:
+            raise
+        return None
+
+    frame = pandas.DataFrame([[getattr(row, name) for name in columns] for row in rows], columns=columns)
+    return frame.astype({name: float for name in float_columns})

@@ -1,0 +1,138 @@
+"""Fetches a node's list of prices page by page. Nothing in this module verifies the prices."""
+
+from __future__ import annotations
+
+import math
+import threading
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from ._errors import NodeError
+from ._request import MAX_RETRIES, get_resource_url, get_retry_delay_seconds, request_json
+from ._settings import Settings
+from ._time import to_datetime
+
+INVALID_LIST_MESSAGE = "invalid response, expected a list of prices: is this a gossip-price node?"
+
+_INITIAL_PAGE_SIZE = 100
+_MAX_PAGE_SIZE = 500
+_BAD_REQUEST = 400
+
+
+@dataclass(frozen=True)
+class PriceQuery:
+    """Selects the statements to fetch."""
+
+    first_round: int | None = None
+    """The oldest round to fetch. The default is each node's newest round."""
+    end_ms: int | None = None
+    """Only fetch statements that were observed before this time."""
+    is_range: bool = False
+    """True if every round is needed. The client then waits for each node for as long as it keeps returning pages, and
+    retries failed requests for pages after the first."""
+
+
+@dataclass(frozen=True)
+class _Page:
+    rows: list[Any]
+    next_cursor: str | None
+
+
+def fetch_price_pages(node: str, settings: Settings, query: PriceQuery, stop: threading.Event) -> Iterator[list[Any]]:
+    """Yields a node's prices with their proofs, newest first, until the oldest requested round is complete.
+
+    Provisional prices are fetched first, so that a price that is written between the two requests isn't missed.
+
+    :raises NodeError: if a request fails or a page is invalid
+    """
+    first_round = query.first_round
+    filters = {"pair": settings.pair}
+    if query.end_ms is not None:
+        filters["to"] = to_datetime(query.end_ms).isoformat(timespec="milliseconds")
+
+    if settings.provisional:
+        provisional_rows = _fetch_provisional_rows(node, settings, first_round or 0)
+        if provisional_rows:
+            yield provisional_rows
+
+    # For the newest price, one page usually suffices: a row per signer, and an older row that shows the round is complete.
+    limit = _INITIAL_PAGE_SIZE if query.is_range else min(len(settings.signers) + 1, _MAX_PAGE_SIZE)
+    failures = 0
+    cursor: str | None = ""
+    while cursor is not None:
+        parameters = filters | {"limit": str(limit)}
+        if cursor:
+            parameters["cursor"] = cursor
+
+        try:
+            page = _fetch_page_with_proofs(node, settings, parameters, first_round)
+        except NodeError as error:
+            should_retry = query.is_range and bool(cursor) and error.code == "unreachable" and failures < MAX_RETRIES
+            if not should_retry:
+                raise
+            is_stopped = stop.wait(get_retry_delay_seconds(failures))
+            if is_stopped:
+                raise
+            failures += 1
+            # A large page may have timed out, or exceeded the node's rate limit.
+            limit = math.ceil(limit / 4)
+            continue
+
+        # Without this check, a node could keep the client busy forever with tiny pages.
+        if query.is_range and page.next_cursor is not None and 2 * len(page.rows) < limit:
+            raise NodeError("invalid", "invalid pagination: the node returned a page that is less than half full")
+        if not page.rows:
+            return
+
+        if first_round is None:
+            first_round = page.rows[0]["round"]
+        yield [row for row in page.rows if row["round"] >= first_round]
+        if page.rows[-1]["round"] < first_round:
+            return
+
+        cursor = page.next_cursor
+        failures = 0
+        limit = min(2 * limit, _MAX_PAGE_SIZE)
+
+
+def _fetch_provisional_rows(node: str, settings: Settings, first_round: int) -> list[Any]:
+    try:
+        page = _fetch_page(node, settings, "v1/prices/provisional", {"pair": settings.pair})
+    except NodeError:
+        # Release 0.1 doesn't serve provisional prices.
+        return []
+    return [row for row in page.rows if row["round"] >= first_round]
+
+
+def _fetch_page_with_proofs(
+    node: str, settings: Settings, parameters: dict[str, str], first_round: int | None
+) -> _Page:
+    try:
+        return _fetch_page(node, settings, "v1/prices", parameters | {"proof": "true"})
+    except NodeError as error:
+        if error.status != _BAD_REQUEST:
+            raise
+
+    # Release 0.1 doesn't include proofs in lists, so fetch each proof separately.
+    page = _fetch_page(node, settings, "v1/prices", parameters)
+    if not page.rows:
+        return page
+    if first_round is None:
+        first_round = page.rows[0]["round"]
+
+    rows = []
+    for row in page.rows:
+        if row["round"] < first_round:
+            rows.append(row)
+        else:
+            rows.append(request_json(get_resource_url(node, f"v1/prices/{row['id']}", {}), settings.timeout))
+    return _Page(rows, page.next_cursor)
+
+
+def _fetch_page(node: str, settings: Settings, path: str, parameters: dict[str, str]) -> _Page:
+    response = request_json(get_resource_url(node, path, parameters), settings.timeout)
+    rows = response.get("prices") if isinstance(response, dict) else None
+    if not isinstance(rows, list):
+        raise NodeError("invalid", INVALID_LIST_MESSAGE)
+    return _Page(rows, response.get("next"))

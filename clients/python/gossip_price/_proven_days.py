@@ -1,0 +1,333 @@
+"""Reads past prices from signed days, and detects nodes that withhold them."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from typing import Any
+
+from ._day_files import fetch_signed_days, find_day_files
+from ._day_records import (
+    HISTORY_DELAY_DAYS,
+    DayRecord,
+    DayRules,
+    InvalidRecordError,
+    infer_has_record,
+    parse_record,
+    verify_day,
+    verify_record_in_history,
+)
+from ._errors import TIMEOUT_MESSAGE, NodeError
+from ._request import MAX_RETRIES, get_retry_delay_seconds, is_not_found, request_from_all_nodes
+from ._settings import Settings
+from ._time import divide_rounding_up, get_now_ms
+from ._types import NodeProblem, Price, PriceError
+
+MAX_PARALLEL_REQUESTS = 8
+# The newest eight records together cover all older ones. Nodes that agree on the first page therefore agree on all days.
+_DAYS_PER_PAGE = 8
+
+
+def query_newest_days(settings: Settings, start_ms: int, end_ms: int) -> dict[str, Any]:
+    """Fetches a period's newest signed days from all nodes, so that `ProvenDays` can compare their records.
+
+    :returns: the response or the NodeError of each node that finished in time
+    """
+
+    def fetch_first_page(node: str) -> Any:
+        return fetch_signed_days(node, settings, start_ms, end_ms, _DAYS_PER_PAGE)
+
+    def has_responded(result: Any) -> bool:
+        return not isinstance(result, NodeError) or is_not_found(result)
+
+    return request_from_all_nodes(settings, fetch_first_page, has_responded)
+
+
+class ProvenDays:
+    """Fetches, verifies and caches the signed days of one pair.
+
+    A day's record proves all of the day's prices with hashes, which saves verifying thousands of signatures. Records are
+    complete and final, so one honest node is enough. Nodes are therefore queried one after another, each for the days that
+    are still missing.
+
+    The constructor and the methods that fetch days raise PriceError if nodes have conflicting records for a day.
+    """
+
+    def __init__(self, rules: DayRules, first_pages: dict[str, Any], start_ms: int, end_ms: int) -> None:
+        """`first_pages` is the result of `query_newest_days` for the same period."""
+        self.problems: list[NodeProblem] = []
+        self.prices_by_day: dict[int, list[Price]] = {}
+        self._rules = rules
+        # The nodes that serve signed days, fastest first.
+        self._nodes: list[str] = []
+        self._unreachable_nodes: list[str] = []
+        # All verified records, including those of days whose prices haven't been read.
+        self._records_by_day: dict[int, DayRecord] = {}
+        # Pairs of a node and a day that was already requested from it.
+        self._requested: set[tuple[str, int]] = set()
+        self._lock = threading.RLock()
+
+        rounds = range(start_ms // rules.interval_ms, divide_rounding_up(end_ms, rules.interval_ms))
+        days = self.get_ended_days(rounds)
+        timed_out_nodes = [node for node in rules.settings.nodes if node not in first_pages]
+        for node in [*first_pages, *timed_out_nodes]:
+            self._nodes.append(node)
+            try:
+                self._add_page(node, first_pages.get(node, NodeError("unreachable", TIMEOUT_MESSAGE)), days)
+            except NodeError as error:
+                self._drop_node(node, error)
+
+    def read(self, days: Iterable[int], on_read: Callable[[], None] = lambda: None) -> None:
+        """Fetches whichever of the days are signed and not cached yet. The days must be in ascending order."""
+        for node in list(self._nodes):
+            missing = [day for day in days if day not in self.prices_by_day and (node, day) not in self._requested]
+            if not missing:
+                continue
+            try:
+                with ThreadPoolExecutor(MAX_PARALLEL_REQUESTS) as pool:
+                    for _ in pool.map(partial(self._read_from_node, node), _group_into_ranges(missing, _DAYS_PER_PAGE)):
+                        on_read()
+            except NodeError as error:
+                self._drop_node(node, error)
+
+    def retry_unreachable_nodes(self, days: Iterable[int], on_read: Callable[[], None] = lambda: None) -> None:
+        """Like `read`, but gives nodes that were unreachable or timed out another chance."""
+        with self._lock:
+            self._nodes += self._unreachable_nodes
+            self._unreachable_nodes = []
+        self.read(days, on_read)
+
+    def get_ended_days(self, rounds: range) -> range:
+        """Returns the days that contain the rounds, without today and later days, which can't be signed yet."""
+        rules = self._rules
+        today = rules.get_day(get_now_ms() // rules.interval_ms)
+        end_day = rules.get_day(rounds.stop - 1) + 1
+        return range(rules.get_day(rounds.start), min(end_day, today))
+
+    def get_prices(self, rounds: range) -> list[Price]:
+        """Returns the cached prices of the rounds, oldest first."""
+        prices: list[Price] = []
+        for day in self.get_ended_days(rounds):
+            prices.extend(price for price in self.prices_by_day.get(day, ()) if price.round in rounds)
+        return prices
+
+    def get_gaps(self, rounds: range) -> list[range]:
+        """Returns the ranges of rounds that no cached day covers, oldest first."""
+        gaps: list[range] = []
+        start = rounds.start
+        while start < rounds.stop:
+            day = self._rules.get_day(start)
+            stop = min(self._rules.get_rounds(day).stop, rounds.stop)
+            if day not in self.prices_by_day:
+                if gaps and gaps[-1].stop == start:
+                    gaps[-1] = range(gaps[-1].start, stop)
+                else:
+                    gaps.append(range(start, stop))
+            start = stop
+        return gaps
+
+    def find_withheld_day(self, rounds: range, check_all_gaps: bool) -> str | None:
+        """Looks for a day that has a record, but whose prices no node returns.
+
+        It first reads the days around each gap, whose records show whether the gap is signed. It then reads the other pairs
+        of the signed days in the gap, because the network may not have had our pair on those days.
+
+        :param check_all_gaps: if False, only gaps with prices before and after them are checked
+        :returns: the first such day, formatted for a message
+        """
+        missing_days = (day for day in self.get_ended_days(rounds) if day not in self.prices_by_day)
+        for gap in _group_into_ranges(missing_days, max_length=None):
+            day_before = gap.start - 1
+            days_after = range(gap.stop, gap.stop + HISTORY_DELAY_DAYS)
+            first_round = self._rules.get_rounds(day_before).start
+            end_round = self._rules.get_rounds(days_after[-1]).stop
+            self.read(self.get_ended_days(range(first_round, end_round)))
+
+            is_between_prices = day_before in self.prices_by_day and any(
+                day in self.prices_by_day for day in days_after
+            )
+            if not check_all_gaps and not is_between_prices:
+                continue
+
+            signed_days = [day for day in gap if day not in self.prices_by_day and self._is_signed(day)]
+            with ThreadPoolExecutor(MAX_PARALLEL_REQUESTS) as pool:
+                list(pool.map(self._read_all_pairs, signed_days))
+            for day in signed_days:
+                if day not in self.prices_by_day:
+                    return self._rules.format_day(day)
+        return None
+
+    def proves_no_price(self, rounds: range) -> bool:
+        """Checks whether signed days prove that the rounds have no price, for example because the pair was removed."""
+        if not rounds or self._rules.get_day(rounds[-1]) not in self.get_ended_days(rounds):
+            return False
+        # This reads the other pairs, which closes the gaps for days on which our pair had no price.
+        self.find_withheld_day(rounds, check_all_gaps=True)
+        return not self.get_gaps(rounds) and not self.get_prices(rounds)
+
+    def find_newest_day(self) -> int | None:
+        """Returns the newest day that has a verified record."""
+        return max(self._records_by_day, default=None)
+
+    def find_first_archived_round(self) -> int | None:
+        """Returns the first round of the oldest day in any node's index of day files. Ignores unproven indexes."""
+        first_days = []
+        for files in self._rules.settings.day_files.values():
+            first_day = None if files is None else min(files.days, default=None)
+            if first_day is not None and self._is_signed(first_day):
+                first_days.append(first_day)
+        return self._rules.get_rounds(min(first_days)).start if first_days else None
+
+    def _is_signed(self, day: int) -> bool:
+        """Checks whether a day is known to have a record: directly, from later records, or from a node's index."""
+        if day in self._records_by_day:
+            return True
+
+        earlier = self._records_by_day.get(day + HISTORY_DELAY_DAYS - 1)
+        later = self._records_by_day.get(day + HISTORY_DELAY_DAYS)
+        if earlier is not None and later is not None and infer_has_record(day, earlier, later) is True:
+            return True
+
+        for node, files in list(self._rules.settings.day_files.items()):
+            is_in_index = files is not None and day in files.days
+            if is_in_index and self._verify_signed_record(node, files.get_proving_record(day)) is not None:
+                return True
+        return False
+
+    def _read_all_pairs(self, day: int) -> None:
+        settings = self._rules.settings
+        for node in list(self._nodes):
+            if day in self.prices_by_day:
+                return
+            try:
+                files = find_day_files(node, settings)
+                if files is not None:
+                    self._add_page(node, files.read_all_pairs(settings, day), range(day, day + 1))
+            except NodeError as error:
+                self._drop_node(node, error)
+
+    def _read_from_node(self, node: str, days: range) -> None:
+        cursor: str | None = None
+        # Every page before the last must contain at least one day, which limits the number of pages.
+        for _ in days:
+            cursor = self._add_page(node, self._fetch_page(node, days, cursor), days)
+            if cursor is None:
+                return
+        raise NodeError("invalid", "invalid pagination: the node returned more pages than there are signed days")
+
+    def _fetch_page(self, node: str, days: range, cursor: str | None) -> Any:
+        """Fetches a page of signed days. Only the last remaining node is retried, and only if it has worked before."""
+        start_ms = days.start * self._rules.day_length_ms
+        end_ms = days.stop * self._rules.day_length_ms
+        failures = 0
+        while True:
+            # A large page may have timed out, so each retry requests a quarter as many days.
+            limit = max(1, _DAYS_PER_PAGE // 4**failures)
+            try:
+                return fetch_signed_days(node, self._rules.settings, start_ms, end_ms, limit, cursor)
+            except NodeError:
+                has_worked_before = any(requested_from == node for requested_from, _ in list(self._requested))
+                if not has_worked_before or len(self._nodes) > 1 or failures == MAX_RETRIES:
+                    raise
+            time.sleep(get_retry_delay_seconds(failures))
+            failures += 1
+
+    def _add_page(self, node: str, page: Any, requested_days: range) -> str | None:
+        """Verifies and caches a page of signed days. Returns the cursor of the next page.
+
+        :raises NodeError: if the page is invalid, or is itself a NodeError
+        """
+        if isinstance(page, NodeError):
+            raise page
+        if not isinstance(page, dict) or not isinstance(page.get("days"), list):
+            raise NodeError("invalid", "invalid response, expected a list of signed days")
+
+        returned_days = []
+        try:
+            with self._lock:
+                signed_records = [self._verify_signed_record(node, signed) for signed in page["signed"]]
+                for listed in page["days"]:
+                    returned_days.append(self._add_day(listed, signed_records[listed["signedBy"]]))
+        except PriceError:
+            raise
+        except Exception as error:
+            reason = error if isinstance(error, InvalidRecordError) else "the data is malformed"
+            raise NodeError("invalid", f"the node returned an invalid signed day: {reason}") from error
+
+        next_cursor: str | None = page.get("next")
+        if next_cursor is None:
+            oldest_covered_day = requested_days.start
+        else:
+            oldest_covered_day = min(returned_days, default=requested_days.stop)
+        self._requested.update((node, day) for day in requested_days if day >= oldest_covered_day)
+        return next_cursor
+
+    def _verify_signed_record(self, node: str, json: Any) -> DayRecord | None:
+        """Returns the record, or None if too few trusted signers have signed it."""
+        record = parse_record(json["record"], self._rules.settings.network)
+        if self._records_by_day.get(record.day) == record:
+            return record
+
+        reason = self._rules.find_signature_problem(record, json["signatures"])
+        if reason is not None:
+            self._report(NodeProblem(node, "too-few-signers", reason))
+            return None
+        self._add_record(record)
+        return record
+
+    def _add_day(self, json: Any, signed_record: DayRecord | None) -> int:
+        """Verifies and caches the prices of one day. Returns the day's number."""
+        record = parse_record(json["record"], self._rules.settings.network)
+        if signed_record is None:
+            # The day remains a gap, and its prices will be verified by their own signatures.
+            return record.day
+
+        verify_record_in_history(record, json["historyPath"], signed_record)
+        self._add_record(record)
+        if record.day not in self.prices_by_day:
+            prices = verify_day(record, json, self._rules, self.problems)
+            if prices is not None:
+                self.prices_by_day[record.day] = prices
+        return record.day
+
+    def _add_record(self, record: DayRecord) -> None:
+        known_record = self._records_by_day.setdefault(record.day, record)
+        if known_record != record:
+            message = (
+                f"found two signed records for {self._rules.format_day(record.day)}: "
+                "more than a third of the signers are dishonest, so no past price can be trusted"
+            )
+            raise PriceError("invalid", message, self.problems)
+
+    def _drop_node(self, node: str, error: NodeError) -> None:
+        with self._lock:
+            if node not in self._nodes:
+                return
+            self._nodes.remove(node)
+
+            # Early releases don't serve signed days, which is not worth reporting.
+            if is_not_found(error):
+                return
+            if error.code == "unreachable":
+                self._unreachable_nodes.append(node)
+            self._report(error.to_problem(node))
+
+    def _report(self, problem: NodeProblem) -> None:
+        if problem not in self.problems:
+            self.problems.append(problem)
+            self._rules.settings.on_problem(problem)
+
+
+def _group_into_ranges(days: Iterable[int], max_length: int | None) -> list[range]:
+    """Groups ascending day numbers into ranges of consecutive days."""
+    ranges: list[range] = []
+    for day in days:
+        is_consecutive = bool(ranges) and ranges[-1].stop == day
+        if is_consecutive and (max_length is None or len(ranges[-1]) < max_length):
+            ranges[-1] = range(ranges[-1].start, day + 1)
+        else:
+            ranges.append(range(day, day + 1))
+    return ranges

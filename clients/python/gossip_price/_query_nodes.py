@@ -1,0 +1,202 @@
+"""Queries all nodes for their statements in parallel, and verifies the responses."""
+
+from __future__ import annotations
+
+import math
+import queue
+import threading
+import time
+from collections import Counter
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from ._day_files import find_day_files
+from ._errors import TIMEOUT_MESSAGE, NodeError
+from ._price_pages import INVALID_LIST_MESSAGE, PriceQuery, fetch_price_pages
+from ._request import GRACE_PERIOD_SECONDS
+from ._settings import Settings, ignore
+from ._types import NodeProblem
+from ._verify_results import Download, verify_signatures
+from ._verify_statement import ListedStatement, parse_listed_statement
+
+
+@dataclass(frozen=True)
+class NodeResult:
+    """The valid statements that one node returned, and what went wrong, if anything."""
+
+    node: str
+    statements: Sequence[ListedStatement]
+    problem: NodeProblem | None
+    complete_from: float
+    """The node has returned all of its statements for this round and later rounds."""
+
+
+def query_nodes(
+    settings: Settings,
+    query: PriceQuery = PriceQuery(),
+    on_read: Callable[[float], None] = ignore,
+    on_verified: Callable[[float], None] = ignore,
+) -> list[NodeResult]:
+    """Fetches statements from all nodes, and verifies them. A node's failure is reported in its result.
+
+    :param on_read: called after each page, with the oldest round that the node has returned completely
+    :param on_verified: called with the fraction of the rounds that has been verified
+    """
+    downloads = _download_from_all_nodes(settings, query, on_read)
+    verify_signatures(downloads, on_verified)
+    return [_to_result(download, query) for download in downloads]
+
+
+def compute_first_complete_round(results: Sequence[NodeResult], first_round: int) -> float:
+    """Returns the round from which no statements are missing. It is `first_round` if the whole range was read.
+
+    One node that returned the whole range is enough, unless it is missing rounds that another node returned before
+    failing. In that case, the range is only complete as far back as the failed node got.
+    """
+    complete_round_sets = [_get_rounds(result) for result in results if result.complete_from <= first_round]
+    if not complete_round_sets:
+        return min(result.complete_from for result in results)
+
+    first_complete_rounds: list[float] = []
+    for result in results:
+        rounds = _get_rounds(result)
+        is_covered = any(rounds <= complete_rounds for complete_rounds in complete_round_sets)
+        first_complete_rounds.append(first_round if is_covered else result.complete_from)
+    return max(first_complete_rounds)
+
+
+def _get_rounds(result: NodeResult) -> set[int]:
+    return {statement.round for statement in result.statements}
+
+
+def _download_from_all_nodes(settings: Settings, query: PriceQuery, on_read: Callable[[float], None]) -> list[Download]:
+    downloads = [Download(node) for node in settings.nodes]
+    updates: queue.Queue[Download] = queue.Queue()
+    stop = threading.Event()
+    for download in downloads:
+        threading.Thread(target=_download, args=(download, settings, query, stop, updates.put), daemon=True).start()
+
+    # The deadline allows for two requests. It is needed because request timeouts don't cover DNS lookups.
+    deadline = math.inf if query.is_range else time.monotonic() + 2 * settings.timeout
+    while not all(download.is_done for download in downloads):
+        timeout = None if deadline == math.inf else max(0.0, deadline - time.monotonic())
+        try:
+            updated = updates.get(timeout=timeout)
+        except queue.Empty:
+            break
+        on_read(updated.complete_from)
+        if not query.is_range and updated.is_done and updated.statements:
+            deadline = min(deadline, time.monotonic() + GRACE_PERIOD_SECONDS)
+    stop.set()
+
+    return [download if download.is_done else _snapshot_timed_out(download) for download in downloads]
+
+
+def _snapshot_timed_out(download: Download) -> Download:
+    """Copies an unfinished download, because its thread may still add statements to it."""
+    return Download(download.node, dict(download.statements), error=NodeError("unreachable", TIMEOUT_MESSAGE))
+
+
+def _download(
+    download: Download,
+    settings: Settings,
+    query: PriceQuery,
+    stop: threading.Event,
+    on_update: Callable[[Download], None],
+) -> None:
+    """Fills in `download`. It runs in its own thread, so it records errors instead of raising them."""
+    oldest_round = math.inf
+    has_prices = False
+    try:
+        for page in fetch_price_pages(download.node, settings, query, stop):
+            has_prices = True
+            for row in page:
+                statement = _add_row(download, row, settings)
+                if statement is not None and not statement.provisional:
+                    oldest_round = min(oldest_round, statement.round)
+            # The oldest round may continue on the next page.
+            download.complete_from = oldest_round + 1
+            on_update(download)
+
+        download.complete_from = -math.inf if query.first_round is None else query.first_round
+        if not has_prices:
+            download.error = NodeError("no-price", f"the node has no price for {settings.pair}")
+    except NodeError as error:
+        download.error = error
+    except Exception:
+        download.error = NodeError("invalid", INVALID_LIST_MESSAGE)
+
+    if _is_archive(download, settings):
+        download.error = NodeError("too-old", "this is an archive, which only serves signed days")
+    download.is_done = True
+    on_update(download)
+
+
+def _add_row(download: Download, row: Any, settings: Settings) -> ListedStatement | None:
+    """Adds a row's statement to the download. Returns None if too few trusted signers have signed it.
+
+    :raises NodeError: if the row is invalid
+    """
+    try:
+        statement = parse_listed_statement(row, settings)
+    except NodeError as error:
+        if error.round is None:
+            raise
+        download.rounds_without_quorum.add(error.round)
+        download.error = download.error or error
+        return None
+
+    # Without this check, a node could keep the client waiting forever by repeating the same pages.
+    previous = download.statements.get(statement.id)
+    if previous is not None and previous.provisional == statement.provisional:
+        raise NodeError("invalid", "the node returned the same price twice")
+
+    download.statements[statement.id] = statement
+    return statement
+
+
+def _is_archive(download: Download, settings: Settings) -> bool:
+    """Checks whether the download failed because the URL is an archive: a static server with only signed days."""
+    error = download.error
+    if error is None or download.statements:
+        return False
+    is_client_error = error.status is not None and error.status < 500
+    if error.code != "invalid" and not is_client_error:
+        return False
+
+    try:
+        return find_day_files(download.node, settings) is not None
+    except NodeError:
+        return False
+
+
+def _to_result(download: Download, query: PriceQuery) -> NodeResult:
+    statements = _drop_premature_statements(list(download.statements.values()))
+
+    # In a range, a round that only has statements without a quorum is a gap.
+    unproven_rounds: set[int] = set()
+    if query.is_range:
+        unproven_rounds = download.rounds_without_quorum - {statement.round for statement in statements}
+    complete_from = download.complete_from
+    for round_ in unproven_rounds:
+        complete_from = max(complete_from, round_ + 1)
+
+    problem = None if download.error is None else download.error.to_problem(download.node)
+    # The network may have signers that the user doesn't list. Their statements are harmless if they leave no gap.
+    if problem is not None and problem.code == "too-few-signers" and statements and not unproven_rounds:
+        problem = None
+    return NodeResult(download.node, statements, problem, complete_from)
+
+
+def _drop_premature_statements(statements: Sequence[ListedStatement]) -> list[ListedStatement]:
+    """Drops a round's provisional statements until the node has as many statements for it as a quorum has signers.
+
+    Otherwise the first signer to propose in a round could choose the round's price.
+    """
+    counts_by_round = Counter(statement.round for statement in statements)
+    return [
+        statement
+        for statement in statements
+        if not statement.provisional or counts_by_round[statement.round] >= statement.quorum
+    ]

@@ -1,0 +1,177 @@
+"""Parses the dates and times that users pass. Timestamps are milliseconds since the Unix epoch."""
+
+from __future__ import annotations
+
+import re
+import sys
+import time as system_time
+import warnings
+from datetime import date, datetime, time, timedelta, timezone, tzinfo
+from typing import Any, Union
+
+from ._types import PriceError
+
+Moment = Union[datetime, date, str]
+"""A time, or a date that stands for the start of that day. Strings such as 2026-11-20 and 2026-11-20T14:05:00Z work too.
+
+Dates are interpreted in the option `time_zone`, or in UTC if it isn't set. Times without a time zone are also interpreted
+in `time_zone`, but in local time if it isn't set.
+"""
+
+EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+HOUR_MS = 3_600_000
+DAY_MS = 86_400_000
+
+_TIME_PATTERN = re.compile(
+    r"(?P<date>\d{4}-\d\d-\d\d)[T ](?P<hour_and_minute>\d\d:\d\d)"
+    r"(?::(?P<second>\d\d)(?:\.(?P<fraction>\d+))?)?"
+    r" ?(?:(?P<utc>Z|UTC|GMT)|(?P<offset_hours>[+-]\d\d)(?::?(?P<offset_minutes>\d\d))?)?",
+    re.ASCII | re.IGNORECASE,
+)
+
+
+def get_now_ms() -> int:
+    return int(system_time.time() * 1000)
+
+
+def to_datetime(time_ms: int) -> datetime:
+    return EPOCH + timedelta(milliseconds=time_ms)
+
+
+def to_date(time_ms: int, zone: tzinfo | None) -> date:
+    return to_datetime(time_ms).astimezone(zone or timezone.utc).date()
+
+
+def divide_rounding_up(dividend: int, divisor: int) -> int:
+    return -(-dividend // divisor)
+
+
+def parse_time(value: Any, zone: tzinfo | None, index: int | None = None) -> int:
+    """Converts a `Moment` to a timestamp.
+
+    :param index: the position of the value in the user's list, for the error message
+    :raises PriceError: if the value is not a date or a time
+    """
+    try:
+        return _to_timestamp(_parse_datetime(value, zone).astimezone(timezone.utc))
+    except (TypeError, ValueError) as error:
+        position = "" if index is None else f" at index {index}"
+        expected = "a date, a datetime, or a string such as 2026-11-20 or 2026-11-20T14:05:00Z"
+        raise PriceError("options", f"invalid time{position}: expected {expected}, got {value!r}") from error
+
+
+def parse_period(start: Moment, end: Moment | None, zone: tzinfo | None) -> tuple[int, int]:
+    """Returns the timestamps of a period's start (inclusive) and end (exclusive). The end defaults to now.
+
+    :raises PriceError: if a time is invalid, or if the start is in the future or after the end
+    """
+    now_ms = int(datetime.now(timezone.utc).timestamp() * 1000)
+    start_ms = parse_time(start, zone)
+    if end is None:
+        return start_ms, now_ms
+
+    end_ms = parse_time(end, zone)
+    if start_ms > now_ms:
+        raise PriceError("no-price", f"the start {start} is in the future")
+    if start_ms > end_ms:
+        raise PriceError("options", f"the start {start} is after the end {end}")
+    return start_ms, end_ms
+
+
+def is_empty_cell(value: object) -> bool:
+    """Detects the placeholders for a missing value in lists and pandas columns."""
+    return str(value).strip() in ("", "None", "NaT", "nan", "<NA>")
+
+
+def resolve_time_of_day(day: date, time_of_day: str, zone: tzinfo | None) -> int:
+    """Returns the timestamp at which clocks show a time such as 15:00 on the given day.
+
+    If a daylight saving change repeats that time, the later occurrence is used. If a change skips it, it is interpreted
+    with the offset from before the change.
+    """
+    if time_of_day == "24:00":
+        return resolve_time_of_day(day + timedelta(days=1), "00:00", zone)
+    local_time = datetime.combine(day, time.fromisoformat(time_of_day), zone or timezone.utc)
+    return _to_timestamp(max(_get_both_interpretations(local_time)))
+
+
+def warn_at_caller(message: str) -> None:
+    """Issues a warning that points at the line of the user's code that called this package."""
+    frame = sys._getframe()
+    stack_level = 1
+    while frame.f_back is not None and frame.f_globals["__name__"].startswith(f"{__package__}."):
+        frame = frame.f_back
+        stack_level += 1
+    warnings.warn(message, stacklevel=stack_level)
+
+
+def _to_timestamp(utc_time: datetime) -> int:
+    return int((utc_time - EPOCH) / timedelta(milliseconds=1))
+
+
+def _parse_datetime(value: Any, zone: tzinfo | None) -> datetime:
+    # For example, `frame.time.values` contains these.
+    is_numpy_datetime = getattr(value, "dtype", None) is not None and value.dtype.kind == "M"
+    if is_numpy_datetime:
+        value = value.astype("datetime64[us]").item()
+
+    if isinstance(value, str):
+        text = value.strip()
+        is_date = len(text) == len("2026-11-20")
+        value = date.fromisoformat(text) if is_date else datetime.fromisoformat(_normalize_iso_time(text))
+
+    if not isinstance(value, datetime):
+        return datetime.combine(value, time(), zone or timezone.utc)
+    if value.tzinfo is not None:
+        return value
+
+    # Build a plain datetime, because a pandas Timestamp without a zone would be treated as UTC.
+    local_time = datetime.combine(value.date(), value.time(), zone)
+    _warn_if_ambiguous(local_time)
+    return local_time
+
+
+def _normalize_iso_time(text: str) -> str:
+    """Converts a time that Postgres or an exchange exported, such as 2026-11-20 14:05:00.5+00, for Python 3.9's parser."""
+    match = _TIME_PATTERN.fullmatch(text)
+    if match is None:
+        return text.replace("Z", "+00:00")
+
+    offset = ""
+    if match["utc"]:
+        offset = "+00:00"
+    elif match["offset_hours"]:
+        offset = f"{match['offset_hours']}:{match['offset_minutes'] or '00'}"
+
+    second = match["second"] or "00"
+    microseconds = (match["fraction"] or "")[:6].ljust(6, "0")
+    return f"{match['date']}T{match['hour_and_minute']}:{second}.{microseconds}{offset}"
+
+
+def _warn_if_ambiguous(local_time: datetime) -> None:
+    """Warns if the time zone had to be guessed, or if a daylight saving change skipped or repeated the time."""
+    if local_time.tzinfo is None:
+        zone_name = "/".join(dict.fromkeys(system_time.tzname))
+        warn_at_caller(
+            f"times without a time zone are interpreted as local time ({zone_name}). "
+            "Specify their zone, for example time_zone='UTC' for times that were returned with plain=True"
+        )
+
+    chosen, alternative = _get_both_interpretations(local_time)
+    if chosen == alternative or local_time.fold == 1:
+        return
+
+    wall_time = local_time.replace(tzinfo=None)
+    if chosen > alternative:
+        problem = f"a clock change skipped {wall_time}: it is interpreted as {chosen.isoformat()}"
+    else:
+        problem = (
+            f"a clock change repeated {wall_time}: it is interpreted as {chosen.isoformat()}, "
+            f"not {alternative.isoformat()}"
+        )
+    warn_at_caller(f"{problem}. Use times with a time zone or an offset")
+
+
+def _get_both_interpretations(local_time: datetime) -> tuple[datetime, datetime]:
+    """Converts a local time to UTC with the offsets from before and after a clock change. Usually both are equal."""
+    return local_time.replace(fold=0).astimezone(timezone.utc), local_time.replace(fold=1).astimezone(timezone.utc)

@@ -1,0 +1,177 @@
+"""The public function `watch_prices`."""
+
+from __future__ import annotations
+
+import math
+import threading
+import time
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from ._event_stream import follow_rounds
+from ._pinned_trust import refresh_trust
+from ._price_pages import PriceQuery
+from ._query_nodes import NodeResult, compute_first_complete_round, query_nodes
+from ._round_prices import compute_round_prices
+from ._settings import Options, Settings, ignore, parse_settings
+from ._stall_warning import is_stalled, warn_about_stall
+from ._types import NodeProblem, Price, PriceError
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+# After missed events, this many recent rounds are fetched again, because their prices may have changed.
+_REFETCHED_ROUNDS = 12
+_RETRY_SECONDS = 5.0
+
+
+def watch_prices(pair: str, **options: Unpack[Options]) -> Iterator[Price]:
+    """Yields the newest price of a pair, and then the price of every later round.
+
+    A round can be yielded more than once: with a different `id` if further statements change its median, and with
+    `provisional` set to False once a provisional price has been written.
+
+    After an interruption, the iterator keeps reconnecting and then catches up. Unless you pass `on_problem`, it issues one
+    RuntimeWarning per interruption, so that a wrong option doesn't look like the wait for the next round.
+
+    :param options: see :class:`Options`
+    """
+    return _PriceWatcher(parse_settings(pair, options)).watch()
+
+
+@dataclass(frozen=True)
+class _Poll:
+    """The outcome of querying all nodes once."""
+
+    results: Sequence[NodeResult]
+    prices: Sequence[Price]
+    problems: Sequence[NodeProblem]
+    unsettled_round: int | None = None
+
+
+class _PriceWatcher:
+    """Polls the nodes whenever one of their event streams reports a change. Each stream has its own thread."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        # The id and the `provisional` flag of the price that was last yielded for each round.
+        self._yielded: dict[int, tuple[str, bool]] = {}
+        # The first round to yield. It is None until there is a recent price.
+        self._start_round = None if settings.after_round is None else settings.after_round + 1
+        self._newest_round = self._start_round or 0
+        self._poll_requested = threading.Event()
+
+        # The lock guards the next two attributes, which the streams' threads also change.
+        self._lock = threading.Lock()
+        self._oldest_changed_round: float = self._newest_round
+        # True if rounds may have been missed, in which case the next poll must read all of them.
+        self._needs_catch_up = self._start_round is not None
+
+    def watch(self) -> Iterator[Price]:
+        stop = threading.Event()
+        self._follow_event_streams(stop)
+        # There is at most one warning until prices arrive again.
+        has_warned = False
+        try:
+            while True:
+                query = self._take_next_query()
+                poll = self._poll(query)
+                for problem in poll.problems:
+                    self._settings.on_problem(problem)
+
+                is_complete = _is_complete(poll, query)
+                cannot_catch_up = not is_complete and bool(poll.problems)
+                is_interrupted = cannot_catch_up or is_stalled(
+                    poll.results, poll.prices, poll.problems, self._settings.max_age
+                )
+                if is_interrupted and not has_warned and self._settings.on_problem is ignore:
+                    warn_about_stall(poll.problems, self._settings)
+                    has_warned = True
+
+                has_statements = any(result.statements for result in poll.results)
+                if not is_complete or not has_statements:
+                    self._requeue(query)
+                    time.sleep(_RETRY_SECONDS)
+                    continue
+
+                if poll.unsettled_round is not None:
+                    self._mark_changed(poll.unsettled_round)
+                for price in self._take_new_prices(poll.prices):
+                    if not is_interrupted:
+                        has_warned = False
+                    yield price
+                self._poll_requested.wait()
+        finally:
+            stop.set()
+
+    def _follow_event_streams(self, stop: threading.Event) -> None:
+        settings = self._settings
+        for node in settings.nodes:
+            arguments = (node, settings.pair, settings.provisional, stop, self._on_round, self._on_gap)
+            threading.Thread(target=follow_rounds, args=arguments, daemon=True).start()
+
+    def _on_round(self, round_: float) -> None:
+        self._mark_changed(round_)
+        self._poll_requested.set()
+
+    def _on_gap(self) -> None:
+        self._needs_catch_up = self._start_round is not None
+        self._on_round(self._newest_round - _REFETCHED_ROUNDS)
+
+    def _mark_changed(self, round_: float) -> None:
+        with self._lock:
+            self._oldest_changed_round = min(self._oldest_changed_round, round_)
+
+    def _take_next_query(self) -> PriceQuery:
+        """Returns a query for everything that may have changed since the last poll, and starts tracking changes anew."""
+        self._poll_requested.clear()
+        with self._lock:
+            first_round = None
+            if self._start_round is not None:
+                first_round = int(max(self._start_round, min(self._oldest_changed_round, self._newest_round)))
+            query = PriceQuery(first_round, is_range=self._needs_catch_up)
+            self._oldest_changed_round = math.inf
+            self._needs_catch_up = False
+        return query
+
+    def _requeue(self, query: PriceQuery) -> None:
+        """Makes the next query cover the rounds of a query that failed."""
+        with self._lock:
+            if query.first_round is not None:
+                self._oldest_changed_round = min(self._oldest_changed_round, query.first_round)
+            self._needs_catch_up = self._needs_catch_up or query.is_range
+
+    def _poll(self, query: PriceQuery) -> _Poll:
+        try:
+            # The settings remember the newest network version, so that conflicting older versions are ignored later.
+            self._settings = refresh_trust(self._settings)
+            on_verified = self._settings.on_progress if query.is_range else ignore
+            results = query_nodes(self._settings, query, on_verified=on_verified)
+            rounds = compute_round_prices(results, self._settings)
+        except PriceError as error:
+            return _Poll(results=[], prices=[], problems=error.problems)
+        return _Poll(results, rounds.prices, rounds.problems, rounds.unsettled_round)
+
+    def _take_new_prices(self, prices: Sequence[Price]) -> Iterator[Price]:
+        """Yields the prices that the user hasn't seen yet, and records them as seen."""
+        for price in prices:
+            if self._start_round is None and price.time.timestamp() >= time.time() - self._settings.max_age:
+                self._start_round = price.round
+            if self._start_round is None or price.round < self._start_round or self._was_yielded(price):
+                continue
+            self._yielded[price.round] = price.id, price.provisional
+            self._newest_round = max(self._newest_round, price.round)
+            yield price
+
+    def _was_yielded(self, price: Price) -> bool:
+        previous_id, was_provisional = self._yielded.get(price.round, ("", False))
+        is_newly_written = was_provisional and not price.provisional
+        return previous_id == price.id and not is_newly_written
+
+
+def _is_complete(poll: _Poll, query: PriceQuery) -> bool:
+    """Returns False if the poll was meant to catch up on missed rounds, but couldn't read all of them."""
+    if not query.is_range or query.first_round is None:
+        return True
+    return bool(poll.results) and compute_first_complete_round(poll.results, query.first_round) <= query.first_round
