@@ -1,29 +1,32 @@
-/** Reads prices of a gossip-price network, and verifies their signatures where they are used. */
+/** Reads prices from a gossip-price network, and verifies their signatures locally. */
 
 /**
- * The newest price of a pair: the median of the statements that the nodes have of its round.
+ * Returns the newest price of a pair, which is the median of the signed statements that the nodes have for its round.
  *
- * @param pair - such as `ETH-USD`
- * @throws {PriceError} when no node has a price that meets the options
+ * @param pair - for example `ETH-USD`
+ * @throws {PriceError} if no node has a price that satisfies the options
  */
 export declare function latestPrice(pair: string, options: PriceOptions): Promise<VerifiedPrice>
 
 /**
- * The newest price, and then the price of every later round. A round comes again, with another `id`, when its median
- * changes because more of its statements are stored, or with `provisional: false` when a provisional price is stored.
- * Reconnects and continues after interruptions, for as long as it takes. Without `onProblem`, it warns on the console once
- * per interruption, so that a wrong option doesn't look like the wait for the next round.
+ * Yields the newest price of a pair, and then the price of every later round.
  *
- * @throws {PriceError} with the code `options`, and no other
+ * A round can be yielded more than once: with a different `id` if further statements change its median, and with
+ * `provisional: false` once a provisional price has been written.
+ *
+ * After an interruption, the iterator keeps reconnecting and then catches up. Unless you pass `onProblem`, it logs one
+ * console warning per interruption, so that a wrong option doesn't look like the wait for the next round.
+ *
+ * @throws {PriceError} only if an option is missing or invalid
  */
 export declare function watchPrices(pair: string, options: PriceOptions): AsyncGenerator<VerifiedPrice, void, undefined>
 
 /**
- * The price of each round that was observed from `start` until before `end`, in ascending order. Rounds that have no price are
- * left out: see `round`.
+ * Returns the price of every round from `start` (inclusive) to `end` (exclusive), oldest first. Rounds without a price
+ * are omitted, which shows as a gap in the `round` numbers.
  *
- * @param end - undefined: now
- * @throws {PriceError} unless the whole period was read. The message names what is missing
+ * @param end - pass `undefined` for now
+ * @throws {PriceError} if any part of the period couldn't be read. The message says which part
  */
 export declare function prices(
   pair: string,
@@ -33,25 +36,34 @@ export declare function prices(
 ): Promise<VerifiedPrice[]>
 
 /**
- * The price at a moment: the last one that was observed before or at it, unless that is older than `maxAgeMs`, by default two
- * rounds. For a list, the price at each moment, in the same order.
+ * Returns the last price that was observed at or before a time. A price older than `maxAgeMs`, which defaults to two
+ * rounds, is not used.
  *
- * @throws {PriceError} when there is none. The message names the gap
+ * @throws {PriceError} if there is no such price. The message describes the gap
  */
 export declare function priceAt(pair: string, time: Moment, options: PriceOptions): Promise<VerifiedPrice>
+/**
+ * Returns the price at each of the times, in the same order. If an entry is empty or has no price, `onMissing` is
+ * called, and the result contains `undefined` at that index.
+ */
 export declare function priceAt(
   pair: string,
   times: readonly (Moment | null | undefined)[],
   options: PriceOptions & { readonly onMissing: NonNullable<PriceOptions['onMissing']> },
 ): Promise<(VerifiedPrice | undefined)[]>
+/**
+ * Returns the price at each of the times, in the same order.
+ *
+ * @throws {PriceError} if any of the times has no price. Pass `onMissing` to get the other prices anyway
+ */
 export declare function priceAt(pair: string, times: readonly Moment[], options: PriceOptions): Promise<VerifiedPrice[]>
 
 /**
- * The prices of each day from that of `start` until before `end`. A price belongs to the day in which its round begins, in
- * `timeZone`.
+ * Returns the open, high, low, close and mean of each day, from the day that contains `start` up to `end` (exclusive).
+ * A price belongs to the day on which its round starts, in `timeZone`.
  *
- * @param end - undefined: now
- * @throws {PriceError} as {@link prices} does
+ * @param end - pass `undefined` for now
+ * @throws {PriceError} in the same cases as {@link prices}
  */
 export declare function dailyPrices(
   pair: string,
@@ -61,12 +73,13 @@ export declare function dailyPrices(
 ): Promise<DailyPrice[]>
 
 /**
- * All prices of the days that some moments need, with what proves them to others. Nodes learn the days, and not the moments.
+ * Returns whole days of prices that cover the given times, along with proofs that you can pass on to others. Because
+ * whole days are requested, the nodes don't learn the exact times.
  *
- * @param moments - a time needs the prices among which {@link priceAt} finds the last one before it, and a day such as
- *   `2026-11-20` those of all its rounds, in `timeZone`
- * @returns each UTC day once, in ascending order. Days of simulated prices are shorter
- * @throws {PriceError} when no node has prices. If only some days cannot be read, they have an `error`
+ * @param moments - times, or days such as `2026-11-20`. For a time, the result includes the prices that {@link priceAt}
+ *   would choose from. For a day, it includes all rounds of that day in `timeZone`
+ * @returns one entry per UTC day, oldest first. Networks with simulated prices have shorter days
+ * @throws {PriceError} if no node has any prices. A day that can't be read is returned with an `error` instead
  */
 export declare function pricesWithProof(
   pair: string,
@@ -74,33 +87,49 @@ export declare function pricesWithProof(
   options: PriceOptions,
 ): Promise<PricesOfDay[]>
 
-/** A time, or as text `2026-11-20T14:05:00Z`, also with an offset, or a day such as `2026-11-20`, which begins in `timeZone`. */
+/**
+ * A `Date`, a time such as `2026-11-20T14:05:00Z` (offsets work too), or a day such as `2026-11-20`. A day stands for
+ * the start of that day in `timeZone`.
+ */
 export type Moment = Date | string
 
+/** Says which nodes to query, and whom to trust: either a list of `signers`, or a `pin`. */
 export type PriceOptions = NodeOptions & (SignerOptions | PinOptions)
 
-/** Whom you trust: the signers of a network. */
+/** Trusts a fixed list of signers. */
 export interface SignerOptions {
   /**
-   * All signers of the network, as in `GP_SIGNERS`: `ADDRESS` or `ADDRESS@FROM-TO`. Those of today are enough for past prices
-   * whose days are signed.
+   * All of the network's signers, as in `GP_SIGNERS`: each is an `ADDRESS`, or `ADDRESS@FROM-TO` to limit it to a range
+   * of rounds. The current signers are enough to verify past prices, provided that those days have been signed.
    */
   readonly signers: readonly string[]
-  /** How many of them must have signed a price, as in `GP_MINIMUMSIGNERCOUNT`. @default 3 */
+  /**
+   * How many of the signers must have signed a price, as in `GP_MINIMUMSIGNERCOUNT`.
+   *
+   * @default 3
+   */
   readonly minimum?: number | undefined
-  /** The name of the network, as in `GP_NETWORK`. @default 'gossip-price' */
+  /**
+   * The name of the network, as in `GP_NETWORK`.
+   *
+   * @default 'gossip-price'
+   */
   readonly network?: string | undefined
   /**
-   * The length of a round, milliseconds: `GP_FETCHPRICEINTERVAL` times 1,000. Needed if the key of a former signer may be
-   * stolen: it could sign old rounds today. @default any whole number of seconds that fits
+   * The round length, which is `GP_FETCHPRICEINTERVAL` times 1,000. Set it if a former signer's key may be stolen: by
+   * default, any whole number of seconds that fits a price is accepted, so that key could sign today's prices with old
+   * round numbers.
    */
   readonly intervalMs?: number | undefined
   readonly pin?: undefined
 }
 
-/** Whom you trust: the members of a network that is described by signed versions. */
+/** Trusts the members of a network that manages its own membership. */
 export interface PinOptions {
-  /** The hash of any of its versions. Signers and quorum of each round follow from it, also after changes. */
+  /**
+   * The fingerprint of any version of the network. The client derives the signers and the quorum of each round from it,
+   * even after the network changes.
+   */
   readonly pin: string
   readonly signers?: undefined
   readonly minimum?: undefined
@@ -108,142 +137,166 @@ export interface PinOptions {
   readonly intervalMs?: undefined
 }
 
-/** Functions ignore those that only concern others. */
+/** The options that every function accepts. A function ignores the options that don't apply to it. */
 export interface NodeOptions {
   /**
-   * Addresses of nodes, such as `https://prices.example.com`, also with a path. All are asked, and one that responds is
-   * enough. With three or more, no single one can influence which of the signed prices is chosen.
+   * The URLs of nodes, such as `https://prices.example.com`, which may include a path. All nodes are queried, and one
+   * working node is enough. With three or more, no single node can influence which of the signed prices is chosen.
    */
   readonly nodes: readonly string[]
-  /** The greatest age of a price, milliseconds. @default 900_000; two rounds for `priceAt` */
+  /**
+   * The maximum age of a price.
+   *
+   * @default 900_000, or two rounds for `priceAt`
+   */
   readonly maxAgeMs?: number | undefined
   /**
-   * How long a node may take for each response, milliseconds. For the newest price, the others have one second more than the
-   * first. @default 10_000
+   * How long to wait for each response. Once one node has returned the newest price, the other nodes get at most one
+   * more second.
+   *
+   * @default 10_000
    */
   readonly timeoutMs?: number | undefined
   /**
-   * Whether prices count as soon as they are signed, within seconds, and not only when they are written: as soon as
-   * `minimum` proposals of a round have enough signatures. Such a price may still change. @default false
+   * If true, a price is returned as soon as `minimum` proposals of its round have a quorum, which takes seconds, instead
+   * of when they are written to the database. A provisional price may still change.
+   *
+   * @default false
    */
   readonly provisional?: boolean | undefined
-  /** In which days begin, such as `Europe/Berlin`. @default 'UTC' */
+  /**
+   * The time zone that determines when days start, for example `Europe/Berlin`.
+   *
+   * @default 'UTC'
+   */
   readonly timeZone?: string | undefined
-  /** For `dailyPrices`: only the rounds that begin in these hours of each day, in `timeZone`, such as `['15:00', '16:00']`. */
+  /**
+   * For `dailyPrices`: only include rounds that start between these times of day in `timeZone`, for example
+   * `['15:00', '16:00']`.
+   */
   readonly hours?: readonly [from: string, to: string] | undefined
   /**
-   * For `priceAt` with a list: is told of each moment without a price, also where the list has no time, and of its index. The
-   * result then has `undefined` there; without this function, the whole request fails.
+   * For `priceAt` with a list: called with the error and the index of each entry that is empty or has no price. The
+   * result contains `undefined` at that index. Without this callback, the whole call fails.
    */
   readonly onMissing?: ((error: PriceError, index: number) => void) | undefined
-  /** For `watchPrices`: begin with the round after this one, to continue where an earlier process stopped. */
+  /** For `watchPrices`: start with the round after this one, to resume where an earlier process stopped. */
   readonly afterRound?: number | undefined
-  /** Ends the iteration of `watchPrices`; other functions throw its reason. */
+  /** Cancels the call. `watchPrices` ends its iteration, and the other functions throw the signal's reason. */
   readonly signal?: AbortSignal | undefined
   /** Called for each node that doesn't respond or returns invalid data. It replaces the warnings of `watchPrices`. */
   readonly onProblem?: ((problem: NodeProblem) => void) | undefined
-  /** Is told how much of a long request is done, from 0 to 1. */
-  readonly onProgress?: ((part: number) => void) | undefined
+  /** Called with the completed fraction of a long request, from 0 to 1. */
+  readonly onProgress?: ((fraction: number) => void) | undefined
 }
 
 export type WatchOptions = PriceOptions
 
-/** A price that enough signers have signed. */
+/** A price that a quorum of the trusted signers has signed. */
 export interface VerifiedPrice {
   readonly network: string
   readonly pair: string
-  /** Exact decimal text, such as `3021.455`. */
+  /** The exact price as a decimal string, such as `3021.455`. */
   readonly price: string
-  /** The price times 10^18; as text in JSON. */
+  /** The price multiplied by 10^18. `JSON.stringify` writes it as a string. */
   readonly value: bigint
-  /** When it was observed. */
+  /** When the price was observed. */
   readonly time: Date
+  /** The number of the round: the Unix time divided by the round length, rounded down. */
   readonly round: number
   /**
-   * Whether some statements of the round are not written yet, so that its price may still change. Always false without the
-   * option `provisional`.
+   * True if some of the round's statements have not been written to a database yet, so the price may still change. It is
+   * always false unless you set the option `provisional`.
    */
   readonly provisional: boolean
-  /** Of the statement that was signed: its EIP-712 digest. */
+  /** The id of the signed statement, which is its EIP-712 digest. */
   readonly id: string
-  /** The exchange or other source. */
+  /** The exchange or other source of the price. */
   readonly source: string
-  /** The signer that observed the price. */
+  /** The address of the signer that observed the price. */
   readonly proposer: string
   /**
-   * Those of your signers that signed it, in ascending order, with their signatures: r, s, v. Empty if `dayRecord` proves it:
-   * then nobody needs them.
+   * The signatures of your trusted signers, sorted by address. Each is a hex string of r, s and v. The list is empty if
+   * `dayRecord` proves the price, because the signatures aren't needed then.
    */
   readonly signatures: readonly { readonly signer: string; readonly signature: string }[]
-  /** The id of the signed record of its day, which proves past prices; undefined if its own signatures do. */
+  /** The id of the signed day record that proves this price, or undefined if the price's signatures prove it. */
   readonly dayRecord?: string | undefined
-  /** Nodes that did not contribute to this price. */
+  /** The nodes that didn't contribute to this price, and why. */
   readonly problems: readonly NodeProblem[]
 }
 
-/** Prices are exact decimal text, and undefined if no round of the day has one. */
+/** A summary of one day's prices. The prices are exact decimal strings, or undefined if no round has a price. */
 export interface DailyPrice {
-  /** Such as `2026-11-20`. */
+  /** The date, such as `2026-11-20`. */
   readonly day: string
   readonly open: string | undefined
   readonly high: string | undefined
   readonly low: string | undefined
   readonly close: string | undefined
-  /** Of the statement with the last price: its proof is at `/v1/prices/ID` of every node. */
+  /** The id of the closing price's statement. Every node serves its proof at `/v1/prices/ID`. */
   readonly closeId: string | undefined
-  /** Of the prices of all rounds, rounded to 18 decimals. */
+  /** The mean of the prices of all rounds, rounded to 18 decimals. */
   readonly mean: string | undefined
-  /** How many rounds have a price. */
+  /** The number of rounds that have a price. */
   readonly rounds: number
-  /** How many have none, until now. */
+  /** The number of rounds so far that have no price. */
   readonly missing: number
-  /** Whether signed records prove all of the day: nobody can add, remove or change a price of it any more. */
+  /** True if signed records cover the whole day, so that its prices can no longer be added to, removed or changed. */
   readonly signed: boolean
 }
 
-/** The price of each round of a day. */
+/** All prices of one UTC day, with their proof. */
 export interface PricesOfDay {
   readonly start: Date
   readonly end: Date
-  /** All prices that were observed before it are there: it is `end`, unless there is an `error`. */
+  /** `prices` is complete up to this time. It equals `end` unless there is an `error`. */
   readonly until: Date
-  /** The length of a round, milliseconds. */
+  /** The round length. */
   readonly intervalMs: number
   /** The network's longest quiet period during this day. It is only known with the option `pin`. */
   readonly quietPeriodMs?: number | undefined
-  /** In ascending order, without rounds that have none. */
+  /** One price per round, oldest first. Rounds without a price are omitted. */
   readonly prices: readonly VerifiedPrice[]
   /**
-   * JSON text: what the signers have signed of the day, as `/v1/rounds/signed` lists it, and `signed`, the record that proves it.
-   * `stamp` is its timestamp, if a node has one: this client does not verify it. Undefined before they have signed it;
-   * then each price has their `signatures`.
+   * The day's proof, as a JSON string. It has the fields of a day in `/v1/rounds/signed`, and two more: `signed` is the
+   * signed record that proves the day, and `stamp` is the day's RFC 3161 timestamp, if a node has one. This client
+   * doesn't verify the timestamp.
+   *
+   * The proof is undefined if the day has not been signed yet. Each price then has its own `signatures`.
    */
   readonly proof: string | undefined
-  /** The leaf of each round of `proof` in the Merkle tree of the day, 32 bytes each: paths to single rounds follow from them. */
+  /**
+   * The leaves of the day's Merkle tree, concatenated: 32 bytes for each round in `proof`. You can compute the Merkle
+   * path of a single round from them.
+   */
   readonly leaves?: Uint8Array | undefined
-  /** Why prices are missing. */
+  /** Set if some or all of the day's prices couldn't be read. */
   readonly error: PriceError | undefined
 }
 
 /**
  * - `too-old`: the newest price is older than `maxAgeMs`
- * - `too-few-signers`: fewer than `minimum` of the signers signed it
- * - `invalid`: the data is not what was signed, or of another network
- * - `no-price`: there is no price of this pair
- * - `unreachable`: no response, or an HTTP error
+ * - `too-few-signers`: fewer than `minimum` of your signers signed the price
+ * - `invalid`: the data doesn't match its signatures, or belongs to another network
+ * - `no-price`: there is no price for this pair
+ * - `unreachable`: the node didn't respond, or responded with an HTTP error
  */
 export type ProblemCode = 'too-old' | 'too-few-signers' | 'invalid' | 'no-price' | 'unreachable'
 
+/** The reason why one node didn't contribute to a result. */
 export interface NodeProblem {
+  /** The node's URL. */
   readonly node: string
   readonly code: ProblemCode
   readonly message: string
 }
 
+/** Thrown when there is no valid price. */
 export declare class PriceError extends Error {
-  /** `options`: an option is missing or invalid. */
+  /** A {@link ProblemCode}, or `options` if an option is missing or invalid. */
   readonly code: ProblemCode | 'options'
-  /** What is wrong with each node. */
+  /** What went wrong with each node. */
   readonly problems: readonly NodeProblem[]
   constructor(code: ProblemCode | 'options', message: string, problems?: readonly NodeProblem[])
 }

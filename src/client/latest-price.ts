@@ -1,26 +1,36 @@
-import { queryNodes } from './query-nodes.ts'
 import type * as Api from './client.d.ts'
 import { PriceError, toPriceError } from './price-error.ts'
-import { computeRoundPrices } from './round-prices.ts'
-import { parseSettings } from './settings.ts'
+import { queryNodes } from './query-nodes.ts'
+import { type RoundPrices, computeRoundPrices } from './round-prices.ts'
+import { type Settings, parseSettings } from './settings.ts'
 
+/** Returns the newest verified price of a pair. client.d.ts has the documentation for users. */
 export const latestPrice: typeof Api.latestPrice = async (pair, options) => {
   const settings = parseSettings(pair, options)
-  let found = computeRoundPrices(await queryNodes(settings), settings)
-  const { settledRound, unsettledRound } = found
-  // Some nodes returned a later round only, or all statements of this one are disputed.
-  if (settledRound < Infinity && (unsettledRound !== undefined || found.prices.at(-1)?.round !== settledRound)) {
-    found = computeRoundPrices(await queryNodes(settings, { firstRound: settledRound - 1 }), settings)
-  }
+  const { prices, problems } = await fetchNewestRounds(settings)
   settings.signal?.throwIfAborted()
-  const { prices, problems } = found
   for (const problem of problems) settings.onProblem?.(problem)
+
   const newest = prices.at(-1)
   if (newest === undefined) throw toPriceError(problems)
   if (newest.time.getTime() < Date.now() - settings.maxAgeMs) {
-    const [time, now] = [newest.time, new Date()].map((each) => each.toISOString())
-    const message = `the newest price of ${pair} is from ${time}, which is older than maxAgeMs: this device shows ${now}`
+    const message =
+      `the newest price for ${pair} is older than maxAgeMs: it is from ${newest.time.toISOString()}, ` +
+      `and this device's clock shows ${new Date().toISOString()}`
     throw new PriceError('too-old', message, problems)
   }
   return newest
+}
+
+async function fetchNewestRounds(settings: Settings): Promise<RoundPrices> {
+  const newestRounds = computeRoundPrices(await queryNodes(settings), settings)
+  const { prices, settledRound, unsettledRound } = newestRounds
+  if (settledRound === Infinity) return newestRounds
+
+  const hasSettledPrice = prices.at(-1)?.round === settledRound
+  if (hasSettledPrice && unsettledRound === undefined) return newestRounds
+
+  // Either some nodes only returned a later round, or all statements of the settled round are disputed.
+  const widerResults = await queryNodes(settings, { firstRound: settledRound - 1 })
+  return computeRoundPrices(widerResults, settings)
 }

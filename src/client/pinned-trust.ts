@@ -1,44 +1,75 @@
-import { isErr } from '../lib/result.ts'
+import { type Err, isErr } from '../lib/result.ts'
 import { getVersionConstants } from '../protocol/members/network-version.ts'
-import { describeDissent, buildPinnedChain } from '../protocol/members/pinned-chain.ts'
+import { buildPinnedChain, describeDissent } from '../protocol/members/pinned-chain.ts'
 import { type SignedVersion, createRulesByRound } from '../protocol/members/version-chain.ts'
 import type { NodeProblem } from './client.d.ts'
 import { NodeError, toNodeError, toNodeProblem } from './price-error.ts'
-import { requestFromAllNodes, requestJson } from './request.ts'
+import { type NodeRequestContext, requestFromAllNodes, requestJson } from './request.ts'
 import type { Settings } from './settings.ts'
 import { curve } from './verify-statement.ts'
 
+/** The network versions that one node returned. They are not verified yet. */
+interface NodeVersions {
+  readonly node: string
+  readonly versions: readonly unknown[]
+  /** Set if the request failed. */
+  readonly error?: NodeError
+}
+
 /**
- * Finds out whom to trust now, if a version of the network is pinned. All nodes are asked, so that no single one can
- * conceal a newer version. What these settings have trusted before decides between versions that contradict each other.
+ * If the user has pinned a fingerprint, updates `settings.trust` with the network's current signers and quorums. They
+ * come from the chain of network versions (signed member lists) that contains the pinned version.
  *
- * @returns what is wrong with each node, when none has versions that lead to the pinned one, or when they contradict each other
+ * All nodes are queried, so that no single node can hide a newer version. If versions conflict, the ones that these
+ * settings already trust take precedence.
+ *
+ * @returns each node's problem if that doesn't resolve a conflict, or if no node has the pinned version and its ancestors
  */
-export async function refreshTrust(settings: Settings): Promise<readonly NodeProblem[] | undefined> {
+export async function refreshTrust(settings: Settings): Promise<Err<readonly NodeProblem[]> | undefined> {
   const { pin, timeoutMs, trust } = settings
   if (pin === undefined) return undefined
-  const answers = await requestFromAllNodes(settings, async (node, { signal, onDelivered }) => {
-    try {
-      const json = await requestJson(`${node}v1/network/versions`, { signal, timeoutMs })
-      if (!Array.isArray(json))
-        throw new NodeError('invalid', 'it returned no list of versions: is it a gossip-price node?')
-      onDelivered()
-      const fault = new NodeError('invalid', 'it has no versions of the network that lead to the pinned one')
-      return { node, versions: json, fault }
-    } catch (error) {
-      return { node, versions: [], fault: toNodeError(error) }
-    }
-  })
-  const versions = answers.flatMap((answer) => answer.versions)
-  const chain = buildPinnedChain(curve, versions, pin, trust.versions)
+
+  const results = await requestFromAllNodes(settings, (node, context) => fetchVersions(node, timeoutMs, context))
+  const allVersions = results.flatMap(({ versions }) => versions)
+  const chain = buildPinnedChain(curve, allVersions, pin, trust.versions)
   if (isErr(chain)) {
-    if (chain.rivals === undefined) return answers.map(({ node, fault }) => toNodeProblem(node, fault))
-    return answers.flatMap(({ node, versions: own }) => {
-      const message = describeDissent(own, chain)
-      return message === undefined ? [] : { node, code: 'invalid', message }
-    })
+    const hasConflict = chain.rivals !== undefined
+    if (!hasConflict) return { error: results.map(describeMissingChain) }
+
+    const problems: NodeProblem[] = []
+    for (const { node, versions } of results) {
+      const message = describeDissent(versions, chain)
+      if (message !== undefined) problems.push({ node, code: 'invalid', message })
+    }
+    return { error: problems }
   }
-  const { network, signers } = getVersionConstants((chain.at(-1) as SignedVersion).version)
+
+  // The newest version lists former members too, so its signers cover all rounds.
+  const newest = chain.at(-1) as SignedVersion
+  const { network, signers } = getVersionConstants(newest.version)
   settings.trust = { network, signers, at: createRulesByRound(chain), versions: chain }
   return undefined
+}
+
+async function fetchVersions(
+  node: string,
+  timeoutMs: number,
+  { signal, startGracePeriod }: NodeRequestContext,
+): Promise<NodeVersions> {
+  try {
+    const json = await requestJson(`${node}v1/network/versions`, { signal, timeoutMs })
+    if (!Array.isArray(json)) {
+      const message = 'invalid response, expected a list of network versions: is this a gossip-price node?'
+      throw new NodeError('invalid', message)
+    }
+    startGracePeriod()
+    return { node, versions: json }
+  } catch (error) {
+    return { node, versions: [], error: toNodeError(error) }
+  }
+}
+
+function describeMissingChain({ node, error }: NodeVersions): NodeProblem {
+  if (error !== undefined) return toNodeProblem(node, error)
+  return { node, code: 'invalid', message: "the node's network versions don't lead to the pinned fingerprint" }
 }

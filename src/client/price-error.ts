@@ -1,7 +1,19 @@
 import { CodedError } from '../lib/errors.ts'
 import type * as Api from './client.d.ts'
 
-/** Why there is no price. */
+export const FUTURE_PRICE_MESSAGE = "the price's timestamp is in the future: check this device's clock"
+export const TIMEOUT_MESSAGE = 'the request timed out'
+
+/** The most informative code comes first: a node with a stale price tells the user more than one that doesn't respond. */
+const CODES_BY_PRIORITY: readonly Api.ProblemCode[] = [
+  'too-old',
+  'too-few-signers',
+  'invalid',
+  'no-price',
+  'unreachable',
+]
+
+/** The error that the client's public functions throw when there is no valid price. */
 export class PriceError extends CodedError<Api.PriceError['code']> implements Api.PriceError {
   override readonly name = 'PriceError'
   readonly problems: readonly Api.NodeProblem[]
@@ -12,37 +24,11 @@ export class PriceError extends CodedError<Api.PriceError['code']> implements Ap
   }
 }
 
-/** The most informative first: a node that has an old price says more than one that does not respond. */
-const CODES: readonly Api.ProblemCode[] = ['too-old', 'too-few-signers', 'invalid', 'no-price', 'unreachable']
-
-/** Why a price is invalid that was observed after the present time of this device. */
-export const FUTURE_PRICE_MESSAGE = 'its price is from the future: check the clock of this device'
-
-/** The error of a request to which no node had a price. */
-export function toPriceError(problems: readonly Api.NodeProblem[]): PriceError {
-  const ahead = problems.filter(({ message }) => message === FUTURE_PRICE_MESSAGE).length
-  if (ahead > 1 && 2 * ahead > problems.length) {
-    const now = new Date().toISOString()
-    const text = `the clock of this device is slow: it shows ${now}, and the newest prices of ${ahead} nodes are later. Set the clock`
-    return new PriceError('invalid', text, problems)
-  }
-  const message = formatProblems(problems) || 'the newest rounds have no undisputed price'
-  return new PriceError(selectProblemCode(problems), message, problems)
-}
-
-export function selectProblemCode(problems: readonly Api.NodeProblem[]): Api.ProblemCode {
-  return CODES.find((each) => problems.some((problem) => problem.code === each)) ?? 'no-price'
-}
-
-export function formatProblems(problems: readonly Api.NodeProblem[]): string {
-  return problems.map(({ node, message }) => `${node}: ${message}`).join('; ')
-}
-
-/** Why a response of a node cannot be used. */
+/** A request to one node failed, or its response can't be used. Users see it as a `NodeProblem`. */
 export class NodeError extends CodedError<Api.ProblemCode> {
-  /** Of an HTTP error. */
+  /** The HTTP status, if the node responded with an error. */
   readonly status: number | undefined
-  /** Of a statement that too few have signed. */
+  /** The statement's round, if the code is `too-few-signers`. */
   readonly round: number | undefined
 
   constructor(code: Api.ProblemCode, message: string, details: Partial<Pick<NodeError, 'status' | 'round'>> = {}) {
@@ -52,16 +38,47 @@ export class NodeError extends CodedError<Api.ProblemCode> {
   }
 }
 
+/** Creates the error for a call in which no node returned a usable price. */
+export function toPriceError(problems: readonly Api.NodeProblem[]): PriceError {
+  const futureCount = problems.filter(({ message }) => message === FUTURE_PRICE_MESSAGE).length
+  const isLocalClockBehind = futureCount > 1 && 2 * futureCount > problems.length
+  if (isLocalClockBehind) {
+    const now = new Date().toISOString()
+    const message = `this device's clock is behind: it shows ${now}, but ${futureCount} nodes have later prices. Set the clock`
+    return new PriceError('invalid', message, problems)
+  }
+
+  const message = formatProblems(problems) || 'the newest rounds have no undisputed price'
+  return new PriceError(selectProblemCode(problems), message, problems)
+}
+
+/** Returns the most informative of the problems' codes. */
+export function selectProblemCode(problems: readonly Api.NodeProblem[]): Api.ProblemCode {
+  return CODES_BY_PRIORITY.find((code) => problems.some((problem) => problem.code === code)) ?? 'no-price'
+}
+
+export function formatProblems(problems: readonly Api.NodeProblem[]): string {
+  return problems.map(({ node, message }) => `${node}: ${message}`).join('; ')
+}
+
 export function toNodeProblem(node: string, { code, message }: NodeError): Api.NodeProblem {
   return { node, code, message }
 }
 
 /**
- * What a request for the data of a node has thrown.
+ * Narrows an error that a request to a node has thrown.
  *
- * @throws errors with a `digest`: frameworks throw them in `fetch`, and have to get them back
+ * @throws the error itself if it belongs to a framework; see {@link rethrowFrameworkError}
  */
 export function toNodeError(error: unknown): NodeError {
-  if ('digest' in Object(error)) throw error
+  rethrowFrameworkError(error)
   return error as NodeError
+}
+
+/**
+ * Frameworks such as Next.js patch `fetch`, and throw errors from it to control how a page is rendered. They mark those
+ * errors with a `digest`, and have to be the ones to catch them.
+ */
+export function rethrowFrameworkError(error: unknown): void {
+  if ('digest' in Object(error)) throw error
 }

@@ -1,4 +1,5 @@
-import { mapInParallel, createBrowserTimeSlice } from '../lib/async.ts'
+import { createBrowserTimeSlice, mapInParallel } from '../lib/async.ts'
+import { InvalidDataError } from '../lib/errors.ts'
 import { type Range, groupIntoRanges } from '../lib/ranges.ts'
 import type { Address } from '../protocol/address.ts'
 import { parseDayRecord } from '../protocol/days/day-json.ts'
@@ -14,314 +15,390 @@ import {
   type DayRecordId,
   type DayRules,
   HISTORY_DELAY_DAYS,
+  computeRecordId,
   getDayOfRound,
+  getDayStartMs,
   getFirstRoundOfDay,
   inferRecordExists,
-  computeRecordId,
-  getDayStartMs,
 } from '../protocol/days/day-record.ts'
 import {
   type ListedDay,
   type ListedDays,
-  matchesPricesRoot,
   hasAllRoundsOfDay,
+  matchesPricesRoot,
   verifyDay,
 } from '../protocol/days/verify-day.ts'
 import { type Round, getRoundAt } from '../protocol/statement.ts'
 import type { NodeProblem, VerifiedPrice } from './client.d.ts'
-import { type DayFiles, type NewestDaysResult, fetchSignedDays, openDayFiles } from './day-files.ts'
+import { type DayFiles, openDayFiles } from './day-files.ts'
 import { NodeError, PriceError, toNodeProblem } from './price-error.ts'
+import { type NewestDaysResult, fetchSignedDays } from './query-days.ts'
 import { isNotFound, withRetries } from './request.ts'
 import { toVerifiedPrice } from './round-prices.ts'
 import type { Period, Settings } from './settings.ts'
 import { curve } from './verify-statement.ts'
 
-/** A node that has signed days. */
-interface Source {
+/** A node or an archive that serves signed days. */
+interface DaySource {
   readonly node: string
-  /** The days for which it was asked. */
-  readonly asked: Set<number>
+  readonly requestedDays: Set<number>
 }
 
 export interface DaySettings extends Settings {
-  /** Is told of each signed day whose prices are valid, with a record that proves it, and the leaves of its rounds. */
+  /** Called for each day whose prices were verified, with the record that proves it and its rounds' Merkle leaves. */
   readonly onSignedDay?: (day: ListedDay, signed: SignedRecord, leaves: readonly Uint8Array[]) => void
 }
 
+interface WithheldDayOptions {
+  /** If false, only gaps with prices before and after them are checked. */
+  readonly checkAllGaps: boolean
+}
+
 /**
- * The signed days of a pair. Their records prove the prices by hashes, where others take thousands of signatures. Since records
- * are complete and final, one honest node is enough: nodes are asked in turn for what is still missing.
+ * Fetches, verifies and caches the signed days of one pair.
+ *
+ * After each day, the signers sign a record that proves all of the day's prices with hashes, which saves verifying
+ * thousands of signatures. Records are complete and final, so one honest node is enough. Nodes are therefore queried one
+ * after another, each for the days that are still missing.
+ *
+ * The methods that fetch days throw a `PriceError` if nodes have conflicting records for a day.
  */
 export class ProvenDays {
-  /** Nodes that failed. */
+  /** The problems of the nodes that have failed so far. */
   readonly problems: NodeProblem[] = []
   readonly #settings: DaySettings
   readonly #rules: DayRules
-  readonly #prices = new Map<number, readonly VerifiedPrice[]>()
-  /** Of all days, also of those whose prices were not read. */
-  readonly #records = new Map<number, DayRecord>()
-  /** Those that count by their own signatures. */
-  readonly #signed = new Map<DayRecordId, SignedRecord>()
-  readonly #isUnknown = (day: number): boolean => !this.#prices.has(day)
-  readonly #endTurn = createBrowserTimeSlice()
-  #sources: readonly Source[] = []
-  /** Nodes that cannot be reached, or did not respond in time. */
-  #late: readonly Source[] = []
+  readonly #pricesByDay = new Map<number, readonly VerifiedPrice[]>()
+  /** All verified records, including those of days whose prices haven't been read. */
+  readonly #recordsByDay = new Map<number, DayRecord>()
+  /** The records whose own signatures were verified, as opposed to those that a later record proves. */
+  readonly #signedRecords = new Map<DayRecordId, SignedRecord>()
+  readonly #yieldToEventLoop = createBrowserTimeSlice()
+  // These arrays are replaced instead of changed, because other calls may be iterating over them.
+  #sources: readonly DaySource[] = []
+  #unreachableSources: readonly DaySource[] = []
 
   constructor(settings: DaySettings, intervalMs: number) {
     const { trust } = settings
-    const at: DayRules['at'] = (round) => ({ signers: trust.signers, minimumSigners: trust.at(round).minimumSigners })
     this.#settings = settings
-    this.#rules = { network: trust.network, intervalMs, at }
+    this.#rules = {
+      network: trust.network,
+      intervalMs,
+      at: (round) => ({ signers: trust.signers, minimumSigners: trust.at(round).minimumSigners }),
+    }
   }
 
-  /** Verifies what all nodes returned first. @throws {PriceError} when they have different records of a day */
-  async addNewestDays(answers: readonly NewestDaysResult[], { fromMs, toMs }: Period): Promise<void> {
+  /** Registers the nodes, and verifies what `queryNewestDays` returned for the period. Call this first. */
+  async addNewestDays(results: readonly NewestDaysResult[], { fromMs, toMs }: Period): Promise<void> {
     const { intervalMs } = this.#rules
-    const period = this.#endedDaysOf({ first: getRoundAt(fromMs, intervalMs), last: getRoundAt(toMs - 1, intervalMs) })
-    for (const { node, answer } of answers) {
-      const source = { node, asked: new Set<number>() }
+    const days = this.#getEndedDays({ first: getRoundAt(fromMs, intervalMs), last: getRoundAt(toMs - 1, intervalMs) })
+
+    for (const { node, page } of results) {
+      const source = { node, requestedDays: new Set<number>() }
       this.#sources = [...this.#sources, source]
-      await this.#use(source, async () => {
-        if (answer instanceof NodeError) throw answer
-        const oldest = Math.min(...(await this.#take(answer)))
-        for (const day of period) if (answer.next === null || day >= oldest) source.asked.add(day)
+      await this.#tryWithSource(source, async () => {
+        if (page instanceof NodeError) throw page
+        const returnedDays = await this.#addPage(page)
+        const oldestCoveredDay = page.next === null ? -Infinity : Math.min(...returnedDays)
+        for (const day of days) {
+          if (day >= oldestCoveredDay) source.requestedDays.add(day)
+        }
       })
     }
   }
 
   /**
-   * Reads the days of some rounds, as far as they are signed.
+   * Fetches the days that contain the ranges of rounds, if they are signed and not cached yet.
    *
-   * @param onProgress - is told which part of the days is known, from 0 to 1
-   * @returns that part
-   * @throws {PriceError} when nodes have different records of a day
+   * @param onProgress - called with the fraction of those days that is cached
+   * @returns the final value of that fraction
    */
-  async read(ranges: readonly Range[], onProgress?: (part: number) => void): Promise<number> {
-    const days = [...new Set(ranges.flatMap((range) => this.#endedDaysOf(range)))]
-    const unknown = (): readonly number[] => days.filter(this.#isUnknown)
-    const known = (): number => 1 - unknown().length / Math.max(1, days.length)
+  async read(ranges: readonly Range[], onProgress?: (fraction: number) => void): Promise<number> {
+    const days = [...new Set(ranges.flatMap((rounds) => this.#getEndedDays(rounds)))]
+    const getCachedFraction = (): number => 1 - this.#selectMissing(days).length / Math.max(1, days.length)
+
     for (const source of this.#sources) {
-      const missing = unknown().filter((day) => !source.asked.has(day))
-      await this.#use(source, () =>
-        mapInParallel(missing, async (day) => {
-          await this.#take(await this.#request(source, day))
-          source.asked.add(day)
-          onProgress?.(known())
+      const daysToRequest = this.#selectMissing(days).filter((day) => !source.requestedDays.has(day))
+      await this.#tryWithSource(source, () =>
+        mapInParallel(daysToRequest, async (day) => {
+          await this.#addPage(await this.#fetchDay(source, day))
+          source.requestedDays.add(day)
+          onProgress?.(getCachedFraction())
         }),
       )
     }
-    return known()
+    return getCachedFraction()
   }
 
-  /** Reads again, also from nodes that did not respond in time. @returns what {@link findWithheldDay} then finds */
-  async retryUnreachableNodes(rounds: Range, isSuspect: boolean): Promise<string | undefined> {
-    this.#sources = [...this.#sources, ...this.#late]
-    this.#late = []
+  /** Like {@link read}, but gives nodes that were unreachable or timed out another chance. */
+  async retryUnreachableNodes(rounds: Range): Promise<void> {
+    this.#sources = [...this.#sources, ...this.#unreachableSources]
+    this.#unreachableSources = []
     await this.read([rounds])
-    return this.findWithheldDay(rounds, isSuspect)
   }
 
-  /** The days that have some of these rounds, in ascending order. */
+  /** Returns the days that contain the ranges of rounds, in ascending order. */
   getDaysCovering(ranges: readonly Range[]): readonly number[] {
-    return [...new Set(ranges.flatMap((range) => this.#daysOf(range)))].toSorted((a, b) => a - b)
+    return [...new Set(ranges.flatMap((rounds) => this.#getDays(rounds)))].toSorted((a, b) => a - b)
   }
 
-  /** Of some days. */
-  toRoundRange({ first, last }: Range): Range {
-    return { first: getFirstRoundOfDay(first, this.#rules), last: getFirstRoundOfDay(last + 1, this.#rules) - 1 }
+  /** Converts a range of days to the range of their rounds. */
+  toRoundRange(days: Range): Range {
+    return {
+      first: getFirstRoundOfDay(days.first, this.#rules),
+      last: getFirstRoundOfDay(days.last + 1, this.#rules) - 1,
+    }
   }
 
-  /** The prices of some rounds that are known by signed days, in ascending order. */
+  /** Returns the cached prices of the rounds, oldest first. */
   getPrices(rounds: Range): readonly VerifiedPrice[] {
-    return this.#daysOf(rounds)
-      .flatMap((day) => this.#prices.get(day) ?? [])
+    return this.#getDays(rounds)
+      .flatMap((day) => this.#pricesByDay.get(day) ?? [])
       .filter(({ round }) => round >= rounds.first && round <= rounds.last)
   }
 
-  /** Those of some rounds that no signed day contains, in ascending order. */
+  /** Returns the ranges of rounds that no cached day covers, oldest first. */
   getGaps(rounds: Range): readonly Range[] {
-    return groupIntoRanges(this.#daysOf(rounds).filter(this.#isUnknown))
-      .map((days) => this.toRoundRange(days))
-      .map(({ first, last }) => ({ first: Math.max(rounds.first, first), last: Math.min(rounds.last, last) }))
-      .filter(({ first, last }) => first <= last)
+    const gaps: Range[] = []
+    for (const missingDays of groupIntoRanges(this.#selectMissing(this.#getDays(rounds)))) {
+      const missingRounds = this.toRoundRange(missingDays)
+      const first = Math.max(rounds.first, missingRounds.first)
+      const last = Math.min(rounds.last, missingRounds.last)
+      if (first <= last) gaps.push({ first, last })
+    }
+    return gaps
   }
 
   /**
-   * Finds out whether nodes conceal prices of signed days. Reads the days around gaps, and then other pairs, since the network
-   * need not have had this one.
+   * Looks for a day that has a record, but whose prices no node returns.
    *
-   * @param isSuspect - whether gaps count also where the pair has no prices before and after them
-   * @returns when such a day begins
+   * It first reads the days around each gap, whose records show whether the gap is signed. It then reads the other pairs
+   * of the signed days in the gap, because the network may not have had our pair on those days.
+   *
+   * @returns the start of the first such day, formatted for a message
    */
-  async findWithheldDay(rounds: Range, isSuspect: boolean): Promise<string | undefined> {
-    const isUnknown = this.#isUnknown
-    for (const { first, last } of groupIntoRanges(this.#endedDaysOf(rounds).filter(isUnknown))) {
-      const around = this.toRoundRange({ first: first - 1, last: last + HISTORY_DELAY_DAYS })
-      await this.read([around])
-      const [before, ...days] = this.#daysOf(around) as [number, ...number[]]
-      const hadPair = !isUnknown(before) && days.some((day) => day > last && !isUnknown(day))
-      const signed: number[] = []
-      for (const day of hadPair || isSuspect ? days : []) {
-        if (day <= last && isUnknown(day) && (await this.#isSigned(day))) signed.push(day)
+  async findWithheldDay(rounds: Range, { checkAllGaps }: WithheldDayOptions): Promise<string | undefined> {
+    for (const gap of groupIntoRanges(this.#selectMissing(this.#getEndedDays(rounds)))) {
+      const surroundingRounds = this.toRoundRange({ first: gap.first - 1, last: gap.last + HISTORY_DELAY_DAYS })
+      await this.read([surroundingRounds])
+
+      const [dayBefore, ...laterDays] = this.#getDays(surroundingRounds) as [number, ...number[]]
+      const hasPricesAfter = laterDays.some((day) => day > gap.last && this.#pricesByDay.has(day))
+      const isBetweenPrices = this.#pricesByDay.has(dayBefore) && hasPricesAfter
+      if (!checkAllGaps && !isBetweenPrices) continue
+
+      const signedDays: number[] = []
+      for (const day of laterDays) {
+        const isStillMissing = day <= gap.last && !this.#pricesByDay.has(day)
+        if (isStillMissing && (await this.#isSigned(day))) signedDays.push(day)
       }
-      await mapInParallel(signed, (day) => this.#readPairs(day))
-      const concealed = signed.find(isUnknown)
-      if (concealed !== undefined) return this.#startText(concealed)
+      await mapInParallel(signedDays, (day) => this.#readAllPairs(day))
+
+      const [withheldDay] = this.#selectMissing(signedDays)
+      if (withheldDay !== undefined) return this.#formatDayStart(withheldDay)
     }
     return undefined
   }
 
-  /** Whether signed days prove that some rounds have no price, as after the network has removed the pair. */
+  /** Checks whether signed days prove that the rounds have no price, for example because the pair was removed. */
   async provesNoPrice(rounds: Range): Promise<boolean> {
-    if (!this.#endedDaysOf(rounds).includes(this.#dayOf(rounds.last))) return false
-    await this.findWithheldDay(rounds, true)
+    const hasLastDayEnded = this.#getEndedDays(rounds).includes(this.#getDay(rounds.last))
+    if (!hasLastDayEnded) return false
+
+    // This reads the other pairs, which closes the gaps for days on which our pair had no price.
+    await this.findWithheldDay(rounds, { checkAllGaps: true })
     return this.getGaps(rounds).length === 0 && this.getPrices(rounds).length === 0
   }
 
-  /** Reads all pairs of a day. */
-  async #readPairs(day: number): Promise<void> {
+  /** Returns the rounds from the oldest to the newest day in the nodes' indexes of day files. Ignores unproven indexes. */
+  async findArchivedRounds(): Promise<Range | undefined> {
+    const boundaryDays: number[] = []
+    for (const files of await this.#openAllDayFiles()) {
+      // JavaScript lists integer keys in ascending order.
+      const days = Object.keys(files.index.days).map(Number)
+      for (const day of [days.at(0), days.at(-1)]) {
+        if (day !== undefined && this.#isProvenByIndex(files, day)) boundaryDays.push(day)
+      }
+    }
+    if (boundaryDays.length === 0) return undefined
+    return this.toRoundRange({ first: Math.min(...boundaryDays), last: Math.max(...boundaryDays) })
+  }
+
+  #getDay(round: number): number {
+    return getDayOfRound(round as Round, this.#rules)
+  }
+
+  #getDays(rounds: Range): readonly number[] {
+    const firstDay = this.#getDay(rounds.first)
+    const length = Math.max(0, this.#getDay(rounds.last) + 1 - firstDay)
+    return Array.from({ length }, (_, index) => firstDay + index)
+  }
+
+  /** Returns the days that contain the rounds, without today and later days, which can't be signed yet. */
+  #getEndedDays(rounds: Range): readonly number[] {
+    const today = this.#getDay(getRoundAt(Date.now(), this.#rules.intervalMs))
+    return this.#getDays(rounds).filter((day) => day < today)
+  }
+
+  /** Returns the days whose prices are not cached. */
+  #selectMissing(days: readonly number[]): readonly number[] {
+    return days.filter((day) => !this.#pricesByDay.has(day))
+  }
+
+  #formatDayStart(day: number): string {
+    return new Date(getDayStartMs(day, this.#rules)).toISOString()
+  }
+
+  /** Checks whether a day is known to have a record: directly, from later records, or from a node's index. */
+  async #isSigned(day: number): Promise<boolean> {
+    if (this.#recordsByDay.has(day)) return true
+
+    const earlier = this.#recordsByDay.get(day + HISTORY_DELAY_DAYS - 1)
+    const later = this.#recordsByDay.get(day + HISTORY_DELAY_DAYS)
+    if (earlier !== undefined && later !== undefined && inferRecordExists(day, earlier, later) === true) return true
+
+    const allFiles = await this.#openAllDayFiles()
+    return allFiles.some((files) => this.#isProvenByIndex(files, day))
+  }
+
+  #isProvenByIndex({ index, isIndexComplete }: DayFiles, day: number): boolean {
+    if (index.days[day] === undefined || !isIndexComplete) return false
+    const provingRecord = index.signed.find(({ record }) => record.day === day) ?? index.signed[0]
+    return provingRecord !== undefined && this.#verifySignedRecord(provingRecord) !== undefined
+  }
+
+  async #openAllDayFiles(): Promise<readonly DayFiles[]> {
+    const opening = this.#sources.map(({ node }) => openDayFiles(node, this.#settings).catch(() => undefined))
+    const opened = await Promise.all(opening)
+    return opened.filter((files) => files !== undefined)
+  }
+
+  async #readAllPairs(day: number): Promise<void> {
     for (const source of this.#sources) {
-      await this.#use(source, async () => {
-        const files = this.#prices.has(day) ? undefined : await openDayFiles(source.node, this.#settings)
-        if (files !== undefined) await this.#take(await files.read(day as DayNumber, true))
+      await this.#tryWithSource(source, async () => {
+        if (this.#pricesByDay.has(day)) return
+        const files = await openDayFiles(source.node, this.#settings)
+        if (files === undefined) return
+        await this.#addPage(await files.read(day as DayNumber, { checkMissingFile: true }))
       })
     }
   }
 
-  /** The rounds from the first to the last day that nodes have as files; undefined if none of these counts. */
-  async findArchivedRounds(): Promise<Range | undefined> {
-    const days = (await this.#indexes()).flatMap((files) => {
-      const all = Object.keys(files.index.days).map(Number)
-      return [...all.slice(0, 1), ...all.slice(-1)].filter((day) => this.#isIn(files, day))
-    })
-    return days.length === 0 ? undefined : this.toRoundRange({ first: Math.min(...days), last: Math.max(...days) })
-  }
-
-  async #isSigned(day: number): Promise<boolean> {
-    const [before, after] = [HISTORY_DELAY_DAYS - 1, HISTORY_DELAY_DAYS].map((delay) => this.#records.get(day + delay))
-    if (this.#records.has(day)) return true
-    if (before !== undefined && after !== undefined && inferRecordExists(day, before, after) === true) return true
-    return (await this.#indexes()).some((files) => this.#isIn(files, day))
-  }
-
-  async #indexes(): Promise<readonly DayFiles[]> {
-    const opened = this.#sources.map(({ node }) => openDayFiles(node, this.#settings).catch(() => undefined))
-    return (await Promise.all(opened)).flatMap((files) => files ?? [])
-  }
-
-  /** Whether an index proves that a day has a record. */
-  #isIn({ index: { signed, days }, isIndexComplete: isWhole }: DayFiles, day: number): boolean {
-    const proving = signed.find(({ record }) => record.day === day) ?? signed[0]
-    return days[day] !== undefined && isWhole && proving !== undefined && this.#countedRecord(proving) !== undefined
-  }
-
-  #dayOf(round: number): number {
-    return getDayOfRound(round as Round, this.#rules)
-  }
-
-  #daysOf({ first, last }: Range): readonly number[] {
-    const start = this.#dayOf(first)
-    return Array.from({ length: Math.max(0, this.#dayOf(last) + 1 - start) }, (_, index) => start + index)
-  }
-
-  #endedDaysOf(rounds: Range): readonly number[] {
-    const today = this.#dayOf(getRoundAt(Date.now(), this.#rules.intervalMs))
-    return this.#daysOf(rounds).filter((day) => day < today)
-  }
-
-  /** Uses a node until that fails. */
-  async #use(source: Source, read: () => Promise<unknown>): Promise<void> {
-    const { signal, onProblem } = this.#settings
+  /** Runs a task that reads from one source. If it fails, the source is reported and not used again. */
+  async #tryWithSource(source: DaySource, task: () => Promise<unknown>): Promise<void> {
     try {
-      await read()
+      await task()
     } catch (error) {
-      signal?.throwIfAborted()
+      this.#settings.signal?.throwIfAborted()
       if (error instanceof PriceError) throw error
-      const invalid = `it returned a signed day that is invalid: ${(error as Error).message}`
-      const fault = error instanceof NodeError ? error : new NodeError('invalid', invalid)
-      this.#sources = this.#sources.filter((each) => each !== source)
-      // Nodes of earlier commits have no signed days.
-      if (isNotFound(fault)) return
-      if (fault.code === 'unreachable') this.#late = [...this.#late, source]
-      const problem = toNodeProblem(source.node, fault)
-      this.problems.push(problem)
-      onProblem?.(problem)
+      this.#dropSource(source, toSourceError(error))
     }
   }
 
-  /** If there is no other node, this one is asked again after failures. */
-  #request({ node, asked }: Source, day: number): Promise<ListedDays> {
+  #dropSource(source: DaySource, error: NodeError): void {
+    this.#sources = this.#sources.filter((other) => other !== source)
+
+    // Early releases don't serve signed days, which is not worth reporting.
+    if (isNotFound(error)) return
+    if (error.code === 'unreachable') this.#unreachableSources = [...this.#unreachableSources, source]
+
+    const { onProblem } = this.#settings
+    const problem = toNodeProblem(source.node, error)
+    this.problems.push(problem)
+    onProblem?.(problem)
+  }
+
+  /** Fetches one day. Only the last remaining source is retried, and only if it has worked before. */
+  #fetchDay({ node, requestedDays }: DaySource, day: number): Promise<ListedDays> {
     const period = { fromMs: getDayStartMs(day, this.#rules), toMs: getDayStartMs(day + 1, this.#rules) }
-    const isRepeated = (): boolean => this.#sources.length === 1 && asked.size > 0
-    return withRetries({ signal: this.#settings.signal, isRepeated }, async () => {
+    const shouldRetry = (): boolean => this.#sources.length === 1 && requestedDays.size > 0
+    return withRetries({ signal: this.#settings.signal, shouldRetry }, async () => {
       const files = await openDayFiles(node, this.#settings)
-      return files?.read(day as DayNumber) ?? fetchSignedDays(node, this.#settings, period, 1)
+      if (files !== undefined) return files.read(day as DayNumber)
+      return fetchSignedDays(node, this.#settings, period, 1)
     })
   }
 
-  /** Verifies what a node returned. @returns the days of which it is */
-  async #take({ days, signed }: ListedDays): Promise<readonly number[]> {
-    const counted = signed.map((each) => this.#countedRecord(each))
+  /** Verifies and caches a page of signed days. Returns the numbers of the days on the page. */
+  async #addPage({ days, signed }: ListedDays): Promise<readonly number[]> {
+    const signedRecords = signed.map((record) => this.#verifySignedRecord(record))
     for (const listed of days) {
       this.#settings.signal?.throwIfAborted()
-      const by = counted[listed.signedBy]
-      // Prices of a day that present signers have not signed are proven by their own signatures.
-      if (by !== undefined) await this.#add(listed, by)
+      const provingRecord = signedRecords[listed.signedBy]
+      // Without a record from the current signers, the day remains a gap, and its prices need their own signatures.
+      if (provingRecord !== undefined) await this.#addDay(listed, provingRecord)
     }
     return days.map(({ record }) => parseDayRecord(record, this.#rules.network).day)
   }
 
-  /** A record that counts by its own signatures. Others may have signed it, too. */
-  #countedRecord(signed: SignedRecord): SignedRecord | undefined {
+  /** Returns the record, or undefined if too few trusted signers have signed it. Other signatures are ignored. */
+  #verifySignedRecord(signed: SignedRecord): SignedRecord | undefined {
     const { network } = this.#rules
     const record = parseDayRecord(signed.record, network)
-    const known = this.#signed.get(computeRecordId(record))
-    if (known !== undefined) return known
-    const areEnough = (signers: Iterable<Address>): boolean =>
+    const cached = this.#signedRecords.get(computeRecordId(record))
+    if (cached !== undefined) return cached
+
+    const hasEnoughSigners = (signers: Iterable<Address>): boolean =>
       validateDaySigners(record, signers, this.#rules) === undefined
-    if (!areEnough(parseSignedRecord(curve, signed, network, areEnough).signers)) return undefined
-    const counted = { record, signatures: signed.signatures }
-    this.#signed.set(this.#compare(record), counted)
-    return counted
+    const { signers } = parseSignedRecord(curve, signed, network, hasEnoughSigners)
+    if (!hasEnoughSigners(signers)) return undefined
+
+    const recordId = this.#addRecord(record)
+    const verified = { record, signatures: signed.signatures }
+    this.#signedRecords.set(recordId, verified)
+    return verified
   }
 
-  /** Verifies the prices of a day. */
-  async #add(listed: ListedDay, signed: SignedRecord): Promise<void> {
-    const record = verifyRecordInclusion(signed.record, listed)
-    const dayRecord = this.#compare(record)
-    if (this.#prices.has(record.day)) return
+  /** Verifies and caches the prices of one day. The day stays missing unless its prices are provably complete. */
+  async #addDay(listed: ListedDay, provingRecord: SignedRecord): Promise<void> {
+    const record = verifyRecordInclusion(provingRecord.record, listed)
+    const recordId = this.#addRecord(record)
+    if (this.#pricesByDay.has(record.day)) return
+
     const { pair, onSignedDay } = this.#settings
-    const { rounds, others = [] } = listed
-    const leaves: Uint8Array[] = []
-    const found =
-      rounds.length === 0 ? [] : await verifyDay(record, listed, { pair, yieldToEventLoop: this.#endTurn, leaves })
     const { intervalMs } = this.#rules
-    if (found.some(({ statement }) => getRoundAt(statement.observedAt, intervalMs) !== statement.round)) {
-      throw new RangeError(`its rounds do not last ${intervalMs / 1_000} s`)
+    const { rounds, others = [] } = listed
+    // `verifyDay` appends the Merkle leaf of each round to this array.
+    const leaves: Uint8Array[] = []
+    const options = { pair, yieldToEventLoop: this.#yieldToEventLoop, leaves }
+    const medians = rounds.length === 0 ? [] : await verifyDay(record, listed, options)
+    if (medians.some(({ statement }) => getRoundAt(statement.observedAt, intervalMs) !== statement.round)) {
+      throw new InvalidDataError(`the round length is not ${intervalMs / 1_000} s`)
     }
+
+    // If the pair has every round of the day, nothing can be missing. Otherwise the other pairs have to prove it.
     const isComplete =
       hasAllRoundsOfDay(record.day, rounds, this.#rules) ||
       matchesPricesRoot(record.prices, [{ pair, rounds }, ...others])
     if (!isComplete) return
-    const details = { signatures: [], dayRecord, provisional: false, problems: this.problems }
-    const prices = found.map((price) => toVerifiedPrice(price, details))
-    this.#prices.set(record.day, prices)
-    onSignedDay?.(listed, signed, leaves)
+
+    const details = { signatures: [], dayRecord: recordId, provisional: false, problems: this.problems }
+    const prices = medians.map((median) => toVerifiedPrice(median, details))
+    this.#pricesByDay.set(record.day, prices)
+    onSignedDay?.(listed, provingRecord, leaves)
   }
 
-  #compare(record: DayRecord): DayRecordId {
+  /**
+   * Stores a verified record, and returns its id.
+   *
+   * @throws {PriceError} if the day already has a different record
+   */
+  #addRecord(record: DayRecord): DayRecordId {
     const id = computeRecordId(record)
-    const known = this.#records.get(record.day)
-    if (known !== undefined && computeRecordId(known) !== id) {
-      const message = `there are two signed records of the day from ${this.#startText(record.day)}: more than a third of the signers are dishonest, and no past price is reliable`
+    const knownRecord = this.#recordsByDay.get(record.day)
+    if (knownRecord !== undefined && computeRecordId(knownRecord) !== id) {
+      const message =
+        `found two signed records for the day starting at ${this.#formatDayStart(record.day)}: ` +
+        'more than a third of the signers are dishonest, so no past price can be trusted'
       throw new PriceError('invalid', message, this.problems)
     }
-    this.#records.set(record.day, record)
+    this.#recordsByDay.set(record.day, record)
     return id
   }
+}
 
-  #startText(day: number): string {
-    return new Date(getDayStartMs(day, this.#rules)).toISOString()
-  }
+/** Any error other than a `NodeError` comes from parsing or verifying what the source returned. */
+function toSourceError(error: unknown): NodeError {
+  if (error instanceof NodeError) return error
+  return new NodeError('invalid', `the node returned an invalid signed day: ${(error as Error).message}`)
 }

@@ -1,143 +1,202 @@
+// The client's HTTP requests. They have to work in Node.js, Deno, browsers and serverless runtimes.
+
+import * as v from 'valibot'
 import { raceSignal, withTimeout } from '../lib/async.ts'
 import { sleepUnlessAborted } from '../lib/backoff.ts'
 import { systemClock } from '../lib/clock.ts'
 import { tryParseJson } from '../lib/text.ts'
-import { NodeError, toNodeError } from './price-error.ts'
+import { NodeError, TIMEOUT_MESSAGE, rethrowFrameworkError } from './price-error.ts'
 import type { Settings } from './settings.ts'
+
+export const INITIAL_RETRY_MS = 1_000
+const MAX_RETRIES = 5
+/** Once one node has returned a usable response, the other nodes get this much longer. */
+const GRACE_PERIOD_MS = 1_000
+/** A retry may pick another stale connection from the pool, so one retry is not always enough. */
+const MAX_CONNECTION_ATTEMPTS = 3
 
 const UNAUTHORIZED = 401
 const TOO_MANY_REQUESTS = 429
-/** How long others may take after a node has delivered everything, milliseconds. */
-const OTHERS_MS = 1_000
-const REPETITIONS = 5
-export const INITIAL_RETRY_MS = 1_000
+
+/**
+ * Stops Next.js from caching the first response. The standard `cache` option is no alternative: some runtimes reject it,
+ * and others change the URL.
+ */
+const NEXT_JS_NO_CACHE = { next: { revalidate: 0 } }
+
+/** The body of a node's error responses. */
+const ErrorBodySchema = v.object({ detail: v.string() })
 
 export type Query = Readonly<Record<string, string>>
-type Limits = Pick<Settings, 'signal' | 'timeoutMs'>
+type RequestLimits = Pick<Settings, 'signal' | 'timeoutMs'>
 
 export interface NodeRequestContext {
-  /** Aborted when the answer is no longer waited for. */
+  /** Aborted when the client stops waiting for this node. */
   readonly signal: AbortSignal
-  /** To be called when a node has delivered so much that others are only waited for a little longer. */
-  readonly onDelivered: () => void
+  /** Call this when the node has returned a usable response. The other nodes then only get a short grace period. */
+  readonly startGracePeriod: () => void
 }
 
-/** Asks all nodes at once. @param ask - must end when its signal is aborted */
-export async function requestFromAllNodes<Answer>(
+/**
+ * Calls `requestFrom` for all nodes in parallel.
+ *
+ * @param requestFrom - must settle when the context's signal is aborted
+ * @returns the results, in the order of `settings.nodes`
+ */
+export async function requestFromAllNodes<T>(
   { nodes, signal }: Settings,
-  ask: (node: string, turn: NodeRequestContext) => Promise<Answer>,
-): Promise<readonly Answer[]> {
-  const late = new AbortController()
-  const stop = (): void => late.abort()
-  let timer: ReturnType<typeof setTimeout> | undefined
-  const onDelivered = (): void => {
-    timer ??= setTimeout(stop, OTHERS_MS)
+  requestFrom: (node: string, context: NodeRequestContext) => Promise<T>,
+): Promise<readonly T[]> {
+  const controller = new AbortController()
+  const abort = (): void => controller.abort()
+  let graceTimer: ReturnType<typeof setTimeout> | undefined
+  const startGracePeriod = (): void => {
+    graceTimer ??= setTimeout(abort, GRACE_PERIOD_MS)
   }
-  signal?.addEventListener('abort', stop)
-  if (signal?.aborted === true) stop()
+
+  signal?.addEventListener('abort', abort)
+  if (signal?.aborted === true) abort()
   try {
-    return await Promise.all(nodes.map((node) => ask(node, { signal: late.signal, onDelivered })))
+    return await Promise.all(nodes.map((node) => requestFrom(node, { signal: controller.signal, startGracePeriod })))
   } finally {
-    clearTimeout(timer)
-    signal?.removeEventListener('abort', stop)
+    clearTimeout(graceTimer)
+    signal?.removeEventListener('abort', abort)
   }
 }
 
-/** Repeats a request that gets no response, while `isRepeated`, with growing pauses. @throws its last error */
+/**
+ * Retries a request with exponential backoff, for as long as the node is unreachable and `shouldRetry` returns true.
+ *
+ * @param attempt - receives the number of failures so far
+ * @throws the error of the last attempt
+ */
 export async function withRetries<T>(
-  { signal, isRepeated }: Pick<Settings, 'signal'> & { readonly isRepeated: () => boolean },
-  ask: (failures: number) => Promise<T>,
+  { signal, shouldRetry }: Pick<Settings, 'signal'> & { readonly shouldRetry: () => boolean },
+  attempt: (failures: number) => Promise<T>,
 ): Promise<T> {
   for (let failures = 0; ; failures++) {
     try {
-      return await ask(failures)
+      return await attempt(failures)
     } catch (error) {
-      if (!isRepeated() || (error as NodeError).code !== 'unreachable' || failures === REPETITIONS) throw error
-      if (!(await sleepUnlessAborted(systemClock, INITIAL_RETRY_MS * 2 ** failures, signal))) throw error
+      if (!shouldRetry() || (error as NodeError).code !== 'unreachable' || failures === MAX_RETRIES) throw error
+      const hasSlept = await sleepUnlessAborted(systemClock, INITIAL_RETRY_MS * 2 ** failures, signal)
+      if (!hasSlept) throw error
     }
   }
 }
 
-/** Whether a node says that it lacks a resource. Some object stores refuse what does not exist. */
-export function isNotFound({ status = 500 }: NodeError): boolean {
-  return status < 500 && status !== TOO_MANY_REQUESTS
+/** Treats almost any 4xx status as a missing resource, because some object stores respond with 403 instead of 404. */
+export function isNotFound({ status }: NodeError): boolean {
+  return status !== undefined && status < 500 && status !== TOO_MANY_REQUESTS
 }
 
-/** The address of a resource of a node, which may be served below a path. */
 export function getResourceUrl(node: string, path: string, query: Query): string {
   return `${node}${path}?${new URLSearchParams(query).toString()}`
 }
 
 /**
- * Requests a resource.
+ * Sends a request, and returns the response if it has a success status.
  *
- * @param untilMs - when a node is no longer waited for that has received too many requests. By default it is not waited for
- * @throws {NodeError} `unreachable`, when there is no response or it is an error
+ * @param retryUntilMs - if the node is rate-limited, wait and retry until this time. By default there are no retries
+ * @throws {NodeError} with the code `unreachable` if there is no response, or if it has an error status
  */
-export async function request(url: string, init: RequestInit, untilMs = 0): Promise<Response> {
-  const response = await send(url, init).catch((error: unknown) => failed(error, url))
+export async function request(url: string, init: RequestInit, retryUntilMs = 0): Promise<Response> {
+  const response = await fetchWithReconnect(url, init).catch((error: unknown) => {
+    throw toConnectionError(error, url)
+  })
   if (response.ok) return response
-  // Browsers do not show this header of other sites.
-  const waitMs = 1_000 * (Number(response.headers.get('retry-after')) || 1)
-  if (response.status === TOO_MANY_REQUESTS && Date.now() + waitMs < untilMs) {
-    await sleepUnlessAborted(systemClock, waitMs, init.signal ?? undefined)
-    return request(url, init, untilMs)
+
+  // Browsers hide this header in cross-origin responses, so it needs a default.
+  const retryAfterMs = 1_000 * (Number(response.headers.get('retry-after')) || 1)
+  if (response.status === TOO_MANY_REQUESTS && Date.now() + retryAfterMs < retryUntilMs) {
+    await sleepUnlessAborted(systemClock, retryAfterMs, init.signal ?? undefined)
+    return request(url, init, retryUntilMs)
   }
-  const problem = (await response.json().catch(() => undefined)) as { readonly detail?: unknown } | undefined
-  const { status } = response
-  const hint = status === UNAUTHORIZED ? ': clients send no user and password' : ''
-  const message =
-    typeof problem?.detail === 'string'
-      ? `it responded with HTTP ${status}: ${problem.detail}`
-      : `it, or a proxy before it, responded with HTTP ${status}${hint}`
-  throw new NodeError('unreachable', message, { status })
+
+  const body: unknown = await response.json().catch(() => undefined)
+  throw new NodeError('unreachable', describeHttpError(response.status, body), { status: response.status })
 }
 
-/** Next.js otherwise stores the first response. The option `cache` is refused by some runtimes, and changes the URL in others. */
-const FRESH = { next: { revalidate: 0 } }
-
-async function send(url: string, init: RequestInit, tries = 3): Promise<Response> {
-  try {
-    // Jest with jsdom has no `fetch`, unless the test provides one.
-    return await fetch(url, { ...init, ...FRESH })
-  } catch (error) {
-    // Gateways forget idle connections without a word. The next one may be as old.
-    if (tries === 1 || !/reset|closed|EPIPE/i.test(reasonOf(error))) throw error
-    return send(url, init, tries - 1)
-  }
+/**
+ * Requests a JSON resource. Returns undefined if the response is not JSON.
+ *
+ * @throws {NodeError} in the same cases as {@link requestBody}
+ */
+export async function requestJson(url: string, limits: RequestLimits): Promise<unknown> {
+  const text = await requestBody(url, limits, (response) => response.text())
+  return tryParseJson(text)
 }
 
-/** Requests a resource that is JSON: undefined when it is something else. @throws {NodeError} as {@link request} does */
-export async function requestJson(url: string, limits: Limits): Promise<unknown> {
-  return tryParseJson(await requestBody(url, limits, (response) => response.text()))
-}
-
-/** Requests a resource, and reads it. @throws {NodeError} as {@link request} does */
+/**
+ * Requests a resource and reads its body. The timeout covers both.
+ *
+ * @throws {NodeError} in the same cases as {@link request}, and if the body can't be read in time
+ */
 export async function requestBody<T>(
   url: string,
-  { signal, timeoutMs }: Limits,
+  { signal, timeoutMs }: RequestLimits,
   readBody: (response: Response) => Promise<T>,
 ): Promise<T> {
-  const untilMs = Date.now() + timeoutMs
-  return withTimeout({ clock: systemClock, ms: timeoutMs, signal }, async (limit) => {
-    const read = request(url, { signal: limit }, untilMs).then((response) =>
-      readBody(response).catch((error: unknown) => failed(error)),
-    )
-    // In Node.js 20 and 22, reading a compressed response may never end after it was aborted.
-    return raceSignal(read, limit).catch((error: unknown) => {
-      throw limit.aborted ? new NodeError('unreachable', 'it did not respond in time') : error
-    })
+  const deadlineMs = Date.now() + timeoutMs
+
+  async function requestAndRead(timeoutSignal: AbortSignal): Promise<T> {
+    const response = await request(url, { signal: timeoutSignal }, deadlineMs)
+    try {
+      return await readBody(response)
+    } catch (error) {
+      rethrowFrameworkError(error)
+      throw new NodeError('unreachable', `failed to read the response: ${getRootCauseMessage(error)}`)
+    }
+  }
+
+  return withTimeout({ clock: systemClock, ms: timeoutMs, signal }, async (timeoutSignal) => {
+    try {
+      // Don't rely on `fetch` to honor the signal: in Node.js 20 and 22, reading an aborted compressed body can hang.
+      return await raceSignal(requestAndRead(timeoutSignal), timeoutSignal)
+    } catch (error) {
+      if (timeoutSignal.aborted) throw new NodeError('unreachable', TIMEOUT_MESSAGE)
+      throw error
+    }
   })
 }
 
-/** In Node.js and Deno, the message of the error itself is only "fetch failed". */
-function reasonOf(error: unknown): string {
-  const { message, code, cause } = error as Partial<Error> & { readonly code?: string }
-  return cause === undefined ? message || code || 'no response' : reasonOf(cause)
+/** Gateways silently drop idle connections, so a request that fails on a reused connection is sent again. */
+async function fetchWithReconnect(url: string, init: RequestInit): Promise<Response> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      // This line also throws if `fetch` doesn't exist, as in Jest with jsdom unless the test provides it.
+      return await fetch(url, { ...init, ...NEXT_JS_NO_CACHE })
+    } catch (error) {
+      if (attempt === MAX_CONNECTION_ATTEMPTS || !isDroppedConnection(error)) throw error
+    }
+  }
 }
 
-function failed(error: unknown, url = ''): never {
-  const isBlocked = /^http:\/\/(?!localhost|127\.|\[::1)/.test(url) && globalThis.origin?.startsWith('https:')
-  const hint = isBlocked ? '. In pages with https://, browsers refuse requests to addresses with http://' : ''
-  throw new NodeError('unreachable', `it cannot be reached: ${reasonOf(toNodeError(error))}${hint}`)
+function isDroppedConnection(error: unknown): boolean {
+  return /reset|closed|EPIPE/i.test(getRootCauseMessage(error))
+}
+
+/** In Node.js and Deno, the outermost error only says "fetch failed". */
+function getRootCauseMessage(error: unknown): string {
+  const { message, code, cause } = error as Partial<Error> & { readonly code?: string }
+  if (cause !== undefined) return getRootCauseMessage(cause)
+  return message || code || 'no response'
+}
+
+function toConnectionError(error: unknown, url: string): NodeError {
+  rethrowFrameworkError(error)
+  let message = `failed to connect: ${getRootCauseMessage(error)}`
+
+  const isInsecureUrl = /^http:\/\/(?!localhost|127\.|\[::1)/.test(url)
+  if (isInsecureUrl && globalThis.origin?.startsWith('https:')) {
+    message += '. Browsers block requests from https:// pages to http:// URLs'
+  }
+  return new NodeError('unreachable', message)
+}
+
+function describeHttpError(status: number, body: unknown): string {
+  if (v.is(ErrorBodySchema, body)) return `the node responded with HTTP ${status}: ${body.detail}`
+
+  const message = `the node, or a proxy in front of it, responded with HTTP ${status}`
+  return status === UNAUTHORIZED ? `${message}: the client doesn't send a username or password` : message
 }

@@ -1,26 +1,30 @@
-import { isStringArray } from '../lib/json.ts'
 import { MAX_TIMER_MS } from '../lib/async.ts'
+import { findClosestName } from '../lib/closest-name.ts'
+import { isStringArray } from '../lib/json.ts'
+import { escapeInvisibleInJson } from '../lib/text.ts'
 import {
   type DailyHours,
   TIME_FORMAT_HINT,
+  getStartOfDay,
   isKnownTimeZone,
   parseDailyHours,
   parseTime,
-  getStartOfDay,
 } from '../lib/time.ts'
-import { findClosestName } from '../lib/closest-name.ts'
-import { escapeInvisibleInJson } from '../lib/text.ts'
-import type { ConstantsByRound, NetworkConstants } from '../protocol/network.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
-import { type PriceRules, getMaxPriceAgeMs } from '../protocol/price-rules.ts'
-import { createSignerSet, parseSignerEntry } from '../protocol/signer-set.ts'
-import { type Round, isNonNegativeInteger, isValidName, isPair } from '../protocol/statement.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
+import type { ConstantsByRound, NetworkConstants } from '../protocol/network.ts'
+import { type PriceRules, getMaxPriceAgeMs } from '../protocol/price-rules.ts'
+import { type SignerEntry, createSignerSet, parseSignerEntry } from '../protocol/signer-set.ts'
+import { type Round, isNonNegativeInteger, isPair, isValidName } from '../protocol/statement.ts'
 import type { Moment, NodeOptions, PriceOptions } from './client.d.ts'
 import { PriceError } from './price-error.ts'
 
-/** Every function takes all of them, so that one object can be passed to several. */
-const OPTIONS: Readonly<Record<keyof PriceOptions, true>> = {
+const DEFAULT_NETWORK = 'gossip-price'
+const DEFAULT_MINIMUM = 3
+const DEFAULT_TIMEOUT_MS = 10_000
+
+/** Every function accepts all options, so that users can pass one object to several functions. */
+const KNOWN_OPTIONS: Readonly<Record<keyof PriceOptions, true>> = {
   nodes: true,
   signers: true,
   pin: true,
@@ -39,135 +43,190 @@ const OPTIONS: Readonly<Record<keyof PriceOptions, true>> = {
   onProgress: true,
 }
 
-/** Valid options, complete. */
+/** The validated options of one call, with their defaults applied. client.d.ts documents the options. */
 export interface Settings extends Pick<NodeOptions, 'signal' | 'onProblem' | 'onProgress'> {
   readonly pair: string
-  /** Each once, with a slash at its end. */
+  /** Node URLs without duplicates. Each ends with a slash. */
   readonly nodes: readonly string[]
   readonly maxAgeMs: number
   readonly timeoutMs: number
   readonly provisional: boolean
   readonly timeZone: string
   readonly hours: DailyHours | undefined
-  /** The hash of a version of the network, from which `trust` follows; undefined if the options have it. */
+  /** If set, `refreshTrust` derives `trust` from this fingerprint. */
   readonly pin: VersionId | undefined
   trust: Trust
 }
 
-/** Whose signatures count, and how many make a quorum. */
+/** Defines whose signatures count, and how many of them make a quorum. */
 interface Trust extends Pick<ConstantsByRound, 'network' | 'signers'> {
-  /** The versions of the network that it follows from, if one is pinned and they are known. */
+  /** The network versions that have been verified from the pin so far. */
   readonly versions?: VersionChain
   at(round: Round): PriceRules & Pick<NetworkConstants, 'minimumSigners'>
 }
 
-/** @throws {PriceError} when an option is missing or invalid: nothing is left unverified by mistake */
-export function parseSettings(pair: string, options: PriceOptions): Settings {
-  for (const name of Object.keys(options ?? {})) if (!Object.hasOwn(OPTIONS, name)) failUnknown(name)
-  const { maxAgeMs = getMaxPriceAgeMs(), timeoutMs = 10_000, provisional = false, timeZone = 'UTC' } = options ?? {}
-  // A file or a variable may end with a line break.
-  const pin = typeof options?.pin === 'string' ? options.pin.trim() : options?.pin
-  const { afterRound, hours: givenHours, signal, onProblem, onProgress } = options ?? {}
-  if (!isPair(pair)) fail('pair', pair, 'BASE-QUOTE in capitals, such as ETH-USD')
-  if (!(maxAgeMs > 0)) fail('maxAgeMs', maxAgeMs, 'a positive number')
-  if (!(timeoutMs > 0)) fail('timeoutMs', timeoutMs, 'a positive number')
-  if (typeof provisional !== 'boolean') fail('provisional', provisional, 'true or false')
-  if (afterRound !== undefined && !isNonNegativeInteger(afterRound))
-    fail('afterRound', afterRound, 'the number of a round')
-  if (!isKnownTimeZone(timeZone)) fail('timeZone', timeZone, 'a time zone, such as UTC or Europe/Berlin')
-  const hours = Array.isArray(givenHours) ? parseDailyHours(givenHours.join('-')) : undefined
-  if (givenHours !== undefined && hours === undefined)
-    fail('hours', givenHours, "two times, such as ['15:00', '16:00']")
-  const nodes = [...new Set(listOf('nodes', options?.nodes).map(nodeUrl))]
-  const trust = readTrust(options, pin)
-  const limits = { maxAgeMs, timeoutMs: Math.min(timeoutMs, MAX_TIMER_MS), provisional, timeZone, hours }
-  return { pair, nodes, ...limits, pin: pin as VersionId | undefined, trust, signal, onProblem, onProgress }
-}
-
-function failUnknown(name: string): never {
-  const meant = findClosestName(name, Object.keys(OPTIONS))
-  const hint = meant === undefined ? `there are ${Object.keys(OPTIONS).join(', ')}` : `did you mean ${meant}?`
-  throw new PriceError('options', `there is no option ${name}: ${hint}`)
-}
-
-function readTrust(options: PriceOptions, pin: string | undefined): Trust {
-  const { signers, minimum = 3, network = 'gossip-price', intervalMs } = options
-  if (pin !== undefined) {
-    const isAlone = (options.signers ?? options.minimum ?? options.network ?? options.intervalMs) === undefined
-    if (!isAlone || !/^0x[0-9a-f]{64}$/.test(pin)) {
-      fail('pin', pin, 'the fingerprint of a network, without signers, minimum, network and intervalMs')
-    }
-    // No price has a quorum before the versions are known.
-    return { network, signers: createSignerSet([]), at: () => ({ minimumSigners: Infinity }) }
-  }
-  if (signers === undefined || signers === null) {
-    throw new PriceError(
-      'options',
-      "pin or signers is required: pass the network's fingerprint, or its signers' addresses",
-    )
-  }
-  const entries = listOf('signers', signers).map((text) => {
-    const entry = parseSignerEntry(text.trim())
-    return 'expected' in entry ? fail('signers', text, entry.expected) : entry
-  })
-  const count = new Set(entries.map(({ address }) => address)).size
-  if (!Number.isInteger(minimum) || minimum < 1 || minimum > count) {
-    fail('minimum', minimum, `a whole number from 1 to the number of signers, ${count}`)
-  }
-  if (!isValidName(network)) fail('network', network, 'the name of a network')
-  if (intervalMs !== undefined && !(intervalMs > 0 && intervalMs % 1_000 === 0)) {
-    fail('intervalMs', intervalMs, 'the length of a round, a whole number of seconds, such as 600_000')
-  }
-  return { network, signers: createSignerSet(entries), at: () => ({ minimumSigners: minimum, intervalMs }) }
-}
-
-function listOf(name: string, value: unknown): readonly string[] {
-  const isList = isStringArray(value) && value.length > 0
-  return isList ? value : fail(name, value, 'a list with at least one text')
-}
-
-/** The address of a node with a slash at its end. @throws {PriceError} when it is none */
-function nodeUrl(text: string): string {
-  try {
-    const { protocol, origin, pathname } = new URL(text)
-    if (/^https?:$/.test(protocol)) return `${origin}${pathname.replace(/\/*$/, '/')}`
-  } catch {
-    // Phones with iOS 16 have no `URL.canParse`.
-  }
-  return fail('nodes', text, 'an address with https:// or http://')
-}
-
-function fail(name: string, value: unknown, expected: string): never {
-  const text = escapeInvisibleInJson(JSON.stringify(value) ?? String(value))
-  throw new PriceError('options', `${name} is ${text}, it must be ${expected}`)
-}
-
-/** The first millisecond since the Unix epoch, and the one after the last. */
+/** A period in milliseconds since the Unix epoch. `fromMs` is inclusive, and `toMs` is exclusive. */
 export interface Period {
   readonly fromMs: number
   readonly toMs: number
 }
 
-/** @param end - undefined: now @throws {PriceError} */
+/**
+ * Validates the options strictly, so that a mistake can't turn verification off. Callers without types may pass
+ * anything, including no options at all.
+ *
+ * @throws {PriceError} if an option is missing, unknown or invalid
+ */
+export function parseSettings(pair: string, options: PriceOptions): Settings {
+  const given: Partial<PriceOptions> = options ?? {}
+  rejectUnknownOptions(given)
+
+  const { maxAgeMs = getMaxPriceAgeMs(), timeoutMs = DEFAULT_TIMEOUT_MS, provisional = false, timeZone = 'UTC' } = given
+  const { afterRound, signal, onProblem, onProgress } = given
+  if (!isPair(pair)) rejectOption('pair', pair, 'BASE-QUOTE in uppercase, such as ETH-USD')
+  if (!isPositive(maxAgeMs)) rejectOption('maxAgeMs', maxAgeMs, 'a positive number')
+  if (!isPositive(timeoutMs)) rejectOption('timeoutMs', timeoutMs, 'a positive number')
+  if (typeof provisional !== 'boolean') rejectOption('provisional', provisional, 'true or false')
+  if (afterRound !== undefined && !isNonNegativeInteger(afterRound)) {
+    rejectOption('afterRound', afterRound, 'a round number')
+  }
+  if (!isKnownTimeZone(timeZone)) rejectOption('timeZone', timeZone, 'a time zone, such as UTC or Europe/Berlin')
+
+  const hours = parseHours(given.hours)
+  const nodeUrls = parseStringList('nodes', given.nodes).map(parseNodeUrl)
+  const pin = parsePin(given)
+  return {
+    pair,
+    nodes: [...new Set(nodeUrls)],
+    maxAgeMs,
+    timeoutMs: Math.min(timeoutMs, MAX_TIMER_MS),
+    provisional,
+    timeZone,
+    hours,
+    pin,
+    trust: pin === undefined ? parseSignerTrust(given) : createEmptyTrust(given.network),
+    signal,
+    onProblem,
+    onProgress,
+  }
+}
+
+/**
+ * @param end - defaults to now
+ * @throws {PriceError} if a time is invalid, or if the start is in the future or after the end
+ */
 export function parsePeriod(start: Moment, end: Moment | undefined, settings: Settings): Period {
   const fromMs = parseTimeArgument(start, settings)
   const toMs = end === undefined ? Date.now() : parseTimeArgument(end, settings)
-  const text = new Date(fromMs).toISOString()
-  if (end !== undefined && fromMs > toMs)
-    throw new PriceError('options', `the start ${text} is after the end ${new Date(toMs).toISOString()}`)
-  if (fromMs > Date.now()) throw new PriceError('no-price', `the start ${text} is in the future`)
+
+  const from = new Date(fromMs).toISOString()
+  if (end !== undefined && fromMs > toMs) {
+    throw new PriceError('options', `the start ${from} is after the end ${new Date(toMs).toISOString()}`)
+  }
+  if (fromMs > Date.now()) throw new PriceError('no-price', `the start ${from} is in the future`)
   return { fromMs, toMs }
 }
 
-/** Milliseconds since the Unix epoch. @throws {PriceError} */
-export function parseTimeArgument(moment: Moment, { timeZone }: Settings): number {
-  const text = String(moment)
-  const ms = moment instanceof Date ? moment.getTime() : (parseTime(text) ?? NaN)
-  if (Number.isNaN(ms)) throw new PriceError('options', `the time is ${text}, it must be ${TIME_FORMAT_HINT}`)
-  return isCalendarDay(moment) ? getStartOfDay(moment, timeZone) : ms
+/**
+ * Converts a time or a day to milliseconds since the Unix epoch.
+ *
+ * @throws {PriceError} if the value is neither
+ */
+export function parseTimeArgument(time: Moment, { timeZone }: Settings): number {
+  const text = String(time)
+  const timeMs = time instanceof Date ? time.getTime() : parseTime(text)
+  if (timeMs === undefined || Number.isNaN(timeMs)) {
+    throw new PriceError('options', `invalid time: expected ${TIME_FORMAT_HINT}, got ${text}`)
+  }
+  return isCalendarDay(time) ? getStartOfDay(time, timeZone) : timeMs
 }
 
-/** Whether it is a day such as `2026-11-20`. */
-export function isCalendarDay(moment: Moment): moment is string {
-  return /^\d{4}-\d\d-\d\d$/.test(String(moment))
+/** Returns true for a day such as `2026-11-20`, as opposed to a time. */
+export function isCalendarDay(time: Moment): time is string {
+  return /^\d{4}-\d\d-\d\d$/.test(String(time))
+}
+
+function rejectUnknownOptions(options: object): void {
+  for (const name of Object.keys(options)) {
+    if (Object.hasOwn(KNOWN_OPTIONS, name)) continue
+    const knownNames = Object.keys(KNOWN_OPTIONS)
+    const suggestion = findClosestName(name, knownNames)
+    const hint = suggestion === undefined ? `the options are ${knownNames.join(', ')}` : `did you mean ${suggestion}?`
+    throw new PriceError('options', `unknown option ${name}: ${hint}`)
+  }
+}
+
+/** Returns false for NaN, which a check for `<= 0` would let through. */
+function isPositive(value: number): boolean {
+  return value > 0
+}
+
+function parseHours(value: unknown): DailyHours | undefined {
+  if (value === undefined) return undefined
+  const hours = Array.isArray(value) ? parseDailyHours(value.join('-')) : undefined
+  return hours ?? rejectOption('hours', value, "a start and an end time, such as ['15:00', '16:00']")
+}
+
+function parsePin(options: Partial<PriceOptions>): VersionId | undefined {
+  if (options.pin === undefined) return undefined
+  // A value from a file or an environment variable may end with a newline.
+  const pin = typeof options.pin === 'string' ? options.pin.trim() : options.pin
+
+  const conflictingOption = options.signers ?? options.minimum ?? options.network ?? options.intervalMs
+  if (conflictingOption !== undefined || !/^0x[0-9a-f]{64}$/.test(pin)) {
+    rejectOption('pin', pin, "a network's fingerprint, without the options signers, minimum, network and intervalMs")
+  }
+  return pin as VersionId
+}
+
+/** With a pin, no price can have a quorum until `refreshTrust` has fetched the network's versions. */
+function createEmptyTrust(network = DEFAULT_NETWORK): Trust {
+  return { network, signers: createSignerSet([]), at: () => ({ minimumSigners: Infinity }) }
+}
+
+function parseSignerTrust(options: Partial<PriceOptions>): Trust {
+  const { signers, minimum = DEFAULT_MINIMUM, network = DEFAULT_NETWORK, intervalMs } = options
+  if (signers === undefined || signers === null) {
+    const message = "pin or signers is required: pass the network's fingerprint, or its signers' addresses"
+    throw new PriceError('options', message)
+  }
+
+  const entries = parseStringList('signers', signers).map(parseSigner)
+  const signerCount = new Set(entries.map(({ address }) => address)).size
+  if (!Number.isInteger(minimum) || minimum < 1 || minimum > signerCount) {
+    rejectOption('minimum', minimum, `an integer from 1 to the number of signers (${signerCount})`)
+  }
+  if (!isValidName(network)) rejectOption('network', network, 'a network name')
+  if (intervalMs !== undefined && (!isPositive(intervalMs) || intervalMs % 1_000 !== 0)) {
+    rejectOption('intervalMs', intervalMs, 'the round length as a multiple of 1,000, such as 600_000')
+  }
+  return { network, signers: createSignerSet(entries), at: () => ({ minimumSigners: minimum, intervalMs }) }
+}
+
+function parseSigner(text: string): SignerEntry {
+  const entry = parseSignerEntry(text.trim())
+  if ('expected' in entry) rejectOption('signers', text, entry.expected)
+  return entry
+}
+
+function parseStringList(name: string, value: unknown): readonly string[] {
+  if (!isStringArray(value) || value.length === 0) rejectOption(name, value, 'a non-empty array of strings')
+  return value
+}
+
+/** Returns the URL with a trailing slash. */
+function parseNodeUrl(text: string): string {
+  // `URL.canParse` would avoid the `try`, but iOS 16 doesn't have it.
+  try {
+    const { protocol, origin, pathname } = new URL(text)
+    if (protocol === 'http:' || protocol === 'https:') return `${origin}${pathname.replace(/\/*$/, '/')}`
+  } catch {
+    // The text is not a URL, which is reported below.
+  }
+  return rejectOption('nodes', text, 'a URL that starts with https:// or http://')
+}
+
+function rejectOption(name: string, value: unknown, expected: string): never {
+  const actual = escapeInvisibleInJson(JSON.stringify(value) ?? String(value))
+  throw new PriceError('options', `invalid ${name}: expected ${expected}, got ${actual}`)
 }

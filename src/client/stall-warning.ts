@@ -1,28 +1,32 @@
 import { computeFinalTimeMs } from '../protocol/finality.ts'
-import type { NodeResult } from './query-nodes.ts'
 import type { NodeProblem, VerifiedPrice } from './client.d.ts'
+import type { NodeResult } from './node-result.ts'
 import { toPriceError } from './price-error.ts'
 import type { Settings } from './settings.ts'
 
-/** What `watchPrices` got from one request to all nodes. */
-interface Poll {
-  readonly answers: readonly NodeResult[]
+/** The outcome of one query of all nodes by `watchPrices`. */
+export interface Poll {
+  readonly results: readonly NodeResult[]
   readonly prices: readonly VerifiedPrice[]
   readonly problems: readonly NodeProblem[]
-  /** It is false if missed rounds could not be read. */
+  /** False if the poll was meant to catch up on missed rounds, but couldn't read all of them. */
   readonly isComplete: boolean
 }
 
-/** Whether problems keep `watchPrices` from yielding prices, as opposed to the normal wait for the next round. */
-export function isStalled({ answers, prices, problems, isComplete }: Poll, maxAgeMs: number): boolean {
+/** Distinguishes problems that keep `watchPrices` from yielding prices from the normal wait for the next round. */
+export function isStalled({ results, prices, problems, isComplete }: Poll, maxAgeMs: number): boolean {
   if (problems.length === 0) return false
   if (!isComplete) return true
-  const hasWorkingNode = answers.some(({ node }) => !problems.some((problem) => problem.node === node))
+
+  const failingNodes = new Set(problems.map(({ node }) => node))
+  const hasWorkingNode = results.some(({ node }) => !failingNodes.has(node))
+  if (hasWorkingNode) return false
+
   const newest = prices.at(-1)
-  return !hasWorkingNode && (newest === undefined || isNextPriceOverdue(newest, maxAgeMs))
+  return newest === undefined || isNextPriceOverdue(newest, maxAgeMs)
 }
 
-/** If rounds are longer than `maxAgeMs`, even a healthy network's newest price is too old for a part of each round. */
+/** If rounds are longer than `maxAgeMs`, even a healthy network's newest price is too old for part of each round. */
 function isNextPriceOverdue({ time, round }: VerifiedPrice, maxAgeMs: number): boolean {
   // Rounds are numbered from the Unix epoch, and `time` is within the round.
   const intervalMs = Math.floor(time.getTime() / round / 1_000) * 1_000
@@ -30,10 +34,10 @@ function isNextPriceOverdue({ time, round }: VerifiedPrice, maxAgeMs: number): b
 }
 
 export function warnAboutStall(problems: readonly NodeProblem[], { pair, pin }: Settings): void {
-  const suspects = pin === undefined ? 'pair, nodes, signers and network' : 'pair, nodes and pin'
+  const optionsToCheck = pin === undefined ? 'pair, nodes, signers and network' : 'pair, nodes and pin'
   // oxlint-disable-next-line no-console -- The console is the only place for warnings that all JavaScript runtimes have.
   console.warn(
-    `gossip-price: watchPrices is not getting prices of ${pair}, and keeps trying. ${toPriceError(problems).message}. ` +
-      `Check the ${suspects}. To handle such problems yourself, pass onProblem.`,
+    `gossip-price: watchPrices is not getting prices for ${pair}, and keeps trying. ${toPriceError(problems).message}. ` +
+      `Check the ${optionsToCheck}. To handle such problems yourself, pass onProblem.`,
   )
 }

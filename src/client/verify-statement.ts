@@ -1,40 +1,44 @@
 import { memoize } from '../lib/memoize.ts'
+import type { Err, Result } from '../lib/result.ts'
+import { createCachingCurve } from '../protocol/caching-curve.ts'
+import { collectValidSignatures } from '../protocol/members/version-json.ts'
 import { MAX_SIGNATURES } from '../protocol/network.ts'
 import { findPriceProblems, parseStatement } from '../protocol/price-rules.ts'
+import { recoverAddress } from '../protocol/recover-address.ts'
 import {
   type ListedSignature,
   type PriceStatement,
   type Round,
   type StatementId,
-  listSignatures,
   inferIntervalSeconds,
+  listSignatures,
 } from '../protocol/statement.ts'
-import { recoverAddress } from '../protocol/recover-address.ts'
-import { createCachingCurve } from '../protocol/caching-curve.ts'
 import { type PriceTypedData, computeStatementId, messageToStatementFields } from '../protocol/typed-data.ts'
-import { collectValidSignatures } from '../protocol/members/version-json.ts'
-import { NodeError, FUTURE_PRICE_MESSAGE } from './price-error.ts'
+import { FUTURE_PRICE_MESSAGE, NodeError } from './price-error.ts'
 import type { Settings } from './settings.ts'
 
-/** A statement as a node lists it: all but its signatures is verified. */
+/** How far a proposer's clock may be ahead of the local clock. */
+const MAX_CLOCK_SKEW_MS = 60_000
+
+/** Caches recovered signers, because all nodes return the same signatures, and return them again with each poll. */
+export const curve = /* @__PURE__ */ createCachingCurve({ recover: recoverAddress })
+
+/** A statement (a signed price) as a node lists it. Everything except its signatures has been verified. */
 export interface ListedStatement {
   readonly id: StatementId
   readonly statement: PriceStatement
   readonly round: Round
-  /** By trusted signers, as far as the node says so: those of the proposer first. Others can be among them more than once. */
+  /** Unverified signatures that claim to be from trusted signers, the proposer's first. A signer may appear twice. */
   readonly signatures: readonly ListedSignature[]
   readonly minimumSigners: number
-  /** Whether the node says that another statement of its slot reached a quorum, too. */
+  /** True if the node claims that another statement from the same proposer also reached a quorum in this round. */
   readonly disputed: boolean
-  /** Whether the node has not written it yet. */
+  /** True if the node has not written the statement to its database yet. */
   readonly provisional: boolean
 }
 
-/** How far the clock of a proposer may be ahead, milliseconds. */
-const FUTURE_MS = 60_000
-
-/** A price as `/v1/prices?proof=true` lists it. Only its proof is used. */
-interface ProvedPrice {
+/** The expected shape of an item of `/v1/prices?proof=true`. An item with another shape makes `parseRow` throw. */
+interface PriceWithProofJson {
   readonly network: unknown
   readonly disputed?: unknown
   readonly provisional?: unknown
@@ -45,78 +49,101 @@ interface ProvedPrice {
   }
 }
 
-/** Reads a price, and verifies all but its signatures. */
-export function parseListedStatement(json: unknown, settings: Settings): ListedStatement | NodeError {
+/**
+ * Parses an item of `/v1/prices?proof=true`, and verifies everything except its signatures. The price is taken from the
+ * item's proof, because the other fields are not signed.
+ */
+export function parseListedStatement(json: unknown, settings: Settings): Result<ListedStatement, NodeError> {
   try {
-    return read(json as ProvedPrice, settings)
+    return parseRow(json as PriceWithProofJson, settings)
   } catch (error) {
-    return error instanceof NodeError ? error : new NodeError('invalid', 'it returned malformed data')
+    if (error instanceof NodeError) return { error }
+    return { error: new NodeError('invalid', 'the node returned malformed data') }
   }
 }
 
-function read({ network, disputed, provisional, proof }: ProvedPrice, settings: Settings): ListedStatement {
-  const { trust } = settings
+/** Returns an error unless the proposer and a quorum of trusted signers have signed the statement. */
+export function validateSignatures(listed: ListedStatement): Err | undefined {
+  const { id, statement, minimumSigners } = listed
+  const signatures = getQuorumSignatures(listed)
+  if (!signatures.some(({ signer }) => signer === statement.proposer)) {
+    return { error: `invalid signature from the proposer ${statement.proposer} on price ${id}` }
+  }
+  if (signatures.length < minimumSigners) {
+    return {
+      error: `too few valid signatures on price ${id}: expected ${minimumSigners} from your signers, got ${signatures.length}`,
+    }
+  }
+  return undefined
+}
+
+/** Like {@link getValidSignatures}, but stops at a quorum, because each signature takes a millisecond or two. */
+export const getQuorumSignatures: (listed: ListedStatement) => readonly ListedSignature[] = /* @__PURE__ */ memoize(
+  (listed) => getValidSignatures(listed, listed.minimumSigners),
+)
+
+/** Returns one valid signature per trusted signer, sorted by address. Stops verifying after `limit` signers. */
+export function getValidSignatures({ id, signatures }: ListedStatement, limit = Infinity): readonly ListedSignature[] {
+  const hasEnough = (signers: Iterable<unknown>): boolean => Array.from(signers).length >= limit
+  return listSignatures(collectValidSignatures(curve, id, signatures, hasEnough))
+}
+
+function parseRow({ network, disputed, provisional, proof }: PriceWithProofJson, settings: Settings): ListedStatement {
+  const { trust, pair } = settings
   if (network !== trust.network) {
-    const message = `its prices are of the network ${String(network)}, not ${trust.network}: correct the option network (--network)`
+    const message = `wrong network: expected prices from ${trust.network}, got ${String(network)}. Check the network option (--network)`
     throw new NodeError('invalid', message)
   }
+
   const statement = parseStatement(messageToStatementFields(network, proof.typedData.message))
-  if (statement.pair !== settings.pair) throw new NodeError('invalid', `it returned a price of ${statement.pair}`)
+  if (statement.pair !== pair) throw new NodeError('invalid', `wrong pair: expected ${pair}, got ${statement.pair}`)
   const id = computeStatementId(statement)
-  if (id !== proof.id) throw new NodeError('invalid', `the price with the id ${proof.id} is not what was signed`)
-  if (statement.observedAt > Date.now() + FUTURE_MS) throw new NodeError('invalid', FUTURE_PRICE_MESSAGE)
+  if (id !== proof.id) throw new NodeError('invalid', `the data of price ${proof.id} doesn't match what was signed`)
+  if (statement.observedAt > Date.now() + MAX_CLOCK_SKEW_MS) throw new NodeError('invalid', FUTURE_PRICE_MESSAGE)
+
   const { proposer, round } = statement
-  // Otherwise a node could keep its clients busy with invalid ones.
-  const listed = proof.signatures.slice(0, MAX_SIGNATURES)
-  const trusted = listed.filter((each) => each !== null).filter(({ signer }) => trust.signers.allows(signer, round))
-  const rules = trust.at(round)
-  const signers = trusted.map(({ signer }) => signer)
-  const [fault] = findPriceProblems(statement, signers, rules)
-  if (fault !== undefined) {
-    const [seconds, longest] = inferIntervalSeconds(round, statement.observedAt)
-    if (fault.code === 'wrong-round' && settings.pin === undefined && seconds === longest) {
-      throw new NodeError('invalid', `its rounds last ${1_000 * seconds} ms, but intervalMs is ${rules.intervalMs}`)
-    }
-    const isSigned = fault.code !== 'below-threshold' && fault.code !== 'proposer-missing'
-    throw isSigned
-      ? new NodeError('invalid', fault.message)
-      : new NodeError('too-few-signers', fault.message, { round })
-  }
-  const signatures = trusted.toSorted((a, b) => Number(b.signer === proposer) - Number(a.signer === proposer))
+  // Without this limit, a node could make the client verify any number of invalid signatures.
+  const trustedSignatures = proof.signatures
+    .slice(0, MAX_SIGNATURES)
+    .filter((signature) => signature !== null)
+    .filter(({ signer }) => trust.signers.allows(signer, round))
+  checkPriceRules(statement, trustedSignatures, settings)
+
+  const proposerFirst = trustedSignatures.toSorted(
+    (a, b) => Number(b.signer === proposer) - Number(a.signer === proposer),
+  )
   return {
     id,
     statement,
     round,
-    signatures,
-    minimumSigners: rules.minimumSigners,
+    signatures: proposerFirst,
+    minimumSigners: trust.at(round).minimumSigners,
     disputed: disputed === true,
     provisional: settings.provisional && provisional === true,
   }
 }
 
-/** Why a statement has no quorum; undefined if it has. */
-export function signatureFault(listed: ListedStatement): NodeError | undefined {
-  const { id, statement, minimumSigners } = listed
-  const quorum = getQuorumSignatures(listed)
-  if (!quorum.some(({ signer }) => signer === statement.proposer)) {
-    return new NodeError('invalid', `the signature of ${statement.proposer}, who proposed ${id}, is invalid`)
-  }
-  if (quorum.length >= minimumSigners) return undefined
-  const message = `${quorum.length} of your signers have valid signatures on ${id}, not ${minimumSigners}`
-  return new NodeError('invalid', message)
-}
-
 /**
- * The signatures that make the quorum, in ascending order of signer. No others are verified: each takes a millisecond or two.
+ * Checks the statement against the rules of its round, assuming for now that its signatures are valid.
+ *
+ * @throws {NodeError} for the first rule that it violates
  */
-export const getQuorumSignatures: (listed: ListedStatement) => readonly ListedSignature[] = /* @__PURE__ */ memoize(
-  (listed) => getValidSignatures(listed, listed.minimumSigners),
-)
+function checkPriceRules(statement: PriceStatement, signatures: readonly ListedSignature[], settings: Settings): void {
+  const { round, observedAt } = statement
+  const rules = settings.trust.at(round)
+  const signers = signatures.map(({ signer }) => signer)
+  const [problem] = findPriceProblems(statement, signers, rules)
+  if (problem === undefined) return
 
-/** Valid signatures of trusted signers in ascending order of signer, until `limit` signers have one. */
-export function getValidSignatures({ id, signatures }: ListedStatement, limit = Infinity): readonly ListedSignature[] {
-  return listSignatures(collectValidSignatures(curve, id, signatures, (signers) => Array.from(signers).length >= limit))
+  if (problem.code === 'below-threshold' || problem.code === 'proposer-missing') {
+    throw new NodeError('too-few-signers', problem.message, { round })
+  }
+
+  // If exactly one other round length fits, the user has probably set the wrong `intervalMs`.
+  const [minSeconds, maxSeconds] = inferIntervalSeconds(round, observedAt)
+  if (problem.code === 'wrong-round' && settings.pin === undefined && minSeconds === maxSeconds) {
+    const message = `the node's rounds last ${1_000 * minSeconds} ms, but intervalMs is ${rules.intervalMs}`
+    throw new NodeError('invalid', message)
+  }
+  throw new NodeError('invalid', problem.message)
 }
-
-/** Nodes return the same signatures, again and again. */
-export const curve = /* @__PURE__ */ createCachingCurve({ recover: recoverAddress })

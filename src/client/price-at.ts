@@ -1,0 +1,135 @@
+import { mapInParallel } from '../lib/async.ts'
+import type { Range } from '../lib/ranges.ts'
+import { DAY_MS, HOUR_MS } from '../lib/time.ts'
+import { getRoundAt } from '../protocol/statement.ts'
+import type * as Api from './client.d.ts'
+import { type KnownRounds, findArchiveRangeError, loadKnownRounds } from './known-rounds.ts'
+import { PriceError } from './price-error.ts'
+import { queryNodes } from './query-nodes.ts'
+import { readRounds } from './read-rounds.ts'
+import { computeRoundPrices } from './round-prices.ts'
+import { type Settings, parseSettings, parseTimeArgument } from './settings.ts'
+
+/** A table can have thousands of times without a price, which is too many for one error message. */
+const MAX_LISTED_ERRORS = 10
+
+/** Returns the verified price at a time, or at each time in a list. client.d.ts has the documentation for users. */
+export const priceAt = (async (pair: string, times: Api.Moment | Api.Moment[], options: Api.PriceOptions) => {
+  const settings = parseSettings(pair, options)
+  if (Array.isArray(times)) {
+    const timesMs = times.map((time) => (isEmptyCell(time) ? undefined : parseTimeArgument(time, settings)))
+    return findPricesAt(timesMs, settings, options)
+  }
+
+  // `onMissing` only applies to lists.
+  const [price] = await findPricesAt([parseTimeArgument(times, settings)], settings, { maxAgeMs: options.maxAgeMs })
+  return price
+}) as typeof Api.priceAt
+
+/**
+ * Looks up the price for each time. Reading the signed days and the lookups each count for half of the progress.
+ *
+ * @param entries - undefined stands for an empty cell in the user's list
+ * @throws {PriceError} if an entry has no price and there is no `onMissing` callback
+ */
+async function findPricesAt(
+  entries: readonly (number | undefined)[],
+  settings: Settings,
+  options: Pick<Api.PriceOptions, 'maxAgeMs' | 'onMissing'>,
+): Promise<readonly (Api.VerifiedPrice | undefined)[]> {
+  const { onProgress } = settings
+  const timesMs = entries.filter((timeMs) => timeMs !== undefined)
+  const newestMs = timesMs.reduce((newest, timeMs) => Math.max(newest, timeMs), 0)
+  const known = await loadKnownRounds(settings, { fromMs: newestMs - HOUR_MS, toMs: newestMs + 1 })
+  const maxAgeMs = options.maxAgeMs ?? 2 * known.intervalMs
+
+  // Read each signed day once, however many of the times fall on it.
+  const neededRounds = timesMs.map((timeMs) => getRoundsBefore(known, timeMs, maxAgeMs))
+  await known.provenDays.read(neededRounds, (fraction) => onProgress?.(fraction / 2))
+
+  const errors: PriceError[] = []
+  const { onMissing = (error: PriceError) => errors.push(error) } = options
+  let finishedCount = 0
+  const prices = await mapInParallel(entries, async (timeMs, index) => {
+    const outcome = timeMs === undefined ? createMissingTimeError(index) : await findPriceAt(known, timeMs, maxAgeMs)
+    if (outcome instanceof PriceError) onMissing(outcome, index)
+
+    finishedCount += 1
+    onProgress?.((1 + finishedCount / entries.length) / 2)
+    return outcome instanceof PriceError ? undefined : outcome
+  })
+
+  throwCombinedError(errors)
+  return prices
+}
+
+/** Returns the last price at or before a time, or an error that explains why there is none. */
+async function findPriceAt(
+  known: KnownRounds,
+  timeMs: number,
+  maxAgeMs: number,
+): Promise<Api.VerifiedPrice | PriceError> {
+  if (timeMs > Date.now()) return new PriceError('no-price', `${new Date(timeMs).toISOString()} is in the future`)
+  const archiveError = findArchiveRangeError(known, timeMs)
+  if (archiveError !== undefined) return archiveError
+
+  const { provenDays } = known
+  const rounds = getRoundsBefore(known, timeMs, maxAgeMs)
+  let price = findLastPrice(provenDays.getPrices(rounds), timeMs)
+  // If signed days cover everything since that price, earlier rounds don't matter. An archive may not even have them.
+  if (price === undefined || provenDays.getGaps({ first: price.round, last: rounds.last }).length > 0) {
+    price = findLastPrice(await readRounds(known, rounds), timeMs)
+  }
+
+  if (price !== undefined && price.time.getTime() >= timeMs - maxAgeMs) return price
+  return explainMissingPrice(known, timeMs)
+}
+
+/** Looks for an older price, so that the error can say where the gap starts. */
+async function explainMissingPrice(known: KnownRounds, timeMs: number): Promise<PriceError> {
+  const { settings, provenDays, archive } = known
+  const results = await queryNodes(settings, { endMs: timeMs + 1 })
+  const { prices: olderPrices, problems } = computeRoundPrices(results, settings)
+  const precedingDay = getRoundsBefore(known, timeMs, DAY_MS)
+  if (archive !== undefined) await provenDays.read([precedingDay])
+
+  const candidates = [...olderPrices, ...provenDays.getPrices(precedingDay)].toSorted((a, b) => a.round - b.round)
+  const lastPrice = findLastPrice(candidates, timeMs)
+  const time = new Date(timeMs).toISOString()
+  if (lastPrice === undefined) {
+    return new PriceError('no-price', `no price for ${settings.pair} before ${time}`, problems)
+  }
+  const message = `no price for ${settings.pair} between ${lastPrice.time.toISOString()} and ${time}`
+  return new PriceError('too-old', message, problems)
+}
+
+/** Returns the rounds that can contain the last price at or before a time. */
+function getRoundsBefore({ intervalMs }: KnownRounds, timeMs: number, maxAgeMs: number): Range {
+  return { first: getRoundAt(Math.max(0, timeMs - maxAgeMs), intervalMs), last: getRoundAt(timeMs, intervalMs) }
+}
+
+function findLastPrice(oldestFirst: readonly Api.VerifiedPrice[], latestMs: number): Api.VerifiedPrice | undefined {
+  return oldestFirst.findLast(({ time }) => time.getTime() <= latestMs)
+}
+
+/** Detects the values that an empty cell of a table turns into. */
+function isEmptyCell(time: Api.Moment | null | undefined): boolean {
+  const text = String(time ?? '').trim()
+  return text === '' || text === 'Invalid Date'
+}
+
+function createMissingTimeError(index: number): PriceError {
+  return new PriceError('no-price', `missing time at index ${index}`)
+}
+
+/** Does nothing if there are no errors. */
+function throwCombinedError(errors: readonly PriceError[]): void {
+  const [firstError] = errors
+  if (firstError === undefined) return
+
+  const messages = errors.slice(0, MAX_LISTED_ERRORS).map(({ message }) => message)
+  if (errors.length > MAX_LISTED_ERRORS) {
+    messages.push(`and ${errors.length - MAX_LISTED_ERRORS} more: pass onMissing to receive all of them`)
+  }
+  throw new PriceError(firstError.code, messages.join('; '), firstError.problems)
+}

@@ -1,0 +1,129 @@
+import * as v from 'valibot'
+import { mapInParallel } from '../lib/async.ts'
+import { NodeError } from './price-error.ts'
+import { type Query, getResourceUrl, requestJson, withRetries } from './request.ts'
+import type { Settings } from './settings.ts'
+
+const INITIAL_PAGE_SIZE = 100
+const MAX_PAGE_SIZE = 500
+const BAD_REQUEST = 400
+
+/** Selects the statements to fetch. */
+export interface PriceQuery {
+  /** The oldest round to fetch. The default is each node's newest round. */
+  readonly firstRound?: number | undefined
+  /** Only fetch statements that were observed before this time. */
+  readonly endMs?: number | undefined
+  /**
+   * True if every round is needed. The client then waits for each node for as long as it keeps returning pages, and
+   * retries failed requests for pages after the first.
+   */
+  readonly isRange?: boolean
+}
+
+/** An item of `/v1/prices`. These fields only steer the pagination, and may hold anything: they are never verified. */
+interface UnverifiedRow {
+  readonly id: string
+  readonly round: number
+}
+
+interface Page {
+  readonly rows: readonly UnverifiedRow[]
+  readonly nextCursor: string | null
+}
+
+const PageSchema = v.object({
+  prices: v.array(v.custom<UnverifiedRow>((row) => row !== null)),
+  next: v.nullish(v.string()),
+})
+
+/**
+ * Yields a node's prices with their proofs, page by page and newest first, until the oldest requested round is complete.
+ * The prices are not verified yet.
+ *
+ * Provisional prices are fetched first, so that a price that is written between the two requests isn't missed.
+ *
+ * @throws {NodeError} if a request fails or a page is invalid
+ */
+export async function* fetchPricePages(
+  node: string,
+  settings: Settings,
+  query: PriceQuery,
+): AsyncGenerator<readonly unknown[], void, undefined> {
+  const { pair, trust, provisional, signal } = settings
+  const { endMs, isRange = false } = query
+  let { firstRound } = query
+
+  if (provisional) {
+    // Release 0.1 doesn't serve provisional prices.
+    const page = await fetchPage(node, settings, 'v1/prices/provisional', { pair }).catch(() => undefined)
+    const rows = dropOlderRows(page?.rows ?? [], firstRound ?? 0)
+    if (rows.length > 0) yield rows
+  }
+
+  const filters: Record<string, string> = { pair }
+  if (endMs !== undefined) filters['to'] = new Date(endMs).toISOString()
+  // For the newest price, one page usually suffices: a row per signer, and an older row that shows the round is complete.
+  let limit = isRange ? INITIAL_PAGE_SIZE : Math.min(trust.signers.entries.length + 1, MAX_PAGE_SIZE)
+  let cursor: string | null = ''
+
+  while (cursor !== null) {
+    const isFirstPage: boolean = cursor === ''
+    const position: Query = isFirstPage ? {} : { cursor }
+    const page: Page = await withRetries({ signal, shouldRetry: () => isRange && !isFirstPage }, (failures) => {
+      // A large page may have timed out, or exceeded the node's rate limit.
+      if (failures > 0) limit = Math.ceil(limit / 4)
+      return fetchPageWithProofs(node, settings, { ...filters, limit: String(limit), ...position }, firstRound)
+    })
+
+    // Without this check, a node could keep the client busy forever with tiny pages.
+    if (isRange && page.nextCursor !== null && 2 * page.rows.length < limit) {
+      throw new NodeError('invalid', 'invalid pagination: the node returned a page that is less than half full')
+    }
+    const newestRow = page.rows.at(0)
+    const oldestRow = page.rows.at(-1)
+    if (newestRow === undefined || oldestRow === undefined) return
+
+    firstRound ??= newestRow.round
+    yield dropOlderRows(page.rows, firstRound)
+    if (oldestRow.round < firstRound) return
+
+    cursor = page.nextCursor
+    limit = Math.min(2 * limit, MAX_PAGE_SIZE)
+  }
+}
+
+/** Rows whose `round` is not a number are kept, so that verification reports them instead of skipping them. */
+function dropOlderRows(rows: readonly UnverifiedRow[], firstRound: number): readonly UnverifiedRow[] {
+  return rows.filter(({ round }) => !(round < firstRound))
+}
+
+async function fetchPageWithProofs(
+  node: string,
+  settings: Settings,
+  parameters: Query,
+  firstRound: number | undefined,
+): Promise<Page> {
+  try {
+    return await fetchPage(node, settings, 'v1/prices', { ...parameters, proof: 'true' })
+  } catch (error) {
+    if ((error as NodeError).status !== BAD_REQUEST) throw error
+  }
+
+  // Release 0.1 doesn't include proofs in lists, so fetch each proof separately.
+  const page = await fetchPage(node, settings, 'v1/prices', parameters)
+  const oldestNeededRound = firstRound ?? page.rows.at(0)?.round ?? 0
+  const rows = await mapInParallel(page.rows, async (row) => {
+    if (row.round < oldestNeededRound) return row
+    return (await requestJson(getResourceUrl(node, `v1/prices/${row.id}`, {}), settings)) as UnverifiedRow
+  })
+  return { rows, nextCursor: page.nextCursor }
+}
+
+async function fetchPage(node: string, settings: Settings, path: string, parameters: Query): Promise<Page> {
+  const json = await requestJson(getResourceUrl(node, path, parameters), settings)
+  if (!v.is(PageSchema, json)) {
+    throw new NodeError('invalid', 'invalid response, expected a list of prices: is this a gossip-price node?')
+  }
+  return { rows: json.prices, nextCursor: json.next ?? null }
+}

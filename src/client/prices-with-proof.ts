@@ -1,0 +1,115 @@
+import { mapInParallel } from '../lib/async.ts'
+import type { Range } from '../lib/ranges.ts'
+import { DAY_MS } from '../lib/time.ts'
+import type { DayNumber } from '../protocol/days/day-record.ts'
+import type { VersionChain } from '../protocol/members/version-chain.ts'
+import { getCandidateRounds } from '../protocol/proofs/verify-moments.ts'
+import type * as Api from './client.d.ts'
+import { type KnownRounds, findArchiveRangeError, loadKnownRounds, requirePeriodEnd } from './known-rounds.ts'
+import { PriceError } from './price-error.ts'
+import type { DaySettings } from './proven-days.ts'
+import { queryTimestamps } from './query-days.ts'
+import { readRounds } from './read-rounds.ts'
+import { isCalendarDay, parseSettings, parseTimeArgument } from './settings.ts'
+
+const LEAF_BYTES = 32
+
+type DayContent = Pick<Api.PricesOfDay, 'until' | 'prices' | 'error'>
+
+/** Returns whole days of verified prices, along with their proofs. client.d.ts has the documentation for users. */
+export const pricesWithProof: typeof Api.pricesWithProof = async (pair, times, options) => {
+  // Proofs are kept as JSON strings, because as objects, a year of them would be millions of small values.
+  const proofsByDay = new Map<number, string>()
+  const leavesByDay = new Map<number, Uint8Array>()
+  const settings: DaySettings = {
+    ...parseSettings(pair, options),
+    onSignedDay(day, signed, leaves) {
+      proofsByDay.set(day.record.day, JSON.stringify({ ...day, signed }))
+      leavesByDay.set(day.record.day, concatLeaves(leaves))
+    },
+  }
+
+  const timesMs = times.map((time) => parseTimeArgument(time, settings))
+  const newestMs = timesMs.reduce((newest, timeMs) => Math.max(newest, timeMs), 0)
+  const newestDayStartMs = newestMs - (newestMs % DAY_MS)
+  const known = await loadKnownRounds(settings, { fromMs: newestDayStartMs, toMs: newestDayStartMs + DAY_MS })
+  const { intervalMs, provenDays } = known
+
+  const neededRounds = times.map((time, index) => getNeededRounds(known, time, timesMs[index] ?? 0))
+  await provenDays.read(neededRounds, settings.onProgress)
+
+  const timestamps = await queryTimestamps(settings, [...proofsByDay.keys()] as DayNumber[])
+  for (const [day, stamp] of timestamps) {
+    const proof: object = JSON.parse(proofsByDay.get(day) ?? '')
+    proofsByDay.set(day, JSON.stringify({ ...proof, stamp }))
+  }
+
+  // Once the nodes are unreachable, the remaining days fail immediately instead of each waiting for its own timeouts.
+  let unreachableError: PriceError | undefined
+  return mapInParallel(provenDays.getDaysCovering(neededRounds), async (day) => {
+    const rounds = provenDays.toRoundRange({ first: day, last: day })
+    const { until, prices, error } = await readDay(known, rounds, unreachableError)
+    if (error?.code === 'unreachable') unreachableError = error as PriceError
+    return {
+      start: new Date(rounds.first * intervalMs),
+      end: new Date((rounds.last + 1) * intervalMs),
+      until,
+      intervalMs,
+      quietPeriodMs: findMaxQuietPeriodMs(settings.trust.versions ?? [], rounds),
+      prices,
+      proof: proofsByDay.get(day),
+      leaves: leavesByDay.get(day),
+      error,
+    }
+  })
+}
+
+/** A calendar day needs all of its rounds. A time needs the rounds that can contain the last price before it. */
+function getNeededRounds({ intervalMs, settings }: KnownRounds, time: Api.Moment, timeMs: number): Range {
+  const timing = { intervalMs, timeZone: settings.timeZone }
+  if (isCalendarDay(time)) return getCandidateRounds({ day: time, rule: 'close' }, timing)
+  return getCandidateRounds({ at: timeMs }, timing)
+}
+
+/**
+ * Reads as much of a day as the nodes have. A `PriceError` is returned along with whatever was read before it.
+ *
+ * @param earlierError - if set, the day fails with this error, and nothing is requested
+ */
+async function readDay(known: KnownRounds, rounds: Range, earlierError: PriceError | undefined): Promise<DayContent> {
+  const { intervalMs, newestRound, settings } = known
+  const startMs = rounds.first * intervalMs
+  const endMs = (rounds.last + 1) * intervalMs
+  let prices: readonly Api.VerifiedPrice[] = []
+  let completeUntilMs = startMs
+
+  try {
+    const knownError = earlierError ?? findArchiveRangeError(known, startMs)
+    if (knownError !== undefined) throw knownError
+
+    prices = await readRounds(known, rounds)
+    completeUntilMs = Math.max(rounds.first, newestRound + 1) * intervalMs
+    await requirePeriodEnd(known, { fromMs: startMs, toMs: Math.min(endMs, Date.now()) })
+    return { until: new Date(endMs), prices, error: undefined }
+  } catch (error) {
+    settings.signal?.throwIfAborted()
+    if (!(error instanceof PriceError)) throw error
+    return { until: new Date(completeUntilMs), prices, error }
+  }
+}
+
+function concatLeaves(leaves: readonly Uint8Array[]): Uint8Array {
+  const bytes = new Uint8Array(LEAF_BYTES * leaves.length)
+  for (const [index, leaf] of leaves.entries()) bytes.set(leaf, LEAF_BYTES * index)
+  return bytes
+}
+
+/** Returns undefined if none of the network versions applies to these rounds. */
+function findMaxQuietPeriodMs(versions: VersionChain, { first, last }: Range): number | undefined {
+  const applicable = versions.filter(({ version }, index) => {
+    const endRound = versions[index + 1]?.version.firstRound ?? Infinity
+    return version.firstRound <= last && endRound > first
+  })
+  if (applicable.length === 0) return undefined
+  return Math.max(...applicable.map(({ version }) => version.quietPeriod))
+}

@@ -1,0 +1,152 @@
+import type { Range } from '../lib/ranges.ts'
+import type { NodeProblem, VerifiedPrice } from './client.d.ts'
+import type { KnownRounds } from './known-rounds.ts'
+import { computeFirstCompleteRound, groupByRound } from './node-result.ts'
+import { PriceError, formatProblems, selectProblemCode } from './price-error.ts'
+import { queryNodes } from './query-nodes.ts'
+import { computeRoundPrice } from './round-prices.ts'
+import { getQuorumSignatures } from './verify-statement.ts'
+
+/** Verifying the signatures of more rounds than this takes longer than waiting for an unreachable node once more. */
+const MAX_ROUNDS_WITHOUT_RETRY = 1_000
+const FORMER_SIGNERS_HINT =
+  'No node has a valid record for these days: try another node, or add former signers as ADDRESS@-ROUND'
+
+type ProgressListener = (fraction: number) => void
+
+/**
+ * Returns the prices of a range of rounds, oldest first. Prices are proven by signed days where possible, and by their
+ * own signatures otherwise.
+ *
+ * @throws {PriceError} if any of the rounds couldn't be read
+ */
+export async function readRounds(
+  known: KnownRounds,
+  requested: Range,
+  onProgress?: ProgressListener,
+): Promise<readonly VerifiedPrice[]> {
+  const { newestRound, intervalMs, provenDays, settings, archive } = known
+  const oldestRound = (archive?.fromMs ?? 0) / intervalMs
+  const rounds = { first: Math.max(requested.first, oldestRound), last: Math.min(requested.last, newestRound) }
+  if (rounds.first > rounds.last) return []
+
+  const provenFraction = await readSignedDays(known, rounds, onProgress)
+  const provenPrices = provenDays.getPrices(rounds)
+  const gaps = provenDays.getGaps(rounds)
+  try {
+    const onGapProgress: ProgressListener = (fraction) => onProgress?.(provenFraction + (1 - provenFraction) * fraction)
+    const gapPrices = await readGaps(known, gaps, onGapProgress)
+    return [...provenPrices, ...gapPrices].toSorted((a, b) => a.round - b.round)
+  } catch (error) {
+    settings.signal?.throwIfAborted()
+    // The prices may be from former signers, in which case only signed days can prove them. Look harder for those.
+    await provenDays.retryUnreachableNodes(rounds)
+    await provenDays.findWithheldDay(rounds, { checkAllGaps: true })
+    if (countRounds(provenDays.getGaps(rounds)) === countRounds(gaps)) throw error
+    return readRounds(known, rounds, onProgress)
+  }
+}
+
+/**
+ * Reads the signed days that contain the rounds.
+ *
+ * @returns the progress that was reported last, which is the fraction of the days that the first attempt could prove
+ * @throws {PriceError} if the nodes withhold a signed day
+ */
+async function readSignedDays(
+  { provenDays, archive }: KnownRounds,
+  rounds: Range,
+  onProgress: ProgressListener | undefined,
+): Promise<number> {
+  const provenFraction = await provenDays.read([rounds], onProgress)
+
+  const checkAllGaps = archive !== undefined
+  let withheldDay = await provenDays.findWithheldDay(rounds, { checkAllGaps })
+  if (withheldDay !== undefined || countRounds(provenDays.getGaps(rounds)) > MAX_ROUNDS_WITHOUT_RETRY) {
+    await provenDays.retryUnreachableNodes(rounds)
+    withheldDay = await provenDays.findWithheldDay(rounds, { checkAllGaps })
+  }
+
+  if (withheldDay !== undefined) {
+    const message = `no node returned all prices for the day starting at ${withheldDay}, although it has a signed record: try another node`
+    throw new PriceError('invalid', message, provenDays.problems)
+  }
+  return provenFraction
+}
+
+/** Reads the rounds that signed days don't cover, one gap after another. */
+async function readGaps(
+  known: KnownRounds,
+  gaps: readonly Range[],
+  onProgress: ProgressListener,
+): Promise<readonly VerifiedPrice[]> {
+  const totalRounds = countRounds(gaps)
+  const pricesByGap: (readonly VerifiedPrice[])[] = []
+  let finishedRounds = 0
+  for (const gap of gaps) {
+    const gapRounds = countRounds([gap])
+    const onGapProgress: ProgressListener = (fraction) =>
+      onProgress((finishedRounds + fraction * gapRounds) / totalRounds)
+    pricesByGap.push(await readBySignatures(known, gap, onGapProgress))
+    finishedRounds += gapRounds
+  }
+  return pricesByGap.flat()
+}
+
+/**
+ * Fetches the statements of the rounds, and verifies their signatures.
+ *
+ * @throws {PriceError} unless some node returned all of the rounds
+ */
+async function readBySignatures(
+  known: KnownRounds,
+  { first, last }: Range,
+  onProgress: ProgressListener,
+): Promise<readonly VerifiedPrice[]> {
+  const { settings, intervalMs } = known
+  const endRound = last + 1
+  let oldestRead = endRound
+  const results = await queryNodes(settings, {
+    firstRound: first,
+    endMs: endRound * intervalMs,
+    isRange: true,
+    // Reading and verifying take about equally long, so each counts for half of the progress.
+    onRead(round) {
+      oldestRead = Math.max(first, Math.min(oldestRead, round))
+      onProgress((endRound - oldestRead) / (endRound - first) / 2)
+    },
+    onVerified: (fraction) => onProgress((1 + fraction) / 2),
+  })
+  settings.signal?.throwIfAborted()
+
+  const problems = results.flatMap(({ problem }) => problem ?? [])
+  for (const problem of problems) settings.onProblem?.(problem)
+  const completeFrom = Math.min(endRound, computeFirstCompleteRound(results, first))
+  if (completeFrom > first) throw createMissingRoundsError(known, { first, last: completeFrom - 1 }, problems)
+
+  const prices: VerifiedPrice[] = []
+  for (const [round, statements] of groupByRound(results)) {
+    if (round > last) break
+    const price = computeRoundPrice(statements, problems, getQuorumSignatures)
+    if (price !== undefined) prices.push(price)
+  }
+  return prices
+}
+
+function createMissingRoundsError(
+  { settings, intervalMs }: KnownRounds,
+  missing: Range,
+  problems: readonly NodeProblem[],
+): PriceError {
+  const from = new Date(missing.first * intervalMs).toISOString()
+  const to = new Date((missing.last + 1) * intervalMs).toISOString()
+  let message = `failed to read the prices for ${settings.pair} from ${from} to ${to}: ${formatProblems(problems)}`
+
+  const code = selectProblemCode(problems)
+  if (code === 'too-few-signers' && settings.pin === undefined) message += `. ${FORMER_SIGNERS_HINT}`
+  return new PriceError(code, message, problems)
+}
+
+function countRounds(ranges: readonly Range[]): number {
+  return ranges.reduce((count, { first, last }) => count + last - first + 1, 0)
+}
