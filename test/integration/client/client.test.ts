@@ -117,7 +117,7 @@ describe('latestPrice', () => {
       ['invalid', 'invalid', 'invalid', 'too-old', 'unreachable'],
     )
     await assert.rejects(latestPrice('ETH-USD', { ...OPTIONS, nodes: [stopped] }), { code: 'unreachable' })
-    assert.match(problems[2]?.message ?? '', / other, not test-network/)
+    assert.match(problems[2]?.message ?? '', /expected prices from test-network, got other/)
   })
 
   it('derives the signers and the quorum from the versions that follow a pinned version', async (t) => {

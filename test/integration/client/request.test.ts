@@ -69,7 +69,7 @@ describe('client requests', () => {
 
   it('explain the failure when an https page blocks an http node', async (t) => {
     t.mock.method(globalThis, 'fetch', () => Promise.reject(new TypeError('Failed to fetch')))
-    const refused = /Failed to fetch\. In pages with https:\/\/, browsers refuse requests to addresses with http:\/\//
+    const refused = /Failed to fetch\. Browsers block requests from https:\/\/ pages to http:\/\/ URLs/
     assert.doesNotMatch(await errorOf('http://node.example'), refused)
     Object.assign(globalThis, { origin: 'https://shop.example' })
     t.after(() => Reflect.deleteProperty(globalThis, 'origin'))

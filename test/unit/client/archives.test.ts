@@ -200,7 +200,7 @@ describe('a pair that the network only had for part of the time', () => {
       const run = simulateNodes(t, nodes, NOW)
       await assert.rejects(run(prices('ETH-EUR', at(START), at(END), optionsFor(nodes))), {
         code: 'invalid',
-        message: /the day from 2025-04-01.*signed record/,
+        message: /the day starting at 2025-04-01.*signed record/,
       })
       t.mock.reset()
       t.mock.timers.reset()

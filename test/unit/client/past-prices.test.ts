@@ -72,7 +72,7 @@ describe('prices', () => {
 
   it('treats a list that contains null instead of a price as invalid', async (t) => {
     t.mock.method(globalThis, 'fetch', async () => Response.json({ prices: [null], next: null }))
-    const message = 'it returned no list of prices: is it a gossip-price node?'
+    const message = 'invalid response, expected a list of prices: is this a gossip-price node?'
     await assert.rejects(prices('ETH-USD', START_TEXT, undefined, optionsFor('broken')), {
       code: 'invalid',
       problems: [{ node: 'http://broken/', code: 'invalid', message }],
@@ -101,7 +101,7 @@ describe('prices', () => {
     const newest = rows[0]?.statement.observedAt ?? 0
     const settle = simulateNodes(t, { a: { rows }, b: { rows }, c: { rows } }, newest - 600_000)
     await assert.rejects(settle(latestPrice('ETH-USD', optionsFor('a', 'b', 'c'))), {
-      message: /clock .* is slow: .* 3 nodes/,
+      message: /clock is behind: .* 3 nodes/,
     })
   })
 
@@ -112,7 +112,7 @@ describe('prices', () => {
     t.mock.timers.enable({ apis: ['setTimeout'] })
     const response = requestJson('http://node/', { timeoutMs: 1_000 })
     t.mock.timers.tick(1_000)
-    await assert.rejects(response, { code: 'unreachable', message: /in time$/ })
+    await assert.rejects(response, { code: 'unreachable', message: /timed out$/ })
   })
 
   it("doesn't report node problems for a period before the network existed", async (t) => {
@@ -134,7 +134,7 @@ describe('prices', () => {
     const settle = simulateNodes(t, nodes, NOW)
     await assert.rejects(settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('stopped', 'off'))), {
       code: 'unreachable',
-      message: /ETH-USD from 2025-03-29T00:00:00\.000Z to 2025-03-29T10:30:00\.000Z .*stopped/,
+      message: /ETH-USD from 2025-03-29T00:00:00\.000Z to 2025-03-29T10:30:00\.000Z: .*stopped/,
     })
   })
 
@@ -154,7 +154,7 @@ describe('prices', () => {
     const settle = simulateNodes(t, nodes, NOW)
     await assert.rejects(settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('stopped', 'new'))), {
       code: 'unreachable',
-      message: /could not be read: .*stopped/,
+      message: /failed to read .*: .*stopped/,
     })
   })
 
@@ -183,7 +183,7 @@ describe('prices', () => {
     const settle = simulateNodes(t, { node: { rows: former } }, NOW)
     await assert.rejects(settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('node'))), {
       code: 'too-few-signers',
-      message: /from 2025-03-29T00:00:00\.000Z to 2025-03-29T10:00:00\.000Z /,
+      message: /from 2025-03-29T00:00:00\.000Z to 2025-03-29T10:00:00\.000Z: /,
     })
     const later = prices(
       'ETH-USD',
@@ -290,9 +290,9 @@ describe('priceAt with a table column', () => {
       ['no-price', 2],
       ['no-price', 3],
     ])
-    await assert.rejects(settle(priceAt('ETH-USD', [at(31), ''], optionsFor('node'))), /there is no time at index 1$/)
+    await assert.rejects(settle(priceAt('ETH-USD', [at(31), ''], optionsFor('node'))), /missing time at index 1$/)
     const blanks = priceAt('ETH-USD', Array<string>(1_000).fill(' '), optionsFor('node'))
-    await assert.rejects(settle(blanks), /at index 9; and 990 more: onMissing/)
+    await assert.rejects(settle(blanks), /at index 9; and 990 more: pass onMissing/)
     const wrong = priceAt('ETH-USD', ['29.3.2025'], { ...optionsFor('node'), onMissing })
     await assert.rejects(settle(wrong), { code: 'options' })
   })

@@ -44,11 +44,11 @@ async function watch(t: TestContext, { node = HEALTHY, options, startMinutes = 1
 describe('watchPrices without onProblem', () => {
   const wrongPin = { pin: `0x${'1'.repeat(64)}`, signers: undefined, minimum: undefined, network: undefined }
   const MISTAKES: Readonly<Record<string, readonly [Scenario, RegExp]>> = {
-    'a wrong pin': [{ options: wrongPin }, /lead to the pinned one/],
+    'a wrong pin': [{ options: wrongPin }, /lead to the pinned fingerprint/],
     'wrong signers': [{ options: { signers: [bob.address] } }, /http:\/\/node\/: .*sign/],
     'a wrong network': [{ options: { network: 'other-network' } }, /test-network/],
-    'an unknown pair': [{ node: { rows: [] } }, /it has no price of ETH-USD/],
-    'a dead node': [{ options: { nodes: ['http://down'] } }, /http:\/\/down\/: it cannot be reached/],
+    'an unknown pair': [{ node: { rows: [] } }, /the node has no price for ETH-USD/],
+    'a dead node': [{ options: { nodes: ['http://down'] } }, /http:\/\/down\/: failed to connect/],
   }
   for (const [name, [scenario, cause]] of Object.entries(MISTAKES)) {
     for (const afterRound of [undefined, ROUND - 1]) {
@@ -64,7 +64,7 @@ describe('watchPrices without onProblem', () => {
   it('warns once if the network stopped signing long ago', async (t) => {
     const { warnings } = await watch(t, { startMinutes: 600 })
     assert.equal(warnings.length, 1)
-    assert.match(warnings[0] ?? '', /its newest price is from 2025-03-29/)
+    assert.match(warnings[0] ?? '', /the node's newest price is from 2025-03-29/)
   })
 
   const HEALTHY_WAITS: Readonly<Record<string, Scenario>> = {
