@@ -2,75 +2,85 @@ import type { Random } from '../src/lib/clock.ts'
 import type { SimulatedDatabase } from './database/database.ts'
 import type { WriteFault } from './machine/disk.ts'
 import type { Machine } from './machine/machine.ts'
-import { DEFAULT_LATENCY_MS } from './machine/price-source.ts'
-import { drawOne, drawSome, drawInteger } from './runtime/random-streams.ts'
+import { createSourceState } from './machine/price-source.ts'
+import type { GossipNetwork } from './network/gossip-network.ts'
+import { drawInteger, drawOne, drawPlusMinusOne, drawSome } from './runtime/random-streams.ts'
 import type { Fault } from './scenario.ts'
 import type { World } from './world.ts'
 
+/** The honest nodes of a run, with their databases and their shared environment. */
 export interface Cluster {
   readonly world: World
   readonly machines: readonly Machine[]
   readonly databases: readonly SimulatedDatabase[]
 }
 
-/** Starts a fault, and returns a function that ends it. */
-type StartFault = (cluster: Cluster, random: Random) => () => void
+type EndFault = () => void
+type StartFault = (cluster: Cluster, random: Random) => EndFault
 
+/** The pauses between faults of one kind, and their durations, are exponentially distributed. */
 interface FaultSchedule {
-  /** Average time between two faults, and average duration, in rounds. */
-  readonly gapRounds: number
-  readonly durationRounds: number
+  readonly meanPauseRounds: number
+  readonly meanDurationRounds: number
   readonly start: StartFault
 }
 
-const WRITE_FAULTS: readonly WriteFault[] = ['crash-before', 'crash-within', 'crash-after']
-const MINUTE_MS = 60_000
+const CRASH_POINTS: readonly WriteFault[] = ['crash-before', 'crash-within', 'crash-after']
+const MAX_CLOCK_JUMP_MS = 180_000
+const MAX_DATABASE_LATENCY_MS = 20_000
 
+/** The faults `skew`, `market` and `dishonest` have no schedule, because they don't come and go. */
 const SCHEDULES: Partial<Record<Fault, FaultSchedule>> = {
-  loss: { gapRounds: 1, durationRounds: 2, start: degradeNetwork('loss', 0.3) },
-  duplication: { gapRounds: 1, durationRounds: 2, start: degradeNetwork('duplication', 0.3) },
-  reordering: { gapRounds: 1, durationRounds: 2, start: degradeNetwork('reordering', 0.5) },
-  delay: { gapRounds: 1, durationRounds: 2, start: degradeNetwork('delay', 0.2) },
-  partition: { gapRounds: 2, durationRounds: 1, start: partition },
-  crash: { gapRounds: 0.7, durationRounds: 0.7, start: crash },
-  restart: { gapRounds: 1, durationRounds: 0.2, start: restart },
-  'disk-full': { gapRounds: 2, durationRounds: 1, start: fillDisk },
-  jump: { gapRounds: 2, durationRounds: 1.5, start: jump },
-  table: { gapRounds: 1.5, durationRounds: 1, start: disturbTable },
-  failover: { gapRounds: 4, durationRounds: 0.1, start: failOver },
-  feed: { gapRounds: 1, durationRounds: 1, start: disturbFeeds },
+  loss: { meanPauseRounds: 1, meanDurationRounds: 2, start: createMessageFault('loss', 0.3) },
+  duplication: { meanPauseRounds: 1, meanDurationRounds: 2, start: createMessageFault('duplication', 0.3) },
+  reordering: { meanPauseRounds: 1, meanDurationRounds: 2, start: createMessageFault('reordering', 0.5) },
+  delay: { meanPauseRounds: 1, meanDurationRounds: 2, start: createMessageFault('delay', 0.2) },
+  partition: { meanPauseRounds: 2, meanDurationRounds: 1, start: partitionNetwork },
+  crash: { meanPauseRounds: 0.7, meanDurationRounds: 0.7, start: crashProcess },
+  restart: { meanPauseRounds: 1, meanDurationRounds: 0.2, start: restartProcess },
+  'disk-full': { meanPauseRounds: 2, meanDurationRounds: 1, start: fillDisk },
+  jump: { meanPauseRounds: 2, meanDurationRounds: 1.5, start: shiftClock },
+  table: { meanPauseRounds: 1.5, meanDurationRounds: 1, start: degradeDatabase },
+  failover: { meanPauseRounds: 4, meanDurationRounds: 0.1, start: failOverDatabase },
+  feed: { meanPauseRounds: 1, meanDurationRounds: 1, start: degradePriceSources },
 }
 
-/** Schedules faults from `fromUs` until `untilUs`. Then all faults end, and every machine is started. */
+/**
+ * Injects the scenario's faults at random times between `fromUs` and `untilUs`. Each kind of fault alternates between on
+ * and off, independently of the other kinds. At `untilUs`, all faults end and every machine that is down is started.
+ */
 export function scheduleFaults(
   cluster: Cluster,
   { fromUs, untilUs }: { readonly fromUs: number; readonly untilUs: number },
 ): void {
   const { scheduler, streams, scenario, trace } = cluster.world
   const roundUs = scenario.constants.intervalMs * 1_000
+
   for (const fault of scenario.faults) {
     const schedule = SCHEDULES[fault]
     if (schedule === undefined) continue
     const random = streams(`fault ${fault}`)
-    const next = (): void => {
+    const drawPauseUs = (): number => drawExponential(random, schedule.meanPauseRounds * roundUs)
+
+    const injectFault = (): void => {
       if (scheduler.nowUs >= untilUs) return
       trace.record('faults', `${fault} begins`)
-      const undo = schedule.start(cluster, random)
-      const durationUs = Math.min(drawExponential(random, schedule.durationRounds * roundUs), untilUs - scheduler.nowUs)
-      scheduler.after(durationUs, () => {
+      const endFault = schedule.start(cluster, random)
+
+      const durationUs = drawExponential(random, schedule.meanDurationRounds * roundUs)
+      scheduler.after(Math.min(durationUs, untilUs - scheduler.nowUs), () => {
         trace.record('faults', `${fault} ends`)
-        undo()
-        scheduler.after(drawExponential(random, schedule.gapRounds * roundUs), next)
+        endFault()
+        scheduler.after(drawPauseUs(), injectFault)
       })
     }
-    scheduler.after(fromUs + drawExponential(random, schedule.gapRounds * roundUs) - scheduler.nowUs, next)
+    scheduler.after(fromUs + drawPauseUs() - scheduler.nowUs, injectFault)
   }
+
+  // The extra microsecond lets the faults that end exactly at `untilUs` go first.
   scheduler.after(untilUs - scheduler.nowUs + 1, () => {
     trace.record('faults', 'are over')
-    for (const machine of cluster.machines) {
-      machine.nextWriteFault = undefined
-      machine.start()
-    }
+    for (const machine of cluster.machines) recoverFromCrash(machine)
   })
 }
 
@@ -78,57 +88,68 @@ function drawExponential(random: Random, mean: number): number {
   return Math.ceil(-Math.log(1 - random()) * mean)
 }
 
-function degradeNetwork(what: 'loss' | 'duplication' | 'reordering' | 'delay', most: number): StartFault {
+/** Creates a fault that hits each message with some probability. Low probabilities are drawn more often. */
+function createMessageFault(kind: 'loss' | 'duplication' | 'reordering' | 'delay', maxProbability: number): StartFault {
   return ({ world: { network } }, random) => {
-    network.faults[what] = random() ** 2 * most
+    network.faults[kind] = random() ** 2 * maxProbability
     return () => {
-      network.faults[what] = 0
+      network.faults[kind] = 0
     }
   }
 }
 
-/** Separates some nodes from the others, in one direction or both; their connections break or hang. */
-function partition({ world: { network, scenario } }: Cluster, random: Random): () => void {
-  const places = Array.from({ length: scenario.nodes }, (_, index) => index)
-  const some = new Set(drawSome(random, places, drawInteger(random, 1, Math.max(1, Math.floor(scenario.nodes / 2)))))
-  const how = drawOne(random, ['both', 'both', 'outgoing', 'incoming'])
-  const isPartitioned = (from: number, to: number): boolean => {
-    if (some.has(from) === some.has(to)) return false
-    return how === 'both' || (how === 'outgoing') === some.has(from)
+/** Isolates up to half of the nodes from the others, in one direction or both. Their connections either break or hang. */
+function partitionNetwork({ world: { network, scenario } }: Cluster, random: Random): EndFault {
+  const allIndexes = Array.from({ length: scenario.nodes }, (_, index) => index)
+  const isolatedCount = drawInteger(random, 1, Math.max(1, Math.floor(scenario.nodes / 2)))
+  const isolated = new Set(drawSome(random, allIndexes, isolatedCount))
+  const blockedDirection = drawOne(random, ['both', 'both', 'outgoing', 'incoming'] as const)
+
+  network.faults.isPartitioned = (fromIndex, toIndex) => {
+    if (isolated.has(fromIndex) === isolated.has(toIndex)) return false
+    const direction = isolated.has(fromIndex) ? 'outgoing' : 'incoming'
+    return blockedDirection === 'both' || blockedDirection === direction
   }
-  network.faults.isPartitioned = isPartitioned
-  if (random() < 0.5) {
-    for (const member of network.getPeers()) {
-      for (const peerId of member.connectedPeers()) {
-        const peer = network.findPeer(peerId)
-        if (peer !== undefined && isPartitioned(member.index, peer.index)) network.disconnect(member, peerId)
-      }
-    }
-  }
+  if (random() < 0.5) closePartitionedConnections(network)
+
   return () => {
     network.faults.isPartitioned = () => false
   }
 }
 
-/** Kills a process at once or during its next write. It is restarted when the fault ends. */
-function crash({ machines }: Cluster, random: Random): () => void {
-  const machine = drawOne(random, machines)
-  machine.losesPower = random() < 0.7
-  if (random() < 0.3) machine.kill()
-  else machine.nextWriteFault = drawOne(random, WRITE_FAULTS)
-  return () => {
-    machine.nextWriteFault = undefined
-    machine.start()
+function closePartitionedConnections(network: GossipNetwork): void {
+  for (const peer of network.getPeers()) {
+    for (const remotePeerId of peer.connectedPeers()) {
+      const remote = network.findPeer(remotePeerId)
+      if (remote !== undefined && network.faults.isPartitioned(peer.index, remote.index)) {
+        network.disconnect(peer, remotePeerId)
+      }
+    }
   }
 }
 
-function restart({ machines }: Cluster, random: Random): () => void {
+/** Kills a process, either immediately or at its next disk write. It is restarted when the fault ends. */
+function crashProcess({ machines }: Cluster, random: Random): EndFault {
+  const machine = drawOne(random, machines)
+  machine.losesPowerOnKill = random() < 0.7
+  if (random() < 0.3) machine.kill()
+  else machine.nextWriteFault = drawOne(random, CRASH_POINTS)
+  return () => recoverFromCrash(machine)
+}
+
+/** Cancels a crash that hasn't happened yet, and starts the machine's process if it is down. */
+function recoverFromCrash(machine: Machine): void {
+  machine.nextWriteFault = undefined
+  machine.start()
+}
+
+function restartProcess({ machines }: Cluster, random: Random): EndFault {
   const machine = drawOne(random, machines)
   machine.stop()
   return () => machine.start()
 }
 
-function fillDisk({ machines }: Cluster, random: Random): () => void {
+function fillDisk({ machines }: Cluster, random: Random): EndFault {
   const machine = drawOne(random, machines)
   machine.isDiskFull = true
   return () => {
@@ -136,57 +157,58 @@ function fillDisk({ machines }: Cluster, random: Random): () => void {
   }
 }
 
-/** Moves a wall clock by up to three minutes, and back when the fault ends. */
-function jump({ machines }: Cluster, random: Random): () => void {
+/** Sets a wall clock forward or back, and corrects it when the fault ends. */
+function shiftClock({ machines }: Cluster, random: Random): EndFault {
   const machine = drawOne(random, machines)
-  const byMs = Math.round((2 * random() - 1) * 3 * MINUTE_MS)
-  machine.clock.jump(byMs)
-  return () => machine.clock.jump(-byMs)
+  const jumpMs = Math.round(drawPlusMinusOne(random) * MAX_CLOCK_JUMP_MS)
+  machine.clock.jump(jumpMs)
+  return () => machine.clock.jump(-jumpMs)
 }
 
-function disturbTable({ databases, world: { scheduler } }: Cluster, random: Random): () => void {
+/** Takes a database down, slows it down, makes it lose responses, or combines these. */
+function degradeDatabase({ databases, world: { scheduler } }: Cluster, random: Random): EndFault {
   const database = drawOne(random, databases)
-  const noteChange = (): void => {
-    database.faultChanges += 1
-    database.faultChangedAtUs = scheduler.nowUs
+  const mode = drawOne(random, ['down', 'slow', 'lossy', 'combined'] as const)
+  if (mode === 'down' || mode === 'combined') {
+    // A database that is down hides the other two problems, so in the combined mode it sometimes stays up.
+    const mayStayUp = random() < 0.3
+    database.isUp = mode === 'combined' && mayStayUp
   }
-  const how = drawOne(random, ['down', 'slow', 'lost', 'all'])
-  if (how === 'down' || how === 'all') database.isUp = random() < 0.3 && how === 'all'
-  if (how === 'slow' || how === 'all') database.extraLatencyMs = 20_000 * random()
-  if (how === 'lost' || how === 'all') database.responseLoss = random()
-  noteChange()
+  if (mode === 'slow' || mode === 'combined') database.maxExtraLatencyMs = MAX_DATABASE_LATENCY_MS * random()
+  if (mode === 'lossy' || mode === 'combined') database.responseLossRate = random()
+  database.recordFaultChange(scheduler.nowUs)
+
   return () => {
     database.isUp = true
-    database.extraLatencyMs = 0
-    database.responseLoss = 0
-    noteChange()
+    database.maxExtraLatencyMs = 0
+    database.responseLossRate = 0
+    database.recordFaultChange(scheduler.nowUs)
   }
 }
 
-/** A standby that lacks the newest rows takes over, or a backup is restored. */
-function failOver({ databases, world: { scheduler, trace } }: Cluster, random: Random): () => void {
+/** Restores a backup of any age, or promotes a standby that is missing up to a tenth of the writes. */
+function failOverDatabase({ databases, world: { scheduler, trace } }: Cluster, random: Random): EndFault {
   const database = drawOne(random, databases)
-  database.failOver(random() < 0.2 ? random() : 1 - 0.1 * random())
-  database.faultChanges += 1
-  database.faultChangedAtUs = scheduler.nowUs
+  const isBackupRestore = random() < 0.2
+  const survivingFraction = isBackupRestore ? random() : 1 - 0.1 * random()
+  database.failOver(survivingFraction)
+  database.recordFaultChange(scheduler.nowUs)
   trace.record('table', `fails over to a server with ${database.rows.size} rows`)
   return () => undefined
 }
 
-/** Some or all feeds fail, or return false prices. */
-function disturbFeeds({ machines }: Cluster, random: Random): () => void {
-  const isFalsePrice = random() < 0.5
-  const some = random() < 0.2 ? machines : drawSome(random, machines, drawInteger(random, 1, 2))
-  for (const { sourceState } of some) {
-    if (isFalsePrice) sourceState.factor = 0.5 + random()
+/** Slows down the price sources of some or all machines, and makes them either fail or report wrong prices. */
+function degradePriceSources({ machines }: Cluster, random: Random): EndFault {
+  const reportsWrongPrices = random() < 0.5
+  const affectsAll = random() < 0.2
+  const affected = affectsAll ? machines : drawSome(random, machines, drawInteger(random, 1, 2))
+  for (const { sourceState } of affected) {
+    if (reportsWrongPrices) sourceState.priceFactor = 0.5 + random()
     else sourceState.isDown = random() < 0.7
-    sourceState.latencyMs *= 1 + 40 * random() ** 2
+    sourceState.maxJitterMs *= 1 + 40 * random() ** 2
   }
+
   return () => {
-    for (const { sourceState } of some) {
-      sourceState.factor = 1
-      sourceState.isDown = false
-      sourceState.latencyMs = DEFAULT_LATENCY_MS
-    }
+    for (const { sourceState } of affected) Object.assign(sourceState, createSourceState())
   }
 }

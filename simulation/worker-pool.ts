@@ -3,37 +3,36 @@ import { Worker } from 'node:worker_threads'
 import type { RunSummary } from './run-summary.ts'
 import type { ScenarioOptions } from './scenario.ts'
 
-/** Most objects are short-lived, so a larger young generation avoids garbage collection. */
+/** Most of a run's objects are short-lived, so a larger young generation saves a lot of garbage collection. */
 const YOUNG_GENERATION_MB = 96
 
-/** Threads that run one scenario each. */
+/** Runs scenarios in parallel on worker threads. There is no queue: the caller must limit the concurrency. */
 export class WorkerPool {
-  readonly #idle: Worker[]
-  readonly #all: readonly Worker[]
+  readonly #workers: readonly Worker[]
+  readonly #idleWorkers: Worker[]
 
   constructor(count: number) {
-    this.#all = Array.from(
-      { length: count },
-      () =>
-        new Worker(new URL('worker.ts', import.meta.url), {
-          resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
-        }),
-    )
-    this.#idle = [...this.#all]
+    this.#workers = Array.from({ length: count }, startWorker)
+    this.#idleWorkers = [...this.#workers]
   }
 
-  /** @throws {RangeError} when all threads are busy */
+  /** @throws {RangeError} if all workers are busy */
   async run(options: ScenarioOptions): Promise<RunSummary> {
-    const thread = this.#idle.pop()
-    if (thread === undefined) throw new RangeError('all threads are busy')
-    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread has no origin
-    thread.postMessage(options)
-    const [summary] = (await once(thread, 'message')) as [RunSummary]
-    this.#idle.push(thread)
+    const worker = this.#idleWorkers.pop()
+    if (worker === undefined) throw new RangeError('all workers are busy')
+
+    worker.postMessage(options)
+    const [summary] = (await once(worker, 'message')) as [RunSummary]
+    this.#idleWorkers.push(worker)
     return summary
   }
 
-  async end(): Promise<void> {
-    await Promise.all(this.#all.map((thread) => thread.terminate()))
+  async stop(): Promise<void> {
+    await Promise.all(this.#workers.map((worker) => worker.terminate()))
   }
+}
+
+function startWorker(): Worker {
+  const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB }
+  return new Worker(new URL('worker.ts', import.meta.url), { resourceLimits })
 }

@@ -3,7 +3,7 @@ import { type ConstantsByRound, createFixedConstants } from '../src/protocol/net
 import type { Secp256k1 } from '../src/protocol/signature.ts'
 import { createKeyedHashCurve } from '../test/helpers/keys/keyed-hash-curve.ts'
 import { GossipNetwork } from './network/gossip-network.ts'
-import { MarketPrices } from './machine/price-source.ts'
+import { Market } from './machine/price-source.ts'
 import { type RandomStreams, createRandomStreams } from './runtime/random-streams.ts'
 import type { Scenario } from './scenario.ts'
 import { Scheduler } from './runtime/scheduler.ts'
@@ -11,19 +11,25 @@ import { createMemoizedCurve } from './runtime/memoized-curve.ts'
 import { RequestRouter } from './network/request-streams.ts'
 import { type Trace, createTrace } from './runtime/trace.ts'
 
-/** The environment that all nodes of a run share. */
+/**
+ * Everything that the nodes of one simulator run share: virtual time, randomness, the network and the market. Each node
+ * runs on its own `Machine`, and `simulate` in simulation.ts puts the two together.
+ */
 export interface World {
   readonly scenario: Scenario
+  /** The network settings that the nodes use. */
   readonly constants: ConstantsByRound
   readonly scheduler: Scheduler
   readonly streams: RandomStreams
   readonly network: GossipNetwork
   readonly router: RequestRouter
-  readonly prices: MarketPrices
+  readonly market: Market
+  /** Unless the scenario uses real keys, this curve "signs" with a keyed hash, which is much faster. */
   readonly curve: Secp256k1
   readonly trace: Trace
 }
 
+/** @param options.write - receives every line of the trace */
 export function createWorld(
   scenario: Scenario,
   { write }: { readonly write?: ((line: string) => void) | undefined } = {},
@@ -37,7 +43,7 @@ export function createWorld(
     streams,
     network: new GossipNetwork(scheduler, streams),
     router: new RequestRouter(),
-    prices: new MarketPrices(scheduler, { seed: scenario.seed, isMoving: scenario.faults.includes('market') }),
+    market: new Market(scheduler, { seed: scenario.seed, isFast: scenario.faults.includes('market') }),
     curve: createMemoizedCurve(scenario.realKeys ? loadSecp256k1().curve : createKeyedHashCurve()),
     trace: createTrace({ nowUs: () => scheduler.nowUs, write }),
   }

@@ -1,83 +1,73 @@
-import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
+// The invariants that only have to hold once the faults have ended and the nodes have had time to recover.
+
 import { type UtcDay, computeHistoryRoot } from '../../src/protocol/history.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
-import type { InvariantChecker } from './invariant-checker.ts'
 import type { Cluster } from '../fault-plan.ts'
 import type { NodeProcess } from '../machine/node-process.ts'
-import { Violation } from './violation.ts'
+import { type InvariantChecker, formatRow } from './invariant-checker.ts'
 
-type Fail = (violation: Violation) => void
+const ALL_HISTORY = { fromDay: 0 as UtcDay, untilMs: Number.MAX_SAFE_INTEGER }
 
-/** All honest nodes have the same pending statements with the same signatures. */
-export function checkSamePending(
-  { machines }: Cluster,
-  { checks, fail }: { readonly checks: Pick<InvariantChecker, 'futureStatements'>; readonly fail: Fail },
-): void {
-  const [first, ...others] = machines.flatMap(({ process }) => process ?? [])
-  if (first === undefined) return
-  const expected = pendingOf(first)
+/** Checks that all running honest nodes have the same pending statements, with the same signers. */
+export function checkSamePending({ machines }: Cluster, checker: InvariantChecker): void {
+  const [reference, ...others] = machines.flatMap(({ process }) => process ?? [])
+  if (reference === undefined) return
+
+  const expectedById = describePending(reference)
   for (const process of others) {
-    const found = pendingOf(process)
-    for (const id of new Set([...expected.keys(), ...found.keys()])) {
-      if (expected.get(id) === found.get(id) || checks.futureStatements.has(id)) continue
-      fail(
-        new Violation(
-          'same-pending',
-          `of ${id} ${first.machine.name} holds ${expected.get(id) ?? 'nothing'}, ${process.machine.name} ${found.get(id) ?? 'nothing'}`,
-        ),
-      )
+    const actualById = describePending(process)
+    for (const id of new Set([...expectedById.keys(), ...actualById.keys()])) {
+      const expected = expectedById.get(id) ?? 'nothing'
+      const actual = actualById.get(id) ?? 'nothing'
+      if (expected === actual || checker.futureStatements.has(id)) continue
+
+      const message = `for ${id}, ${reference.machine.name} has ${expected}, but ${process.machine.name} has ${actual}`
+      checker.fail('same-pending', message)
       return
     }
   }
 }
 
-function pendingOf({ engine, clock }: NodeProcess): ReadonlyMap<StatementId, string> {
-  const pending = new Map<StatementId, string>()
-  for (const { id, phase, signatures } of engine?.pool.getPending(clock.now()) ?? []) {
-    const isOpen = phase === 'collecting' || phase === 'quorum'
-    pending.set(id, isOpen ? [...signatures.keys()].toSorted().join(' ') : 'a closed set')
+/** Checks that every row that was saved at quorum is in every database, and that no node is still waiting to write one. */
+export function checkNoLostRows({ machines, databases }: Cluster, checker: InvariantChecker): void {
+  for (const row of checker.storedRows.values()) {
+    const missingIndex = databases.findIndex((database) => !database.contains(row.attestation.id))
+    if (missingIndex === -1) continue
+    const databaseName = databases.length === 1 ? 'the database' : `the database of n${missingIndex}`
+    checker.fail('no-lost-row', `${formatRow(row)} was saved at quorum, but is missing from ${databaseName}`)
   }
-  return pending
-}
 
-/** No row is pending, and all rows that were stored at quorum are in every table. */
-export function checkNoLostRows(
-  { machines, databases }: Cluster,
-  {
-    checks,
-    fail,
-    describeRow,
-  }: { readonly checks: InvariantChecker; readonly fail: Fail; readonly describeRow: (row: PriceRow) => string },
-): void {
-  for (const row of checks.storedRows.values()) {
-    const { id } = row.attestation
-    const missing = databases.findIndex((database) => !database.contains(id))
-    if (missing === -1) continue
-    const where = databases.length === 1 ? 'the table' : `the table of n${missing}`
-    fail(new Violation('no-lost-row', `${describeRow(row)} was stored at quorum and is not in ${where}`))
-  }
   for (const { name, disk, process } of machines) {
-    for (const row of disk.image.outbox.values()) {
-      fail(new Violation('no-lost-row', `in the end ${name} has not written ${describeRow(row)}`))
-    }
+    for (const row of disk.image.outbox.values()) checker.fail('no-lost-row', `${name} never wrote ${formatRow(row)}`)
+
     const { quorum = 0, closed = 0 } = process?.engine?.pool.countByPhase() ?? {}
-    if (quorum + closed > 0)
-      fail(new Violation('no-lost-row', `${name} holds ${quorum + closed} pending statements at quorum in the end`))
+    const unwrittenCount = quorum + closed
+    if (unwrittenCount > 0) {
+      checker.fail('no-lost-row', `${name} still has ${unwrittenCount} pending statements with a quorum`)
+    }
   }
 }
 
-/** All tables have the same history. */
-export function checkSameHistory({ databases }: Cluster, { fail }: { readonly fail: Fail }): void {
-  const range = { fromDay: 0 as UtcDay, untilMs: Number.MAX_SAFE_INTEGER }
-  const roots = databases.map(({ history }) => computeHistoryRoot(history.getCachedDays(range)))
-  const other = roots.findIndex((root) => root !== roots[0])
-  if (other === -1) return
-  const [first, second] = [databases[0]?.rows, databases[other]?.rows]
-  const differ = [...(first?.keys() ?? [])].find((id) => second?.has(id) !== true)
-  fail(
-    new Violation(
-      'same-history',
-      `the tables of n0 and n${other} have the roots ${roots[0]} and ${roots[other]}; ${differ ?? 'no row of n0'} is in the first alone`,
-    ),
-  )
+/** Checks that all databases have the same history root, which is a hash of all of their statements. */
+export function checkSameHistory({ databases }: Cluster, checker: InvariantChecker): void {
+  const roots = databases.map(({ history }) => computeHistoryRoot(history.getCachedDays(ALL_HISTORY)))
+  const differingIndex = roots.findIndex((root) => root !== roots[0])
+  const reference = databases[0]
+  const differing = databases[differingIndex]
+  if (reference === undefined || differing === undefined) return
+
+  let message = `the databases of n0 and n${differingIndex} have different roots, ${roots[0]} and ${roots[differingIndex]}`
+  const missingId = [...reference.rows.keys()].find((id) => !differing.rows.has(id))
+  if (missingId !== undefined) message += `; only n0 has the row ${missingId}`
+  checker.fail('same-history', message)
+}
+
+/** Describes the signers of each pending statement. A statement that accepts no more signatures may have any signers. */
+function describePending({ engine, clock }: NodeProcess): ReadonlyMap<StatementId, string> {
+  const descriptions = new Map<StatementId, string>()
+  for (const { id, phase, signatures } of engine?.pool.getPending(clock.now()) ?? []) {
+    const acceptsSignatures = phase === 'collecting' || phase === 'quorum'
+    descriptions.set(id, acceptsSignatures ? [...signatures.keys()].toSorted().join(' ') : 'a closed set of signatures')
+  }
+  return descriptions
 }

@@ -6,21 +6,22 @@ import { formatPrice } from '../../src/protocol/price.ts'
 import type { PriceStatement, StatementId } from '../../src/protocol/statement.ts'
 import type { NodeProcess } from '../machine/node-process.ts'
 import type { Scenario } from '../scenario.ts'
-import { Violation } from './violation.ts'
 
 // These restate docs/security.md on purpose. Importing them from the node would let a mistake there pass the check.
+/** A price may lie one part in this many (0.1%) outside the range of the honest proposals. */
 const TOLERANCE_DIVISOR = 1_000n
 const MAX_DELAY_MS = 20_000
 
-/** What one honest signer received of a pair and round. Times are on the monotonic clock of its process. */
+/** When one honest signer received the proposals for a pair and round, on its process's monotonic clock. */
 interface SignerView {
   readonly process: NodeProcess
   readonly firstReceivedAtMs: number
   readonly receivedAtMs: Map<StatementId, number>
-  /** It lost what it had received, through a restart or a jump of its clock. That counts as being down. */
+  /** True if a restart or a clock jump made the signer lose what it had received. That counts as being down. */
   wasInterrupted: boolean
 }
 
+/** Everything that is known about one pair in one round. */
 interface RoundRecord {
   readonly honestProposals: Map<Address, { readonly id: StatementId; readonly statement: PriceStatement }>
   readonly withQuorum: Map<StatementId, PriceStatement>
@@ -28,13 +29,18 @@ interface RoundRecord {
 }
 
 export interface HonestRangeResult {
+  /** The number of rounds with a price. Each pair counts separately. */
   readonly pricedRounds: number
-  /** Rounds with a price in which few enough signers were dishonest, down or late for the guarantee to apply. */
+  /** How many of those had few enough dishonest, offline or late signers for the guarantee to apply. */
   readonly coveredRounds: number
-  readonly violation: Violation | undefined
+  /** A description of each price that violates the guarantee. */
+  readonly outliers: readonly string[]
 }
 
-/** Checks that every price with a quorum lies within the range of the honest proposals, wherever that is guaranteed. */
+/**
+ * Checks the guarantee that no single signer can choose the price: every price with a quorum must lie within the range of
+ * the honest signers' proposals. The guarantee only covers rounds in which enough honest signers were on time.
+ */
 export class HonestRangeCheck {
   readonly #scenario: Scenario
   readonly #honestSigners: ReadonlySet<string>
@@ -45,23 +51,22 @@ export class HonestRangeCheck {
     this.#honestSigners = honestSigners
   }
 
-  /** Records what the engine of an honest node did. */
+  /** Records which statements an honest node's engine received, and which reached a quorum. */
   record(process: NodeProcess, effects: readonly EngineEffect[], now: Instant): void {
     for (const effect of effects) {
       if (effect.kind === 'moved' && effect.to === 'quorum') {
         this.#getRound(effect.held.statement).withQuorum.set(effect.id, effect.held.statement)
+      } else if (effect.kind === 'held') {
+        const statement = process.engine?.pool.get(effect.id)?.statement
+        if (statement !== undefined) this.#recordArrival(process, { id: effect.id, statement }, now.monoMs)
       }
-      if (effect.kind !== 'held') continue
-      const statement = process.engine?.pool.get(effect.id)?.statement
-      if (statement !== undefined) this.#recordArrival(process, { id: effect.id, statement }, now.monoMs)
     }
   }
 
   evaluate(): HonestRangeResult {
     const priced = [...this.#rounds.values()].filter(({ withQuorum }) => withQuorum.size > 0)
     const covered = priced.filter((round) => this.#isCovered(round))
-    const [violation] = covered.flatMap((round) => findViolations(round))
-    return { pricedRounds: priced.length, coveredRounds: covered.length, violation }
+    return { pricedRounds: priced.length, coveredRounds: covered.length, outliers: covered.flatMap(describeOutliers) }
   }
 
   #getRound({ pair, round }: PriceStatement): RoundRecord {
@@ -74,9 +79,11 @@ export class HonestRangeCheck {
     const { honestProposals, views } = this.#getRound(proposal.statement)
     const { proposer } = proposal.statement
     if (this.#honestSigners.has(proposer)) honestProposals.set(proposer, proposal)
+
     const view = getOrInsert(views, process.machine.key.address, () => {
       return { process, firstReceivedAtMs: nowMs, receivedAtMs: new Map(), wasInterrupted: false }
     })
+    // A proposal can only be new to the engine for a second time if the engine has lost it.
     if (view.process !== process || view.receivedAtMs.has(proposal.id)) view.wasInterrupted = true
     else view.receivedAtMs.set(proposal.id, nowMs)
   }
@@ -84,46 +91,48 @@ export class HonestRangeCheck {
   #isCovered(round: RoundRecord): boolean {
     const { nodes, constants } = this.#scenario
     const quorum = constants.minimumSigners
-    const tolerated = Math.min(Math.floor((quorum - 1) / 2), nodes - quorum)
-    return nodes - this.#findPunctualSigners(round).length <= tolerated
+    const maxFaultySigners = Math.min(Math.floor((quorum - 1) / 2), nodes - quorum)
+    return nodes - this.#countPunctualSigners(round) <= maxFaultySigners
   }
 
-  /** Honest signers that observed their prices together, received each other's proposals in time and kept running. */
-  #findPunctualSigners({ honestProposals, views }: RoundRecord): readonly Address[] {
+  /** Counts the honest signers that observed their prices together, received each other's proposals in time and stayed up. */
+  #countPunctualSigners({ honestProposals, views }: RoundRecord): number {
     const allowedDelayMs = Math.min(MAX_DELAY_MS, this.#scenario.constants.intervalMs / 2)
     const firstObservedAt = Math.min(...Array.from(honestProposals.values(), ({ statement }) => statement.observedAt))
+
     const hasReceivedInTime = (receiver: Address, proposer: Address): boolean => {
       const view = views.get(receiver)
       const proposal = honestProposals.get(proposer)
       if (view === undefined || view.wasInterrupted || proposal === undefined) return false
-      const delayMs = (view.receivedAtMs.get(proposal.id) ?? Number.POSITIVE_INFINITY) - view.firstReceivedAtMs
-      return delayMs < allowedDelayMs && proposal.statement.observedAt - firstObservedAt < allowedDelayMs
+      const deliveryDelayMs = (view.receivedAtMs.get(proposal.id) ?? Number.POSITIVE_INFINITY) - view.firstReceivedAtMs
+      const observationDelayMs = proposal.statement.observedAt - firstObservedAt
+      return deliveryDelayMs < allowedDelayMs && observationDelayMs < allowedDelayMs
     }
 
-    // Drops the signer that is involved in the most delays, until none is left.
+    // Repeatedly drop the signer that is involved in the most delays, until there are no delays among the rest.
     const signers = new Set(honestProposals.keys())
+    const countDelays = (signer: Address): number =>
+      [...signers].filter((other) => !hasReceivedInTime(signer, other) || !hasReceivedInTime(other, signer)).length
     for (;;) {
-      const delays = Array.from(signers, (signer) => {
-        const delayed = [...signers].filter(
-          (other) => !hasReceivedInTime(signer, other) || !hasReceivedInTime(other, signer),
-        )
-        return { signer, count: delayed.length }
-      })
-      const [worst] = delays.toSorted((a, b) => b.count - a.count)
-      if (worst === undefined || worst.count === 0) return [...signers]
+      const delayCounts = Array.from(signers, (signer) => ({ signer, count: countDelays(signer) }))
+      const [worst] = delayCounts.toSorted((a, b) => b.count - a.count)
+      if (worst === undefined || worst.count === 0) return signers.size
       signers.delete(worst.signer)
     }
   }
 }
 
-function findViolations({ honestProposals, withQuorum }: RoundRecord): readonly Violation[] {
+function describeOutliers({ honestProposals, withQuorum }: RoundRecord): readonly string[] {
   const honestPrices = Array.from(honestProposals.values(), ({ statement }) => statement.price)
-  return [...withQuorum].flatMap(([id, { pair, round, price, proposer }]) => {
+  const descriptions: string[] = []
+  for (const [id, { pair, round, price, proposer }] of withQuorum) {
     const isTooLow = honestPrices.every((honest) => price * TOLERANCE_DIVISOR < honest * (TOLERANCE_DIVISOR - 1n))
     const isTooHigh = honestPrices.every((honest) => price * TOLERANCE_DIVISOR > honest * (TOLERANCE_DIVISOR + 1n))
-    if (!isTooLow && !isTooHigh) return []
-    const signed = `round ${round}, ${pair} at ${formatPrice(price)} by ${proposer}, ${id}`
-    const proposed = honestPrices.map((honest) => formatPrice(honest)).join(', ')
-    return new Violation('honest-range', `${signed} reached a quorum, but the honest signers proposed ${proposed}`)
-  })
+    if (!isTooLow && !isTooHigh) continue
+
+    const outlier = `round ${round}, ${pair} at ${formatPrice(price)} by ${proposer}, ${id}`
+    const proposals = honestPrices.map((honest) => formatPrice(honest)).join(', ')
+    descriptions.push(`${outlier} reached a quorum, but the honest signers proposed ${proposals}`)
+  }
+  return descriptions
 }

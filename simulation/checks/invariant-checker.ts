@@ -1,38 +1,58 @@
 import type { EngineEffect, EngineEvent } from '../../src/core/consensus/engine.ts'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import { NON_SIGNER_TURNS, TURN_STAGGER_MS } from '../../src/core/consensus/timing.ts'
-import type { Instant } from '../../src/lib/clock.ts'
-import { getTopicNames } from '../../src/core/gossip/topics.ts'
 import { PriceMessage, parseWireAttestation } from '../../src/core/gossip/price-message.ts'
-import { isErr } from '../../src/lib/result.ts'
+import { getTopicNames } from '../../src/core/gossip/topics.ts'
+import type { Instant } from '../../src/lib/clock.ts'
+import { type Err, isErr } from '../../src/lib/result.ts'
 import { recoverSigner } from '../../src/protocol/signature.ts'
-import { type SignatureSet, type StatementId, getSlotKey } from '../../src/protocol/statement.ts'
+import { type Signature, type SignatureSet, type StatementId, getSlotKey } from '../../src/protocol/statement.ts'
 import type { SignedStatus } from '../../src/protocol/status.ts'
 import { computeStatementId } from '../../src/protocol/typed-data.ts'
-import type { SimulatedDatabase } from '../database/database.ts'
-import { HonestRangeCheck } from './honest-range-check.ts'
-import { ProcessTimeline, ReceivedStatuses } from './process-timeline.ts'
+import { getSimulatedPeerId } from '../machine/machine.ts'
 import type { NodeProcess, ProcessObserver } from '../machine/node-process.ts'
 import { SIMULATION_START_MS } from '../runtime/process-clock.ts'
-import { Violation } from './violation.ts'
 import type { World } from '../world.ts'
+import { HonestRangeCheck } from './honest-range-check.ts'
+import { ProcessTimeline } from './process-timeline.ts'
+import { StatusHistory } from './status-history.ts'
+import { type Invariant, Violation } from './violation.ts'
 
-/** Totals of a run, for the report. */
+/** If a statement's time is at most this far in the future, all nodes accept it soon enough to be compared. */
+const MAX_HARMLESS_CLOCK_LEAD_MS = 5_000
+/** The time that writing a row may take, on top of waiting for the node's turn. */
+const WRITE_TOLERANCE_MS = 2_000
+/** After a database fault, a node needs this long to detect the broken connection and to try again. */
+const DATABASE_RECOVERY_MS = 60_000
+/** A node holds statements of the current and the previous round, and of the next round if its clock is behind. */
+const MAX_OPEN_ROUNDS = 3
+/** A second statement for a slot is kept as proof of equivocation. */
+const MAX_STATEMENTS_PER_SLOT = 2
+
+type Effect<Kind extends EngineEffect['kind']> = Extract<EngineEffect, { kind: Kind }>
+
+/** The statistics of a run, for the report. */
 export interface RunCounters {
+  /** Distinct statements that reached a quorum. */
   quorums: number
   rows: number
+  /** Statements with a quorum whose slot already had another row. */
   disputes: number
   refusals: number
   equivocations: number
+  /** How often a node deliberately disconnected from an honest peer. */
   honestDisconnects: number
-  /** Pairs and rounds with a price, and how many of them the guarantee of the honest range covers. */
+  /** See `HonestRangeResult` for these two. */
   pricedRounds: number
   coveredRounds: number
 }
 
-/** Observes all nodes and reports violations of the invariants. */
+/**
+ * Observes all honest nodes and their databases during a run, and keeps the first violation of an invariant.
+ * violation.ts lists the invariants, and final-checks.ts checks those that only have to hold at the end.
+ */
 export class InvariantChecker implements ProcessObserver {
-  readonly tally: RunCounters = {
+  readonly counters: RunCounters = {
     quorums: 0,
     rows: 0,
     disputes: 0,
@@ -42,52 +62,47 @@ export class InvariantChecker implements ProcessObserver {
     pricedRounds: 0,
     coveredRounds: 0,
   }
-  /** Rows that an honest node stored at quorum: in the end they must be in the table. */
+  /** The rows that any honest node has saved to its disk at quorum. They must all reach the table eventually. */
   readonly storedRows = new Map<StatementId, PriceRow>()
-  /** Statements of nodes whose clock was ahead: others accept them later. */
+  /** Statements whose proposer's clock was ahead. Other nodes only accept them later, so they aren't compared. */
   readonly futureStatements = new Set<StatementId>()
-  readonly #honestRange: HonestRangeCheck
+  #violation: Violation | undefined
+
   readonly #world: World
-  readonly #records = new WeakMap<NodeProcess, ProcessTimeline>()
-  readonly #received = new WeakMap<NodeProcess, ReceivedStatuses>()
-  /** The statement that a signer signed, by signer and slot. */
-  readonly #signed = new Map<string, StatementId>()
-  readonly #rowOfSlot = new Map<string, StatementId>()
-  /** Statements in any database. */
-  readonly #committed = new Set<StatementId>()
-  /** Rows that engines committed. */
-  readonly #readyRows = new WeakSet<PriceRow>()
-  readonly #atQuorum = new Set<StatementId>()
   readonly #honestPeers: ReadonlySet<string>
   readonly #honestSigners: ReadonlySet<string>
-  readonly #fail: (violation: Violation) => void
+  readonly #honestRange: HonestRangeCheck
+  readonly #timelines = new WeakMap<NodeProcess, ProcessTimeline>()
+  readonly #statusHistories = new WeakMap<NodeProcess, StatusHistory>()
+  readonly #signedIdBySignerAndSlot = new Map<string, StatementId>()
+  readonly #rowIdBySlot = new Map<string, StatementId>()
+  readonly #idsWithQuorum = new Set<StatementId>()
+  readonly #idsInAnyDatabase = new Set<StatementId>()
+  /** The rows that an engine committed, as opposed to those that a node copied from a peer's history. */
+  readonly #engineRows = new WeakSet<PriceRow>()
 
-  constructor(
-    world: World,
-    options: {
-      readonly honestPeers: ReadonlySet<string>
-      readonly honestSigners: ReadonlySet<string>
-      readonly fail: (violation: Violation) => void
-    },
-  ) {
+  constructor(world: World) {
+    const { scenario } = world
+    const honestKeys = scenario.keys.slice(0, scenario.nodes - scenario.dishonest)
     this.#world = world
-    this.#honestPeers = options.honestPeers
-    this.#honestSigners = options.honestSigners
-    this.#fail = options.fail
-    this.#honestRange = new HonestRangeCheck(world.scenario, options.honestSigners)
+    this.#honestPeers = new Set(honestKeys.map((_, index) => getSimulatedPeerId(index)))
+    this.#honestSigners = new Set(honestKeys.map(({ address }) => address))
+    this.#honestRange = new HonestRangeCheck(scenario, this.#honestSigners)
   }
 
-  get #trueMs(): number {
-    return SIMULATION_START_MS + this.#world.scheduler.nowUs / 1_000
+  get violation(): Violation | undefined {
+    return this.#violation
   }
 
-  getTimeline(process: NodeProcess): ProcessTimeline {
-    let record = this.#records.get(process)
-    if (record === undefined) {
-      record = new ProcessTimeline(this.#world.scenario.constants)
-      this.#records.set(process, record)
-    }
-    return record
+  get hasFailed(): boolean {
+    return this.#violation !== undefined
+  }
+
+  /** Records a violation. Only the first one is kept, because later ones are usually its consequences. */
+  fail(invariant: Invariant, message: string, cause?: unknown): void {
+    if (this.hasFailed) return
+    this.#world.trace.record('checks', `${invariant}: ${message}`)
+    this.#violation = new Violation(invariant, message, { cause })
   }
 
   onEvent(
@@ -95,236 +110,236 @@ export class InvariantChecker implements ProcessObserver {
     event: EngineEvent,
     { now, effects }: { readonly now: Instant; readonly effects: readonly EngineEffect[] },
   ): void {
-    const record = this.getTimeline(process)
-    const { name } = process.machine
     if (event.kind === 'signed') {
-      this.#sign(process.machine.key.address, { id: event.id, slot: getSlotKey(event.statement) })
-      if (event.statement.observedAt > this.#trueMs + AHEAD_MS) this.futureStatements.add(event.id)
+      this.#checkSignedOnce(process.machine.key.address, event.id, getSlotKey(event.statement))
+      const trueTimeMs = SIMULATION_START_MS + this.#world.scheduler.nowUs / 1_000
+      if (event.statement.observedAt > trueTimeMs + MAX_HARMLESS_CLOCK_LEAD_MS) this.futureStatements.add(event.id)
     }
     this.#honestRange.record(process, effects, now)
-    const created = record.recordEvent(event, { now, setOf: (id) => openSetOf(process, id) })
+
+    const timeline = this.#getTimeline(process)
+    const newId = timeline.recordEvent(event, now, (id) => findUncommittedSignatures(process, id))
     for (const effect of effects) {
-      if (effect.kind === 'refused') this.tally.refusals += 1
-      if (effect.kind === 'equivocation') {
-        this.tally.equivocations += 1
-        if (this.#honestSigners.has(effect.equivocation.signer)) {
-          this.#fail(
-            new Violation(
-              'signed-once',
-              `${name} holds proof that an honest signer, ${effect.equivocation.signer}, signed two statements of ${slotOfEquivocation(effect)}`,
-            ),
-          )
-        }
-      }
-      if (effect.kind === 'moved') {
-        if (effect.to === 'quorum') {
-          record.recordQuorum(effect.id, now.monoMs)
-          if (!this.#atQuorum.has(effect.id)) this.tally.quorums += 1
-          this.#atQuorum.add(effect.id)
-        }
-        if (['committed', 'disputed', 'parked', 'expired'].includes(effect.to)) record.forget(effect.id)
-        if (effect.to === 'committed' || effect.to === 'disputed') record.recordSettled(effect.held)
-        if (effect.to === 'parked')
-          this.#fail(new Violation('no-internal-error', `${name}: the table refused ${effect.id}`))
-      }
-      if (effect.kind === 'commit') {
-        const fault = record.timingFault(effect.row, now.monoMs)
-        if (fault !== undefined)
-          this.#fail(new Violation(fault.invariant, `${name}, ${describeRow(effect.row)}: ${fault.message}`))
-        this.#readyRows.add(effect.row)
-        this.#expectRow(process, effect.row)
-      }
+      if (effect.kind === 'refused') this.counters.refusals += 1
+      else if (effect.kind === 'equivocation') this.#onEquivocation(process, effect)
+      else if (effect.kind === 'moved') this.#onPhaseChange(process, effect, now)
+      else if (effect.kind === 'commit') this.#onCommit(process, effect.row, now)
     }
-    if (created === undefined) return
+    if (newId === undefined) return
+
     this.#checkMemory(process)
-    if (record.isSettled(created))
-      this.#fail(new Violation('collected-once', `${name}: ${created} begins again, and the table has answered for it`))
+    if (timeline.isSettled(newId)) {
+      this.fail('collected-once', `${process.machine.name} collects ${newId} again, although the database confirmed it`)
+    }
   }
 
   onPublish(process: NodeProcess, topic: string, data: Uint8Array): void {
-    const { scenario, trace, curve } = this.#world
-    trace.record(process.machine.name, `sends ${data.length} bytes on ${topic}`)
+    const { scenario, trace } = this.#world
+    const { name, key } = process.machine
+    trace.record(name, `sends ${data.length} bytes on ${topic}`)
     if (topic !== getTopicNames(scenario.constants.network).prices) return
-    for (const wire of PriceMessage.decode(data).attestations) {
-      const shaped = parseWireAttestation(wire, scenario.constants)
-      if (isErr(shaped)) {
-        this.#fail(
-          new Violation(
-            'no-internal-error',
-            `${process.machine.name} publishes a statement that is not in shape: ${shaped.error}`,
-          ),
-        )
+
+    for (const wireAttestation of PriceMessage.decode(data).attestations) {
+      const parsed = parseWireAttestation(wireAttestation, scenario.constants)
+      if (isErr(parsed)) {
+        this.fail('no-internal-error', `${name} published a malformed statement: ${parsed.error}`)
         return
       }
-      const id = computeStatementId(shaped.statement)
-      const { address } = process.machine.key
-      for (const signature of shaped.signatures) {
-        const recovered = recoverSigner(curve, { id, signature })
-        if ('signer' in recovered && recovered.signer === address) {
-          this.#sign(address, { id, slot: getSlotKey(shaped.statement) })
-        }
+
+      const id = computeStatementId(parsed.statement)
+      for (const signature of parsed.signatures) {
+        if (!this.#isSignedBy(key.address, id, signature)) continue
+        this.#checkSignedOnce(key.address, id, getSlotKey(parsed.statement))
       }
     }
   }
 
-  onStored(_life: NodeProcess, row: PriceRow): void {
+  onStored(_process: NodeProcess, row: PriceRow): void {
     this.storedRows.set(row.attestation.id, row)
   }
 
   onWrite(process: NodeProcess, rows: readonly PriceRow[]): void {
-    const record = this.getTimeline(process)
+    const timeline = this.#getTimeline(process)
     for (const row of rows) {
-      // Rows from the history of a peer had their quiet period there.
-      if (!this.#readyRows.has(row) && this.#committed.has(row.attestation.id)) continue
-      const message = record.earlyWriteFault(row, process.clock.monoMs)
-      if (message === undefined) continue
-      this.#fail(new Violation('not-before-quiet', `${process.machine.name}, ${describeRow(row)}: ${message}`))
+      // A row that was copied from a peer's history has already had its quiet period on that peer.
+      const isCopy = !this.#engineRows.has(row) && this.#idsInAnyDatabase.has(row.attestation.id)
+      if (isCopy) continue
+
+      const invalid = timeline.validateWriteTime(row, process.clock.monoMs)
+      if (invalid) this.fail('not-before-quiet', `${process.machine.name}, ${formatRow(row)}: ${invalid.error}`)
     }
   }
 
   onStatus(process: NodeProcess, signed: SignedStatus): void {
-    const received = this.#received.get(process) ?? new ReceivedStatuses()
-    this.#received.set(process, received)
-    const message = received.take(signed, process.clock.monoMs)
-    if (message !== undefined) this.#fail(new Violation('newest-status', `${process.machine.name} ${message}`))
+    const history = this.#statusHistories.get(process) ?? new StatusHistory()
+    this.#statusHistories.set(process, history)
+    const invalid = history.recordAccepted(signed, process.clock.monoMs)
+    if (invalid) this.fail('newest-status', `${process.machine.name} ${invalid.error}`)
   }
 
   onDisconnect(process: NodeProcess, peerId: string): void {
     this.#world.trace.record(process.machine.name, `disconnects ${peerId}`)
-    if (this.#honestPeers.has(peerId)) this.tally.honestDisconnects += 1
+    if (this.#honestPeers.has(peerId)) this.counters.honestDisconnects += 1
   }
 
   onExit(process: NodeProcess): void {
-    this.#records.delete(process)
+    this.#timelines.delete(process)
   }
 
-  onInternalError(process: NodeProcess, what: string, error?: unknown): void {
-    this.#fail(new Violation('no-internal-error', `${process.machine.name}: ${what}`, { cause: error }))
+  onInternalError(process: NodeProcess, message: string, error?: unknown): void {
+    this.fail('no-internal-error', `${process.machine.name}: ${message}`, error)
   }
 
-  /** Called for each row or equivocation that a database stores. */
-  onRow(row: PriceRow, where: 'prices' | 'equivocations', writer: number): void {
+  /** Called for each row that any database stores. */
+  onRow(row: PriceRow, table: 'prices' | 'equivocations', writerIndex: number): void {
     const { id, statement } = row.attestation
-    this.#world.trace.record('table', `${where} ${id} of n${writer}`)
-    const fault = this.#rowFault(row)
-    if (fault !== undefined) this.#fail(new Violation('valid-row', `n${writer}, ${describeRow(row)}: ${fault}`))
-    if (!this.#committed.has(id)) this.tally[where === 'prices' ? 'rows' : 'disputes'] += 1
-    this.#committed.add(id)
+    this.#world.trace.record('table', `${table} ${id} of n${writerIndex}`)
+    const invalid = this.#validateRow(row)
+    if (invalid) this.fail('valid-row', `n${writerIndex}, ${formatRow(row)}: ${invalid.error}`)
+
+    if (!this.#idsInAnyDatabase.has(id)) {
+      this.#idsInAnyDatabase.add(id)
+      if (table === 'prices') this.counters.rows += 1
+      else this.counters.disputes += 1
+    }
+
     const slot = getSlotKey(statement)
-    const other = this.#rowOfSlot.get(slot)
-    if (other === undefined) this.#rowOfSlot.set(slot, id)
-    else if (other !== id && !this.#mayDispute(statement.proposer)) {
-      this.#fail(new Violation('one-row-a-slot', `${slot} has two statements at quorum, ${other} and ${id}`))
+    const firstId = this.#rowIdBySlot.get(slot)
+    if (firstId === undefined) {
+      this.#rowIdBySlot.set(slot, id)
+    } else if (firstId !== id && !this.#canHaveTwoQuorums(statement.proposer)) {
+      this.fail('one-row-a-slot', `slot ${slot} has two statements with a quorum, ${firstId} and ${id}`)
     }
   }
 
-  /** Called at the end of the run, because a late honest proposal can still widen the range. */
+  /** Call this at the end of the run, because until then a late honest proposal can still widen the range. */
   checkHonestRange(): void {
-    const { pricedRounds, coveredRounds, violation } = this.#honestRange.evaluate()
-    Object.assign(this.tally, { pricedRounds, coveredRounds })
-    if (violation !== undefined) this.#fail(violation)
+    const { pricedRounds, coveredRounds, outliers } = this.#honestRange.evaluate()
+    this.counters.pricedRounds = pricedRounds
+    this.counters.coveredRounds = coveredRounds
+    for (const description of outliers) this.fail('honest-range', description)
   }
 
-  isCommitted(id: StatementId): boolean {
-    return this.#committed.has(id)
+  #getTimeline(process: NodeProcess): ProcessTimeline {
+    let timeline = this.#timelines.get(process)
+    if (timeline === undefined) {
+      timeline = new ProcessTimeline(this.#world.scenario.constants)
+      this.#timelines.set(process, timeline)
+    }
+    return timeline
   }
 
-  /** Two quorums share at least 2m − n signers, and honest ones sign only one of the two. */
-  #mayDispute(proposer: string): boolean {
-    const { constants, nodes, dishonest } = this.#world.scenario
-    return !this.#honestSigners.has(proposer) && 2 * constants.minimumSigners - nodes <= dishonest
+  #onEquivocation({ machine }: NodeProcess, { equivocation }: Effect<'equivocation'>): void {
+    this.counters.equivocations += 1
+    const { signer, statements } = equivocation
+    if (!this.#honestSigners.has(signer)) return
+
+    const slot = getSlotKey(statements[0].statement)
+    this.fail('signed-once', `${machine.name} has proof that the honest signer ${signer} signed twice in slot ${slot}`)
   }
 
-  #sign(signer: string, { id, slot }: { readonly id: StatementId; readonly slot: string }): void {
-    const key = `${signer} ${slot}`
-    const before = this.#signed.get(key)
-    if (before === undefined) this.#signed.set(key, id)
-    else if (before !== id) {
-      this.#fail(new Violation('signed-once', `${signer} signed ${before} and ${id}, both of ${slot}`))
+  #onPhaseChange(process: NodeProcess, { id, to: phase, held }: Effect<'moved'>, now: Instant): void {
+    const timeline = this.#getTimeline(process)
+    if (phase === 'quorum') {
+      timeline.recordQuorum(id, now.monoMs)
+      this.#idsWithQuorum.add(id)
+      this.counters.quorums = this.#idsWithQuorum.size
+    } else if (phase === 'committed' || phase === 'disputed') {
+      timeline.forget(id)
+      timeline.recordSettled(held)
+    } else if (phase === 'expired') {
+      timeline.forget(id)
+    } else if (phase === 'parked') {
+      timeline.forget(id)
+      this.fail('no-internal-error', `${process.machine.name}: the database rejected ${id}`)
     }
   }
 
-  #rowFault({ attestation: { id, statement, signatures } }: PriceRow): string | undefined {
-    const { curve, scenario } = this.#world
-    const { signers, minimumSigners } = scenario.constants
-    if (computeStatementId(statement) !== id) return 'the id is not that of its content'
-    for (const [signer, signature] of signatures) {
-      const recovered = recoverSigner(curve, { id, signature })
-      if (!('signer' in recovered) || recovered.signer !== signer) return `${signer} did not sign it`
-      if (!signers.allows(signer, statement.round)) return `${signer} may not sign`
-    }
-    if (signatures.size < minimumSigners) return `${signatures.size} signers of ${minimumSigners}`
-    return signatures.has(statement.proposer) ? undefined : 'its proposer did not sign it'
+  #onCommit(process: NodeProcess, row: PriceRow, now: Instant): void {
+    const invalid = this.#getTimeline(process).validateCommitTime(row, now.monoMs)
+    if (invalid) this.fail(invalid.invariant, `${process.machine.name}, ${formatRow(row)}: ${invalid.error}`)
+    this.#engineRows.add(row)
+    this.#scheduleWriteDeadline(process, row)
   }
 
-  /** Without faults of the database, it has the row after all write turns. */
-  #expectRow(process: NodeProcess, row: PriceRow): void {
+  /** Nodes that share a database take turns. Unless a fault interferes, the row must be there after the last turn. */
+  #scheduleWriteDeadline(process: NodeProcess, row: PriceRow): void {
     const { scheduler } = this.#world
-    const { database } = process.machine
+    const { name, database } = process.machine
     const { id, signatures } = row.attestation
-    const { faultChanges } = database
-    const recoveryMs = Math.max(0, (database.faultChangedAtUs - scheduler.nowUs) / 1_000 + RECOVERY_MS)
-    const graceMs = (signatures.size + NON_SIGNER_TURNS) * TURN_STAGGER_MS + ROW_SLACK_MS + recoveryMs
-    scheduler.after(graceMs * 1_000, () => {
-      if (!process.isAlive || database.contains(id) || database.faultChanges !== faultChanges || !isHealthy(database))
-        return
-      this.#fail(
-        new Violation(
-          'not-too-late',
-          `${process.machine.name}, ${describeRow(row)}: ${graceMs} ms after its quiet period the row is not there, and nothing was wrong with the table`,
-        ),
-      )
+    const { faultChangeCount } = database
+
+    const turnsMs = (signatures.size + NON_SIGNER_TURNS) * TURN_STAGGER_MS
+    const sinceLastFaultMs = (scheduler.nowUs - database.lastFaultChangeUs) / 1_000
+    const deadlineMs = turnsMs + WRITE_TOLERANCE_MS + Math.max(0, DATABASE_RECOVERY_MS - sinceLastFaultMs)
+    scheduler.after(deadlineMs * 1_000, () => {
+      const hadFault = !process.isAlive || database.faultChangeCount !== faultChangeCount || !database.isHealthy
+      if (hadFault || database.contains(id)) return
+      const problem = `still not written ${deadlineMs} ms after its quiet period, although the database was healthy`
+      this.fail('not-too-late', `${name}, ${formatRow(row)}: ${problem}`)
     })
   }
 
-  #checkMemory(process: NodeProcess): void {
-    const { engine } = process
+  #checkSignedOnce(signer: string, id: StatementId, slot: string): void {
+    const key = `${signer} ${slot}`
+    const firstId = this.#signedIdBySignerAndSlot.get(key)
+    if (firstId === undefined) this.#signedIdBySignerAndSlot.set(key, id)
+    else if (firstId !== id) this.fail('signed-once', `${signer} signed both ${firstId} and ${id} in slot ${slot}`)
+  }
+
+  #checkMemory({ engine, machine }: NodeProcess): void {
     if (engine === undefined) return
     const { nodes, constants } = this.#world.scenario
-    const { quorum, closed, ...others } = engine.pool.countByPhase()
-    const held = Object.values(others).reduce((sum, count) => sum + count, 0)
-    const bound = nodes * constants.pairs.length * ROUNDS_IN_WINDOW * STATEMENTS_A_SLOT
-    const waiting = process.machine.disk.image.outbox.size + bound
-    if (held > bound)
-      this.#fail(
-        new Violation('bounded-memory', `${process.machine.name} holds ${held} statements, ${bound} are the most`),
-      )
-    if (quorum + closed > waiting) {
-      this.#fail(
-        new Violation(
-          'bounded-memory',
-          `${process.machine.name} holds ${quorum + closed} statements at quorum, ${waiting} are the most`,
-        ),
-      )
+    const { quorum, closed, ...otherPhases } = engine.pool.countByPhase()
+
+    const otherCount = Object.values(otherPhases).reduce((sum, count) => sum + count, 0)
+    const limit = nodes * constants.pairs.length * MAX_OPEN_ROUNDS * MAX_STATEMENTS_PER_SLOT
+    if (otherCount > limit) {
+      this.fail('bounded-memory', `${machine.name} holds ${otherCount} statements, but the limit is ${limit}`)
     }
+
+    // Statements with a quorum pile up while the database is down, but only as far as they are in the outbox too.
+    const unwrittenCount = quorum + closed
+    const unwrittenLimit = machine.disk.image.outbox.size + limit
+    if (unwrittenCount > unwrittenLimit) {
+      const message = `${machine.name} holds ${unwrittenCount} statements with a quorum, but the limit is ${unwrittenLimit}`
+      this.fail('bounded-memory', message)
+    }
+  }
+
+  #validateRow({ attestation: { id, statement, signatures } }: PriceRow): Err | undefined {
+    const { signers, minimumSigners } = this.#world.scenario.constants
+    if (computeStatementId(statement) !== id) return { error: "the id doesn't match the statement" }
+    for (const [signer, signature] of signatures) {
+      if (!this.#isSignedBy(signer, id, signature)) return { error: `invalid signature from ${signer}` }
+      if (!signers.allows(signer, statement.round)) return { error: `${signer} is not a signer in this round` }
+    }
+    if (signatures.size < minimumSigners) {
+      return { error: `expected at least ${minimumSigners} signatures, got ${signatures.size}` }
+    }
+    if (!signatures.has(statement.proposer)) return { error: "the proposer's signature is missing" }
+    return undefined
+  }
+
+  #isSignedBy(signer: string, id: StatementId, signature: Signature): boolean {
+    const recovered = recoverSigner(this.#world.curve, { id, signature })
+    return 'signer' in recovered && recovered.signer === signer
+  }
+
+  /** Two quorums in one slot need a dishonest proposer, and every signer that they have in common must be dishonest. */
+  #canHaveTwoQuorums(proposer: string): boolean {
+    const { constants, nodes, dishonest } = this.#world.scenario
+    const minOverlap = 2 * constants.minimumSigners - nodes
+    return !this.#honestSigners.has(proposer) && minOverlap <= dishonest
   }
 }
 
-/** Nodes accept statements of clocks that are ahead by less than this soon enough. */
-const AHEAD_MS = 5_000
-const ROW_SLACK_MS = 2_000
-/** After a fault of the database: until a broken connection is detected, and until the next attempt. */
-const RECOVERY_MS = 60_000
-/** The current and the previous round, and the next one if the clock is behind. */
-const ROUNDS_IN_WINDOW = 3
-const STATEMENTS_A_SLOT = 2
-
-function isHealthy({ isUp, extraLatencyMs, responseLoss }: SimulatedDatabase): boolean {
-  return isUp && extraLatencyMs === 0 && responseLoss === 0
-}
-
-/** The signatures of a statement that is not committed yet. */
-function openSetOf({ engine }: NodeProcess, id: StatementId): SignatureSet | undefined {
-  const phase = engine?.pool.get(id)?.phase
-  return phase === 'collecting' || phase === 'quorum' || phase === 'closed'
-    ? engine?.pool.get(id)?.signatures
-    : undefined
-}
-
-export function describeRow({ attestation: { id, statement, signatures } }: PriceRow): string {
+export function formatRow({ attestation: { id, statement, signatures } }: PriceRow): string {
   return `round ${statement.round}, ${statement.pair} by ${statement.proposer}, ${id} with ${signatures.size} signatures`
 }
 
-function slotOfEquivocation({ equivocation }: Extract<EngineEffect, { kind: 'equivocation' }>): string {
-  return getSlotKey(equivocation.statements[0].statement)
+function findUncommittedSignatures({ engine }: NodeProcess, id: StatementId): SignatureSet | undefined {
+  const state = engine?.pool.get(id)
+  const isUncommitted = state?.phase === 'collecting' || state?.phase === 'quorum' || state?.phase === 'closed'
+  return isUncommitted ? state.signatures : undefined
 }

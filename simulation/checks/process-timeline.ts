@@ -2,30 +2,38 @@ import type { EngineEvent } from '../../src/core/consensus/engine.ts'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import { getCollectWindowEndMs } from '../../src/core/consensus/timing.ts'
 import type { Instant } from '../../src/lib/clock.ts'
+import type { Err } from '../../src/lib/result.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { NetworkConstants } from '../../src/protocol/network.ts'
 import type { Attestation, SignatureSet, StatementId } from '../../src/protocol/statement.ts'
-import { STATUS_INTERVAL_MS, type SignedStatus } from '../../src/protocol/status.ts'
 import type { Invariant } from './violation.ts'
 
-/** Clocks have fractions of microseconds, timers do not. */
-const EARLY_SLACK_MS = 0.01
-/** Computing takes no time in the simulation. */
-const LATE_SLACK_MS = 5
+/** Timers are rounded to whole microseconds but clocks are not, so a timer can seem to fire slightly early. */
+const EARLY_TOLERANCE_MS = 0.01
+/** Computing takes no virtual time, so a commit has no reason to be later than this. */
+const LATE_TOLERANCE_MS = 5
+/** However many late signatures arrive, a row must be committed within this many quiet periods after its quorum. */
+const MAX_QUIET_PERIODS = 3
+/** Old statements are pruned whenever the number of statements is a multiple of this. */
+const PRUNE_PERIOD = 256
 
-interface StatementRecord {
-  /** When each signature was added; monotonic clock of the process. */
-  readonly seen: Map<Address, number>
-  quorumAtMs: number | undefined
-  atMs: number
+/** All times are on the process's monotonic clock. */
+interface StatementTimes {
+  readonly firstSeenMs: number
+  readonly signatureTimesMs: Map<Address, number>
+  quorumMs: number | undefined
 }
 
-/** When a process received each statement and signature, recorded independently of the engine to check its timing. */
+/**
+ * Records when one process received each statement and each signature. It does so independently of the consensus engine,
+ * so that it can check the engine's timing: a row must be committed exactly one quiet period after its last signature.
+ */
 export class ProcessTimeline {
   readonly #constants: NetworkConstants
-  readonly #statements = new Map<StatementId, StatementRecord>()
-  /** Committed statements, with the end of their collect window. */
-  readonly #settled = new Map<StatementId, number>()
+  readonly #statements = new Map<StatementId, StatementTimes>()
+  /** For each statement that reached the database, the wall-clock time until which its round accepts signatures. */
+  readonly #settledUntilMs = new Map<StatementId, number>()
+  /** The wall clock can jump back, so this keeps the latest time that it has shown. */
   #latestWallMs = Number.NEGATIVE_INFINITY
 
   constructor(constants: NetworkConstants) {
@@ -33,116 +41,122 @@ export class ProcessTimeline {
   }
 
   /**
-   * Records the signatures that an event added.
+   * Records the signatures that an engine event added.
    *
-   * @param after - `setOf`: the signatures of a statement after the engine has handled the event
-   * @returns the statement if it is new
+   * @param findSignatures - returns the signatures of an uncommitted statement, after the engine has handled the event
+   * @returns the id of the event's statement, if that statement is new to this process
    */
   recordEvent(
     event: EngineEvent,
-    after: { readonly now: Instant; readonly setOf: (id: StatementId) => SignatureSet | undefined },
+    now: Instant,
+    findSignatures: (id: StatementId) => SignatureSet | undefined,
   ): StatementId | undefined {
-    this.#latestWallMs = Math.max(this.#latestWallMs, after.now.wallMs)
-    const id = idIn(event)
-    const signatures = id === undefined ? undefined : after.setOf(id)
-    if (id === undefined || signatures === undefined) return undefined
-    return this.#see({ id, signatures }, after.now.monoMs) ? id : undefined
+    this.#latestWallMs = Math.max(this.#latestWallMs, now.wallMs)
+    const id = findStatementId(event)
+    if (id === undefined) return undefined
+    const signatures = findSignatures(id)
+    if (signatures === undefined) return undefined
+
+    const knownTimes = this.#statements.get(id)
+    const times = knownTimes ?? { firstSeenMs: now.monoMs, signatureTimesMs: new Map(), quorumMs: undefined }
+    for (const signer of signatures.keys()) {
+      if (!times.signatureTimesMs.has(signer)) times.signatureTimesMs.set(signer, now.monoMs)
+    }
+    if (knownTimes !== undefined) return undefined
+
+    this.#statements.set(id, times)
+    if (this.#statements.size % PRUNE_PERIOD === 0) this.#prune(now.monoMs)
+    return id
   }
 
   recordQuorum(id: StatementId, nowMs: number): void {
-    const record = this.#statements.get(id)
-    if (record !== undefined) record.quorumAtMs ??= nowMs
+    const times = this.#statements.get(id)
+    if (times !== undefined) times.quorumMs ??= nowMs
+  }
+
+  /** Records that the database has confirmed a statement, either as a row or as disputed. */
+  recordSettled({ id, statement }: Pick<Attestation, 'id' | 'statement'>): void {
+    for (const [settledId, untilMs] of this.#settledUntilMs) {
+      if (untilMs <= this.#latestWallMs) this.#settledUntilMs.delete(settledId)
+    }
+    this.#settledUntilMs.set(id, getCollectWindowEndMs(statement.round, this.#constants.intervalMs))
   }
 
   forget(id: StatementId): void {
     this.#statements.delete(id)
   }
 
-  recordSettled({ id, statement }: Pick<Attestation, 'id' | 'statement'>): void {
-    for (const [old, endsAtMs] of this.#settled) if (endsAtMs <= this.#latestWallMs) this.#settled.delete(old)
-    this.#settled.set(id, getCollectWindowEndMs(statement.round, this.#constants.intervalMs))
-  }
-
-  /** Whether a statement was committed and its collect window is still open. */
+  /** Returns true if the database has confirmed the statement, and its round still accepts signatures. */
   isSettled(id: StatementId): boolean {
-    return (this.#settled.get(id) ?? Number.NEGATIVE_INFINITY) > this.#latestWallMs
+    const untilMs = this.#settledUntilMs.get(id)
+    return untilMs !== undefined && untilMs > this.#latestWallMs
   }
 
-  /** Why the engine must not commit a row now. */
-  timingFault(row: PriceRow, nowMs: number): { readonly invariant: Invariant; readonly message: string } | undefined {
-    const record = this.#statements.get(row.attestation.id)
-    const lastMs = this.#lastSeenMs(row)
-    if (record === undefined || lastMs === undefined)
-      return { invariant: 'not-before-quiet', message: 'it was never received' }
+  /** Checks that the engine commits a row neither too early nor too late. */
+  validateCommitTime(row: PriceRow, nowMs: number): (Err & { readonly invariant: Invariant }) | undefined {
+    const times = this.#statements.get(row.attestation.id)
+    const lastSignatureMs = this.#findLastSignatureMs(row)
+    if (times === undefined || lastSignatureMs === undefined) {
+      return { invariant: 'not-before-quiet', error: 'committed without having been received' }
+    }
+
     const { quietPeriodMs } = this.#constants
-    const waitedMs = nowMs - lastMs
-    if (waitedMs < quietPeriodMs - EARLY_SLACK_MS) {
+    const waitedMs = nowMs - lastSignatureMs
+    const isEarly = waitedMs < quietPeriodMs - EARLY_TOLERANCE_MS
+    const isLate = waitedMs > quietPeriodMs + LATE_TOLERANCE_MS
+    if (isEarly || isLate) {
       return {
-        invariant: 'not-before-quiet',
-        message: `its last signature came ${waitedMs} ms before, the quiet period is ${quietPeriodMs} ms`,
+        invariant: isEarly ? 'not-before-quiet' : 'not-too-late',
+        error: `committed ${waitedMs} ms after its last signature, but the quiet period is ${quietPeriodMs} ms`,
       }
     }
-    if (waitedMs > quietPeriodMs + LATE_SLACK_MS) {
-      return {
-        invariant: 'not-too-late',
-        message: `its last signature came ${waitedMs} ms before, the quiet period is ${quietPeriodMs} ms`,
-      }
-    }
-    const sinceQuorumMs = nowMs - (record.quorumAtMs ?? nowMs)
-    if (sinceQuorumMs > 3 * quietPeriodMs + LATE_SLACK_MS) {
-      return {
-        invariant: 'not-too-late',
-        message: `quorum was ${sinceQuorumMs} ms before, three quiet periods are ${3 * quietPeriodMs} ms`,
-      }
+
+    const sinceQuorumMs = nowMs - (times.quorumMs ?? nowMs)
+    const limitMs = MAX_QUIET_PERIODS * quietPeriodMs
+    if (sinceQuorumMs > limitMs + LATE_TOLERANCE_MS) {
+      const error = `committed ${sinceQuorumMs} ms after reaching a quorum, but the limit is ${limitMs} ms`
+      return { invariant: 'not-too-late', error }
     }
     return undefined
   }
 
-  /** Why a row must not be written now; `unknown` if this process never collected it. */
-  earlyWriteFault(row: PriceRow, nowMs: number): string | undefined {
-    const lastMs = this.#lastSeenMs(row)
-    if (lastMs === undefined) return 'unknown'
-    const waitedMs = nowMs - lastMs
-    if (waitedMs >= this.#constants.quietPeriodMs - EARLY_SLACK_MS) return undefined
-    return `it is sent ${waitedMs} ms after its last signature, the quiet period is ${this.#constants.quietPeriodMs} ms`
+  /** Checks that a row is not sent to the database before its quiet period is over. */
+  validateWriteTime(row: PriceRow, nowMs: number): Err | undefined {
+    const lastSignatureMs = this.#findLastSignatureMs(row)
+    if (lastSignatureMs === undefined) return { error: 'written by a process that never collected it' }
+
+    const { quietPeriodMs } = this.#constants
+    const waitedMs = nowMs - lastSignatureMs
+    if (waitedMs >= quietPeriodMs - EARLY_TOLERANCE_MS) return undefined
+    return { error: `written ${waitedMs} ms after its last signature, but the quiet period is ${quietPeriodMs} ms` }
   }
 
-  #lastSeenMs({ attestation: { id, signatures } }: PriceRow): number | undefined {
-    const seen = this.#statements.get(id)?.seen
-    if (seen === undefined) return undefined
+  /** Returns undefined if the process never received one of the row's signatures. */
+  #findLastSignatureMs({ attestation: { id, signatures } }: PriceRow): number | undefined {
+    const times = this.#statements.get(id)
+    if (times === undefined) return undefined
+
     let lastMs = Number.NEGATIVE_INFINITY
     for (const signer of signatures.keys()) {
-      const atMs = seen.get(signer)
-      if (atMs === undefined) return undefined
-      lastMs = Math.max(lastMs, atMs)
+      const receivedMs = times.signatureTimesMs.get(signer)
+      if (receivedMs === undefined) return undefined
+      lastMs = Math.max(lastMs, receivedMs)
     }
     return lastMs
   }
 
-  #see({ id, signatures }: { readonly id: StatementId; readonly signatures: SignatureSet }, nowMs: number): boolean {
-    const known = this.#statements.get(id)
-    const record = known ?? { seen: new Map<Address, number>(), quorumAtMs: undefined, atMs: nowMs }
-    for (const signer of signatures.keys()) if (!record.seen.has(signer)) record.seen.set(signer, nowMs)
-    if (known !== undefined) return false
-    this.#statements.set(id, record)
-    if (this.#statements.size % SWEEP_EVERY === 0) this.#sweep(nowMs)
-    return true
-  }
-
-  /** Removes statements that received only late signatures. */
-  #sweep(nowMs: number): void {
+  /** Removes old statements that never reached a quorum, such as those for which only late signatures arrived. */
+  #prune(nowMs: number): void {
     const { intervalMs, quietPeriodMs } = this.#constants
-    const oldestMs = nowMs - 3 * intervalMs - 4 * quietPeriodMs
-    for (const [id, { atMs, quorumAtMs }] of this.#statements) {
-      if (atMs < oldestMs && quorumAtMs === undefined) this.#statements.delete(id)
+    const cutoffMs = nowMs - 3 * intervalMs - 4 * quietPeriodMs
+    for (const [id, { firstSeenMs, quorumMs }] of this.#statements) {
+      if (firstSeenMs < cutoffMs && quorumMs === undefined) this.#statements.delete(id)
     }
   }
 }
 
-const SWEEP_EVERY = 256
-
-/** The statement that an event is about. */
-function idIn(event: EngineEvent): StatementId | undefined {
+/** Returns the statement to which an event may add signatures. */
+function findStatementId(event: EngineEvent): StatementId | undefined {
   switch (event.kind) {
     case 'received':
     case 'restored':
@@ -155,29 +169,5 @@ function idIn(event: EngineEvent): StatementId | undefined {
     case 'outcome':
     case 'tick':
       return undefined
-  }
-}
-
-/** Without a status for this long, a node may have forgotten the last one. */
-const KEPT_MS = 3 * STATUS_INTERVAL_MS
-
-interface Heard {
-  readonly sequence: number
-  readonly atMs: number
-}
-
-/** The statuses that a process accepted. */
-export class ReceivedStatuses {
-  readonly #last = new Map<Address, Heard>()
-
-  /** @returns why the status should have been ignored; undefined if it is valid */
-  take({ signer, status: { sequence } }: SignedStatus, atMs: number): string | undefined {
-    const last = this.#last.get(signer)
-    this.#last.set(signer, { sequence, atMs })
-    if (last === undefined) return undefined
-    const afterMs = atMs - last.atMs
-    if (afterMs < STATUS_INTERVAL_MS / 2) return `takes a status of ${signer} ${afterMs} ms after another`
-    if (afterMs >= KEPT_MS || sequence > last.sequence) return undefined
-    return `takes status ${sequence} of ${signer} ${afterMs} ms after ${last.sequence}`
   }
 }

@@ -1,32 +1,28 @@
-/** The invariants that are checked. */
+import { CodedError } from '../../src/lib/errors.ts'
+
+/** The invariants that the simulator checks, with their descriptions for `--help` and for reports. */
 export const INVARIANTS = {
-  'signed-once': 'an honest signer signs one statement of a slot, also after crashes',
-  'valid-row': 'a row has a quorum of distinct allowed signers over exactly its content',
-  'one-row-a-slot': 'a slot has one row, unless dishonest signers suffice for two quorums',
+  'signed-once': 'an honest signer signs at most one statement per slot, even across crashes',
+  'valid-row': 'every row has valid signatures from a quorum of distinct, allowed signers',
+  'one-row-a-slot': 'a slot has at most one row, unless there are enough dishonest signers for two quorums',
   'honest-range':
     "a price with a quorum is within 0.1% of the honest proposals' range, unless too many signers are dishonest or late",
-  'collected-once': 'a committed statement is not collected again while its collect window is open',
+  'collected-once': 'a committed statement is not collected again while its round still accepts signatures',
   'not-before-quiet': 'no row is written before its quiet period is over',
   'not-too-late': 'a row is written as soon as the design allows',
-  'no-lost-row': 'a row that an honest node stored at quorum is in the table in the end',
-  'same-pending': 'honest nodes hold the same pending statements after the faults have ended',
-  'same-history': 'honest nodes with tables of their own have the same history after the faults have ended',
-  'newest-status': 'nodes accept only newer statuses of a signer, and at most one in half an interval',
-  'bounded-memory': 'a node holds a limited number of statements',
-  'one-record-a-day': 'a signed day has one record, while fewer than a third of the signers are dishonest',
-  'same-days': 'the same signed days count for all honest nodes after the faults have ended',
+  'no-lost-row': 'every row that an honest node saved at quorum eventually reaches the table',
+  'same-pending': 'after the faults have ended, all honest nodes have the same pending statements',
+  'same-history': 'after the faults have ended, all databases have the same history',
+  'newest-status': "a node only accepts a signer's status if it is newer, and at most one per half interval",
+  'bounded-memory': 'the number of statements in the memory of a node is bounded',
+  'one-record-a-day': 'a signed day has only one record, as long as fewer than a third of the signers are dishonest',
+  'same-days': 'after the faults have ended, all honest nodes accept the same signed days',
   'no-internal-error': 'no node has an internal error',
 } as const
 
 export type Invariant = keyof typeof INVARIANTS
 
-/** A violated invariant. The message names node, round and id. */
-export class Violation extends Error {
+/** A violated invariant. The code is the invariant's name, and the message identifies the node and the statement. */
+export class Violation extends CodedError<Invariant> {
   override readonly name = 'Violation'
-  readonly invariant: Invariant
-
-  constructor(invariant: Invariant, message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.invariant = invariant
-  }
 }

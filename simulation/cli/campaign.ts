@@ -1,37 +1,46 @@
 import type { RunSummary } from '../run-summary.ts'
 import type { ScenarioOptions } from '../scenario.ts'
 
+/** Shrinking doesn't go below these sizes. */
+const MIN_ROUNDS = 3
+const MIN_NODES = 2
+/** Shrinking tries about this many values for each number. */
+const MAX_CANDIDATES = 10
+
 export interface CampaignOptions {
+  /** The number of seeds to run, which may be Infinity. */
   readonly seeds: number
-  /** Runs at a time. */
   readonly concurrency: number
-  /** Called before each run; no more are started once it returns true. */
+  /** Called before each run. Once it returns true, no further runs are started. */
   readonly isTimeUp: () => boolean
+  /** Called after each run. */
   readonly onRun?: (summary: RunSummary) => void
 }
 
 /**
- * Runs seeds until one fails, all are done or the time is up.
+ * Runs many seeds in parallel, until one fails, all are done, or the time is up.
  *
- * @param run - runs the seed with this index
- * @returns the failed run with the lowest index
+ * @param runSeed - runs the nth seed, counting from 0
+ * @returns the failed run with the lowest index, if there is one
  */
 export async function runCampaign(
-  run: (index: number) => Promise<RunSummary>,
-  { seeds, concurrency: atOnce, isTimeUp, onRun }: CampaignOptions,
+  runSeed: (index: number) => Promise<RunSummary>,
+  { seeds, concurrency, isTimeUp, onRun }: CampaignOptions,
 ): Promise<RunSummary | undefined> {
-  let next = 0
-  const failed = new Map<number, RunSummary>()
-  const runOn = async (): Promise<void> => {
-    while (next < seeds && failed.size === 0 && !isTimeUp()) {
-      const index = next++
-      const summary = await run(index)
+  let nextIndex = 0
+  const failuresByIndex = new Map<number, RunSummary>()
+
+  async function runSeedsInSequence(): Promise<void> {
+    while (nextIndex < seeds && failuresByIndex.size === 0 && !isTimeUp()) {
+      const index = nextIndex++
+      const summary = await runSeed(index)
       onRun?.(summary)
-      if (summary.violation !== undefined) failed.set(index, summary)
+      if (summary.violation !== undefined) failuresByIndex.set(index, summary)
     }
   }
-  await Promise.all(Array.from({ length: atOnce }, runOn))
-  return failed.get(Math.min(...failed.keys()))
+
+  await Promise.all(Array.from({ length: concurrency }, runSeedsInSequence))
+  return failuresByIndex.get(Math.min(...failuresByIndex.keys()))
 }
 
 export interface ShrinkOptions {
@@ -40,37 +49,46 @@ export interface ShrinkOptions {
   readonly isTimeUp: () => boolean
 }
 
-/** The smallest scenario found that violates the same invariant: fewer days, faults, rounds and nodes. */
+/**
+ * Looks for a smaller scenario that violates the same invariant, by reducing the days, faults, rounds and nodes in turn.
+ *
+ * @returns the smallest failing run that was found, which may be `failed` itself
+ */
 export async function shrinkScenario(failed: RunSummary, { run, isTimeUp }: ShrinkOptions): Promise<RunSummary> {
-  const invariant = failed.violation?.invariant
-  let best = failed
-  const attempt = async (change: Partial<ScenarioOptions>): Promise<boolean> => {
-    if (isTimeUp()) return false
-    const summary = await run({ ...best.options, ...change, tables: failed.tables })
-    if (summary.violation?.invariant !== invariant) return false
-    best = summary
-    return true
+  let smallest = failed
+
+  /** Applies the first of the changes with which the violation still occurs. */
+  async function applyFirstThatFails(changes: readonly Partial<ScenarioOptions>[]): Promise<void> {
+    for (const change of changes) {
+      if (isTimeUp()) continue
+      const summary = await run({ ...smallest.options, ...change, tables: failed.tables })
+      if (summary.violation?.invariant === failed.violation?.invariant) {
+        smallest = summary
+        return
+      }
+    }
   }
 
-  for (const days of below(best.options.days ?? 0, 0)) if (await attempt({ days })) break
-  for (const faults of [[], ...best.options.faults.map((fault) => [fault])]) if (await attempt({ faults })) break
-  for (const fault of best.options.faults) {
-    if (best.options.faults.length <= 1) break
-    await attempt({ faults: best.options.faults.filter((other) => other !== fault) })
+  await applyFirstThatFails(getCandidates(0, smallest.options.days ?? 0).map((days) => ({ days })))
+
+  // Try no faults and each single fault first. If none of those is enough, remove the faults one by one.
+  const singleFaults = smallest.options.faults.map((fault) => ({ faults: [fault] }))
+  await applyFirstThatFails([{ faults: [] }, ...singleFaults])
+  for (const fault of smallest.options.faults) {
+    const { faults } = smallest.options
+    if (faults.length <= 1) break
+    await applyFirstThatFails([{ faults: faults.filter((other) => other !== fault) }])
   }
-  for (const rounds of below(best.options.rounds, MIN_ROUNDS)) if (await attempt({ rounds })) break
-  for (const nodes of below(best.options.nodes, MIN_NODES)) if (await attempt({ nodes })) break
-  return best
+
+  await applyFirstThatFails(getCandidates(MIN_ROUNDS, smallest.options.rounds).map((rounds) => ({ rounds })))
+  await applyFirstThatFails(getCandidates(MIN_NODES, smallest.options.nodes).map((nodes) => ({ nodes })))
+  return smallest
 }
 
-const MIN_ROUNDS = 3
-const MIN_NODES = 2
-const STEPS = 10
-
-/** About ten numbers from `from` up to `limit`, exclusive. */
-function below(limit: number, from: number): number[] {
-  const step = Math.max(1, Math.ceil((limit - from) / STEPS))
-  const numbers: number[] = []
-  for (let number = from; number < limit; number += step) numbers.push(number)
-  return numbers
+/** Returns evenly spaced values from `min` (inclusive) to `current` (exclusive), smallest first. */
+function getCandidates(min: number, current: number): number[] {
+  const step = Math.max(1, Math.ceil((current - min) / MAX_CANDIDATES))
+  const candidates: number[] = []
+  for (let value = min; value < current; value += step) candidates.push(value)
+  return candidates
 }

@@ -1,41 +1,44 @@
 import type { ProgressBar } from '../../src/cli/output/progress-bar.ts'
-import { runCampaign, shrinkScenario } from './campaign.ts'
-import { HELP, type CommandOptions, MAX_SEED, UsageError, parseOptions, getScenarioOptions } from './options.ts'
-import { sumRuns, formatReport, formatScenario, formatViolation } from './report.ts'
 import { type RunSummary, runScenario } from '../run-summary.ts'
 import type { ScenarioOptions } from '../scenario.ts'
+import { runCampaign, shrinkScenario } from './campaign.ts'
+import { type CommandOptions, HELP, getNthSeed, getScenarioOptions, isUsageError, parseOptions } from './options.ts'
+import { formatReport, formatScenario, formatViolation } from './report.ts'
 
+const SHRINK_TIME_LIMIT_MS = 120_000
+
+/** Runs scenarios in parallel. `WorkerPool` implements it. */
 export interface ScenarioRunner {
   run(options: ScenarioOptions): Promise<RunSummary>
-  end(): Promise<unknown>
+  stop(): Promise<unknown>
 }
 
+/** The command's access to the outside world, which tests replace. */
 export interface CommandComponents {
   readonly write: (text: string) => void
   readonly writeError: (text: string) => void
-  /** Begins to show how far something is. */
   readonly createProgressBar: () => ProgressBar
-  readonly colour: boolean
-  /** Monotonic, milliseconds. */
+  readonly useColor: boolean
+  /** Returns the real monotonic time, for time limits. */
   readonly nowMs: () => number
-  /** Generates a 32-bit seed if none is given. */
+  /** Generates a 32-bit seed if the user doesn't pass one. */
   readonly generateSeed: () => number
   readonly cores: number
-  /** Starts workers that run scenarios in parallel. */
   readonly startWorkers: (count: number) => ScenarioRunner
 }
 
-/** Time limit for reducing a failed scenario, milliseconds. */
-const SHRINK_MS = 120_000
-
-/** Runs `npm run simulate -- args`. @returns the exit code */
+/**
+ * Runs `npm run simulate` with the given arguments.
+ *
+ * @returns the exit code
+ */
 export async function runCommand(components: CommandComponents, args: readonly string[]): Promise<number> {
-  const { write, writeError, generateSeed: randomSeed } = components
+  const { write, writeError, generateSeed } = components
   let options: CommandOptions
   try {
     options = parseOptions(args)
   } catch (error) {
-    if (!(error instanceof UsageError)) throw error
+    if (!isUsageError(error)) throw error
     writeError(`${error.message}\n(--help lists the options)\n`)
     return 1
   }
@@ -43,89 +46,91 @@ export async function runCommand(components: CommandComponents, args: readonly s
     write(HELP)
     return 0
   }
-  const seed = options.seed ?? randomSeed()
-  return options.seeds === 1 ? runOne(components, { ...options, seed }) : runMany(components, { ...options, seed })
+
+  const seed = options.seed ?? generateSeed()
+  if (options.seeds === 1) return runSingleSeed(components, options, seed)
+  return runManySeeds(components, options, seed)
 }
 
-type SeededOptions = CommandOptions & { readonly seed: number }
-
-/** Runs one seed in this thread, so that it can be traced. */
-async function runOne(components: CommandComponents, options: SeededOptions): Promise<number> {
-  const { write, createProgressBar: openBar, colour } = components
-  const bar = openBar()
-  const scenario = getScenarioOptions(options.seed, options)
-  const summary = await runScenario(scenario, {
+/** Runs one seed on the main thread, so that its trace can be printed. */
+async function runSingleSeed(components: CommandComponents, options: CommandOptions, seed: number): Promise<number> {
+  const { write, createProgressBar, useColor } = components
+  const progressBar = createProgressBar()
+  const summary = await runScenario(getScenarioOptions(seed, options), {
     trace: options.trace ? (line) => write(`${line}\n`) : undefined,
-    onProgress: (part) => bar.update(part, () => `of seed ${options.seed}`),
+    onProgress: (fraction) => progressBar.update(fraction, () => `of seed ${seed}`),
   })
-  bar.clear()
+  progressBar.clear()
+
   write(`${formatScenario(summary)}\n`)
-  if (summary.violation !== undefined) {
-    return reportViolation(components, { failed: summary, run: runHere, isShrunk: !options.trace })
-  }
-  write(formatReport(sumRuns([summary]), { colour }))
-  return 0
-}
-
-function runHere(options: ScenarioOptions): Promise<RunSummary> {
-  return runScenario(options)
-}
-
-async function runMany(components: CommandComponents, options: SeededOptions): Promise<number> {
-  const { write, createProgressBar: openBar, colour, nowMs, startWorkers: openWorkers, cores } = components
-  const { seed, seeds, forMs } = options
-  const startMs = nowMs()
-  const atOnce = Math.min(options.workers ?? cores, seeds)
-  const workers = openWorkers(atOnce)
-  const runs: RunSummary[] = []
-  const bar = openBar()
-  try {
-    write(`seeds from ${seed}\n`)
-    const failed = await runCampaign(
-      (index) => workers.run(getScenarioOptions((seed + index) % (MAX_SEED + 1), options)),
-      {
-        seeds,
-        concurrency: atOnce,
-        isTimeUp: () => nowMs() - startMs >= forMs,
-        onRun(summary) {
-          runs.push(summary)
-          const part = Math.max(runs.length / seeds, (nowMs() - startMs) / forMs)
-          bar.update(part, () => `${runs.length.toLocaleString('en')} seeds`)
-        },
-      },
-    )
-    bar.clear()
-    if (failed !== undefined)
-      return await reportViolation(components, { failed, run: (smaller) => workers.run(smaller), isShrunk: true })
-    write(`${runs.length.toLocaleString('en')} seeds without a violation\n${formatReport(sumRuns(runs), { colour })}`)
+  if (summary.violation === undefined) {
+    write(formatReport([summary], { useColor }))
     return 0
+  }
+
+  write(formatViolation(summary, { useColor }))
+  // Someone who asks for a trace wants to see exactly this scenario.
+  if (!options.trace) await shrinkAndReport(components, summary, runScenario)
+  return 1
+}
+
+async function runManySeeds(
+  components: CommandComponents,
+  options: CommandOptions,
+  firstSeed: number,
+): Promise<number> {
+  const { write, createProgressBar, useColor, nowMs, startWorkers, cores } = components
+  const { seeds, timeLimitMs } = options
+  const startMs = nowMs()
+  const concurrency = Math.min(options.workers ?? cores, seeds)
+  const workers = startWorkers(concurrency)
+  const progressBar = createProgressBar()
+  const runs: RunSummary[] = []
+
+  function recordRun(summary: RunSummary): void {
+    runs.push(summary)
+    const fraction = Math.max(runs.length / seeds, (nowMs() - startMs) / timeLimitMs)
+    progressBar.update(fraction, () => `${runs.length.toLocaleString('en')} seeds`)
+  }
+
+  try {
+    write(`seeds from ${firstSeed}\n`)
+    const runSeed = (index: number): Promise<RunSummary> =>
+      workers.run(getScenarioOptions(getNthSeed(firstSeed, index), options))
+    const isTimeUp = (): boolean => nowMs() - startMs >= timeLimitMs
+    const failed = await runCampaign(runSeed, { seeds, concurrency, isTimeUp, onRun: recordRun })
+    progressBar.clear()
+
+    if (failed === undefined) {
+      write(`${runs.length.toLocaleString('en')} seeds without a violation\n${formatReport(runs, { useColor })}`)
+      return 0
+    }
+    write(formatViolation(failed, { useColor }))
+    await shrinkAndReport(components, failed, (scenario) => workers.run(scenario))
+    return 1
   } finally {
-    await workers.end()
+    await workers.stop()
   }
 }
 
-async function reportViolation(
-  { write, createProgressBar: openBar, colour, nowMs }: CommandComponents,
-  found: { readonly failed: RunSummary; readonly run: ScenarioRunner['run']; readonly isShrunk: boolean },
-): Promise<number> {
-  const { failed, run, isShrunk } = found
+/** Looks for a smaller scenario with the same violation, and prints the result. */
+async function shrinkAndReport(
+  { write, createProgressBar, useColor, nowMs }: CommandComponents,
+  failed: RunSummary,
+  run: ScenarioRunner['run'],
+): Promise<void> {
   const startMs = nowMs()
-  write(formatViolation(failed, { colour }))
-  if (!isShrunk) return 1
-  const bar = openBar()
+  const progressBar = createProgressBar()
   const smallest = await shrinkScenario(failed, {
     run,
     isTimeUp() {
       const elapsedMs = nowMs() - startMs
-      bar.update(elapsedMs / SHRINK_MS, () => 'reducing the scenario')
-      return elapsedMs >= SHRINK_MS
+      progressBar.update(elapsedMs / SHRINK_TIME_LIMIT_MS, () => 'shrinking the scenario')
+      return elapsedMs >= SHRINK_TIME_LIMIT_MS
     },
   })
-  bar.clear()
-  write(
-    smallest === failed
-      ? 'no smaller scenario reproduces it\n'
-      : `\nsmallest scenario that reproduces it:\n${formatViolation(smallest, { colour })}`,
-  )
-  return 1
+  progressBar.clear()
+
+  if (smallest === failed) write('no smaller scenario reproduces the violation\n')
+  else write(`\nsmallest scenario that reproduces the violation:\n${formatViolation(smallest, { useColor })}`)
 }

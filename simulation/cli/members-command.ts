@@ -1,35 +1,41 @@
-import { parseArgs } from 'node:util'
 import { getErrorMessage } from '../../src/lib/errors.ts'
-import type { CommandComponents } from './command.ts'
+import { loadReleasedAgreement } from '../members/released-agreement.ts'
 import {
   type RemovalOutcome,
   type RemovalScenario,
   getMaxRemovalRounds,
   simulateRemoval,
 } from '../members/removal-simulation.ts'
-import { MAX_SEED, UsageError, parseIntegerOption } from './options.ts'
 import { createRandomStreams } from '../runtime/random-streams.ts'
-import { loadReleasedAgreement } from '../members/released-agreement.ts'
+import type { CommandComponents } from './command.ts'
+import { MAX_SEED, createUsageError, getNthSeed, isUsageError, parseFlags, parseIntegerOption } from './options.ts'
+
+const DEFAULT_SEED_COUNT = 100
+const DEFAULT_MEMBERS = 4
+const DEFAULT_DISHONEST = 1
+const MAX_MEMBERS = 16
+/** The report lists this many example seeds for each kind of failure. */
+const MAX_LISTED_SEEDS = 10
 
 const HELP = `Usage: npm run simulate -- members [options]
 
 Simulates honest members that remove dishonest ones, after a period of lost messages, crashes and competing changes. Checks
-that the network never splits, and that the removal takes effect within the bound in docs/protocol.md. Lists the seeds that
-fail, and then exits with 1.
+that the network never splits, and that the removal takes effect within the bound in docs/protocol.md. If any seeds fail, it
+lists them and exits with status 1.
 
 Options:
-  --seed S            first seed, 0 to ${MAX_SEED} (default: random)
-  --seeds COUNT       number of seeds (default: 100)
-  --members N         number of members (default: 4)
-  --quorum Q          approvals that a change needs (default: more than two thirds)
-  --dishonest F       dishonest members (default: 1)
-  --offline M         honest members that go offline before the removal (default: 0)
-  --release DIR       a checkout of release 0.5, with its dependencies installed
-  --release-nodes K   honest members that run that release (default: all)
+  --seed S            the first seed, from 0 to ${MAX_SEED} (default: random)
+  --seeds COUNT       number of seeds (default: ${DEFAULT_SEED_COUNT})
+  --members N         number of members (default: ${DEFAULT_MEMBERS})
+  --quorum Q          number of approvals that a change needs (default: more than two thirds)
+  --dishonest F       number of dishonest members (default: ${DEFAULT_DISHONEST})
+  --offline M         number of honest members that go offline before the removal (default: 0)
+  --release DIR       run release 0.5 from this checkout, whose dependencies must be installed
+  --release-nodes K   number of honest members that run that release (default: all)
   --help              print this help
 `
 
-const OPTIONS = {
+const FLAGS = {
   seed: { type: 'string' },
   seeds: { type: 'string' },
   members: { type: 'string' },
@@ -41,91 +47,88 @@ const OPTIONS = {
   help: { type: 'boolean', short: 'h' },
 } as const
 
-const MAX_MEMBERS = 16
-/** How many failed seeds of each kind are printed. */
-const MAX_LISTED_SEEDS = 10
-
-type Values = ReturnType<typeof parseValues>
+type FlagValues = ReturnType<typeof parseFlags<typeof FLAGS>>
+type Components = Pick<CommandComponents, 'write' | 'writeError' | 'createProgressBar' | 'generateSeed'>
 
 /**
- * Runs `npm run simulate -- members args`.
+ * Runs `npm run simulate -- members` with the given arguments.
  *
  * @returns the exit code
  */
-export async function runMembersCommand(
-  components: Pick<CommandComponents, 'write' | 'writeError' | 'createProgressBar' | 'generateSeed'>,
-  args: readonly string[],
-): Promise<number> {
-  const { write, writeError, createProgressBar: openBar, generateSeed: randomSeed } = components
+export async function runMembersCommand(components: Components, args: readonly string[]): Promise<number> {
   try {
-    const values = parseValues(args)
+    const values = parseFlags(args, FLAGS)
     if (values.help === true) {
-      write(HELP)
+      components.write(HELP)
       return 0
     }
-    const firstSeed = parseIntegerOption('seed', values.seed, { from: 0, to: MAX_SEED }) ?? randomSeed()
-    const seedCount = parseIntegerOption('seeds', values.seeds, { from: 1, to: MAX_SEED }) ?? 100
-    const scenario = await readScenario(values)
-
-    write(`seeds from ${firstSeed}\n`)
-    const bar = openBar()
-    const outcomes = new Map<number, RemovalOutcome>()
-    for (let index = 0; index < seedCount; index++) {
-      const seed = (firstSeed + index) % (MAX_SEED + 1)
-      outcomes.set(seed, simulateRemoval(createRandomStreams(seed)('removal'), scenario))
-      bar.update(outcomes.size / seedCount, () => `${outcomes.size} seeds`)
-    }
-    bar.clear()
-    write(formatOutcomes(outcomes, scenario))
-    return [...outcomes.values()].every(({ kind }) => kind === 'removed') ? 0 : 1
+    return await runSeeds(components, values)
   } catch (error) {
-    if (!(error instanceof UsageError)) throw error
-    writeError(`${error.message}\n(members --help lists the options)\n`)
+    if (!isUsageError(error)) throw error
+    components.writeError(`${error.message}\n(members --help lists the options)\n`)
     return 1
   }
 }
 
-function parseValues(args: readonly string[]) {
-  try {
-    return parseArgs({ args: [...args], options: OPTIONS }).values
-  } catch (error) {
-    throw new UsageError(getErrorMessage(error), { cause: error })
+async function runSeeds({ write, createProgressBar, generateSeed }: Components, values: FlagValues): Promise<number> {
+  const firstSeed = parseIntegerOption('seed', values.seed, { min: 0, max: MAX_SEED }) ?? generateSeed()
+  const seedCount = parseIntegerOption('seeds', values.seeds, { min: 1, max: MAX_SEED }) ?? DEFAULT_SEED_COUNT
+  const scenario = await loadScenario(values)
+
+  write(`seeds from ${firstSeed}\n`)
+  const progressBar = createProgressBar()
+  const outcomesBySeed = new Map<number, RemovalOutcome>()
+  for (let index = 0; index < seedCount; index++) {
+    const seed = getNthSeed(firstSeed, index)
+    outcomesBySeed.set(seed, simulateRemoval(createRandomStreams(seed)('removal'), scenario))
+    progressBar.update(outcomesBySeed.size / seedCount, () => `${outcomesBySeed.size} seeds`)
   }
+  progressBar.clear()
+
+  write(formatOutcomes(outcomesBySeed, scenario))
+  const haveAllPassed = [...outcomesBySeed.values()].every(({ kind }) => kind === 'removed')
+  return haveAllPassed ? 0 : 1
 }
 
-async function readScenario(values: Values): Promise<RemovalScenario> {
-  const members = parseIntegerOption('members', values.members, { from: 3, to: MAX_MEMBERS }) ?? 4
+async function loadScenario(values: FlagValues): Promise<RemovalScenario> {
+  const members = parseIntegerOption('members', values.members, { min: 3, max: MAX_MEMBERS }) ?? DEFAULT_MEMBERS
   const majority = Math.floor(members / 2) + 1
-  const quorum =
-    parseIntegerOption('quorum', values.quorum, { from: majority, to: members }) ?? Math.floor((2 * members) / 3) + 1
-  const dishonest = parseIntegerOption('dishonest', values.dishonest, { from: 0, to: members - 1 }) ?? 1
+  const supermajority = Math.floor((2 * members) / 3) + 1
+  const quorum = parseIntegerOption('quorum', values.quorum, { min: majority, max: members }) ?? supermajority
+  const dishonest = parseIntegerOption('dishonest', values.dishonest, { min: 0, max: members - 1 }) ?? DEFAULT_DISHONEST
   const honest = members - dishonest
-  const offline = parseIntegerOption('offline', values.offline, { from: 0, to: honest - 1 }) ?? 0
-  const count = parseIntegerOption('release-nodes', values['release-nodes'], { from: 1, to: honest })
+  const offline = parseIntegerOption('offline', values.offline, { min: 0, max: honest - 1 }) ?? 0
+  const releaseNodes = parseIntegerOption('release-nodes', values['release-nodes'], { min: 1, max: honest })
   const scenario = { members, quorum, dishonest, offline }
+
   const directory = values.release
   if (directory === undefined) {
-    if (count !== undefined) throw new UsageError('--release-nodes needs --release')
+    if (releaseNodes !== undefined) throw createUsageError('--release-nodes needs --release')
     return scenario
   }
-  const open = await loadReleasedAgreement(directory).catch((error: unknown) => {
-    throw new UsageError(`--release ${directory}: ${getErrorMessage(error)}`, { cause: error })
+
+  const createAgreement = await loadReleasedAgreement(directory).catch((error: unknown) => {
+    throw createUsageError(`--release ${directory}: ${getErrorMessage(error)}`, { cause: error })
   })
-  return { ...scenario, released: { open, count: count ?? honest } }
+  return { ...scenario, olderRelease: { createAgreement, nodeCount: releaseNodes ?? honest } }
 }
 
-function formatOutcomes(outcomes: ReadonlyMap<number, RemovalOutcome>, scenario: RemovalScenario): string {
-  const rounds = [...outcomes.values()]
-    .flatMap((outcome) => (outcome.kind === 'removed' ? [outcome.rounds] : []))
+function formatOutcomes(outcomesBySeed: ReadonlyMap<number, RemovalOutcome>, scenario: RemovalScenario): string {
+  const roundCounts = [...outcomesBySeed.values()]
+    .filter((outcome) => outcome.kind === 'removed')
+    .map(({ rounds }) => rounds)
     .toSorted((a, b) => a - b)
-  const median = rounds[Math.floor(rounds.length / 2)]
-  const timing =
-    median === undefined
-      ? ''
-      : `, after ${median} rounds (median), at most ${rounds.at(-1)}; the limit is ${getMaxRemovalRounds(scenario)}`
-  const lines = [`removed: ${rounds.length} of ${outcomes.size} seeds${timing}`]
+
+  let summary = `removed: ${roundCounts.length} of ${outcomesBySeed.size} seeds`
+  if (roundCounts.length > 0) {
+    const median = roundCounts[Math.floor(roundCounts.length / 2)]
+    summary += `, after ${median} rounds (median), at most ${roundCounts.at(-1)}`
+    summary += `; the limit is ${getMaxRemovalRounds(scenario)}`
+  }
+
+  const lines = [summary]
   for (const kind of ['split', 'blocked', 'postponed'] as const) {
-    const seeds = [...outcomes].filter(([, outcome]) => outcome.kind === kind).map(([seed]) => seed)
+    const seeds = [...outcomesBySeed].filter(([, outcome]) => outcome.kind === kind).map(([seed]) => seed)
     const examples = seeds.length === 0 ? '' : ` (seeds ${seeds.slice(0, MAX_LISTED_SEEDS).join(', ')})`
     lines.push(`${kind}: ${seeds.length}${examples}`)
   }

@@ -1,23 +1,71 @@
-import { parseArgs } from 'node:util'
+import { type ParseArgsOptionsConfig, parseArgs } from 'node:util'
+import { CodedError, getErrorMessage } from '../../src/lib/errors.ts'
 import { MAX_SIGNATURES } from '../../src/protocol/network.ts'
-import { drawInteger, createRandomStreams } from '../runtime/random-streams.ts'
-import { ALL_FAULTS, FAULTS, type Fault, type ScenarioOptions } from '../scenario.ts'
-import { MAX_DAY_SIGNERS } from '../days/day-simulation.ts'
 import { INVARIANTS } from '../checks/violation.ts'
+import { MAX_DAY_SIGNERS } from '../days/day-simulation.ts'
+import { createRandomStreams, drawInteger } from '../runtime/random-streams.ts'
+import { ALL_FAULTS, FAULTS, type Fault, type ScenarioOptions } from '../scenario.ts'
 
-/** An invalid command line. */
-export class UsageError extends Error {
-  override readonly name = 'UsageError'
-}
+export const MAX_SEED = 2 ** 32 - 1
+const MAX_NODES = 1_600
+const MAX_ROUNDS = 1_000_000
+const MAX_DAYS = 10_000
+const MAX_WORKERS = 256
+/** If the user doesn't set a size, each seed draws it from these ranges. */
+const DEFAULT_NODES = { min: 3, max: 9 }
+const DEFAULT_ROUNDS = { min: 10, max: 20 }
+const DEFAULT_DAYS = { min: 2, max: 6 }
+const MS_BY_UNIT: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000 }
 
-export interface CommandOptions {
-  readonly help: boolean
-  /** 32 bits; undefined: any. */
-  readonly seed: number | undefined
-  readonly seeds: number
-  /** Infinity for no limit. */
-  readonly forMs: number
-  /** Undefined: by seed. */
+const FLAGS = {
+  seed: { type: 'string' },
+  seeds: { type: 'string' },
+  for: { type: 'string' },
+  nodes: { type: 'string' },
+  quorum: { type: 'string' },
+  rounds: { type: 'string' },
+  days: { type: 'string' },
+  faults: { type: 'string' },
+  tables: { type: 'string' },
+  'real-keys': { type: 'boolean' },
+  trace: { type: 'boolean' },
+  workers: { type: 'string' },
+  help: { type: 'boolean', short: 'h' },
+} as const
+
+export const HELP = `Usage: npm run simulate -- [options]
+       npm run simulate -- members [options]   (simulate dishonest members; see members --help)
+
+Runs networks of real nodes in one process on a virtual clock, injects faults into the simulated network, disks, price
+sources and databases, and checks invariants such as that no row is lost or written twice. A seed determines the whole run.
+At the first violation, it prints the shortest command that reproduces it, and exits with status 1.
+
+Options:
+  --seed S        the seed, from 0 to ${MAX_SEED} (default: random)
+  --nodes N       number of signers, including dishonest ones, at most ${MAX_NODES} (default: ${formatRange(DEFAULT_NODES)})
+  --quorum Q      number of signatures in a quorum (default: 2 to a majority)
+  --rounds R      number of rounds; the last two have no faults (default: ${formatRange(DEFAULT_ROUNDS)})
+  --days D        number of days to sign, in a separate network of at most ${MAX_DAY_SIGNERS} signers (default: ${formatRange(DEFAULT_DAYS)})
+  --faults F,…    faults to inject, or all, or none (default: all)
+  --tables T      shared for one database, or own for one per node (default: either)
+  --real-keys     use real secp256k1 signatures instead of hashes
+  --seeds COUNT   run this many seeds in parallel, starting with S
+  --for TIME      time limit, such as 90s, 10m or 2h; without --seeds, run as many seeds as fit
+  --workers W     number of threads (default: one per core)
+  --trace         print every event of a single seed
+  --help          print this help
+
+Where the default is a range, the seed determines the value.
+
+Faults:
+${formatDefinitions(FAULTS)}
+
+Invariants:
+${formatDefinitions(INVARIANTS)}
+`
+
+/** The options that shape each seed's scenario. A value that is undefined is derived from the seed. */
+interface ScenarioFlags {
   readonly nodes: number | undefined
   readonly quorum?: number | undefined
   readonly rounds: number | undefined
@@ -25,173 +73,148 @@ export interface CommandOptions {
   readonly faults: readonly Fault[]
   readonly tables: 'shared' | 'own' | undefined
   readonly realKeys: boolean
+}
+
+/** The parsed command line of `npm run simulate`. `HELP` describes the options. */
+export interface CommandOptions extends ScenarioFlags {
+  readonly help: boolean
+  readonly seed: number | undefined
+  /** Infinity if only the time is limited. */
+  readonly seeds: number
+  /** Infinity if only the number of seeds is limited. */
+  readonly timeLimitMs: number
   readonly trace: boolean
   readonly workers: number | undefined
 }
 
-export const MAX_SEED = 2 ** 32 - 1
-const MAX_NODES = 1_600
-const SMALL_NODES = { from: 3, to: 9 }
-const SMALL_ROUNDS = { from: 10, to: 20 }
-const SMALL_DAYS = { from: 2, to: 6 }
-const MAX_DAYS = 10_000
-const UNITS_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000 }
+/** Both ends are inclusive. */
+interface IntegerRange {
+  readonly min: number
+  readonly max: number
+}
 
-export const HELP = `Usage: npm run simulate -- [options]
-       npm run simulate -- members [options]   (dishonest members; see members --help)
+/** Creates the error for an invalid command line. Commands print its message without a stack trace. */
+export function createUsageError(message: string, options?: ErrorOptions): CodedError<'usage'> {
+  return new CodedError('usage', message, options)
+}
 
-Runs networks of real nodes in one process, on a virtual clock, with simulated network, disks, price feeds and databases
-that fail, and checks that no row is lost or written twice. All random values depend on the seed. At the first violation it
-prints the shortest command that reproduces it, and exits with 1.
+export function isUsageError(error: unknown): error is CodedError<'usage'> {
+  return error instanceof CodedError && error.code === 'usage'
+}
 
-Options:
-  --seed S        seed of all random values, 0 to ${MAX_SEED} (default: random)
-  --nodes N       number of signers, including dishonest ones, at most ${MAX_NODES} (default: ${SMALL_NODES.from} to ${SMALL_NODES.to}, by seed)
-  --quorum Q      signatures that make a quorum (default: 2 to a majority, by seed)
-  --rounds R      number of rounds (default: ${SMALL_ROUNDS.from} to ${SMALL_ROUNDS.to}, by seed); faults end two rounds before the last
-  --days D        number of signed days, in a network of their own with at most ${MAX_DAY_SIGNERS} signers (default: ${SMALL_DAYS.from} to ${SMALL_DAYS.to}, by seed)
-  --faults F,…    faults to inject, or all, or none (default: all)
-  --tables T      shared: one database for all nodes; own: one for each (default: by seed)
-  --real-keys     real secp256k1 signatures instead of hashes
-  --seeds COUNT   run this number of seeds, starting with S, on all cores
-  --for TIME      time limit, as 90s, 10m or 2h; without --seeds, as many seeds as possible
-  --workers W     number of threads (default: one per core)
-  --trace         print all events of one seed
-  --help          print this help
-
-Faults:
-${listed(FAULTS)}
-
-Checked:
-${listed(INVARIANTS)}
-`
-
-/** @throws {UsageError} */
+/** @throws a usage error if the arguments are invalid */
 export function parseOptions(args: readonly string[]): CommandOptions {
-  const values = parse(args)
-  const forMs = parseDuration(values.for)
-  const seeds = parseIntegerOption('seeds', values.seeds, { from: 1, to: MAX_SEED })
+  const values = parseFlags(args, FLAGS)
+  const timeLimitMs = parseDuration(values.for)
+  const seeds = parseIntegerOption('seeds', values.seeds, { min: 1, max: MAX_SEED })
   const trace = values.trace ?? false
-  if (trace && (seeds !== undefined || forMs !== undefined))
-    throw new UsageError('--trace shows one seed: leave out --seeds and --for')
+  if (trace && (seeds !== undefined || timeLimitMs !== undefined)) {
+    throw createUsageError('--trace only works with a single seed: remove --seeds and --for')
+  }
   const { tables } = values
   if (tables !== undefined && tables !== 'shared' && tables !== 'own') {
-    throw new UsageError(`--tables ${tables}: expected shared or own`)
+    throw createUsageError(`--tables ${tables}: expected shared or own`)
   }
+
+  const defaultSeeds = timeLimitMs === undefined ? 1 : Number.POSITIVE_INFINITY
   return {
     help: values.help ?? false,
-    seed: parseIntegerOption('seed', values.seed, { from: 0, to: MAX_SEED }),
-    seeds: seeds ?? (forMs === undefined ? 1 : Number.POSITIVE_INFINITY),
-    forMs: forMs ?? Number.POSITIVE_INFINITY,
-    nodes: parseIntegerOption('nodes', values.nodes, { from: 1, to: MAX_NODES }),
-    quorum: parseIntegerOption('quorum', values.quorum, { from: 1, to: MAX_SIGNATURES }),
-    rounds: parseIntegerOption('rounds', values.rounds, { from: 1, to: 1_000_000 }),
-    days: parseIntegerOption('days', values.days, { from: 0, to: MAX_DAYS }),
+    seed: parseIntegerOption('seed', values.seed, { min: 0, max: MAX_SEED }),
+    seeds: seeds ?? defaultSeeds,
+    timeLimitMs: timeLimitMs ?? Number.POSITIVE_INFINITY,
+    nodes: parseIntegerOption('nodes', values.nodes, { min: 1, max: MAX_NODES }),
+    quorum: parseIntegerOption('quorum', values.quorum, { min: 1, max: MAX_SIGNATURES }),
+    rounds: parseIntegerOption('rounds', values.rounds, { min: 1, max: MAX_ROUNDS }),
+    days: parseIntegerOption('days', values.days, { min: 0, max: MAX_DAYS }),
     faults: parseFaults(values.faults),
     tables,
     realKeys: values['real-keys'] ?? false,
     trace,
-    workers: parseIntegerOption('workers', values.workers, { from: 1, to: 256 }),
+    workers: parseIntegerOption('workers', values.workers, { min: 1, max: MAX_WORKERS }),
   }
 }
 
-/** The scenario of a seed; values that are not given are random. */
-export function getScenarioOptions(
-  seed: number,
-  {
-    nodes,
-    quorum,
-    rounds,
-    days,
-    faults,
-    realKeys,
-    tables,
-  }: Omit<CommandOptions, 'help' | 'seed' | 'seeds' | 'forMs' | 'trace' | 'workers'>,
-): ScenarioOptions {
+/** Seeds wrap around after `MAX_SEED`. */
+export function getNthSeed(firstSeed: number, index: number): number {
+  return (firstSeed + index) % (MAX_SEED + 1)
+}
+
+/** Returns the options for one seed, and draws the sizes that the user hasn't set. */
+export function getScenarioOptions(seed: number, flags: ScenarioFlags): ScenarioOptions {
+  // All three sizes are always drawn, so that setting one doesn't change the others.
   const random = createRandomStreams(seed)('size')
-  const [drawnNodes, drawnRounds, drawnDays] = [SMALL_NODES, SMALL_ROUNDS, SMALL_DAYS].map(({ from, to }) =>
-    drawInteger(random, from, to),
-  ) as [number, number, number]
-  return {
-    seed,
-    nodes: nodes ?? drawnNodes,
-    ...(quorum !== undefined && { quorum }),
-    rounds: rounds ?? drawnRounds,
-    days: days ?? drawnDays,
-    faults,
-    realKeys,
-    tables,
-  }
+  const drawnNodes = drawInteger(random, DEFAULT_NODES.min, DEFAULT_NODES.max)
+  const drawnRounds = drawInteger(random, DEFAULT_ROUNDS.min, DEFAULT_ROUNDS.max)
+  const drawnDays = drawInteger(random, DEFAULT_DAYS.min, DEFAULT_DAYS.max)
+
+  const { nodes = drawnNodes, rounds = drawnRounds, days = drawnDays, quorum, faults, realKeys, tables } = flags
+  return { seed, nodes, quorum, rounds, days, faults, realKeys, tables }
 }
 
-/** The command that runs a scenario. */
+/** Returns the command line that reproduces a scenario. */
 export function formatCommand(options: ScenarioOptions): string {
   const { seed, nodes, quorum, rounds, days = 0, faults, realKeys, tables } = options
-  const size = `--nodes ${nodes}${quorum === undefined ? '' : ` --quorum ${quorum}`}`
-  const named = faults.length === 0 ? 'none' : faults.length === ALL_FAULTS.length ? 'all' : faults.join(',')
-  const rest = `${tables === undefined ? '' : ` --tables ${tables}`}${realKeys === true ? ' --real-keys' : ''}`
-  return `npm run simulate -- ${size} --rounds ${rounds} --days ${days} --seed ${seed} --faults ${named}${rest}`
+  const args = [`--nodes ${nodes}`]
+  if (quorum !== undefined) args.push(`--quorum ${quorum}`)
+  args.push(`--rounds ${rounds}`, `--days ${days}`, `--seed ${seed}`, `--faults ${formatFaults(faults)}`)
+  if (tables !== undefined) args.push(`--tables ${tables}`)
+  if (realKeys === true) args.push('--real-keys')
+  return `npm run simulate -- ${args.join(' ')}`
 }
 
-function parse(args: readonly string[]) {
+/** @throws a usage error if an option is unknown, or has no value */
+export function parseFlags<Flags extends ParseArgsOptionsConfig>(args: readonly string[], flags: Flags) {
   try {
-    const { values } = parseArgs({
-      args: [...args],
-      options: {
-        seed: { type: 'string' },
-        seeds: { type: 'string' },
-        for: { type: 'string' },
-        nodes: { type: 'string' },
-        quorum: { type: 'string' },
-        rounds: { type: 'string' },
-        days: { type: 'string' },
-        faults: { type: 'string' },
-        tables: { type: 'string' },
-        'real-keys': { type: 'boolean' },
-        trace: { type: 'boolean' },
-        workers: { type: 'string' },
-        help: { type: 'boolean', short: 'h' },
-      },
-    })
-    return values
+    return parseArgs({ args: [...args], options: flags }).values
   } catch (error) {
-    throw new UsageError(error instanceof Error ? error.message : String(error))
+    throw createUsageError(getErrorMessage(error), { cause: error })
   }
 }
 
-/** @throws {UsageError} */
-export function parseIntegerOption(
-  name: string,
-  text: string | undefined,
-  range: { readonly from: number; readonly to: number },
-): number | undefined {
+/**
+ * Returns undefined if the option was not passed.
+ *
+ * @throws a usage error if the value is not an integer within the range
+ */
+export function parseIntegerOption(name: string, text: string | undefined, range: IntegerRange): number | undefined {
   if (text === undefined) return undefined
-  const value = /^\d{1,12}$/.test(text) ? Number(text) : Number.NaN
-  if (value >= range.from && value <= range.to) return value
-  throw new UsageError(`--${name} ${text}: expected a whole number from ${range.from} to ${range.to}`)
+  const value = Number(text)
+  if (/^\d{1,12}$/.test(text) && value >= range.min && value <= range.max) return value
+  throw createUsageError(`--${name} ${text}: expected an integer from ${formatRange(range)}`)
 }
 
 function parseDuration(text: string | undefined): number | undefined {
   if (text === undefined) return undefined
-  const [, number = '', unit = ''] = /^(\d{1,6})([smh])$/.exec(text) ?? []
-  const ms = Number(number) * (UNITS_MS[unit] ?? Number.NaN)
-  if (ms > 0) return ms
-  throw new UsageError(`--for ${text}: expected a time, as 90s, 10m or 2h`)
+  const { amount = '0', unit = '' } = /^(?<amount>\d{1,6})(?<unit>[smh])$/.exec(text)?.groups ?? {}
+  const durationMs = Number(amount) * (MS_BY_UNIT[unit] ?? 0)
+  if (durationMs > 0) return durationMs
+  throw createUsageError(`--for ${text}: expected a duration, such as 90s, 10m or 2h`)
 }
 
 function parseFaults(text = 'all'): readonly Fault[] {
   if (text === 'all') return ALL_FAULTS
   if (text === 'none' || text === '') return []
+
   const names = text.split(',').map((name) => name.trim())
-  const unknown = names.filter((name) => !Object.hasOwn(FAULTS, name))
-  if (unknown.length > 0) {
-    throw new UsageError(`--faults ${unknown.join(',')}: the faults are ${ALL_FAULTS.join(', ')}; or all, or none`)
+  const unknownNames = names.filter((name) => !Object.hasOwn(FAULTS, name))
+  if (unknownNames.length > 0) {
+    throw createUsageError(`--faults ${unknownNames.join(',')}: expected all, none, or any of ${ALL_FAULTS.join(', ')}`)
   }
+  // The order in which faults are scheduled affects the run, so it must not depend on the order on the command line.
   return ALL_FAULTS.filter((fault) => names.includes(fault))
 }
 
-function listed(texts: Readonly<Record<string, string>>): string {
-  return Object.entries(texts)
-    .map(([name, about]) => `  ${name.padEnd(16)}  ${about}`)
+function formatFaults(faults: readonly Fault[]): string {
+  if (faults.length === 0) return 'none'
+  return faults.length === ALL_FAULTS.length ? 'all' : faults.join(',')
+}
+
+function formatRange({ min, max }: IntegerRange): string {
+  return `${min} to ${max}`
+}
+
+function formatDefinitions(descriptionsByName: Readonly<Record<string, string>>): string {
+  return Object.entries(descriptionsByName)
+    .map(([name, description]) => `  ${name.padEnd(16)}  ${description}`)
     .join('\n')
 }

@@ -1,83 +1,110 @@
-import { type PriceRow, type PriceTable, TableUnavailableError } from '../../src/core/consensus/price-rows.ts'
+import {
+  type PriceRow,
+  type PriceTable,
+  TableUnavailableError,
+  type WriteOutcome,
+} from '../../src/core/consensus/price-rows.ts'
 import type { Random } from '../../src/lib/clock.ts'
-import type { SimulatedDatabase, WriteOutcomes } from './database.ts'
+import type { StatementId } from '../../src/protocol/statement.ts'
 import type { Scheduler } from '../runtime/scheduler.ts'
+import type { SimulatedDatabase } from './database.ts'
 
-/** One way to the database and back, milliseconds. */
-const TRIP_MS = { from: 0.5, to: 5 }
-/** A lost connection is detected within this time, as in src/db. */
-const UNNOTICED_MS = 40_000
+/** The one-way latency between a node and its database. */
+const MIN_LATENCY_MS = 0.5
+const MAX_LATENCY_MS = 5
+/** The timeouts in src/db detect a dead connection within this time. */
+const MAX_FAILURE_DETECTION_MS = 40_000
+
+type WriteOutcomes = Map<StatementId, WriteOutcome>
 
 export interface ConnectionComponents {
   readonly scheduler: Scheduler
   readonly random: Random
   readonly database: SimulatedDatabase
+  /** Once the process is dead, its queries never settle. */
   readonly isAlive: () => boolean
-  /** Index of the node. */
-  readonly writer: number
+  /** The index of the node that uses the connection. */
+  readonly writerIndex: number
   /** Called when rows are sent to the database. */
   readonly onWrite: (rows: readonly PriceRow[]) => void
 }
 
-/** A process's connection to the table. A write can succeed although its response is lost. */
+/**
+ * Creates a process's connection to the simulated database, with latency and connection failures. As in real life, a write
+ * can succeed even though the process sees it fail.
+ */
 export function createSimulatedTable(components: ConnectionComponents): PriceTable {
-  const { scheduler, random, database, isAlive, writer, onWrite } = components
+  const { scheduler, random, database, isAlive, writerIndex, onWrite } = components
 
-  /** Runs `work` in the database and returns its result, unless the connection is lost before or after. */
-  function ask<T>(work: () => T): Promise<T> {
+  function drawLatencyMs(): number {
+    return MIN_LATENCY_MS + random() * (MAX_LATENCY_MS - MIN_LATENCY_MS)
+  }
+
+  /** A broken connection is either reported right away, or hangs until a timeout. */
+  function drawFailureDelayMs(immediateProbability: number): number {
+    return random() < immediateProbability ? drawLatencyMs() : random() * MAX_FAILURE_DETECTION_MS
+  }
+
+  function runLaterIfAlive(delayMs: number, task: () => void): void {
+    scheduler.after(delayMs * 1_000, () => {
+      if (isAlive()) task()
+    })
+  }
+
+  /** Runs one SQL statement. The connection may be lost before or after the statement takes effect. */
+  function query<T>(execute: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       if (!isAlive()) return
-      const fail = (afterMs: number): void => {
-        scheduler.after(afterMs * 1_000, () => {
-          if (isAlive()) reject(new TableUnavailableError('unreachable', 'The simulated database does not answer.'))
-        })
-      }
-      const thereMs = tripMs() + random() * database.extraLatencyMs
-      scheduler.after(thereMs * 1_000, () => {
+      const fail = (): void =>
+        reject(new TableUnavailableError('unreachable', 'The connection to the simulated database failed.'))
+
+      const requestLatencyMs = drawLatencyMs() + random() * database.maxExtraLatencyMs
+      scheduler.after(requestLatencyMs * 1_000, () => {
         if (!database.isUp) {
-          fail(random() < 0.8 ? tripMs() : random() * UNNOTICED_MS)
+          runLaterIfAlive(drawFailureDelayMs(0.8), fail)
           return
         }
-        const answer = work()
-        if (random() < database.responseLoss) {
-          fail(random() < 0.5 ? tripMs() : random() * UNNOTICED_MS)
-          return
-        }
-        scheduler.after(tripMs() * 1_000, () => {
-          if (isAlive()) resolve(answer)
-        })
+
+        const result = execute()
+        const isResponseLost = random() < database.responseLossRate
+        if (isResponseLost) runLaterIfAlive(drawFailureDelayMs(0.5), fail)
+        else runLaterIfAlive(drawLatencyMs(), () => resolve(result))
       })
     })
   }
 
-  function tripMs(): number {
-    return TRIP_MS.from + random() * (TRIP_MS.to - TRIP_MS.from)
-  }
-
-  /** As `PriceTable` does: another server can take over between two statements. */
-  async function insertOrExplain(rows: readonly PriceRow[], outcomes: WriteOutcomes): Promise<readonly PriceRow[]> {
+  /**
+   * Inserts the rows, finds out why any of them were skipped, and records an outcome for each. These are the same SQL
+   * statements as in src/db/write/price-table.ts.
+   *
+   * @returns the rows that were skipped although their slot is free, which a failover between two statements can cause
+   */
+  async function insertRows(rows: readonly PriceRow[], outcomes: WriteOutcomes): Promise<readonly PriceRow[]> {
     if (rows.length === 0) return []
-    const inserted = new Set(await ask(() => database.insert(rows, writer)))
-    for (const id of inserted) outcomes.set(id, { kind: 'written' })
-    const rest = rows.filter(({ attestation }) => !inserted.has(attestation.id))
-    if (rest.length === 0) return []
-    const holders = await ask(() => database.findSlotHolders(rest))
+    const insertedIds = new Set(await query(() => database.insert(rows, writerIndex)))
+    for (const id of insertedIds) outcomes.set(id, { kind: 'written' })
+
+    const skippedRows = rows.filter(({ attestation }) => !insertedIds.has(attestation.id))
+    if (skippedRows.length === 0) return []
+    const holders = await query(() => database.findSlotHolders(skippedRows))
     for (const [id, holder] of holders) outcomes.set(id, { kind: holder === id ? 'present' : 'slot-taken' })
-    const losing = rest.filter(({ attestation: { id } }) => outcomes.get(id)?.kind === 'slot-taken')
-    if (losing.length > 0) await ask(() => database.insertEquivocations(losing, writer))
-    return rest.filter(({ attestation }) => !holders.has(attestation.id))
+
+    const equivocations = skippedRows.filter(({ attestation }) => outcomes.get(attestation.id)?.kind === 'slot-taken')
+    if (equivocations.length > 0) await query(() => database.insertEquivocations(equivocations, writerIndex))
+    return skippedRows.filter(({ attestation }) => !holders.has(attestation.id))
   }
 
   return {
     async write(rows) {
       const outcomes: WriteOutcomes = new Map()
       onWrite(rows)
-      const lost = await insertOrExplain(rows, outcomes)
-      for (const { attestation } of await insertOrExplain(lost, outcomes)) {
-        outcomes.set(attestation.id, { kind: 'refused', reason: 'the id belongs to a row of another slot' })
+      const rowsToRetry = await insertRows(rows, outcomes)
+      const unexplainedRows = await insertRows(rowsToRetry, outcomes)
+      for (const { attestation } of unexplainedRows) {
+        outcomes.set(attestation.id, { kind: 'refused', reason: 'a row in another slot has the same id' })
       }
       return outcomes
     },
-    readContents: (rounds) => ask(() => database.readContents(rounds)),
+    readContents: (rounds) => query(() => database.readContents(rounds)),
   }
 }

@@ -1,4 +1,6 @@
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
+import { getOrInsert } from '../../src/lib/memoize.ts'
+import { DAY_MS } from '../../src/lib/time.ts'
 import {
   type UtcDay,
   type UtcDayHash,
@@ -10,33 +12,39 @@ import {
 import { type StatementId, getSlotKey } from '../../src/protocol/statement.ts'
 import { DayLeaves, type HistoryEntry } from './day-leaves.ts'
 
-const DAY_MS = 86_400_000
+const MAX_CACHED_RANGES = 16
 
-/** The history of a database, as described in docs/protocol.md. */
+/**
+ * The history of a simulated database: the day hashes and statements that a node serves to peers that are catching up.
+ * docs/protocol.md specifies it, and the same contract test covers this class and the Postgres implementation.
+ */
 export class DatabaseHistory implements PriceHistory {
   readonly #days = new Map<UtcDay, DayLeaves>()
   readonly #entries = new Map<StatementId, HistoryEntry>()
-  readonly #disputed = new Set<string>()
-  /** Cached results for ranges that have not changed. */
-  #answers = new Map<string, { readonly days: readonly UtcDayHash[]; readonly untilMs: number }>()
+  readonly #disputedSlots = new Set<string>()
+  /** The day hashes of recently requested ranges. A range is removed when a new row changes it. */
+  readonly #cache = new Map<string, { readonly days: readonly UtcDayHash[]; readonly untilMs: number }>()
 
-  /** Adds a row, or a statement whose slot was taken. */
+  /** @param options.isEquivocation - true if another statement already has the row's slot, which makes both disputed */
   add(row: PriceRow, { isEquivocation }: { readonly isEquivocation: boolean }): void {
     const { id, statement } = row.attestation
     const { observedAt } = statement
     const slot = getSlotKey(statement)
     if (isEquivocation) {
-      this.#disputed.add(slot)
+      this.#disputedSlots.add(slot)
       for (const leaves of this.#days.values()) leaves.markDisputed(slot)
-      this.#answers.clear()
+      this.#cache.clear()
     }
+
     const entry = { id, observedAt, slot, row }
     const day = Math.floor(observedAt / DAY_MS) as UtcDay
-    const leaves = this.#days.get(day) ?? new DayLeaves()
-    this.#days.set(day, leaves)
-    leaves.add(entry, { isDisputed: this.#disputed.has(slot) })
+    const leaves = getOrInsert(this.#days, day, () => new DayLeaves())
+    leaves.add(entry, { isDisputed: this.#disputedSlots.has(slot) })
     this.#entries.set(id, entry)
-    for (const [key, { untilMs }] of this.#answers) if (untilMs > observedAt) this.#answers.delete(key)
+
+    for (const [key, { untilMs }] of this.#cache) {
+      if (untilMs > observedAt) this.#cache.delete(key)
+    }
   }
 
   async readDays(range: HistoryRange): Promise<readonly UtcDayHash[]> {
@@ -53,28 +61,32 @@ export class DatabaseHistory implements PriceHistory {
     return entries
       .filter(({ id }) => after === undefined || id > after)
       .slice(0, limit)
-      .map(({ id, slot }) => ({ id, disputed: this.#disputed.has(slot) }))
+      .map(({ id, slot }) => ({ id, disputed: this.#disputedSlots.has(slot) }))
   }
 
   async readAttestations(ids: readonly StatementId[]): ReturnType<PriceHistory['readAttestations']> {
     return ids.flatMap((id) => this.#entries.get(id)?.row.attestation ?? [])
   }
 
+  /** In the simulation, hashing takes no time, so days that aren't cached are computed on the spot. */
   getCachedDays(range: HistoryRange): readonly UtcDayHash[] {
     const key = `${range.fromDay} ${range.untilMs}`
-    const known = this.#answers.get(key)
-    if (known !== undefined) return known.days
-    const days = [...this.#days.keys()]
-      .toSorted((a, b) => a - b)
-      .flatMap((day) => {
-        if (!rangeIncludesDay(range, day)) return []
-        const found = this.#days.get(day)?.hashLeavesBefore(range.untilMs)
-        return found === undefined || found.leaves === 0 ? [] : [{ day, ...found }]
-      })
-    if (this.#answers.size >= ANSWERS_LIMIT) this.#answers = new Map()
-    this.#answers.set(key, { days, untilMs: range.untilMs })
+    const cached = this.#cache.get(key)
+    if (cached !== undefined) return cached.days
+
+    const days = this.#computeDayHashes(range)
+    if (this.#cache.size >= MAX_CACHED_RANGES) this.#cache.clear()
+    this.#cache.set(key, { days, untilMs: range.untilMs })
     return days
   }
-}
 
-const ANSWERS_LIMIT = 16
+  #computeDayHashes(range: HistoryRange): readonly UtcDayHash[] {
+    const dayHashes: UtcDayHash[] = []
+    for (const [day, dayLeaves] of [...this.#days].toSorted(([a], [b]) => a - b)) {
+      if (!rangeIncludesDay(range, day)) continue
+      const { hash, leaves } = dayLeaves.hashLeavesBefore(range.untilMs)
+      if (leaves > 0) dayHashes.push({ day, hash, leaves })
+    }
+    return dayHashes
+  }
+}

@@ -1,88 +1,111 @@
-import type { PriceRow, RoundRange, TableContents, WriteOutcome } from '../../src/core/consensus/price-rows.ts'
+import type { PriceRow, RoundRange, TableContents } from '../../src/core/consensus/price-rows.ts'
+import { getOrInsert } from '../../src/lib/memoize.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import { type Round, type StatementId, getSlotKey } from '../../src/protocol/statement.ts'
 import { DatabaseHistory } from './database-history.ts'
 
-export type QueryName = 'insert' | 'find-holders' | 'insert-equivocations' | 'find-statements'
+/** How many SQL statements have run, for the report. */
+export interface QueryCounts {
+  /** Inserts, and the lookups that explain why an insert was skipped. */
+  writes: number
+  reads: number
+}
 
-/** Called for each new row. */
-export type RowListener = (row: PriceRow, where: 'prices' | 'equivocations', writer: number) => void
+/** Called for each new row, with the index of the node that wrote it. */
+export type RowListener = (row: PriceRow, table: 'prices' | 'equivocations', writerIndex: number) => void
 
-/** A simulated Postgres. Each SQL statement is atomic and durable. */
+interface LogEntry {
+  readonly row: PriceRow
+  readonly isEquivocation: boolean
+}
+
+/**
+ * A simulated Postgres with the tables `prices` and `equivocations`. Each query method stands for one SQL statement, which
+ * is atomic and durable. `createSimulatedTable` adds the latency and the faults of a connection.
+ */
 export class SimulatedDatabase {
   readonly rows = new Map<StatementId, PriceRow>()
+  /** Statements that reached a quorum, but whose slot already had another row. */
   readonly equivocations = new Map<StatementId, PriceRow>()
-  readonly queryCounts: Record<QueryName, number> = {
-    insert: 0,
-    'find-holders': 0,
-    'insert-equivocations': 0,
-    'find-statements': 0,
-  }
-  /** Whether it accepts connections. */
-  isUp = true
-  /** Maximum additional latency, milliseconds. */
-  extraLatencyMs = 0
-  /** Probability that a connection is lost before the response. */
-  responseLoss = 0
-  /** How often a fault began or ended. */
-  faultChanges = 0
-  /** When a fault last began or ended. */
-  faultChangedAtUs = Number.NEGATIVE_INFINITY
+  readonly queryCounts: QueryCounts = { writes: 0, reads: 0 }
+  /** A failover replaces this object. */
   history = new DatabaseHistory()
-  readonly #slots = new Map<string, StatementId>()
-  readonly #rounds = new Map<Round, Pick<TableContents, 'committed' | 'disputed'>>()
-  /** Everything that was written, in its order. */
-  #log: { readonly row: PriceRow; readonly isEquivocation: boolean }[] = []
-  #server = 0
+
+  // The fault plan sets these fields.
+  isUp = true
+  maxExtraLatencyMs = 0
+  /** The probability that the connection is lost after a statement has run, but before its response arrives. */
+  responseLossRate = 0
+  /** How often a fault has begun or ended. */
+  faultChangeCount = 0
+  lastFaultChangeUs = Number.NEGATIVE_INFINITY
+
+  readonly #rowIdBySlot = new Map<string, StatementId>()
+  readonly #idsByRound = new Map<Round, { committed: Set<StatementId>; disputed: Set<StatementId> }>()
+  /** All writes in order, like Postgres's write-ahead log. A failover replays a prefix of it. */
+  #log: LogEntry[] = []
+  #failoverCount = 0
   readonly #onRow: RowListener
   readonly #index: number
 
-  /** @param index - tells databases apart */
+  /** @param index - distinguishes the databases of a network in which every node has its own */
   constructor(onRow: RowListener, index = 0) {
     this.#onRow = onRow
     this.#index = index
   }
 
-  /** @returns ids of the new rows */
-  insert(rows: readonly PriceRow[], writer: number): StatementId[] {
-    this.queryCounts.insert += 1
-    const inserted: StatementId[] = []
+  /** Identifies the server. It changes with each failover, which is how nodes notice one. */
+  get server(): Hex {
+    return `0x${String(this.#index).padStart(16, '0')}${String(this.#failoverCount).padStart(16, '0')}`
+  }
+
+  get isHealthy(): boolean {
+    return this.isUp && this.maxExtraLatencyMs === 0 && this.responseLossRate === 0
+  }
+
+  /**
+   * Inserts the rows whose id and slot are both free, and skips the others.
+   *
+   * @returns the ids of the inserted rows
+   */
+  insert(rows: readonly PriceRow[], writerIndex: number): StatementId[] {
+    this.queryCounts.writes += 1
+    const insertedIds: StatementId[] = []
     for (const row of rows) {
       const { id, statement } = row.attestation
-      const slot = getSlotKey(statement)
-      if (this.rows.has(id) || this.#slots.has(slot)) continue
-      this.#add(row, { isEquivocation: false })
-      inserted.push(id)
-      this.#onRow(row, 'prices', writer)
+      if (this.rows.has(id) || this.#rowIdBySlot.has(getSlotKey(statement))) continue
+      this.#apply({ row, isEquivocation: false })
+      insertedIds.push(id)
+      this.#onRow(row, 'prices', writerIndex)
     }
-    return inserted
+    return insertedIds
   }
 
-  /** The committed statement of each row's slot. */
+  /** Maps the id of each given row to the id of the stored row that has its slot. Rows with a free slot are omitted. */
   findSlotHolders(rows: readonly PriceRow[]): ReadonlyMap<StatementId, StatementId> {
-    this.queryCounts['find-holders'] += 1
-    return new Map(
-      rows.flatMap(({ attestation: { id, statement } }) => {
-        const holder = this.#slots.get(getSlotKey(statement))
-        return holder === undefined ? [] : [[id, holder]]
-      }),
-    )
+    this.queryCounts.writes += 1
+    const holders = new Map<StatementId, StatementId>()
+    for (const { attestation } of rows) {
+      const holder = this.#rowIdBySlot.get(getSlotKey(attestation.statement))
+      if (holder !== undefined) holders.set(attestation.id, holder)
+    }
+    return holders
   }
 
-  insertEquivocations(rows: readonly PriceRow[], writer: number): void {
-    this.queryCounts['insert-equivocations'] += 1
+  insertEquivocations(rows: readonly PriceRow[], writerIndex: number): void {
+    this.queryCounts.writes += 1
     for (const row of rows) {
       if (this.equivocations.has(row.attestation.id)) continue
-      this.#add(row, { isEquivocation: true })
-      this.#onRow(row, 'equivocations', writer)
+      this.#apply({ row, isEquivocation: true })
+      this.#onRow(row, 'equivocations', writerIndex)
     }
   }
 
   readContents({ from, before }: RoundRange): TableContents {
-    this.queryCounts['find-statements'] += 1
+    this.queryCounts.reads += 1
     const committed = new Set<StatementId>()
     const disputed = new Set<StatementId>()
-    for (const [round, ids] of this.#rounds) {
+    for (const [round, ids] of this.#idsByRound) {
       if (round < from || round >= before) continue
       for (const id of ids.committed) committed.add(id)
       for (const id of ids.disputed) disputed.add(id)
@@ -90,46 +113,50 @@ export class SimulatedDatabase {
     return { committed, disputed, server: this.server, removals: '', insertions: this.#log.length }
   }
 
-  get server(): Hex {
-    return `0x${String(this.#index).padStart(16, '0')}${String(this.#server).padStart(16, '0')}`
-  }
-
-  /** Another server takes over, which has this part of what was written, 0 to 1: a standby, or a backup. */
-  failOver(part: number): void {
-    const log = this.#log.slice(0, Math.floor(part * this.#log.length))
-    this.#log = []
-    for (const index of [this.rows, this.equivocations, this.#slots, this.#rounds]) index.clear()
-    this.history = new DatabaseHistory()
-    this.#server += 1
-    for (const { row, isEquivocation } of log) this.#add(row, { isEquivocation })
-  }
-
-  #add(row: PriceRow, { isEquivocation }: { readonly isEquivocation: boolean }): void {
-    const { id, statement } = row.attestation
-    const none: ReadonlySet<StatementId> = new Set()
-    const { committed, disputed } = this.#rounds.get(statement.round) ?? { committed: none, disputed: none }
-    if (isEquivocation) this.equivocations.set(id, row)
-    else {
-      this.rows.set(id, row)
-      this.#slots.set(getSlotKey(statement), id)
-    }
-    this.#rounds.set(statement.round, {
-      committed: isEquivocation ? committed : new Set([...committed, id]),
-      disputed: isEquivocation ? new Set([...disputed, id]) : disputed,
-    })
-    this.#log.push({ row, isEquivocation })
-    this.history.add(row, { isEquivocation })
-  }
-
+  /** Checks both tables. This is for the invariant checks, so it doesn't count as a query. */
   contains(id: StatementId): boolean {
     return this.rows.has(id) || this.equivocations.has(id)
   }
 
-  isDisputed(slot: string): boolean {
-    for (const { attestation } of this.equivocations.values())
-      if (getSlotKey(attestation.statement) === slot) return true
-    return false
+  recordFaultChange(nowUs: number): void {
+    this.faultChangeCount += 1
+    this.lastFaultChangeUs = nowUs
+  }
+
+  /**
+   * Switches to a server that is missing the newest writes, like a lagging standby or a restored backup.
+   *
+   * @param survivingFraction - the fraction of all writes that the new server has
+   */
+  failOver(survivingFraction: number): void {
+    const survivingEntries = this.#log.slice(0, Math.floor(survivingFraction * this.#log.length))
+    this.#log = []
+    this.rows.clear()
+    this.equivocations.clear()
+    this.#rowIdBySlot.clear()
+    this.#idsByRound.clear()
+    this.history = new DatabaseHistory()
+    this.#failoverCount += 1
+    for (const entry of survivingEntries) this.#apply(entry)
+  }
+
+  #apply(entry: LogEntry): void {
+    const { row, isEquivocation } = entry
+    const { id, statement } = row.attestation
+    const roundIds = getOrInsert(this.#idsByRound, statement.round, () => ({
+      committed: new Set<StatementId>(),
+      disputed: new Set<StatementId>(),
+    }))
+
+    if (isEquivocation) {
+      this.equivocations.set(id, row)
+      roundIds.disputed.add(id)
+    } else {
+      this.rows.set(id, row)
+      this.#rowIdBySlot.set(getSlotKey(statement), id)
+      roundIds.committed.add(id)
+    }
+    this.#log.push(entry)
+    this.history.add(row, { isEquivocation })
   }
 }
-
-export type WriteOutcomes = Map<StatementId, WriteOutcome>

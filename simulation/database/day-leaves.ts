@@ -3,9 +3,10 @@ import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import { type Hex, fromHex, toHex } from '../../src/protocol/hex.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 
-/** An id and whether its slot is disputed. */
+/** A leaf is a statement's 32-byte id, followed by one byte that says whether its slot is disputed. */
 const LEAF_BYTES = 33
-const FIRST_ROOM = 64
+const DISPUTED_FLAG_OFFSET = 32
+const INITIAL_CAPACITY = 64
 
 /** A statement in the database. */
 export interface HistoryEntry {
@@ -15,59 +16,66 @@ export interface HistoryEntry {
   readonly row: PriceRow
 }
 
-/** The entries of one day in ascending order of id, and the bytes of their leaves as they are hashed. */
+/**
+ * The statements of one UTC day, sorted by id. Nodes compare their histories by the hash of each day's leaves, so the
+ * leaves are also kept in one buffer, ready to be hashed.
+ */
 export class DayLeaves {
   readonly #entries: HistoryEntry[] = []
-  #leaves = Buffer.alloc(FIRST_ROOM * LEAF_BYTES)
+  #leaves = Buffer.alloc(INITIAL_CAPACITY * LEAF_BYTES)
 
   add(entry: HistoryEntry, { isDisputed }: { readonly isDisputed: boolean }): void {
-    const count = this.#entries.length
-    if (this.#leaves.length < (count + 1) * LEAF_BYTES) {
+    const usedBytes = this.#entries.length * LEAF_BYTES
+    if (this.#leaves.length < usedBytes + LEAF_BYTES) {
       this.#leaves = Buffer.concat([this.#leaves, Buffer.alloc(this.#leaves.length)])
     }
-    const place = this.#placeOf(entry.id)
-    this.#entries.splice(place, 0, entry)
-    const from = place * LEAF_BYTES
-    this.#leaves.copyWithin(from + LEAF_BYTES, from, count * LEAF_BYTES)
-    this.#leaves.set(fromHex(entry.id), from)
-    this.#leaves[from + LEAF_BYTES - 1] = isDisputed ? 1 : 0
+
+    const index = this.#findInsertionIndex(entry.id)
+    this.#entries.splice(index, 0, entry)
+
+    const offset = index * LEAF_BYTES
+    this.#leaves.copyWithin(offset + LEAF_BYTES, offset, usedBytes)
+    this.#leaves.set(fromHex(entry.id), offset)
+    this.#leaves[offset + DISPUTED_FLAG_OFFSET] = isDisputed ? 1 : 0
   }
 
   markDisputed(slot: string): void {
-    for (const [place, entry] of this.#entries.entries()) {
-      if (entry.slot === slot) this.#leaves[(place + 1) * LEAF_BYTES - 1] = 1
+    for (const [index, entry] of this.#entries.entries()) {
+      if (entry.slot === slot) this.#leaves[index * LEAF_BYTES + DISPUTED_FLAG_OFFSET] = 1
     }
   }
 
-  /** Entries observed before `untilMs`. */
+  /** Returns the entries that were observed before `untilMs`. */
   getEntriesBefore(untilMs: number): readonly HistoryEntry[] {
     return this.#entries.filter(({ observedAt }) => observedAt < untilMs)
   }
 
-  /** Hash and number of the leaves observed before `untilMs`. */
+  /** Returns the hash and the number of the leaves that were observed before `untilMs`. */
   hashLeavesBefore(untilMs: number): { readonly hash: Hex; readonly leaves: number } {
-    const digest = createHash('sha256')
-    let leaves = 0
-    let from = 0
-    const end = this.#entries.length
-    for (let place = 0; place <= end; place++) {
-      if ((this.#entries[place]?.observedAt ?? Number.POSITIVE_INFINITY) < untilMs) continue
-      // Few leaves are left out, so the ranges between them are hashed at once.
-      if (place > from) digest.update(this.#leaves.subarray(from * LEAF_BYTES, place * LEAF_BYTES))
-      leaves += place - from
-      from = place + 1
+    const hasher = createHash('sha256')
+    let leafCount = 0
+    // Few leaves are excluded, so each run of included leaves is hashed in one call. The loop goes one index past the end
+    // in order to finish the last run.
+    let runStart = 0
+    for (let index = 0; index <= this.#entries.length; index++) {
+      const entry = this.#entries[index]
+      if (entry !== undefined && entry.observedAt < untilMs) continue
+
+      if (index > runStart) hasher.update(this.#leaves.subarray(runStart * LEAF_BYTES, index * LEAF_BYTES))
+      leafCount += index - runStart
+      runStart = index + 1
     }
-    return { hash: toHex(digest.digest()), leaves }
+    return { hash: toHex(hasher.digest()), leaves: leafCount }
   }
 
-  /** The sorted position of an id. */
-  #placeOf(id: StatementId): number {
-    let [from, to] = [0, this.#entries.length]
-    while (from < to) {
-      const middle = (from + to) >> 1
-      if ((this.#entries[middle]?.id ?? '') < id) from = middle + 1
-      else to = middle
+  #findInsertionIndex(id: StatementId): number {
+    let low = 0
+    let high = this.#entries.length
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if ((this.#entries[middle]?.id ?? '') < id) low = middle + 1
+      else high = middle
     }
-    return from
+    return low
   }
 }

@@ -1,5 +1,6 @@
 import { DayLedger, type DaySigningHistory } from '../../src/days/day-ledger.ts'
 import type { PrivateKey } from '../../src/keys/keystore.ts'
+import type { TypedDataSigner } from '../../src/keys/typed-data-signer.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import type { Logger } from '../../src/lib/logger.ts'
 import type { RequestHandler, RequestStreams } from '../../src/p2p/sync/request-streams.ts'
@@ -9,18 +10,23 @@ import type { ConstantsByRound } from '../../src/protocol/network.ts'
 import type { Secp256k1 } from '../../src/protocol/signature.ts'
 import type { SimulatedDayTable } from './day-table.ts'
 import { MachineClock, ProcessClock } from '../runtime/process-clock.ts'
+import { drawPlusMinusOne } from '../runtime/random-streams.ts'
 import type { Scheduler } from '../runtime/scheduler.ts'
 
-const SILENT: Logger = {
+const SILENT_LOGGER: Logger = {
   debug: () => undefined,
   info: () => undefined,
   warn: () => undefined,
   error: () => undefined,
-  child: () => SILENT,
+  child: () => SILENT_LOGGER,
 }
 
-/** Between two nodes, milliseconds. */
-const LATENCY_MS = { least: 5, most: 500 }
+/** The one-way latency between two nodes. */
+const MIN_LATENCY_MS = 5
+const MAX_LATENCY_MS = 500
+const MAX_CLOCK_OFFSET_MS = 5_000
+/** The partition of all nodes that are not cut off. */
+export const MAIN_PARTITION = 0
 
 export interface DayNodeOptions {
   readonly scheduler: Scheduler
@@ -29,26 +35,30 @@ export interface DayNodeOptions {
   readonly key: PrivateKey
   readonly constants: ConstantsByRound
   readonly table: SimulatedDayTable
+  /** Returns all nodes of the network, including this one. */
   readonly getNodes: () => readonly DayNode[]
-  /** Whether a message gets lost now. */
+  /** Called with each request that the node receives. */
+  readonly onMessage: (message: Uint8Array, recipient: DayNode) => void
+  /** Called for each request and each response, to decide whether it is lost. */
   readonly shouldDropMessage: () => boolean
-  /** Called with each message that it receives. */
-  readonly onMessage: (message: Uint8Array, node: DayNode) => void
-  /** Whether the process is killed between its disk and its signature. */
+  /** Decides whether the process is killed after it has saved a decision to disk, but before it has the signature. */
   readonly shouldCrash: () => boolean
 }
 
-/** A machine with a disk, and a process that signs days while it runs. */
+/**
+ * A machine in the simulation of signed days. Its process runs the real `DayLedger`, which agrees on each day's record with
+ * the other signers. Nodes are identified by their signer's address instead of a peer id.
+ */
 export class DayNode {
   readonly key: PrivateKey
   readonly table: SimulatedDayTable
-  /** Nodes reach only those with the same number. */
-  partition = 0
+  /** A node can only reach the nodes in the same partition. */
+  partition = MAIN_PARTITION
   readonly #options: DayNodeOptions
-  readonly #machine: MachineClock
-  /** What the key has signed: on the disk. */
-  readonly #signed = new Map<DayNumber, UnsignedDay>()
-  #running: { readonly ledger: DayLedger; readonly clock: ProcessClock } | undefined
+  readonly #machineClock: MachineClock
+  /** The records that this key has signed. This is the machine's disk, so it survives restarts. */
+  readonly #signedDays = new Map<DayNumber, UnsignedDay>()
+  #process: { readonly ledger: DayLedger; readonly clock: ProcessClock } | undefined
   #handler: RequestHandler | undefined
   #onPeer: ((peerId: string) => void) | undefined
 
@@ -56,101 +66,120 @@ export class DayNode {
     this.#options = options
     this.key = options.key
     this.table = options.table
-    this.#machine = new MachineClock(options.scheduler, { aheadMs: (options.random() - 0.5) * 10_000, rate: 1 })
+    const aheadMs = drawPlusMinusOne(options.random) * MAX_CLOCK_OFFSET_MS
+    this.#machineClock = new MachineClock(options.scheduler, { aheadMs, rate: 1 })
   }
 
-  /** What the process knows; undefined while there is none. */
+  /** The running process's ledger, or undefined while the node is down. */
   get ledger(): DayLedger | undefined {
-    return this.#running?.ledger
+    return this.#process?.ledger
   }
 
+  /** The running process's request handler, or undefined while the node is down. */
   get handler(): RequestHandler | undefined {
     return this.#handler
   }
 
-  /** Ends the process at once, if there is one, and starts another one. */
+  /** Kills the process if there is one, and starts a new one. */
   restart(): void {
     this.kill()
-    const { scheduler, random, curve, constants, shouldCrash: crashes } = this.#options
-    const clock = new ProcessClock(scheduler, this.#machine)
-    const isRunning = (): boolean => this.#running?.clock === clock
-    const memory: DaySigningHistory = {
-      load: () => new Map(this.#signed),
-      save: (day) => {
-        if (!isRunning()) throw new Error('the process has ended')
-        if (this.#signed.has(day.record.day)) throw new Error(`${this.key.address} signs a second record of a day`)
-        this.#signed.set(day.record.day, day)
-      },
-    }
+    const { scheduler, random, curve, constants } = this.#options
+    const clock = new ProcessClock(scheduler, this.#machineClock)
     const ledger = new DayLedger({
       clock,
       random,
-      logger: SILENT,
+      logger: SILENT_LOGGER,
       curve,
-      key: {
-        address: this.key.address,
-        isRemote: false,
-        sign: async ({ digest }) => {
-          if (crashes()) scheduler.after(0, () => this.restart())
-          await clock.sleep(1)
-          return curve.sign(fromHex(digest), this.key.privateKey.reveal())
-        },
-        getFailureReason: () => undefined,
-        stop: () => undefined,
-      },
+      key: this.#createSigner(clock),
       table: this.table,
-      signingHistory: memory,
+      signingHistory: this.#createSigningHistory(clock),
       signsFromMs: () => 0,
       constants,
     })
-    this.#running = { ledger, clock }
-    ledger.start(this.#streams(clock))
+    this.#process = { ledger, clock }
+    ledger.start(this.#createStreams(clock))
     this.connectToPeers()
   }
 
   kill(): void {
-    this.#running?.clock.end()
-    this.#running = undefined
+    this.#process?.clock.end()
+    this.#process = undefined
     this.#handler = undefined
     this.#onPeer = undefined
   }
 
-  /** Connects to all nodes in reach. */
+  /** Introduces this node and all reachable nodes to each other. */
   connectToPeers(): void {
-    for (const other of this.#peers()) {
-      this.#onPeer?.(other.key.address)
-      other.#onPeer?.(this.key.address)
+    for (const peer of this.#getReachablePeers()) {
+      this.#onPeer?.(peer.key.address)
+      peer.#onPeer?.(this.key.address)
     }
   }
 
-  #peers(): readonly DayNode[] {
-    return this.#options.getNodes().filter((node) => node !== this && node.handler && node.partition === this.partition)
+  #getReachablePeers(): readonly DayNode[] {
+    return this.#options
+      .getNodes()
+      .filter((node) => node !== this && node.handler !== undefined && node.partition === this.partition)
   }
 
-  #streams(clock: ProcessClock): RequestStreams {
-    const { random, shouldDropMessage: loses } = this.#options
-    const travel = async (peerId: string): Promise<DayNode> => {
-      await clock.sleep(LATENCY_MS.least + random() * (LATENCY_MS.most - LATENCY_MS.least))
-      const peer = this.#peers().find(({ key }) => key.address === peerId)
-      if (peer === undefined || loses()) throw new Error('the connection is lost')
+  #createSigner(clock: ProcessClock): TypedDataSigner {
+    const { scheduler, curve, shouldCrash } = this.#options
+    return {
+      address: this.key.address,
+      isRemote: false,
+      sign: async ({ digest }) => {
+        if (shouldCrash()) scheduler.after(0, () => this.restart())
+        // After a crash, this sleep never ends, so the signature is never returned.
+        await clock.sleep(1)
+        return curve.sign(fromHex(digest), this.key.privateKey.reveal())
+      },
+      getFailureReason: () => undefined,
+      stop: () => undefined,
+    }
+  }
+
+  /** @param clock - identifies the process that may write */
+  #createSigningHistory(clock: ProcessClock): DaySigningHistory {
+    return {
+      load: () => new Map(this.#signedDays),
+      save: (signedDay) => {
+        const { day } = signedDay.record
+        if (this.#process?.clock !== clock) throw new Error('the process has already been killed')
+        if (this.#signedDays.has(day))
+          throw new Error(`${this.key.address} tried to sign a second record for day ${day}`)
+        this.#signedDays.set(day, signedDay)
+      },
+    }
+  }
+
+  #createStreams(clock: ProcessClock): RequestStreams {
+    const { random, shouldDropMessage, onMessage } = this.#options
+
+    /** Waits for one message to travel to or from the peer, and returns the peer. */
+    const transmit = async (peerId: string): Promise<DayNode> => {
+      await clock.sleep(MIN_LATENCY_MS + random() * (MAX_LATENCY_MS - MIN_LATENCY_MS))
+      const peer = this.#getReachablePeers().find(({ key }) => key.address === peerId)
+      if (peer === undefined || shouldDropMessage()) throw new Error('the connection was lost')
       return peer
     }
+
     return {
-      peers: () => this.#peers().map(({ key }) => key.address),
+      peers: () => this.#getReachablePeers().map(({ key }) => key.address),
       onPeer: (listener) => {
         this.#onPeer = listener
         return () => undefined
       },
       serve: (handler) => {
         this.#handler = (request, peerId) => {
-          this.#options.onMessage(request, this)
+          onMessage(request, this)
           return handler(request, peerId)
         }
       },
       request: async (peerId, request) => {
-        const response = await (await travel(peerId)).handler?.(request, this.key.address)
-        await travel(peerId)
-        if (response === undefined) throw new Error('the peer refuses the request')
+        const peer = await transmit(peerId)
+        const response = await peer.handler?.(request, this.key.address)
+        await transmit(peerId)
+        if (response === undefined) throw new Error('the peer refused the request')
         return response
       },
     }

@@ -1,4 +1,5 @@
 import type { DayTable } from '../../src/days/day-ledger.ts'
+import { getOrInsert } from '../../src/lib/memoize.ts'
 import type { RoundStatements } from '../../src/days/open-days.ts'
 import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../../src/protocol/days/day-json.ts'
 import type { DayNumber } from '../../src/protocol/days/day-record.ts'
@@ -6,27 +7,31 @@ import type { Round, StatementId } from '../../src/protocol/statement.ts'
 
 type Json = Readonly<Record<string, unknown>>
 
-/** The tables `prices` and `signed_days` of a database, which can be away, or lose rows. */
+/** The tables `prices` and `signed_days` of an in-memory database, which can be down or lose rows. */
 export class SimulatedDayTable implements DayTable {
-  readonly #statements = new Map<Round, Set<StatementId>>()
-  readonly #records = new Map<DayNumber, StoredDay>()
-  readonly #content: Pick<RoundStatements, 'pair' | 'source'>
+  /** While this is true, the methods of `DayTable` reject. */
   isDown = false
+  readonly #statementIdsByRound = new Map<Round, Set<StatementId>>()
+  readonly #records = new Map<DayNumber, StoredDay>()
+  readonly #pairAndSource: Pick<RoundStatements, 'pair' | 'source'>
 
-  constructor(content: Pick<RoundStatements, 'pair' | 'source'>) {
-    this.#content = content
+  /** All statements in the table have the same pair and source. */
+  constructor(pairAndSource: Pick<RoundStatements, 'pair' | 'source'>) {
+    this.#pairAndSource = pairAndSource
   }
 
-  add(round: Round, id: StatementId): void {
-    const known = this.#statements.get(round)
-    if (known === undefined) this.#statements.set(round, new Set([id]))
-    else known.add(id)
+  addStatement(round: Round, id: StatementId): void {
+    getOrInsert(this.#statementIdsByRound, round, () => new Set()).add(id)
   }
 
-  /** A backup of that time is restored. */
-  loseSince(round: Round, day: DayNumber): void {
-    for (const each of this.#statements.keys()) if (each >= round) this.#statements.delete(each)
-    for (const each of this.#records.keys()) if (each >= day) this.#records.delete(each)
+  /** Simulates restoring a backup, which loses the statements and the records from the given round and day on. */
+  restoreBackup(firstLostRound: Round, firstLostDay: DayNumber): void {
+    for (const round of this.#statementIdsByRound.keys()) {
+      if (round >= firstLostRound) this.#statementIdsByRound.delete(round)
+    }
+    for (const day of this.#records.keys()) {
+      if (day >= firstLostDay) this.#records.delete(day)
+    }
   }
 
   loseRecord(day: DayNumber): void {
@@ -38,30 +43,31 @@ export class SimulatedDayTable implements DayTable {
   }
 
   async readSignedDays(): Promise<readonly Json[]> {
-    this.#answer()
+    this.#throwIfDown()
     return Array.from(this.#records.values(), toSignedDayJson)
   }
 
   async readStoredDays(days: readonly DayNumber[]): Promise<readonly Json[]> {
-    this.#answer()
+    this.#throwIfDown()
     return days.flatMap((day) => this.#records.get(day) ?? []).map(toStoredDayJson)
   }
 
   async saveDay(day: StoredDay): Promise<void> {
-    this.#answer()
+    this.#throwIfDown()
     if (!this.#records.has(day.record.day)) this.#records.set(day.record.day, day)
   }
 
   async readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]> {
-    this.#answer()
-    const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
-    return rounds.flatMap((round) => {
-      const ids = this.#statements.get(round)
-      return ids === undefined ? [] : [{ ...this.#content, round, ids: [...ids].toSorted() }]
-    })
+    this.#throwIfDown()
+    const rounds: RoundStatements[] = []
+    for (let round = from; round < before; round++) {
+      const ids = this.#statementIdsByRound.get(round)
+      if (ids !== undefined) rounds.push({ ...this.#pairAndSource, round, ids: [...ids].toSorted() })
+    }
+    return rounds
   }
 
-  #answer(): void {
-    if (this.isDown) throw new Error('the database does not answer')
+  #throwIfDown(): void {
+    if (this.isDown) throw new Error('the simulated database is down')
   }
 }

@@ -5,20 +5,28 @@ import type { Random } from '../../src/lib/clock.ts'
 import type { Round } from '../../src/protocol/statement.ts'
 import { drawOne } from '../runtime/random-streams.ts'
 
-// A repeated entry is drawn more often.
+// An entry that is listed more than once is drawn more often.
 const TIMINGS = ['early', 'on-time', 'late'] as const
-const PRICINGS = ['edge', 'edge', 'skewed', 'skewed', 'correct', 'false'] as const
+const PRICINGS = ['edge', 'edge', 'skewed', 'skewed', 'correct', 'absurd'] as const
 const DELIVERIES = ['publish', 'publish', 'publish', 'equivocate', 'equivocate', 'withhold', 'stay-silent'] as const
 
+const MAX_ON_TIME_DELAY_MS = 500
+/** Up to 0.3% beyond the other proposals, so that prices land on both sides of the range check's tolerance of 0.1%. */
+const MAX_EDGE_OFFSET = 0.003
+/** Just within the deviation of 1% that co-signers allow. */
+const MAX_SKEW = 0.009
+const ABSURD_PRICE_FACTOR = 1.2
+
+/** When and how a dishonest signer proposes in one round. */
 export interface ProposalPlan {
   readonly round: Round
   readonly timing: (typeof TIMINGS)[number]
   readonly pricing: (typeof PRICINGS)[number]
-  /** `withhold` sends the proposal to two peers only; `equivocate` sends two proposals to different peers. */
+  /** `withhold` sends the proposal to only two peers, and `equivocate` sends two proposals to different peers. */
   readonly delivery: (typeof DELIVERIES)[number]
   /** The true time at which the proposal is sent, in milliseconds since the Unix epoch. */
   readonly sendAtMs: number
-  /** The time that the proposal claims: any within its round that the others still accept. */
+  /** The observation time that the proposal claims. It can be any time in the round that the others still accept. */
   readonly observedAt: number
 }
 
@@ -27,27 +35,29 @@ export function planProposal(
   { round, intervalMs }: { readonly round: Round; readonly intervalMs: number },
 ): ProposalPlan {
   const timing = drawOne(random, TIMINGS)
-  const startMs = round * intervalMs
-  const offsetsMs = {
+  const roundStartMs = round * intervalMs
+  const offsetMsByTiming = {
     early: -MAX_CO_SIGN_AHEAD_MS * random(),
-    'on-time': 500 * random(),
+    'on-time': MAX_ON_TIME_DELAY_MS * random(),
     late: (intervalMs + MAX_CO_SIGN_AGE_MS / 2) * random(),
   }
-  const sendAtMs = startMs + offsetsMs[timing]
-  // Mostly near the latest time that is accepted, and sometimes backdated as far as possible.
-  const claimedMs = sendAtMs + MAX_CO_SIGN_AHEAD_MS - (MAX_CO_SIGN_AHEAD_MS + MAX_CO_SIGN_AGE_MS) * random() ** 2
-  const observedAt = Math.floor(Math.min(Math.max(claimedMs, startMs), startMs + intervalMs - 1))
+  const sendAtMs = roundStartMs + offsetMsByTiming[timing]
+
+  // The claimed time is usually near the latest that co-signers accept, and sometimes backdated as far as they allow.
+  const latestAcceptedMs = sendAtMs + MAX_CO_SIGN_AHEAD_MS
+  const backdatingMs = (MAX_CO_SIGN_AHEAD_MS + MAX_CO_SIGN_AGE_MS) * random() ** 2
+  const claimedMs = Math.min(Math.max(latestAcceptedMs - backdatingMs, roundStartMs), roundStartMs + intervalMs - 1)
   return {
     round,
     timing,
     pricing: drawOne(random, PRICINGS),
     delivery: drawOne(random, DELIVERIES),
     sendAtMs,
-    observedAt,
+    observedAt: Math.floor(claimedMs),
   }
 }
 
-/** @param known - `seenPrices`: the proposals that the signer has received for this pair and round */
+/** @param options.seenPrices - the proposals that the signer has received for this pair and round */
 export function choosePrice(
   random: Random,
   { pricing }: ProposalPlan,
@@ -56,16 +66,15 @@ export function choosePrice(
   const direction = drawOne(random, [-1, 1])
   switch (pricing) {
     case 'edge': {
-      // Up to 0.3% beyond the others: on both sides of the tolerance of 0.1%.
       const prices = seenPrices.length > 0 ? seenPrices : [marketPrice]
-      const edge = direction < 0 ? Math.min(...prices) : Math.max(...prices)
-      return edge * (1 + direction * 0.003 * random())
+      const edgePrice = direction < 0 ? Math.min(...prices) : Math.max(...prices)
+      return edgePrice * (1 + direction * MAX_EDGE_OFFSET * random())
     }
     case 'skewed':
-      // As far as the allowed deviation of 1% lets it.
-      return marketPrice * (1 + direction * 0.009 * Math.sqrt(random()))
-    case 'false':
-      return marketPrice * 1.2
+      // The square root favors large skews.
+      return marketPrice * (1 + direction * MAX_SKEW * Math.sqrt(random()))
+    case 'absurd':
+      return marketPrice * ABSURD_PRICE_FACTOR
     case 'correct':
       return marketPrice
   }

@@ -12,6 +12,7 @@ import {
   toWireAttestation,
 } from '../../src/core/gossip/price-message.ts'
 import { encodeStatusMessage } from '../../src/p2p/notices/status-message.ts'
+import type { Address } from '../../src/protocol/address.ts'
 import { type Hex, fromHex } from '../../src/protocol/hex.ts'
 import { toAgreedConstants } from '../../src/protocol/network.ts'
 import { formatPrice, isPriceParseError, parsePrice } from '../../src/protocol/price.ts'
@@ -31,220 +32,282 @@ import { type ProposalPlan, choosePrice, planProposal } from './dishonest-propos
 import type { GossipPeer } from '../network/gossip-peer.ts'
 import { getSimulatedPeerId } from '../machine/machine.ts'
 import { SIMULATION_START_MS } from '../runtime/process-clock.ts'
-import { drawOne, drawSome } from '../runtime/random-streams.ts'
+import { drawOne, drawPlusMinusOne, drawSome } from '../runtime/random-streams.ts'
 import type { World } from '../world.ts'
 
-const STATUS_US = 15_000_000
-const ATTACK_US = 10_000_000
-/** Unshared statements that it offers as history. */
-const MAX_UNPUBLISHED = 20
-/** Messages kept for replays. */
+const MEAN_STATUS_INTERVAL_US = 15_000_000
+const MEAN_REPLAY_INTERVAL_US = 10_000_000
+const MAX_STATUS_CLOCK_ERROR_MS = 600_000
+const MAX_FAKE_HISTORY_SIZE = 20
+/** The signer remembers this many messages, and this many statements. */
 const MAX_REMEMBERED = 200
+/** A message that is withheld from the network only goes to this many peers. */
+const FAVORED_PEER_COUNT = 2
+const SIGNATURE_BYTES = 65
+/** Flipping a bit in this byte, which is part of s, makes a signature recover to a different address. */
+const FORGED_BYTE_INDEX = 40
+
+interface DishonestSignerOptions {
+  readonly index: number
+  readonly key: PrivateKey
+  /** The virtual time at which the signer stops attacking. */
+  readonly untilUs: number
+}
 
 /**
- * A signer that violates the protocol: it proposes early, late and at the edge of the range, equivocates, co-signs
- * everything, withholds or delays signatures, replays messages and forges signatures.
+ * A signer with a valid key that violates the protocol. It proposes early, late and at the edge of the allowed range,
+ * equivocates, co-signs without checking prices, withholds or delays signatures, replays messages and forges signatures.
+ *
+ * It doesn't run the node's code, but talks to the simulated network directly.
  */
 export class DishonestSigner {
   readonly #world: World
   readonly #key: PrivateKey
+  readonly #untilUs: number
   readonly #random: Random
-  readonly #member: GossipPeer
-  readonly #prices: string
-  readonly #received: Uint8Array[] = []
-  readonly #known = new Map<StatementId, Attestation>()
-  /** Statements that it signed and did not publish. */
-  readonly #unshared: Attestation[] = []
-  #attempt = 1
+  readonly #peer: GossipPeer
+  readonly #pricesTopic: string
+  /** A sample of the price messages that it has received, to replay later. */
+  readonly #receivedMessages: Uint8Array[] = []
+  readonly #knownAttestations = new Map<StatementId, Attestation>()
+  /** Statements that it signed but never published. It offers them to syncing peers as history. */
+  readonly #fakeHistory: Attestation[] = []
+  /** Makes messages with the same content differ, so that peers don't drop them as duplicates. */
+  #nextAttempt = 1
 
-  constructor(world: World, { index, key }: { readonly index: number; readonly key: PrivateKey }) {
+  constructor(world: World, { index, key, untilUs }: DishonestSignerOptions) {
     this.#world = world
     this.#key = key
+    this.#untilUs = untilUs
     this.#random = world.streams(`dishonest ${index}`)
-    this.#prices = getTopicNames(world.scenario.constants.network).prices
-    this.#member = world.network.join({
+    this.#pricesTopic = getTopicNames(world.scenario.constants.network).prices
+    this.#peer = world.network.join({
       peerId: getSimulatedPeerId(index),
-      index: index,
+      index,
       access: { isBanned: () => false },
       receivesFrom: () => false,
       getPeerGoal: () => getSignerPeerGoal(world.scenario.nodes, []),
     })
   }
 
-  /** Attacks until `untilUs`, and then stops. */
-  start({ untilUs }: { readonly untilUs: number }): void {
-    const { scheduler, scenario } = this.#world
-    const { status, refusals } = getTopicNames(scenario.constants.network)
-    this.#member.start()
-    this.#world.router.serve(
-      this.#member,
-      createDishonestSyncHandler({
-        network: scenario.constants.network,
-        random: this.#world.streams(`dishonest answers ${this.#member.index}`),
-        unshared: () => (scheduler.nowUs < untilUs ? this.#unshared : []),
-      }),
-    )
-    for (const topic of [status, refusals]) this.#member.subscribe(topic, () => Promise.resolve(accept))
-    this.#member.subscribe(this.#prices, async (data) => {
-      if (scheduler.nowUs < untilUs) this.#learn(data)
+  start(): void {
+    const { scenario, router, streams } = this.#world
+    const { network } = scenario.constants
+    this.#peer.start()
+
+    const syncHandler = createDishonestSyncHandler({
+      network,
+      random: streams(`dishonest answers ${this.#peer.index}`),
+      getFakeHistory: () => (this.#isAttacking ? this.#fakeHistory : []),
+    })
+    router.serve(this.#peer, syncHandler)
+
+    const { status, refusals } = getTopicNames(network)
+    for (const topic of [status, refusals]) this.#peer.subscribe(topic, () => Promise.resolve(accept))
+    this.#peer.subscribe(this.#pricesTopic, async (data) => {
+      if (this.#isAttacking) this.#onPriceMessage(data)
       return accept
     })
-    const every = (us: number, act: () => void): void => {
-      scheduler.after(us * (0.5 + this.#random()), () => {
-        if (scheduler.nowUs >= untilUs) return
-        act()
-        every(us, act)
-      })
-    }
-    every(STATUS_US, () => this.#publishStatus())
-    every(ATTACK_US, () => this.#attack())
-    const { intervalMs, pairs } = scenario.constants
-    const eachRound = (): void => {
-      if (scheduler.nowUs >= untilUs) return
-      const round = (getRoundAt(this.#nowMs, intervalMs) + 1) as Round
-      for (const pair of pairs) {
-        const plan = planProposal(this.#random, { round, intervalMs })
-        scheduler.after(Math.max(0, plan.sendAtMs - this.#nowMs) * 1_000, () => {
-          if (scheduler.nowUs < untilUs) this.#propose(pair, plan)
-        })
-      }
-      scheduler.after(intervalMs * 1_000, eachRound)
-    }
-    eachRound()
+
+    this.#repeat(MEAN_STATUS_INTERVAL_US, () => this.#publishStatus())
+    this.#repeat(MEAN_REPLAY_INTERVAL_US, () => this.#reuseOldMessage())
+    this.#planNextRound()
+  }
+
+  get #isAttacking(): boolean {
+    return this.#world.scheduler.nowUs < this.#untilUs
   }
 
   get #nowMs(): number {
     return Math.floor(SIMULATION_START_MS + this.#world.scheduler.nowUs / 1_000)
   }
 
+  /** Runs an action at irregular intervals until the attack ends. */
+  #repeat(meanIntervalUs: number, action: () => void): void {
+    this.#world.scheduler.after(meanIntervalUs * (0.5 + this.#random()), () => {
+      if (!this.#isAttacking) return
+      action()
+      this.#repeat(meanIntervalUs, action)
+    })
+  }
+
+  /** Schedules the proposals for the next round, one round ahead, because a proposal may be sent before its round. */
+  #planNextRound(): void {
+    if (!this.#isAttacking) return
+    const { scheduler, scenario } = this.#world
+    const { intervalMs, pairs } = scenario.constants
+    const round = (getRoundAt(this.#nowMs, intervalMs) + 1) as Round
+    for (const pair of pairs) {
+      const plan = planProposal(this.#random, { round, intervalMs })
+      scheduler.after(Math.max(0, plan.sendAtMs - this.#nowMs) * 1_000, () => {
+        if (this.#isAttacking) this.#propose(pair, plan)
+      })
+    }
+    scheduler.after(intervalMs * 1_000, () => this.#planNextRound())
+  }
+
   #propose(pair: string, plan: ProposalPlan): void {
-    const { round, observedAt, delivery } = plan
-    const propose = (price: number): Attestation => this.#sign(this.#statement({ pair, round, observedAt }, price))
-    const marketPrice = this.#world.prices.getCents(pair) / 100
-    const seenPrices = [...this.#known.values()]
+    const { round, observedAt, timing, pricing, delivery } = plan
+    const marketPrice = this.#world.market.getCents(pair) / 100
+    const seenPrices = [...this.#knownAttestations.values()]
       .filter(({ statement }) => statement.pair === pair && statement.round === round)
       .map(({ statement }) => Number(formatPrice(statement.price)))
     const drawPrice = (): number => choosePrice(this.#random, plan, { marketPrice, seenPrices })
+    const signProposal = (price: number): Attestation =>
+      this.#sign(this.#createStatement({ pair, round, observedAt }, price))
 
-    if (this.#unshared.length < MAX_UNPUBLISHED) this.#unshared.push(propose(0.9 * marketPrice))
-    const peers = this.#member.connectedPeers()
-    const first = propose(drawPrice())
-    this.#world.trace.record(
-      `n${this.#member.index}`,
-      `proposes dishonestly: ${plan.timing}, ${plan.pricing}, ${delivery}`,
-    )
-    if (delivery === 'equivocate') {
-      const second = propose(drawPrice() * 1.001)
-      for (const [index, to] of drawSome(this.#random, peers, peers.length).entries()) {
-        this.#member.sendTo(this.#prices, { data: this.#message([index % 2 === 0 ? first : second]), to })
+    if (this.#fakeHistory.length < MAX_FAKE_HISTORY_SIZE) this.#fakeHistory.push(signProposal(0.9 * marketPrice))
+    const proposal = signProposal(drawPrice())
+    this.#world.trace.record(`n${this.#peer.index}`, `proposes dishonestly: ${timing}, ${pricing}, ${delivery}`)
+
+    switch (delivery) {
+      case 'publish':
+        this.#peer.publish(this.#pricesTopic, this.#encode(proposal))
+        return
+      case 'withhold':
+        for (const peerId of this.#drawPeers(FAVORED_PEER_COUNT)) this.#sendTo(peerId, this.#encode(proposal))
+        return
+      case 'equivocate': {
+        // The factor makes the two proposals differ even if the same price is drawn twice.
+        const rivalProposal = signProposal(drawPrice() * 1.001)
+        for (const [index, peerId] of this.#drawPeers(Infinity).entries()) {
+          this.#sendTo(peerId, this.#encode(index % 2 === 0 ? proposal : rivalProposal))
+        }
+        return
       }
-    } else if (delivery === 'withhold') {
-      for (const to of drawSome(this.#random, peers, 2)) {
-        this.#member.sendTo(this.#prices, { data: this.#message([first]), to })
-      }
-    } else if (delivery === 'publish') this.#publish([first])
+      case 'stay-silent':
+        return
+    }
   }
 
-  /** Co-signs every statement, immediately or late. */
-  #learn(data: Uint8Array): void {
-    if (this.#received.length < MAX_REMEMBERED) this.#received.push(data)
-    else this.#received[Math.floor(this.#random() * MAX_REMEMBERED)] = data
-    for (const wire of PriceMessage.decode(data).attestations) {
-      const attestation = this.#read(wire)
+  #onPriceMessage(data: Uint8Array): void {
+    if (this.#receivedMessages.length < MAX_REMEMBERED) this.#receivedMessages.push(data)
+    else this.#receivedMessages[Math.floor(this.#random() * MAX_REMEMBERED)] = data
+
+    for (const wireAttestation of PriceMessage.decode(data).attestations) {
+      const attestation = this.#parseAttestation(wireAttestation)
       if (attestation === undefined) continue
-      const before = this.#known.get(attestation.id)
-      const signatures = new Map([...(before?.signatures ?? []), ...attestation.signatures])
-      this.#known.set(attestation.id, { ...attestation, signatures })
-      if (this.#known.size > MAX_REMEMBERED) this.#known.delete([...this.#known.keys()][0] ?? attestation.id)
-      if (before !== undefined) continue
-      const { quietPeriodMs } = this.#world.scenario.constants
-      const lateUs = this.#random() < 0.5 ? 0 : this.#random() * 3 * quietPeriodMs * 1_000
-      if (this.#random() < 0.8) this.#world.scheduler.after(lateUs, () => this.#coSign(attestation.id))
+      const isNew = !this.#knownAttestations.has(attestation.id)
+      this.#remember(attestation)
+      if (isNew) this.#scheduleCoSign(attestation.id)
     }
+  }
+
+  /** Merges an attestation's signatures with those that are already known, and evicts the oldest statement if needed. */
+  #remember(attestation: Attestation): void {
+    const known = this.#knownAttestations
+    const knownSignatures = known.get(attestation.id)?.signatures ?? []
+    known.set(attestation.id, { ...attestation, signatures: new Map([...knownSignatures, ...attestation.signatures]) })
+
+    const [oldestId] = known.keys()
+    if (known.size > MAX_REMEMBERED && oldestId !== undefined) known.delete(oldestId)
+  }
+
+  /** Co-signs most statements whatever their price, either immediately or up to three quiet periods later. */
+  #scheduleCoSign(id: StatementId): void {
+    const { scheduler, scenario } = this.#world
+    const isImmediate = this.#random() < 0.5
+    const delayUs = isImmediate ? 0 : this.#random() * 3 * scenario.constants.quietPeriodMs * 1_000
+    if (this.#random() < 0.8) scheduler.after(delayUs, () => this.#coSign(id))
   }
 
   #coSign(id: StatementId): void {
-    const attestation = this.#known.get(id)
-    if (attestation === undefined || attestation.signatures.size >= this.#world.scenario.constants.maximumSigners)
-      return
-    const signed = this.#sign(attestation.statement)
-    const mine = new Map([...attestation.signatures, ...signed.signatures])
-    this.#known.set(id, { ...attestation, signatures: mine })
-    const shown = this.#random() < 0.7 ? mine : onlyProposerAndOwn(attestation, signed)
-    const message = this.#message([{ ...attestation, signatures: shown }])
-    if (this.#random() < 0.7) this.#member.publish(this.#prices, message)
-    else {
-      for (const to of drawSome(this.#random, this.#member.connectedPeers(), 2)) {
-        this.#member.sendTo(this.#prices, { data: message, to })
-      }
+    const attestation = this.#knownAttestations.get(id)
+    const { maximumSigners } = this.#world.scenario.constants
+    if (attestation === undefined || attestation.signatures.size >= maximumSigners) return
+
+    const allSignatures = new Map(attestation.signatures).set(this.#key.address, this.#signDigest(id))
+    this.#knownAttestations.set(id, { ...attestation, signatures: allSignatures })
+
+    // Sometimes it hides the other co-signers' signatures. The proposer's signature is required.
+    const showsAll = this.#random() < 0.7
+    const signatures = showsAll
+      ? allSignatures
+      : pickSignatures(allSignatures, [attestation.statement.proposer, this.#key.address])
+    const message = this.#encode({ ...attestation, signatures })
+
+    if (this.#random() < 0.7) {
+      this.#peer.publish(this.#pricesTopic, message)
+    } else {
+      for (const peerId of this.#drawPeers(FAVORED_PEER_COUNT)) this.#sendTo(peerId, message)
     }
   }
 
-  #attack(): void {
-    const what = drawOne(this.#random, ['replay', 'replay', 'resend', 'forge'])
-    const [old] = drawSome(this.#random, this.#received, 1)
-    if (old === undefined) return
-    if (what === 'resend') this.#member.publish(this.#prices, old)
-    const attestations = PriceMessage.decode(old).attestations
-    if (what === 'replay') this.#publish(attestations)
-    // Frequent forgeries lead to a ban, which would end all other attacks.
-    if (what !== 'forge' || this.#random() > 0.2) return
-    this.#publish(attestations.map((wire) => this.#forge(wire)))
+  /** Sends an old message again: byte for byte (`resend`), in a new envelope (`replay`), or altered (`forge`). */
+  #reuseOldMessage(): void {
+    const attack = drawOne(this.#random, ['replay', 'replay', 'resend', 'forge'] as const)
+    const [oldMessage] = drawSome(this.#random, this.#receivedMessages, 1)
+    if (oldMessage === undefined) return
+    if (attack === 'resend') {
+      this.#peer.publish(this.#pricesTopic, oldMessage)
+      return
+    }
+
+    let { attestations } = PriceMessage.decode(oldMessage)
+    if (attack === 'forge') {
+      // Frequent forgeries would get the signer banned, which would end all of its other attacks.
+      if (this.#random() > 0.2) return
+      attestations = attestations.map((attestation) => this.#forge(attestation))
+    }
+    this.#peer.publish(this.#pricesTopic, this.#encodeWire(attestations))
   }
 
-  /** Changes the price, or adds a forged signature. */
-  #forge(wire: WireAttestation): WireAttestation {
-    if (this.#random() < 0.5) return { ...wire, price: Uint8Array.from([...wire.price.slice(0, -1), 1]) }
-    const [first = new Uint8Array(65)] = wire.signatures
-    const forged = Uint8Array.from(first)
-    forged[40] = (forged[40] ?? 0) ^ 1
-    return { ...wire, signatures: [...wire.signatures, forged] }
+  /** Either changes the last byte of the price, or adds a forged signature. */
+  #forge(attestation: WireAttestation): WireAttestation {
+    const { price, signatures } = attestation
+    if (this.#random() < 0.5) return { ...attestation, price: Uint8Array.from([...price.slice(0, -1), 1]) }
+
+    const forged = Uint8Array.from(signatures[0] ?? new Uint8Array(SIGNATURE_BYTES))
+    forged[FORGED_BYTE_INDEX] = (forged[FORGED_BYTE_INDEX] ?? 0) ^ 1
+    return { ...attestation, signatures: [...signatures, forged] }
   }
 
+  /** Publishes a validly signed status with a wrong time and made-up diagnostics. */
   #publishStatus(): void {
     const { constants } = this.#world.scenario
-    const sentAt = this.#nowMs
+    const nowMs = this.#nowMs
     const status = {
-      peerId: this.#member.peerId,
+      peerId: this.#peer.peerId,
       instance: `0x${'5a'.repeat(16)}` as const,
-      sequence: sentAt,
-      sentAt: sentAt + Math.floor((2 * this.#random() - 1) * 600_000),
+      sequence: nowMs,
+      sentAt: nowMs + Math.floor(drawPlusMinusOne(this.#random) * MAX_STATUS_CLOCK_ERROR_MS),
       agent: 'gossip-price/0.0.0',
       constants: toAgreedConstants(constants),
-      report: this.#falseReport(),
+      report: this.#drawFakeReport(),
     }
     const signature = this.#signDigest(getStatusDataToSign(status).digest)
     const message = encodeStatusMessage({ status, signer: this.#key.address, signature })
-    this.#member.publish(getTopicNames(constants.network).status, message)
+    this.#peer.publish(getTopicNames(constants.network).status, message)
   }
 
-  /** A well-formed report with random values. */
-  #falseReport(): NodeReport {
-    const any = (): number => Math.floor(this.#random() * Number.MAX_SAFE_INTEGER)
+  #drawFakeReport(): NodeReport {
+    const drawNumber = (): number => Math.floor(this.#random() * Number.MAX_SAFE_INTEGER)
     return {
-      uptimeMs: any(),
+      uptimeMs: drawNumber(),
       peers: [getSimulatedPeerId(99_999)],
-      clockOffsetMs: any(),
-      received: [{ signer: this.#key.address, statements: any(), signatures: any() }],
-      outbox: any(),
-      lastCommittedAtMs: any(),
+      clockOffsetMs: drawNumber(),
+      received: [{ signer: this.#key.address, statements: drawNumber(), signatures: drawNumber() }],
+      outbox: drawNumber(),
+      lastCommittedAtMs: drawNumber(),
       historyRoot: undefined,
     }
   }
 
-  #read(wire: WireAttestation): Attestation | undefined {
+  #parseAttestation(wireAttestation: WireAttestation): Attestation | undefined {
     const { curve, scenario } = this.#world
-    const shaped = parseWireAttestation(wire, scenario.constants)
-    if (isErr(shaped)) return undefined
-    const id = computeStatementId(shaped.statement)
-    const signatures = shaped.signatures.flatMap((signature) => {
+    const parsed = parseWireAttestation(wireAttestation, scenario.constants)
+    if (isErr(parsed)) return undefined
+
+    const id = computeStatementId(parsed.statement)
+    const signatures = new Map<Address, Signature>()
+    for (const signature of parsed.signatures) {
       const recovered = recoverSigner(curve, { id, signature })
-      return 'signer' in recovered ? [[recovered.signer, signature] as const] : []
-    })
-    return { id, statement: shaped.statement, signatures: new Map(signatures) }
+      if ('signer' in recovered) signatures.set(recovered.signer, signature)
+    }
+    return { id, statement: parsed.statement, signatures }
   }
 
-  #statement(fields: Pick<PriceStatement, 'pair' | 'round' | 'observedAt'>, amount: number): PriceStatement {
+  #createStatement(fields: Pick<PriceStatement, 'pair' | 'round' | 'observedAt'>, amount: number): PriceStatement {
     const { network, source } = this.#world.scenario.constants
     const price = parsePrice(amount.toFixed(2))
     if (isPriceParseError(price)) throw new RangeError(`${amount} is not a valid price for ${fields.pair}`)
@@ -260,23 +323,31 @@ export class DishonestSigner {
     return this.#world.curve.sign(fromHex(digest), this.#key.privateKey.reveal())
   }
 
-  #publish(attestations: readonly (Attestation | WireAttestation)[]): void {
-    this.#member.publish(this.#prices, this.#message(attestations))
+  /** Returns up to `count` connected peers in random order. */
+  #drawPeers(count: number): readonly string[] {
+    return drawSome(this.#random, this.#peer.connectedPeers(), count)
   }
 
-  #message(attestations: readonly (Attestation | WireAttestation)[]): Uint8Array {
-    return PriceMessage.encode({
-      version: WIRE_VERSION,
-      network: this.#world.scenario.constants.network,
-      attempt: this.#attempt++ % 1_000,
-      attestations: attestations.map((one) => ('id' in one ? toWireAttestation(one) : one)),
-    })
+  #sendTo(peerId: string, message: Uint8Array): void {
+    this.#peer.publishTo(peerId, this.#pricesTopic, message)
+  }
+
+  #encode(attestation: Attestation): Uint8Array {
+    return this.#encodeWire([toWireAttestation(attestation)])
+  }
+
+  #encodeWire(attestations: readonly WireAttestation[]): Uint8Array {
+    const { network } = this.#world.scenario.constants
+    const attempt = this.#nextAttempt++ % 1_000
+    return PriceMessage.encode({ version: WIRE_VERSION, network, attempt, attestations })
   }
 }
 
-/** Only the proposer's signature, which is required, and its own. */
-function onlyProposerAndOwn(held: Attestation, signed: Attestation): Attestation['signatures'] {
-  const { proposer } = held.statement
-  const proposers = held.signatures.get(proposer)
-  return new Map([...(proposers === undefined ? [] : ([[proposer, proposers]] as const)), ...signed.signatures])
+function pickSignatures(signatures: Attestation['signatures'], signers: readonly Address[]): Attestation['signatures'] {
+  const picked = new Map<Address, Signature>()
+  for (const signer of signers) {
+    const signature = signatures.get(signer)
+    if (signature !== undefined) picked.set(signer, signature)
+  }
+  return picked
 }

@@ -1,17 +1,18 @@
-import type { PriceHistory } from '../../src/protocol/history.ts'
+import type { Topic } from '../../src/core/gossip/topics.ts'
 import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import type { NodeBackends } from '../../src/node/gossip-node.ts'
 import type { ConnectOptions, PeerNetwork } from '../../src/node/peers.ts'
-import type { Topic } from '../../src/core/gossip/topics.ts'
-import { type ConnectionComponents, createSimulatedTable } from '../database/database-connection.ts'
+import type { PriceHistory } from '../../src/protocol/history.ts'
+import { createSimulatedTable } from '../database/database-connection.ts'
 import type { SimulatedDatabase } from '../database/database.ts'
-import { createPendingRowStore, createSigningHistory } from './disk.ts'
 import type { GossipPeer } from '../network/gossip-peer.ts'
+import { createSimulatedStreams } from '../network/request-streams.ts'
+import { drawHex } from '../runtime/random-streams.ts'
+import type { World } from '../world.ts'
+import { createPendingRowStore, createSigningHistory } from './disk-stores.ts'
 import type { NodeProcess, ProcessObserver } from './node-process.ts'
 import { createSimulatedSource } from './price-source.ts'
-import { createSimulatedStreams } from '../network/request-streams.ts'
-import type { World } from '../world.ts'
 
 export interface BackendComponents {
   readonly world: World
@@ -23,61 +24,80 @@ interface Backends extends Omit<NodeBackends, 'network'> {
   readonly connect: (options: ConnectOptions) => Promise<PeerNetwork>
 }
 
-/** The simulated environment of a process. */
-export function createBackends(process: NodeProcess, { world, observer, random }: BackendComponents): Backends {
-  const { scheduler, prices, curve, network, router, scenario } = world
+/** Creates the simulated replacements for everything outside a node's process: disk, database, price source and network. */
+export function createBackends(process: NodeProcess, components: BackendComponents): Backends {
+  const { world, observer, random } = components
   const { clock, machine } = process
   const isAlive = (): boolean => process.isAlive
-  const cachePhase = world.streams(`cache of node ${machine.index}, process ${process.number}`)()
-  const handle = { disk: machine.disk, isAlive }
-  const connection: ConnectionComponents = {
-    scheduler,
+  const diskHandle = { disk: machine.disk, isAlive }
+
+  const cacheRandom = world.streams(`cache of node ${machine.index}, process ${process.number}`)
+  const priceSource = createSimulatedSource({
+    clock,
+    random,
+    market: world.market,
+    state: machine.sourceState,
+    cachePhase: cacheRandom(),
+  })
+  const table = createSimulatedTable({
+    scheduler: world.scheduler,
     random,
     isAlive,
     database: machine.database,
-    writer: machine.index,
+    writerIndex: machine.index,
     onWrite: (rows) => observer.onWrite(process, rows),
-  }
+  })
+
   return {
-    key: createLocalSigner(curve, machine.key),
-    signingHistory: createSigningHistory(handle),
-    pendingRows: createPendingRowStore(handle, (row) => observer.onStored(process, row)),
+    key: createLocalSigner(world.curve, machine.key),
+    signingHistory: createSigningHistory(diskHandle),
+    pendingRows: createPendingRowStore(diskHandle, (row) => observer.onStored(process, row)),
     evidence: { save: () => undefined },
-    priceSource: createSimulatedSource({ clock, random, world: prices }, machine.sourceState, cachePhase),
+    priceSource,
     table: {
-      table: createSimulatedTable(connection),
+      table,
       name: 'the simulated database',
-      isShared: scenario.tables === 'shared',
-      history: historyOf(machine.database),
+      isShared: world.scenario.tables === 'shared',
+      history: createHistoryProxy(machine.database),
     },
-    instance: `0x${Array.from({ length: 32 }, () => Math.floor(random() * 16).toString(16)).join('')}`,
-    connect: async (options) => {
-      const member = network.join({
-        ...options,
-        peerId: machine.peerId,
-        index: machine.index,
-        onPublish: (topic, data) => observer.onPublish(process, topic, data),
-      })
-      process.peer = member
-      return {
-        peerId: machine.peerId,
-        openTopic: (name) => createSimulatedTopic(member, name),
-        ...(machine.syncsWithPeers && {
-          syncStreams: createSimulatedStreams({ member, router, find: (peerId) => network.findPeer(peerId) }),
-        }),
-        connectedPeers: () => member.connectedPeers(),
-        hangUp: (peerId) => {
-          observer.onDisconnect(process, peerId)
-          member.hangUp(peerId)
-        },
-        start: () => member.start(),
-      }
-    },
+    instance: drawHex(random, 32),
+    connect: async (options) => joinNetwork(process, options, components),
   }
 }
 
-/** The history of the server that answers. */
-function historyOf(database: SimulatedDatabase): PriceHistory {
+function joinNetwork(
+  process: NodeProcess,
+  options: ConnectOptions,
+  { world, observer }: BackendComponents,
+): PeerNetwork {
+  const { network, router } = world
+  const { machine } = process
+  const localPeer = network.join({
+    ...options,
+    peerId: machine.peerId,
+    index: machine.index,
+    onPublish: (topic, data) => observer.onPublish(process, topic, data),
+  })
+  process.peer = localPeer
+
+  const peerNetwork: PeerNetwork = {
+    peerId: machine.peerId,
+    openTopic: (name) => createSimulatedTopic(localPeer, name),
+    connectedPeers: () => localPeer.connectedPeers(),
+    hangUp(peerId) {
+      observer.onDisconnect(process, peerId)
+      localPeer.hangUp(peerId)
+    },
+    start: () => localPeer.start(),
+  }
+  if (!machine.syncsWithPeers) return peerNetwork
+
+  const syncStreams = createSimulatedStreams({ localPeer, router, findPeer: (peerId) => network.findPeer(peerId) })
+  return { ...peerNetwork, syncStreams }
+}
+
+/** Looks up `database.history` on every call, because a failover replaces it. */
+function createHistoryProxy(database: SimulatedDatabase): PriceHistory {
   return {
     readDays: (range) => database.history.readDays(range),
     getCachedDays: (range) => database.history.getCachedDays(range),
@@ -86,15 +106,14 @@ function historyOf(database: SimulatedDatabase): PriceHistory {
   }
 }
 
-/** A topic of the simulated gossip network. */
-function createSimulatedTopic(member: GossipPeer, name: string): Topic {
+function createSimulatedTopic(peer: GossipPeer, name: string): Topic {
   return {
-    start: (validate) => member.subscribe(name, validate),
-    stop: () => member.unsubscribe(name),
-    publish: async (data) => member.publish(name, data),
-    countPeers: () => member.countSubscribers(name),
-    countMeshPeers: () => member.countMeshPeers(name),
-    reachesAllPeers: (author) => member.reachesAllPeers(name, author),
-    onPeer: (listener) => member.onPeer(name, listener),
+    start: (validate) => peer.subscribe(name, validate),
+    stop: () => peer.unsubscribe(name),
+    publish: async (data) => peer.publish(name, data),
+    countPeers: () => peer.countSubscribers(name),
+    countMeshPeers: () => peer.countMeshPeers(name),
+    reachesAllPeers: (author) => peer.reachesAllPeers(name, author),
+    onPeer: (listener) => peer.onSubscriber(name, listener),
   }
 }

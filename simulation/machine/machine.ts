@@ -8,31 +8,39 @@ import type { NodeComponents } from '../../src/node/components.ts'
 import { joinPeers } from '../../src/node/peers.ts'
 import { Shutdown } from '../../src/node/shutdown.ts'
 import type { SimulatedDatabase } from '../database/database.ts'
-import { Disk, KilledError, type WriteFault } from './disk.ts'
-import type { NodeProcess, ProcessObserver } from './node-process.ts'
+import { Disk, type WriteFault, isKilledError } from './disk.ts'
+import type { MachineResources, NodeProcess, ProcessObserver } from './node-process.ts'
 import { createBackends } from './machine-backends.ts'
 import { type SourceState, createSourceState } from './price-source.ts'
 import { MachineClock, ProcessClock } from '../runtime/process-clock.ts'
 import type { World } from '../world.ts'
 
-/** A node must stop within this time, milliseconds. */
-const STOP_MS = 10_000
-/** The default of GP_SYNCINTERVAL. */
+/** A process that takes longer than this to shut down is killed, as `docker stop` would do. */
+const STOP_TIMEOUT_MS = 10_000
+/** The default of `GP_SYNCINTERVAL`. */
 export const SYNC_INTERVAL_MS = 20_000
+/** Nodes ask the operator to report an error if, and only if, it can only be caused by a bug. */
+const BUG_REPORT_PATTERN = /report this/i
 
 export interface MachineOptions {
   readonly index: number
   readonly key: PrivateKey
   readonly database: SimulatedDatabase
+  /** How far the machine's clock is ahead of the true time. */
   readonly aheadMs: number
+  /** The speed of the machine's clock. A perfect clock has a rate of 1. */
   readonly rate: number
-  readonly isSynced: boolean
-  /** Whether the signing history is lost on a restart, to test that the checks detect it. */
-  readonly forgetsSigned: boolean
+  /** True on a real node. Tests turn it off to show that the invariant checks detect the consequences. */
+  readonly syncsWrites: boolean
+  /** False on a real node. Tests turn it on to erase the signing history at every restart, for the same purpose. */
+  readonly losesSigningHistory: boolean
 }
 
-/** A computer that runs one node. Disk and clock persist when the process ends. */
-export class Machine {
+/**
+ * A simulated computer that runs one honest node, using the real code from src/node. Its disk and its clock persist when
+ * the node's process is stopped or killed.
+ */
+export class Machine implements MachineResources {
   readonly index: number
   readonly name: string
   readonly peerId: string
@@ -41,56 +49,60 @@ export class Machine {
   readonly disk: Disk
   readonly sourceState: SourceState = createSourceState()
   readonly database: SimulatedDatabase
+  readonly syncsWithPeers: boolean
+  /** The current process, if there is one. */
   process: NodeProcess | undefined
   startCount = 0
-  /** Fault of the next write. */
+
+  // The fault plan sets these fields.
   nextWriteFault: WriteFault | undefined
   isDiskFull = false
-  /** Whether the next crash loses writes that were not synced. */
-  losesPower = false
+  /** If true, the next kill is a power failure, which also loses unsynced writes. */
+  losesPowerOnKill = false
+
   readonly #world: World
   readonly #observer: ProcessObserver
   readonly #random: Random
-  readonly #forgetsSigned: boolean
-  /** Whether peers tell a process what its key has signed. Otherwise only its disk does. */
-  readonly syncsWithPeers: boolean
-  #startsAgain = false
+  readonly #losesSigningHistory: boolean
+  /** True if `start` was called while the current process was shutting down. */
+  #isRestartPending = false
 
   constructor(
     { world, observer }: { readonly world: World; readonly observer: ProcessObserver },
     options: MachineOptions,
   ) {
-    const { index, key, database } = options
+    const { index, key, database, syncsWrites, losesSigningHistory } = options
     this.#world = world
     this.#observer = observer
     this.#random = world.streams(`node ${index}`)
+    this.#losesSigningHistory = losesSigningHistory
     this.index = index
     this.name = `n${index}`
     this.peerId = getSimulatedPeerId(index)
     this.key = key
     this.database = database
-    this.#forgetsSigned = options.forgetsSigned
-    this.syncsWithPeers = options.isSynced && !options.forgetsSigned
+    this.syncsWithPeers = syncsWrites && !losesSigningHistory
     this.clock = new MachineClock(world.scheduler, options)
     this.disk = new Disk({
-      writeFault: () => this.#takeWriteFault(),
-      survives: () => this.#random() < 0.5,
-      kill: () => this.kill(),
-      isSynced: options.isSynced,
+      takeWriteFault: () => this.#takeWriteFault(),
+      appliesInterruptedWrite: () => this.#random() < 0.5,
+      killProcess: () => this.kill(),
+      syncsWrites,
     })
   }
 
-  /** Starts a process if none runs; if one is stopping, after it has ended. */
+  /** Starts a process unless one is running. If one is shutting down, the new process starts once it has ended. */
   start(): void {
-    this.#startsAgain = this.process?.isStopping ?? false
+    this.#isRestartPending = this.process?.isStopping ?? false
     if (this.process !== undefined) return
+
     this.startCount += 1
-    if (this.#forgetsSigned) this.disk.eraseSigningHistory()
+    if (this.#losesSigningHistory) this.disk.eraseSigningHistory()
     const process = this.#createProcess()
     this.process = process
     this.#world.trace.record(this.name, `starts, process ${this.startCount}`)
     this.#startNode(process).catch((error: unknown) => {
-      if (!(error instanceof KilledError)) this.#observer.onInternalError(process, 'a node does not start', error)
+      if (!isKilledError(error)) this.#observer.onInternalError(process, 'the node failed to start', error)
     })
   }
 
@@ -98,37 +110,39 @@ export class Machine {
   kill(): void {
     const { process } = this
     if (process === undefined) return
-    this.#world.trace.record(this.name, this.losesPower ? 'power failure' : 'killed')
-    this.#end(process)
-    if (this.losesPower) this.disk.losePower()
-    this.losesPower = false
+    this.#world.trace.record(this.name, this.losesPowerOnKill ? 'power failure' : 'killed')
+    this.#endProcess(process)
+    if (this.losesPowerOnKill) this.disk.losePower()
+    this.losesPowerOnKill = false
   }
 
-  /** Stops the process, and kills it after a timeout. */
+  /** Shuts the process down gracefully, and kills it if that takes too long. */
   stop(): void {
     const { process } = this
     if (process === undefined || process.isStopping) return
     process.isStopping = true
     this.#world.trace.record(this.name, 'stopping')
-    process.clock.after(STOP_MS, () => {
+
+    process.clock.after(STOP_TIMEOUT_MS, () => {
       if (this.process !== process) return
       this.kill()
-      if (this.#startsAgain) this.start()
+      if (this.#isRestartPending) this.start()
     })
     this.#shutDown(process).catch((error: unknown) =>
-      this.#observer.onInternalError(process, 'a node does not stop', error),
+      this.#observer.onInternalError(process, 'the node failed to shut down', error),
     )
   }
 
   async #shutDown(process: NodeProcess): Promise<void> {
     await process.shutdown.run(process.components)
+    // The process may have been killed in the meantime.
     if (this.process !== process) return
     this.#world.trace.record(this.name, 'stopped')
-    this.#end(process)
-    if (this.#startsAgain) this.start()
+    this.#endProcess(process)
+    if (this.#isRestartPending) this.start()
   }
 
-  #end(process: NodeProcess): void {
+  #endProcess(process: NodeProcess): void {
     process.isAlive = false
     this.process = undefined
     process.clock.end()
@@ -154,12 +168,12 @@ export class Machine {
       random: this.#random,
       counters: {
         add: (name, labels) => {
-          if (labels?.['code'] === 'internal-error')
-            this.#observer.onInternalError(process, `${name} counts an internal error`)
+          if (labels?.['code'] !== 'internal-error') return
+          this.#observer.onInternalError(process, `the metric ${name} counted an internal error`)
         },
       },
-      logger: this.#loggerOf(() => process, ''),
-      onFatal: (error) => this.#observer.onInternalError(process, 'a node cannot go on', error),
+      logger: this.#createLogger(() => process, ''),
+      onFatal: (error) => this.#observer.onInternalError(process, 'the node hit a fatal error', error),
     }
     const process: NodeProcess = {
       machine: this,
@@ -173,24 +187,27 @@ export class Machine {
     return process
   }
 
-  #loggerOf(processOf: () => NodeProcess, part: string): NodeComponents['logger'] {
-    const say = (level: string, message: string, facts?: Readonly<Record<string, unknown>>): void => {
-      const process = processOf()
+  /** Creates a logger that writes to the trace, and reports logged bugs to the observer. */
+  #createLogger(getProcess: () => NodeProcess, component: string): NodeComponents['logger'] {
+    const log = (level: string, message: string, fields?: Readonly<Record<string, unknown>>): void => {
+      const process = getProcess()
       if (!process.isAlive) return
-      this.#world.trace.record(this.name, `${level} ${part}: ${message}`)
-      const isInternalError = level === 'error' && message.includes('report this')
-      if (isInternalError && !(facts?.['error'] instanceof KilledError))
-        this.#observer.onInternalError(process, message, facts?.['error'])
+      this.#world.trace.record(this.name, `${level} ${component}: ${message}`)
+
+      const error = fields?.['error']
+      const isBug = level === 'error' && BUG_REPORT_PATTERN.test(message) && !isKilledError(error)
+      if (isBug) this.#observer.onInternalError(process, message, error)
     }
     return {
       debug: () => undefined,
-      info: (message) => say('info', message),
-      warn: (message) => say('warn', message),
-      error: (message, facts) => say('error', message, facts),
-      child: (name) => this.#loggerOf(processOf, name),
+      info: (message) => log('info', message),
+      warn: (message) => log('warn', message),
+      error: (message, fields) => log('error', message, fields),
+      child: (name) => this.#createLogger(getProcess, name),
     }
   }
 
+  /** Assembles a node from the same parts as src/node/start-gossip-node.ts, but with simulated backends. */
   async #startNode(process: NodeProcess): Promise<void> {
     const { curve, constants } = this.#world
     const { components, clock, shutdown } = process
@@ -198,24 +215,29 @@ export class Machine {
     const context = { ...components, curve, verifier, constants, shutdown }
     const backends = createBackends(process, { world: this.#world, observer: this.#observer, random: this.#random })
     const network = await joinPeers(context, backends.connect, { isBootstrap: false })
+
     const config = { allowedPeers: [], syncIntervalMs: SYNC_INTERVAL_MS, historyMs: Number.POSITIVE_INFINITY }
     const node = createGossipNode(context, { ...backends, network }, config)
-    const { engine } = node
-    const handle = engine.handle.bind(engine)
+    this.#observeNode(process, node)
+    process.engine = node.engine
+    if (process.isAlive) node.start()
+  }
+
+  /** Passes everything that the node's engine does, and every status that the node accepts, on to the observer. */
+  #observeNode(process: NodeProcess, { engine, events }: ReturnType<typeof createGossipNode>): void {
+    const handleEvent = engine.handle.bind(engine)
     engine.handle = (event, now) => {
-      const effects = handle(event, now)
+      const effects = handleEvent(event, now)
       if (process.isAlive) this.#observer.onEvent(process, event, { now, effects })
       return effects
     }
-    node.events.subscribe((activity) => {
-      if (activity.kind === 'status' && process.isAlive) this.#observer.onStatus(process, activity.signed)
+    events.subscribe((event) => {
+      if (event.kind === 'status' && process.isAlive) this.#observer.onStatus(process, event.signed)
     })
-    process.engine = engine
-    if (process.isAlive) node.start()
   }
 }
 
-/** The peer id of a node, in the format of libp2p. */
+/** Returns a readable string that looks like a libp2p peer id. */
 export function getSimulatedPeerId(index: number): string {
   return `12D3KooWSimulated${String(index).padStart(5, '0')}`
 }

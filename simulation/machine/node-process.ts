@@ -1,39 +1,67 @@
-import type { EngineEffect, EngineEvent, Engine } from '../../src/core/consensus/engine.ts'
+import type { Engine, EngineEffect, EngineEvent } from '../../src/core/consensus/engine.ts'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
+import type { PrivateKey } from '../../src/keys/keystore.ts'
 import type { Instant } from '../../src/lib/clock.ts'
 import type { NodeComponents } from '../../src/node/components.ts'
 import type { Shutdown } from '../../src/node/shutdown.ts'
 import type { SignedStatus } from '../../src/protocol/status.ts'
+import type { SimulatedDatabase } from '../database/database.ts'
 import type { GossipPeer } from '../network/gossip-peer.ts'
-import type { Machine } from './machine.ts'
 import type { ProcessClock } from '../runtime/process-clock.ts'
+import type { Disk } from './disk.ts'
+import type { SourceState } from './price-source.ts'
 
-/** One process of a machine. */
+/** The parts of a machine that its processes use, and that outlive them. */
+export interface MachineResources {
+  readonly index: number
+  /** The name in traces and messages, such as `n0`. */
+  readonly name: string
+  readonly peerId: string
+  readonly key: PrivateKey
+  readonly disk: Disk
+  readonly database: SimulatedDatabase
+  readonly sourceState: SourceState
+  /**
+   * False if the node sends no sync requests. Peers would otherwise remind it of what it has signed, which would hide the
+   * effect of a disk that forgets.
+   */
+  readonly syncsWithPeers: boolean
+}
+
+/** One run of the node software on a simulated machine, from its start until it stops or is killed. */
 export interface NodeProcess {
-  readonly machine: Machine
+  readonly machine: MachineResources
+  /** The machine's first process has the number 1. */
   readonly number: number
   readonly clock: ProcessClock
   readonly shutdown: Shutdown
   readonly components: NodeComponents
   isAlive: boolean
   isStopping: boolean
+  /** Set once the node has been assembled. */
   engine?: Engine
+  /** Set once the node has joined the network. */
   peer?: GossipPeer
 }
 
-/** Observes the processes of all machines. */
+/** Receives what the processes of all machines do. `InvariantChecker` implements it. */
 export interface ProcessObserver {
+  /** The consensus engine has handled an event, and returned these effects. */
   onEvent(
     process: NodeProcess,
     event: EngineEvent,
-    at: { readonly now: Instant; readonly effects: readonly EngineEffect[] },
+    outcome: { readonly now: Instant; readonly effects: readonly EngineEffect[] },
   ): void
   onPublish(process: NodeProcess, topic: string, data: Uint8Array): void
+  /** A row with a quorum was saved to the machine's disk. */
   onStored(process: NodeProcess, row: PriceRow): void
+  /** Rows are being sent to the database. */
   onWrite(process: NodeProcess, rows: readonly PriceRow[]): void
-  /** A status was accepted. */
+  /** The process has accepted another node's status message. */
   onStatus(process: NodeProcess, signed: SignedStatus): void
+  /** The process has deliberately disconnected from a peer. */
   onDisconnect(process: NodeProcess, peerId: string): void
   onExit(process: NodeProcess): void
-  onInternalError(process: NodeProcess, what: string, error?: unknown): void
+  /** Something happened that can only be a bug in the node. */
+  onInternalError(process: NodeProcess, message: string, error?: unknown): void
 }

@@ -1,91 +1,104 @@
+import { type PriceSource, SourceError } from '../../src/core/price-source.ts'
 import type { Random } from '../../src/lib/clock.ts'
-import { SourceError, type PriceSource } from '../../src/core/price-source.ts'
+import { getOrInsert } from '../../src/lib/memoize.ts'
 import { isPriceParseError, parsePrice } from '../../src/protocol/price.ts'
-import { SIMULATION_START_MS, type ProcessClock } from '../runtime/process-clock.ts'
-import { createRandomStreams } from '../runtime/random-streams.ts'
+import type { ProcessClock } from '../runtime/process-clock.ts'
+import { createRandomStreams, drawPlusMinusOne } from '../runtime/random-streams.ts'
 import type { Scheduler } from '../runtime/scheduler.ts'
 
-/** The price changes at this interval, milliseconds. */
+/** The market price takes one random step at this interval. */
 const STEP_MS = 10_000
 const START_CENTS = 300_000
-/** Maximum relative change per step in a calm market, and maximum relative difference between sources. */
-const CALM_MOVE = 0.000_4
-const DISAGREEMENT = 0.000_5
-/** The maximum change per step that gives a standard deviation of 2% per minute. */
-const FASTEST_MOVE = 0.014
-/** In a moving market, the source of each node renews its cached price at this interval. */
-const CACHE_MS = 30_000
+/** The largest relative change per step in a calm market. */
+const MAX_CALM_MOVE = 0.000_4
+/** The largest relative change per step in a fast market. It results in a standard deviation of 2% per minute. */
+const MAX_FAST_MOVE = 0.014
+/** The largest relative difference between the market price and what a working source reports. */
+const MAX_SOURCE_NOISE = 0.000_5
+/** In a fast market, each node's source serves a cached price, which it refreshes at this interval. */
+const CACHE_TTL_MS = 30_000
 
-/** Latency of a response, milliseconds: the minimum, and the normal random part. */
 const MIN_LATENCY_MS = 20
-export const DEFAULT_LATENCY_MS = 60
+const DEFAULT_MAX_JITTER_MS = 60
 
-/** Current faults of the price source of a node. */
+/** The current faults of one machine's price source. */
 export interface SourceState {
   isDown: boolean
-  /** Factor of its prices: 1 if they are correct. */
-  factor: number
-  /** Maximum of the random part of the latency, milliseconds. */
-  latencyMs: number
+  /** All prices are multiplied by this. It is 1 for a correct source. */
+  priceFactor: number
+  /** The maximum random latency that is added to the minimum. */
+  maxJitterMs: number
 }
 
+/** Returns the state of a source without any faults. */
 export function createSourceState(): SourceState {
-  return { isDown: false, factor: 1, latencyMs: DEFAULT_LATENCY_MS }
+  return { isDown: false, priceFactor: 1, maxJitterMs: DEFAULT_MAX_JITTER_MS }
 }
 
-/** The correct price of every pair. */
-export class MarketPrices {
+/** The true price of every pair, which follows a random walk. */
+export class Market {
   readonly #scheduler: Scheduler
   readonly #seed: number
-  readonly #isMoving: boolean
-  readonly #paths = new Map<string, { readonly random: Random; readonly cents: number[] }>()
+  readonly #isFast: boolean
+  /** The steps of each pair's walk that have been computed so far. */
+  readonly #walks = new Map<string, { readonly random: Random; readonly centsByStep: number[] }>()
 
-  constructor(scheduler: Scheduler, { seed, isMoving }: { readonly seed: number; readonly isMoving: boolean }) {
+  constructor(scheduler: Scheduler, { seed, isFast }: { readonly seed: number; readonly isFast: boolean }) {
     this.#scheduler = scheduler
     this.#seed = seed
-    this.#isMoving = isMoving
+    this.#isFast = isFast
   }
 
   /**
-   * The price in cents.
+   * Returns the current price in cents.
    *
-   * @param cachePhase - from 0 to 1: when the cache through which a moving market is seen is renewed. Undefined: no cache
+   * @param cachePhase - a number from 0 to 1 that shifts the times at which the caller's cache is refreshed. Without it, or
+   *   in a calm market, there is no cache
    */
   getCents(pair: string, cachePhase?: number): number {
-    let path = this.#paths.get(pair)
-    if (path === undefined) {
-      path = { random: createRandomStreams(this.#seed)(`price of ${pair}`), cents: [START_CENTS] }
-      this.#paths.set(pair, path)
-    }
-    const { cents, random } = path
     const nowMs = this.#scheduler.nowUs / 1_000
-    const ageMs = this.#isMoving && cachePhase !== undefined ? (nowMs + cachePhase * CACHE_MS) % CACHE_MS : 0
-    const step = Math.floor((nowMs - ageMs) / STEP_MS)
-    while (cents.length <= step) {
-      const last = cents.at(-1) ?? START_CENTS
-      const largestMove = this.#isMoving ? FASTEST_MOVE * Math.sqrt(random()) : CALM_MOVE
-      cents.push(last * (1 + largestMove * (2 * random() - 1)))
+    const isCached = this.#isFast && cachePhase !== undefined
+    const cacheAgeMs = isCached ? (nowMs + cachePhase * CACHE_TTL_MS) % CACHE_TTL_MS : 0
+    return this.#getCentsAtStep(pair, Math.floor((nowMs - cacheAgeMs) / STEP_MS))
+  }
+
+  #getCentsAtStep(pair: string, step: number): number {
+    const { random, centsByStep } = getOrInsert(this.#walks, pair, () => ({
+      random: createRandomStreams(this.#seed)(`price of ${pair}`),
+      centsByStep: [START_CENTS],
+    }))
+    while (centsByStep.length <= step) {
+      const previousCents = centsByStep.at(-1) ?? START_CENTS
+      const maxMove = this.#isFast ? MAX_FAST_MOVE * Math.sqrt(random()) : MAX_CALM_MOVE
+      centsByStep.push(previousCents * (1 + maxMove * drawPlusMinusOne(random)))
     }
-    return cents[step] ?? START_CENTS
+    // A cached price can be from before the first step.
+    return centsByStep[step] ?? START_CENTS
   }
 }
 
-/** The price source of a process. */
-export function createSimulatedSource(
-  { clock, random, world }: { readonly clock: ProcessClock; readonly random: Random; readonly world: MarketPrices },
-  state: SourceState,
-  cachePhase: number,
-): PriceSource {
+interface SourceComponents {
+  readonly clock: ProcessClock
+  readonly random: Random
+  readonly market: Market
+  readonly state: SourceState
+  /** See {@link Market.getCents}. */
+  readonly cachePhase: number
+}
+
+/** Creates a process's price source, which reports the market price with some latency and noise, and any injected faults. */
+export function createSimulatedSource({ clock, random, market, state, cachePhase }: SourceComponents): PriceSource {
   return {
     async fetch(pairs, signal) {
-      await clock.sleep(MIN_LATENCY_MS + random() * state.latencyMs, signal)
+      await clock.sleep(MIN_LATENCY_MS + random() * state.maxJitterMs, signal)
       if (state.isDown) throw new SourceError('unreachable', 'the simulated source is down')
+
       const observedAtMs = clock.now().wallMs
       const observations = pairs.map((pair) => {
-        const seen = world.getCents(pair, cachePhase) * state.factor * (1 + DISAGREEMENT * (2 * random() - 1))
-        const price = parsePrice((Math.round(seen) / 100).toFixed(2))
-        if (isPriceParseError(price))
-          throw new RangeError(`no price of ${pair} at ${observedAtMs - SIMULATION_START_MS} ms`)
+        const noiseFactor = 1 + MAX_SOURCE_NOISE * drawPlusMinusOne(random)
+        const cents = market.getCents(pair, cachePhase) * state.priceFactor * noiseFactor
+        const price = parsePrice((Math.round(cents) / 100).toFixed(2))
+        if (isPriceParseError(price)) throw new RangeError(`invalid simulated price for ${pair}: ${cents} cents`)
         return { pair, price, observedAtMs }
       })
       return { observations, failures: [] }

@@ -1,42 +1,42 @@
 import type { Random } from '../../src/lib/clock.ts'
 import { selectPeersToDial } from '../../src/p2p/peer-selection.ts'
-import { GossipPeer, type GossipPeerOptions } from './gossip-peer.ts'
 import type { RandomStreams } from '../runtime/random-streams.ts'
 import type { Scheduler } from '../runtime/scheduler.ts'
-import { type NetworkFaults, drawBaseLatencyUs, createNetworkFaults } from './link.ts'
+import { GossipPeer, type GossipPeerOptions, type PeerEnvironment } from './gossip-peer.ts'
+import { type NetworkFaults, createNetworkFaults, drawBaseLatencyUs } from './link.ts'
 
-/** How often a node checks its number of connections, microseconds. */
-const CONNECT_CHECK_US = 5_000_000
-const FIRST_DIAL_US = 50_000
+/** The average time between two checks of whether a peer needs more connections. */
+const DIAL_INTERVAL_US = 5_000_000
+const MIN_FIRST_DIAL_DELAY_US = 50_000
 
 export interface Traffic {
   messages: number
   bytes: number
 }
 
-/** The members of the network and their connections. */
-export class GossipNetwork {
+/** The simulated replacement for libp2p. It knows all running peers, and opens and closes the connections between them. */
+export class GossipNetwork implements PeerEnvironment {
   readonly faults: NetworkFaults = createNetworkFaults()
   readonly scheduler: Scheduler
-  /** What all members have sent since the start, by topic name. Sync requests and responses count as `sync`. */
+  /** What all peers have sent since the start, by topic name. Sync requests and responses are listed under `sync`. */
   readonly traffic = new Map<string, Traffic>()
-  /** For the faults of messages. */
   readonly random: Random
-  readonly #topology: Random
-  readonly #members = new Map<string, GossipPeer>()
+  /** Decides who connects to whom, and the base latency of each connection. */
+  readonly #topologyRandom: Random
+  readonly #peers = new Map<string, GossipPeer>()
 
   constructor(scheduler: Scheduler, streams: RandomStreams) {
     this.scheduler = scheduler
     this.random = streams('network')
-    this.#topology = streams('topology')
+    this.#topologyRandom = streams('topology')
   }
 
   getPeers(): Iterable<GossipPeer> {
-    return this.#members.values()
+    return this.#peers.values()
   }
 
   findPeer(peerId: string): GossipPeer | undefined {
-    return this.#members.get(peerId)
+    return this.#peers.get(peerId)
   }
 
   recordSent(channel: string, bytes: number): void {
@@ -46,56 +46,62 @@ export class GossipNetwork {
     this.traffic.set(channel, traffic)
   }
 
-  /** Adds a member, which connects to peers once it is started. */
+  /** Adds a peer. It doesn't connect to others until it is started. */
   join(options: GossipPeerOptions): GossipPeer {
-    const member = new GossipPeer(this, options)
-    this.#members.set(options.peerId, member)
-    return member
+    const peer = new GossipPeer(this, options)
+    this.#peers.set(options.peerId, peer)
+    return peer
   }
 
-  /** Closes all connections of a member and removes it. */
-  leave(member: GossipPeer): void {
-    if (this.#members.get(member.peerId) === member) this.#members.delete(member.peerId)
-    for (const peerId of member.connectedPeers()) this.disconnect(member, peerId)
-    member.end()
+  /** Closes all of a peer's connections, and removes it. */
+  leave(peer: GossipPeer): void {
+    // The machine's next process may already have joined with the same peer id.
+    if (this.#peers.get(peer.peerId) === peer) this.#peers.delete(peer.peerId)
+    for (const remotePeerId of peer.connectedPeers()) this.disconnect(peer, remotePeerId)
+    peer.end()
   }
 
-  /** Regularly opens missing connections of a member. */
-  keepConnected(member: GossipPeer): void {
-    const look = (): void => {
-      if (member.hasEnded) return
-      this.#dial(member)
-      this.scheduler.after(CONNECT_CHECK_US * (0.75 + this.#topology() / 2), look)
+  /** Periodically dials the connections that a peer is missing, until the peer ends. */
+  keepConnected(peer: GossipPeer): void {
+    const dialAndRepeat = (): void => {
+      if (peer.hasEnded) return
+      this.#dialMissingPeers(peer)
+      const jitterFactor = 0.75 + this.#topologyRandom() / 2
+      this.scheduler.after(DIAL_INTERVAL_US * jitterFactor, dialAndRepeat)
     }
-    this.scheduler.after(FIRST_DIAL_US * (1 + this.#topology()), look)
+    this.scheduler.after(MIN_FIRST_DIAL_DELAY_US * (1 + this.#topologyRandom()), dialAndRepeat)
   }
 
-  disconnect(member: GossipPeer, peerId: string): void {
-    member.removeLink(peerId)
-    this.findPeer(peerId)?.removeLink(member.peerId)
+  disconnect(peer: GossipPeer, remotePeerId: string): void {
+    peer.removeLink(remotePeerId)
+    this.findPeer(remotePeerId)?.removeLink(peer.peerId)
   }
 
-  /** Selects peers by the same rule as a real node. Every member is assumed to have been discovered already. */
-  #dial(member: GossipPeer): void {
-    const { targetPeers, requiredPeers } = member.getPeerGoal()
-    const missingPeers = targetPeers - member.connectedPeers().length
-    if (missingPeers <= 0 && requiredPeers.every((peerId) => member.isConnected(peerId))) return
-    const candidates = [...this.#members.values()]
-      .filter((other) => other !== member && !member.isConnected(other.peerId))
-      .map((other) => ({ other, peerId: other.peerId, consecutiveFailures: 0, wasConnected: false }))
-    for (const { other } of selectPeersToDial(candidates, { missingPeers, requiredPeers }, this.#topology)) {
-      this.#connect(member, other)
+  /** Selects peers with the same function as a real node. Discovery is not simulated: every peer knows all others. */
+  #dialMissingPeers(peer: GossipPeer): void {
+    const { targetPeers, requiredPeers } = peer.getPeerGoal()
+    const missingPeers = targetPeers - peer.connectedPeers().length
+    if (missingPeers <= 0 && requiredPeers.every((peerId) => peer.isConnected(peerId))) return
+
+    const candidates = [...this.#peers.values()]
+      .filter((remote) => remote !== peer && !peer.isConnected(remote.peerId))
+      .map((remote) => ({ remote, peerId: remote.peerId, consecutiveFailures: 0, wasConnected: false }))
+    for (const { remote } of selectPeersToDial(candidates, { missingPeers, requiredPeers }, this.#topologyRandom)) {
+      this.#connect(peer, remote)
     }
   }
 
-  #connect(from: GossipPeer, to: GossipPeer): void {
-    if (!from.hasStarted || !to.hasStarted) return
-    if (this.faults.isPartitioned(from.index, to.index) || this.faults.isPartitioned(to.index, from.index)) return
-    if (from.isBanned(to.peerId) || to.isBanned(from.peerId) || !to.admits(from.peerId)) return
-    const distanceUs = drawBaseLatencyUs(this.#topology)
-    from.addLink({ to, baseLatencyUs: distanceUs, lastArrivalUs: 0 })
-    to.addLink({ to: from, baseLatencyUs: distanceUs, lastArrivalUs: 0 })
-    from.notifyConnected(to.peerId)
-    to.notifyConnected(from.peerId)
+  #connect(dialer: GossipPeer, listener: GossipPeer): void {
+    const { isPartitioned } = this.faults
+    if (!dialer.hasStarted || !listener.hasStarted) return
+    if (isPartitioned(dialer.index, listener.index) || isPartitioned(listener.index, dialer.index)) return
+    if (dialer.isBanned(listener.peerId) || listener.isBanned(dialer.peerId)) return
+    if (!listener.admitsConnection(dialer.peerId)) return
+
+    const baseLatencyUs = drawBaseLatencyUs(this.#topologyRandom)
+    dialer.addLink({ to: listener, baseLatencyUs, lastArrivalUs: 0 })
+    listener.addLink({ to: dialer, baseLatencyUs, lastArrivalUs: 0 })
+    dialer.notifyConnected(listener.peerId)
+    listener.notifyConnected(dialer.peerId)
   }
 }

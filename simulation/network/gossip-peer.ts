@@ -1,30 +1,42 @@
 import { hash } from 'node:crypto'
-import type { ConnectOptions } from '../../src/node/peers.ts'
 import type { ValidateMessage } from '../../src/core/gossip/topics.ts'
 import { ignore, isFromAuthor, wasDroppedUnvalidated } from '../../src/core/gossip/validation-result.ts'
+import type { Random } from '../../src/lib/clock.ts'
+import type { ConnectOptions } from '../../src/node/peers.ts'
 import type { PeerGoal } from '../../src/p2p/peer-selection.ts'
-import type { GossipNetwork } from './gossip-network.ts'
-import { type Link, drawArrivalUs } from './link.ts'
+import type { Scheduler } from '../runtime/scheduler.ts'
+import { type Link, type NetworkFaults, drawArrivalUs, drawFault } from './link.ts'
 import { SeenCache } from './seen-cache.ts'
 
-/** Gossipsub's D and Dhigh. */
-const MESH_PEERS = 6
-const MESH_LIMIT = 12
-/** As in src/p2p/gossipsub.ts. */
+/** Gossipsub's `D` and `Dhigh`. */
+const TARGET_MESH_SIZE = 6
+const MAX_MESH_SIZE = 12
+/** The same score thresholds as in src/p2p/gossipsub.ts. */
 const PUBLISH_THRESHOLD = -50
 const GRAYLIST_THRESHOLD = -80
-const DUPLICATE_US = 3_000_000
+const MAX_DUPLICATE_DELAY_US = 3_000_000
 
 export interface GossipPeerOptions extends ConnectOptions {
   readonly peerId: string
-  /** A unique number, for latencies and partitions. */
+  /** The node's index, by which partitions identify it. */
   readonly index: number
-  /** Called for each published message. */
+  /** Called for each message that this peer publishes. */
   readonly onPublish?: (topic: string, data: Uint8Array) => void
 }
 
-/** Before the topic is subscribed. */
-const ignoreMessage: ValidateMessage = () => Promise.resolve(ignore('overload'))
+/** What a peer needs from the network that it is part of. `GossipNetwork` implements it. */
+export interface PeerEnvironment {
+  readonly scheduler: Scheduler
+  /** Decides each message's latency, and which faults hit it. */
+  readonly random: Random
+  readonly faults: NetworkFaults
+  findPeer(peerId: string): GossipPeer | undefined
+  recordSent(channel: string, bytes: number): void
+  keepConnected(peer: GossipPeer): void
+  disconnect(peer: GossipPeer, remotePeerId: string): void
+}
+
+type PeerLink = Link<GossipPeer>
 
 interface Message {
   readonly id: string
@@ -32,37 +44,46 @@ interface Message {
   readonly data: Uint8Array
 }
 
-interface Copy {
-  readonly atUs: number
-  readonly from: string
+/** One copy of a message that is on its way to a peer. */
+interface InFlightCopy {
+  readonly arrivalUs: number
+  readonly senderId: string
 }
 
-interface Subscription {
+interface TopicState {
   validate: ValidateMessage
+  /** The peers to which accepted messages are forwarded. */
   readonly mesh: Set<string>
-  readonly listeners: Set<() => void>
-  isOpen: boolean
+  /** Called when the topic gains a remote subscriber. */
+  readonly subscriberListeners: Set<() => void>
+  isSubscribed: boolean
 }
+
+/** The placeholder validator of a topic that has not been subscribed to yet. */
+const ignoreMessage: ValidateMessage = () => Promise.resolve(ignore('overload'))
 
 /**
- * A node of the gossip network. It publishes to all peers of a topic, and forwards accepted messages to its mesh. The same
- * bytes are validated once in two minutes, unless the validator had no capacity.
+ * One node's endpoint in the simulated network: a simplified gossipsub.
+ *
+ * It publishes to all connected subscribers of a topic, and forwards accepted messages to its mesh. The same bytes are only
+ * validated once in two minutes, unless the validator dropped them for lack of capacity.
  */
 export class GossipPeer {
   readonly peerId: string
   readonly index: number
-  readonly #network: GossipNetwork
+  readonly #network: PeerEnvironment
   readonly #options: GossipPeerOptions
-  readonly #links = new Map<string, Link>()
-  readonly #topics = new Map<string, Subscription>()
+  /** Outgoing links, by the id of the remote peer. */
+  readonly #links = new Map<string, PeerLink>()
+  readonly #topics = new Map<string, TopicState>()
   readonly #seen = new SeenCache()
-  /** Copies in transit of messages that were not received yet. */
-  readonly #expected = new Map<string, Copy[]>()
+  /** The copies that are on their way to this peer, by the id of a message that it has not received yet. */
+  readonly #inFlight = new Map<string, InFlightCopy[]>()
   readonly #connectListeners = new Set<(peerId: string) => void>()
-  readonly #changes = new Set<() => void>()
+  readonly #changeListeners = new Set<() => void>()
   #state: 'new' | 'started' | 'ended' = 'new'
 
-  constructor(network: GossipNetwork, options: GossipPeerOptions) {
+  constructor(network: PeerEnvironment, options: GossipPeerOptions) {
     this.#network = network
     this.#options = options
     this.peerId = options.peerId
@@ -87,6 +108,8 @@ export class GossipPeer {
     this.#state = 'ended'
   }
 
+  // Connections
+
   connectedPeers(): readonly string[] {
     return [...this.#links.keys()]
   }
@@ -99,36 +122,41 @@ export class GossipPeer {
     return this.#options.access.isBanned(peerId)
   }
 
-  admits(peerId: string): boolean {
+  admitsConnection(peerId: string): boolean {
     return this.#options.access.admitsConnection?.(peerId) ?? true
+  }
+
+  getPeerGoal(): PeerGoal {
+    return this.#options.getPeerGoal()
   }
 
   hangUp(peerId: string): void {
     this.#network.disconnect(this, peerId)
   }
 
-  addLink(link: Link): void {
+  addLink(link: PeerLink): void {
     this.#links.set(link.to.peerId, link)
     for (const topic of this.#topics.keys()) this.#fillMesh(topic)
   }
 
   removeLink(peerId: string): void {
-    if (!this.#links.delete(peerId)) return
+    const wasConnected = this.#links.delete(peerId)
+    if (!wasConnected) return
     for (const [topic, { mesh }] of this.#topics) {
       mesh.delete(peerId)
       this.#fillMesh(topic)
     }
-    for (const onChange of this.#changes) onChange()
+    notifyAll(this.#changeListeners)
   }
 
-  /** Notifies all listeners that a peer has connected. */
+  /** Tells this peer's listeners about a new connection, once both directions have their link. */
   notifyConnected(peerId: string): void {
-    const peer = this.#links.get(peerId)?.to
-    for (const [topic, { isOpen, listeners }] of this.#topics) {
-      if (isOpen && peer?.isSubscribed(topic) === true) for (const listener of listeners) listener()
+    const remote = this.#links.get(peerId)?.to
+    for (const [topic, { isSubscribed, subscriberListeners }] of this.#topics) {
+      if (isSubscribed && remote?.isSubscribed(topic) === true) notifyAll(subscriberListeners)
     }
     for (const listener of this.#connectListeners) listener(peerId)
-    for (const onChange of this.#changes) onChange()
+    notifyAll(this.#changeListeners)
   }
 
   onConnected(listener: (peerId: string) => void): () => void {
@@ -136,175 +164,231 @@ export class GossipPeer {
     return () => this.#connectListeners.delete(listener)
   }
 
+  /** Calls the listener whenever a remote peer connects, disconnects or subscribes. */
   onChange(listener: () => void): () => void {
-    this.#changes.add(listener)
-    return () => this.#changes.delete(listener)
+    this.#changeListeners.add(listener)
+    return () => this.#changeListeners.delete(listener)
   }
 
+  // Topics
+
   subscribe(topic: string, validate: ValidateMessage): void {
-    const subscription = this.#subscription(topic)
-    subscription.validate = validate
-    subscription.isOpen = true
+    const state = this.#getTopicState(topic)
+    state.validate = validate
+    state.isSubscribed = true
     this.#fillMesh(topic)
-    for (const { to } of this.#links.values()) to.notifyPeerSubscribed(topic)
+    for (const { to } of this.#links.values()) to.#onRemoteSubscribed(topic)
   }
 
   unsubscribe(topic: string): void {
-    const subscription = this.#topics.get(topic)
-    if (subscription !== undefined) subscription.isOpen = false
-  }
-
-  notifyPeerSubscribed(topic: string): void {
-    const subscription = this.#topics.get(topic)
-    if (subscription?.isOpen !== true) return
-    this.#fillMesh(topic)
-    for (const listener of subscription.listeners) listener()
-    for (const onChange of this.#changes) onChange()
+    const state = this.#topics.get(topic)
+    if (state !== undefined) state.isSubscribed = false
   }
 
   isSubscribed(topic: string): boolean {
-    return this.hasStarted && this.#topics.get(topic)?.isOpen === true
+    return this.hasStarted && this.#topics.get(topic)?.isSubscribed === true
   }
 
   countSubscribers(topic: string): number {
-    let peers = 0
-    for (const { to } of this.#links.values()) if (to.isSubscribed(topic)) peers += 1
-    return peers
-  }
-
-  /** Whether all peers of a topic are known to receive the messages that `author` publishes. */
-  reachesAllPeers(topic: string, author: string): boolean {
-    return [...this.#links.values()].every(({ to }) => {
-      return !to.isSubscribed(topic) || to.peerId === author || this.#options.receivesFrom(to.peerId, author)
-    })
-  }
-
-  getPeerGoal(): PeerGoal {
-    return this.#options.getPeerGoal()
+    let count = 0
+    for (const { to } of this.#links.values()) {
+      if (to.isSubscribed(topic)) count += 1
+    }
+    return count
   }
 
   countMeshPeers(topic: string): number {
     return this.#topics.get(topic)?.mesh.size ?? 0
   }
 
-  onPeer(topic: string, listener: () => void): () => void {
-    const { listeners } = this.#subscription(topic)
-    listeners.add(listener)
-    return () => listeners.delete(listener)
+  /** Checks whether all connected subscribers are known to receive the author's messages directly from the author. */
+  reachesAllPeers(topic: string, author: string): boolean {
+    for (const { to } of this.#links.values()) {
+      const needsForwarding =
+        to.isSubscribed(topic) && to.peerId !== author && !this.#options.receivesFrom(to.peerId, author)
+      if (needsForwarding) return false
+    }
+    return true
   }
 
-  /** Sends to every peer of the topic. @returns the number of peers */
+  /** Calls the listener whenever the topic gains a connected subscriber. */
+  onSubscriber(topic: string, listener: () => void): () => void {
+    const { subscriberListeners } = this.#getTopicState(topic)
+    subscriberListeners.add(listener)
+    return () => subscriberListeners.delete(listener)
+  }
+
+  #onRemoteSubscribed(topic: string): void {
+    const state = this.#topics.get(topic)
+    if (state?.isSubscribed !== true) return
+    this.#fillMesh(topic)
+    notifyAll(state.subscriberListeners)
+    notifyAll(this.#changeListeners)
+  }
+
+  #getTopicState(topic: string): TopicState {
+    let state = this.#topics.get(topic)
+    if (state === undefined) {
+      state = { validate: ignoreMessage, mesh: new Set(), subscriberListeners: new Set(), isSubscribed: false }
+      this.#topics.set(topic, state)
+    }
+    return state
+  }
+
+  /** Adds connected subscribers to the topic's mesh until it has its target size. Mesh membership is always mutual. */
+  #fillMesh(topic: string): void {
+    const local = this.#topics.get(topic)
+    if (local?.isSubscribed !== true) return
+    for (const { to } of this.#links.values()) {
+      if (local.mesh.size >= TARGET_MESH_SIZE) return
+      const remote = to.#topics.get(topic)
+      if (remote?.isSubscribed !== true || remote.mesh.size >= MAX_MESH_SIZE) continue
+      local.mesh.add(to.peerId)
+      remote.mesh.add(this.peerId)
+    }
+  }
+
+  // Sending
+
+  /**
+   * Sends a message to every connected subscriber whose score is high enough.
+   *
+   * @returns the number of recipients
+   */
   publish(topic: string, data: Uint8Array): number {
-    const message = { id: idOf(data), topic, data }
+    const message = createMessage(topic, data)
     if (this.hasEnded || this.#hasSeen(message.id)) return 0
     this.#seen.add(message.id, this.#network.scheduler.nowUs)
     this.#options.onPublish?.(topic, data)
-    let recipients = 0
+
+    let recipientCount = 0
     for (const link of this.#links.values()) {
-      if (!link.to.isSubscribed(topic) || (this.#options.access.getScore?.(link.to.peerId) ?? 0) < PUBLISH_THRESHOLD)
-        continue
+      if (!link.to.isSubscribed(topic) || this.#getScore(link.to.peerId) < PUBLISH_THRESHOLD) continue
       this.#send(link, message)
-      recipients += 1
+      recipientCount += 1
     }
-    return recipients
+    return recipientCount
   }
 
-  /** Sends to a single peer, which only dishonest nodes do. */
-  sendTo(topic: string, { data, to }: { readonly data: Uint8Array; readonly to: string }): void {
-    const link = this.#links.get(to)
-    if (link !== undefined && !this.hasEnded) this.#send(link, { id: idOf(data), topic, data })
+  /** Sends a message to a single peer, which only dishonest nodes do. */
+  publishTo(peerId: string, topic: string, data: Uint8Array): void {
+    const link = this.#links.get(peerId)
+    if (link !== undefined && !this.hasEnded) this.#send(link, createMessage(topic, data))
   }
 
-  /** Sends bytes to a peer and calls `arrive` on arrival, unless they are lost. */
-  sendDirect(peerId: string, { bytes, arrive }: { readonly bytes: number; readonly arrive: () => void }): void {
+  /** Simulates the transfer of a sync request or response. `onArrival` is never called if the data is lost. */
+  sendDirect(peerId: string, byteCount: number, onArrival: () => void): void {
     const link = this.#links.get(peerId)
     if (link === undefined || this.hasEnded) return
-    this.#network.recordSent('sync', bytes)
-    const atUs = this.#arrivalUs(link)
-    if (atUs === undefined) return
-    this.#network.scheduler.after(atUs - this.#network.scheduler.nowUs, () => {
-      if (this.#isReachable(link)) arrive()
+    this.#network.recordSent('sync', byteCount)
+
+    const { scheduler } = this.#network
+    const arrivalUs = this.#drawArrivalUs(link)
+    if (arrivalUs === undefined) return
+    scheduler.after(arrivalUs - scheduler.nowUs, () => {
+      if (this.#canReach(link)) onArrival()
     })
   }
 
-  #send(link: Link, message: Message): void {
+  #send(link: PeerLink, message: Message): void {
     const { faults, random } = this.#network
     this.#network.recordSent(message.topic, message.data.length)
-    // The peer would drop it as a duplicate.
+    // The recipient would drop the message as a duplicate, so there is no need to deliver it.
     if (link.to.#hasSeen(message.id)) return
-    const atUs = this.#arrivalUs(link)
-    if (atUs === undefined) return
-    link.to.#expect(message, { atUs, from: this.peerId }, link)
-    if (faults.duplication === 0 || random() >= faults.duplication) return
-    link.to.#expect(message, { atUs: atUs + Math.ceil(random() * DUPLICATE_US), from: this.peerId }, link)
+
+    const arrivalUs = this.#drawArrivalUs(link)
+    if (arrivalUs === undefined) return
+    link.to.#addInFlightCopy(message, { arrivalUs, senderId: this.peerId }, link)
+
+    if (drawFault(random, faults.duplication)) {
+      const duplicateArrivalUs = arrivalUs + Math.ceil(random() * MAX_DUPLICATE_DELAY_US)
+      link.to.#addInFlightCopy(message, { arrivalUs: duplicateArrivalUs, senderId: this.peerId }, link)
+    }
   }
 
-  #arrivalUs(link: Link): number | undefined {
+  #drawArrivalUs(link: PeerLink): number | undefined {
     const { faults, random, scheduler } = this.#network
-    return drawArrivalUs(link, { from: this.index, nowUs: scheduler.nowUs, random, faults })
+    return drawArrivalUs(link, { fromIndex: this.index, nowUs: scheduler.nowUs, random, faults })
   }
 
-  /** Schedules only the earliest copy; later ones matter only if that one is not validated. */
-  #expect(message: Message, copy: Copy, link: Link): void {
-    const copies = this.#expected.get(message.id)
-    if (copies === undefined) this.#expected.set(message.id, [copy])
-    else copies.push(copy)
-    if (copies?.some(({ atUs }) => atUs <= copy.atUs) === true) return
-    this.#arriveLater(message, copy, link)
-  }
-
-  #arriveLater(message: Message, copy: Copy, link?: Link): void {
-    const { scheduler } = this.#network
-    scheduler.after(copy.atUs - scheduler.nowUs, () => {
-      const sender = this.#network.findPeer(copy.from)
-      if (link === undefined || (sender !== undefined && sender.#isReachable(link))) void this.#take(message, copy.from)
-      else this.#takeNext(message, copy)
-    })
-  }
-
-  #isReachable({ to }: Link): boolean {
+  #canReach({ to }: PeerLink): boolean {
     return this.#links.has(to.peerId) && !to.hasEnded && !this.#network.faults.isPartitioned(this.index, to.index)
   }
 
-  /** Schedules the next copy, since the first did not arrive. */
-  #takeNext(message: Message, cut: Copy): void {
-    const rest = (this.#expected.get(message.id) ?? []).filter(({ from }) => from !== cut.from)
-    this.#expected.delete(message.id)
-    if (rest.length === 0 || this.#hasSeen(message.id)) return
-    this.#expected.set(message.id, rest)
-    const next = rest.reduce((first, copy) => (copy.atUs < first.atUs ? copy : first))
-    this.#arriveLater(message, { ...next, atUs: Math.max(next.atUs, this.#network.scheduler.nowUs) })
+  // Receiving
+
+  /** Only a message's first copy gets a scheduler event. The others matter only if that copy is not validated. */
+  #addInFlightCopy(message: Message, copy: InFlightCopy, link: PeerLink): void {
+    const copies = this.#inFlight.get(message.id)
+    if (copies !== undefined) {
+      copies.push(copy)
+      return
+    }
+    this.#inFlight.set(message.id, [copy])
+    this.#scheduleArrival(message, copy, link)
   }
 
-  async #take(message: Message, from: string): Promise<void> {
+  /** @param link - the sender's link. If it is given, the copy is lost if the link breaks in the meantime */
+  #scheduleArrival(message: Message, copy: InFlightCopy, link?: PeerLink): void {
+    const { scheduler } = this.#network
+    scheduler.after(copy.arrivalUs - scheduler.nowUs, () => {
+      const sender = this.#network.findPeer(copy.senderId)
+      const isLinkIntact = link === undefined || (sender !== undefined && sender.#canReach(link))
+      if (isLinkIntact) void this.#receive(message, copy.senderId)
+      else this.#fallBackToOtherSender(message, copy.senderId)
+    })
+  }
+
+  /** Discards the copies from one sender, and schedules the earliest of the remaining copies. */
+  #fallBackToOtherSender(message: Message, failedSenderId: string): void {
+    const remaining = (this.#inFlight.get(message.id) ?? []).filter(({ senderId }) => senderId !== failedSenderId)
+    this.#inFlight.delete(message.id)
+    if (remaining.length === 0 || this.#hasSeen(message.id)) return
+
+    this.#inFlight.set(message.id, remaining)
+    const next = remaining.reduce((earliest, copy) => (copy.arrivalUs < earliest.arrivalUs ? copy : earliest))
+    this.#scheduleArrival(message, { ...next, arrivalUs: Math.max(next.arrivalUs, this.#network.scheduler.nowUs) })
+  }
+
+  async #receive(message: Message, senderId: string): Promise<void> {
     const { id, topic, data } = message
-    const subscription = this.#topics.get(topic)
-    if (subscription === undefined || !this.isSubscribed(topic) || this.#hasSeen(id)) {
-      this.#expected.delete(id)
+    const state = this.#topics.get(topic)
+    if (state === undefined || !this.isSubscribed(topic) || this.#hasSeen(id)) {
+      this.#inFlight.delete(id)
       return
     }
-    if ((this.#options.access.getScore?.(from) ?? 0) < GRAYLIST_THRESHOLD) {
-      this.#takeNext(message, { from, atUs: this.#network.scheduler.nowUs })
+    if (this.#getScore(senderId) < GRAYLIST_THRESHOLD) {
+      this.#fallBackToOtherSender(message, senderId)
       return
     }
-    const copies = this.#expected.get(id) ?? []
-    this.#expected.delete(id)
+
+    const copies = this.#inFlight.get(id) ?? []
+    this.#inFlight.delete(id)
     this.#seen.add(id, this.#network.scheduler.nowUs)
-    const result = await subscription.validate(data, from)
+    const result = await state.validate(data, senderId)
     if (this.hasEnded) return
+
     if (result.kind === 'accept') {
-      const hasReceived = (peerId: string): boolean =>
-        peerId === from || (isFromAuthor(result) && this.#options.receivesFrom(peerId, from))
-      const recipients = [...subscription.mesh].filter((peerId) => !hasReceived(peerId))
+      const alreadyHasMessage = (peerId: string): boolean =>
+        peerId === senderId || (isFromAuthor(result) && this.#options.receivesFrom(peerId, senderId))
+      const recipients = [...state.mesh].filter((peerId) => !alreadyHasMessage(peerId))
       this.#forward(message, recipients)
     }
-    if (!wasDroppedUnvalidated(result)) return
-    this.#seen.delete(id)
+    if (wasDroppedUnvalidated(result)) this.#retryWithLaterCopy(message, copies)
+  }
+
+  /** Forgets a message that the validator had no capacity for, so that the next copy to arrive is validated. */
+  #retryWithLaterCopy(message: Message, copies: readonly InFlightCopy[]): void {
+    this.#seen.delete(message.id)
     const { nowUs } = this.#network.scheduler
-    const [next, ...rest] = copies.filter(({ atUs }) => atUs > nowUs).toSorted((a, b) => a.atUs - b.atUs)
+    const laterCopies = copies
+      .filter(({ arrivalUs }) => arrivalUs > nowUs)
+      .toSorted((a, b) => a.arrivalUs - b.arrivalUs)
+    const [next] = laterCopies
     if (next === undefined) return
-    this.#expected.set(id, [next, ...rest])
-    this.#arriveLater(message, next)
+
+    this.#inFlight.set(message.id, laterCopies)
+    this.#scheduleArrival(message, next)
   }
 
   #forward(message: Message, peerIds: readonly string[]): void {
@@ -314,30 +398,8 @@ export class GossipPeer {
     }
   }
 
-  #subscription(topic: string): Subscription {
-    const known = this.#topics.get(topic)
-    if (known !== undefined) return known
-    const subscription = {
-      validate: ignoreMessage,
-      mesh: new Set<string>(),
-      listeners: new Set<() => void>(),
-      isOpen: false,
-    }
-    this.#topics.set(topic, subscription)
-    return subscription
-  }
-
-  /** Adds peers to the mesh until it is full, in both directions. */
-  #fillMesh(topic: string): void {
-    const mine = this.#topics.get(topic)
-    if (mine?.isOpen !== true) return
-    for (const { to } of this.#links.values()) {
-      if (mine.mesh.size >= MESH_PEERS) return
-      const theirs = to.#topics.get(topic)
-      if (theirs?.isOpen !== true || theirs.mesh.size >= MESH_LIMIT) continue
-      mine.mesh.add(to.peerId)
-      theirs.mesh.add(this.peerId)
-    }
+  #getScore(peerId: string): number {
+    return this.#options.access.getScore?.(peerId) ?? 0
   }
 
   #hasSeen(id: string): boolean {
@@ -345,6 +407,10 @@ export class GossipPeer {
   }
 }
 
-function idOf(data: Uint8Array): string {
-  return hash('sha256', data, 'base64')
+function createMessage(topic: string, data: Uint8Array): Message {
+  return { id: hash('sha256', data, 'base64'), topic, data }
+}
+
+function notifyAll(listeners: ReadonlySet<() => void>): void {
+  for (const listener of listeners) listener()
 }

@@ -1,70 +1,79 @@
-import type { Random } from '../../src/lib/clock.ts'
-import type { GossipPeer } from './gossip-peer.ts'
+// The latency model of the simulated network, and the faults that can affect a message in transit.
 
-/** A reordered message is delayed by at most this, microseconds. */
-const REORDER_US = 2_000_000
+import type { Random } from '../../src/lib/clock.ts'
+
+/** The base latency of a link ranges from that within one building to that between continents. */
+const MIN_BASE_LATENCY_US = 2_000
+const MAX_BASE_LATENCY_US = 80_000
+/** Every message has exponentially distributed jitter with this mean. */
+const MEAN_JITTER_US = 5_000
+/** The `delay` fault adds a Pareto-distributed delay, which is usually about a second but can reach minutes. */
+const DELAY_PARETO_SHAPE = 1.1
+const MIN_DELAY_US = 400_000
+const MAX_DELAY_US = 120_000_000
+const MAX_REORDER_DELAY_US = 2_000_000
 
 /** One direction of a connection. */
-export interface Link {
-  readonly to: GossipPeer
+export interface Link<Peer extends { readonly index: number }> {
+  readonly to: Peer
   readonly baseLatencyUs: number
-  /** Arrival of the last message, virtual microseconds: messages stay in order. */
+  /** When the previous message arrives. The next one can't arrive earlier, unless it is reordered. */
   lastArrivalUs: number
 }
 
-/** The arrival time of a message that is sent now; undefined if it is lost. */
-export function drawArrivalUs(
-  link: Link,
-  {
-    from,
-    nowUs,
-    random,
-    faults,
-  }: { readonly from: number; readonly nowUs: number; readonly random: Random; readonly faults: NetworkFaults },
-): number | undefined {
-  if (faults.isPartitioned(from, link.to.index) || (faults.loss > 0 && random() < faults.loss)) return undefined
-  const atUs = nowUs + Math.ceil(drawLatency(random, { distanceUs: link.baseLatencyUs, faults }))
-  if (faults.reordering > 0 && random() < faults.reordering) return atUs + Math.ceil(random() * REORDER_US)
-  link.lastArrivalUs = Math.max(link.lastArrivalUs, atUs)
-  return link.lastArrivalUs
-}
-
-/** Current faults of the network: probabilities from 0 to 1. */
+/** The network's current faults. The numbers are probabilities per message. */
 export interface NetworkFaults {
   loss: number
   duplication: number
-  /** Messages that arrive after later ones. */
+  /** The message is held back, so that later messages overtake it. */
   reordering: number
-  /** Messages that arrive seconds late. */
+  /** The message arrives seconds to minutes late, and holds up those behind it. */
   delay: number
-  /** Whether messages from one place do not reach another. */
-  isPartitioned: (from: number, to: number) => boolean
+  /** Returns true if messages from one node can't reach another. A partition may only affect one direction. */
+  isPartitioned: (fromIndex: number, toIndex: number) => boolean
 }
 
+interface SendContext {
+  readonly fromIndex: number
+  readonly nowUs: number
+  readonly random: Random
+  readonly faults: NetworkFaults
+}
+
+/** Returns the state of a network without any faults. */
 export function createNetworkFaults(): NetworkFaults {
   return { loss: 0, duplication: 0, reordering: 0, delay: 0, isPartitioned: () => false }
 }
 
-/** Latency between two places, microseconds: from the same building to another continent. */
-const NEAREST_US = 2_000
-const FURTHEST_US = 80_000
-const JITTER_US = 5_000
-/** Delays have a Pareto distribution with this exponent, up to minutes. */
-const TAIL_EXPONENT = 1.1
-const TAIL_FROM_US = 400_000
-const TAIL_LIMIT_US = 120_000_000
-
-/** The latency between two places, microseconds. */
+/** Short latencies are more likely than long ones. */
 export function drawBaseLatencyUs(random: Random): number {
-  return NEAREST_US + random() ** 2 * (FURTHEST_US - NEAREST_US)
+  return MIN_BASE_LATENCY_US + random() ** 2 * (MAX_BASE_LATENCY_US - MIN_BASE_LATENCY_US)
 }
 
-/** The latency of one message, microseconds. */
-export function drawLatency(
-  random: Random,
-  { distanceUs, faults }: { distanceUs: number; faults: NetworkFaults },
-): number {
-  const usualUs = distanceUs - JITTER_US * Math.log(1 - random())
-  if (faults.delay === 0 || random() >= faults.delay) return usualUs
-  return usualUs + Math.min(TAIL_LIMIT_US, TAIL_FROM_US * (1 - random()) ** (-1 / TAIL_EXPONENT))
+/** Returns the arrival time of a message that is sent now, or undefined if it is lost. Updates `link.lastArrivalUs`. */
+export function drawArrivalUs(
+  link: Link<{ readonly index: number }>,
+  { fromIndex, nowUs, random, faults }: SendContext,
+): number | undefined {
+  if (faults.isPartitioned(fromIndex, link.to.index)) return undefined
+  if (drawFault(random, faults.loss)) return undefined
+
+  const arrivalUs = nowUs + Math.ceil(drawLatencyUs(random, link.baseLatencyUs, faults))
+  if (drawFault(random, faults.reordering)) return arrivalUs + Math.ceil(random() * MAX_REORDER_DELAY_US)
+
+  link.lastArrivalUs = Math.max(link.lastArrivalUs, arrivalUs)
+  return link.lastArrivalUs
+}
+
+/** Decides whether a fault hits one message. No random number is used up while the fault is off. */
+export function drawFault(random: Random, probability: number): boolean {
+  return probability > 0 && random() < probability
+}
+
+function drawLatencyUs(random: Random, baseLatencyUs: number, faults: NetworkFaults): number {
+  const normalLatencyUs = baseLatencyUs - MEAN_JITTER_US * Math.log(1 - random())
+  if (!drawFault(random, faults.delay)) return normalLatencyUs
+
+  const delayUs = MIN_DELAY_US * (1 - random()) ** (-1 / DELAY_PARETO_SHAPE)
+  return normalLatencyUs + Math.min(MAX_DELAY_US, delayUs)
 }

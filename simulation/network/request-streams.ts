@@ -3,68 +3,76 @@ import type { RequestHandler, RequestStreams } from '../../src/p2p/sync/request-
 import { SyncError } from '../../src/p2p/sync/sync-error.ts'
 import type { GossipPeer } from './gossip-peer.ts'
 
-/** Routes sync requests to the handlers of the nodes. */
+/** Keeps track of which peers serve sync requests, the requests with which a node catches up on what it missed. */
 export class RequestRouter {
+  /** The number of requests that all peers have sent. */
+  requestCount = 0
   readonly #handlers = new Map<GossipPeer, RequestHandler>()
-  /** Number of requests, and bytes of requests and responses. */
-  readonly traffic = { requests: 0, bytes: 0 }
 
-  findHandler(member: GossipPeer): RequestHandler | undefined {
-    return this.#handlers.get(member)
+  findHandler(peer: GossipPeer): RequestHandler | undefined {
+    return this.#handlers.get(peer)
   }
 
-  serve(member: GossipPeer, handler: RequestHandler): void {
-    this.#handlers.set(member, handler)
+  serve(peer: GossipPeer, handler: RequestHandler): void {
+    this.#handlers.set(peer, handler)
   }
 
-  leave(member: GossipPeer): void {
-    this.#handlers.delete(member)
-  }
-}
-
-/** The sync streams of a node. */
-export function createSimulatedStreams({ member, router, find }: StreamsComponents): RequestStreams {
-  const serves = (peerId: string): boolean => {
-    const peer = find(peerId)
-    return peer !== undefined && router.findHandler(peer) !== undefined
-  }
-  return {
-    peers: () => member.connectedPeers().filter(serves),
-    onPeer: (listener) =>
-      member.onConnected((peerId) => {
-        if (serves(peerId)) listener(peerId)
-      }),
-    serve: (handler) => router.serve(member, handler),
-    async request(peerId, request, signal) {
-      router.traffic.requests += 1
-      if (!member.isConnected(peerId)) throw new SyncError('not-connected')
-      const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>()
-      const reply = async (): Promise<void> => {
-        const peer = find(peerId)
-        const handler = peer && router.findHandler(peer)
-        if (peer === undefined || handler === undefined) return
-        const response = await handler(request, member.peerId)
-        const bytes = response?.length ?? 0
-        router.traffic.bytes += bytes
-        const arrive = (): void => (response === undefined ? reject(new SyncError('refused')) : resolve(response))
-        peer.sendDirect(member.peerId, { bytes, arrive })
-      }
-      const unwatch = member.onChange(() => {
-        if (!member.isConnected(peerId)) reject(new SyncError('broken'))
-      })
-      router.traffic.bytes += request.length
-      member.sendDirect(peerId, { bytes: request.length, arrive: () => void reply() })
-      try {
-        return await raceSignal(promise, signal)
-      } finally {
-        unwatch()
-      }
-    },
+  leave(peer: GossipPeer): void {
+    this.#handlers.delete(peer)
   }
 }
 
 export interface StreamsComponents {
-  readonly member: GossipPeer
+  readonly localPeer: GossipPeer
   readonly router: RequestRouter
-  readonly find: (peerId: string) => GossipPeer | undefined
+  readonly findPeer: (peerId: string) => GossipPeer | undefined
+}
+
+/**
+ * Creates a node's sync streams. Requests and responses travel over the same links as gossip, and suffer the same
+ * faults. If either is lost, the request stays pending until its signal is aborted or the connection closes.
+ */
+export function createSimulatedStreams({ localPeer, router, findPeer }: StreamsComponents): RequestStreams {
+  function servesRequests(peerId: string): boolean {
+    const remote = findPeer(peerId)
+    return remote !== undefined && router.findHandler(remote) !== undefined
+  }
+
+  async function request(peerId: string, data: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+    router.requestCount += 1
+    if (!localPeer.isConnected(peerId)) throw new SyncError('not-connected')
+    const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>()
+
+    async function handleAtRemote(): Promise<void> {
+      const remote = findPeer(peerId)
+      const handler = remote && router.findHandler(remote)
+      if (remote === undefined || handler === undefined) return
+
+      const response = await handler(data, localPeer.peerId)
+      remote.sendDirect(localPeer.peerId, response?.length ?? 0, () => {
+        if (response === undefined) reject(new SyncError('refused'))
+        else resolve(response)
+      })
+    }
+
+    const removeListener = localPeer.onChange(() => {
+      if (!localPeer.isConnected(peerId)) reject(new SyncError('broken'))
+    })
+    localPeer.sendDirect(peerId, data.length, () => void handleAtRemote())
+    try {
+      return await raceSignal(promise, signal)
+    } finally {
+      removeListener()
+    }
+  }
+
+  return {
+    peers: () => localPeer.connectedPeers().filter(servesRequests),
+    onPeer: (listener) =>
+      localPeer.onConnected((peerId) => {
+        if (servesRequests(peerId)) listener(peerId)
+      }),
+    serve: (handler) => router.serve(localPeer, handler),
+    request,
+  }
 }

@@ -1,26 +1,26 @@
-/** Gossipsub's `seenTTL`, microseconds. */
-const SEEN_US = 120_000_000
+/** Gossipsub's default `seenTTL`. */
+const SEEN_TTL_US = 120_000_000
 
-/** Ids of messages received in the last two minutes. */
+/** Remembers the ids of the messages from the last two minutes, so that duplicates can be dropped. */
 export class SeenCache {
-  /** Oldest first. */
-  readonly #until = new Map<string, number>()
+  /** The entries are in order of expiry, because `add` always appends. */
+  readonly #expiryUsById = new Map<string, number>()
 
   has(id: string, nowUs: number): boolean {
-    const untilUs = this.#until.get(id)
-    return untilUs !== undefined && untilUs > nowUs
+    const expiryUs = this.#expiryUsById.get(id)
+    return expiryUs !== undefined && expiryUs > nowUs
   }
 
   add(id: string, nowUs: number): void {
-    for (const [oldest, untilUs] of this.#until) {
-      if (untilUs > nowUs) break
-      this.#until.delete(oldest)
+    for (const [oldestId, expiryUs] of this.#expiryUsById) {
+      if (expiryUs > nowUs) break
+      this.#expiryUsById.delete(oldestId)
     }
-    this.#until.delete(id)
-    this.#until.set(id, nowUs + SEEN_US)
+    this.#expiryUsById.delete(id)
+    this.#expiryUsById.set(id, nowUs + SEEN_TTL_US)
   }
 
   delete(id: string): void {
-    this.#until.delete(id)
+    this.#expiryUsById.delete(id)
   }
 }

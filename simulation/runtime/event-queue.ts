@@ -1,85 +1,97 @@
-/** A task with its due time. */
+/** A task that is due at a virtual time. */
 export interface SimulatedEvent {
-  /** Virtual microseconds; whole. */
+  /** Always a whole number of microseconds. */
   readonly atUs: number
-  /** Events of the same time run in this order. */
+  /** Breaks ties between events that are due at the same time. */
   readonly order: number
+  /** Becomes undefined when the event is canceled or has run. */
   task: (() => void) | undefined
 }
 
-/** Cancelled events are removed from queues of at least this size. */
-const SWEEP_FROM = 1_024
+/** In smaller heaps, canceled events don't cost enough to justify a compaction. */
+const MIN_COMPACTION_SIZE = 1_024
 
-/** Events by time, in a binary heap. Cancelled ones are removed when they are the majority. */
+/**
+ * The scheduler's priority queue: a binary min-heap of events, ordered by time.
+ *
+ * Canceling an event only marks it. Marked events are skipped when they reach the top, or removed all at once when they
+ * make up more than half of the heap.
+ */
 export class EventQueue {
   #heap: SimulatedEvent[] = []
-  #cancelled = 0
-
-  get size(): number {
-    return this.#heap.length - this.#cancelled
-  }
+  #canceledCount = 0
 
   push(event: SimulatedEvent): void {
     const heap = this.#heap
-    let at = heap.length
+    let index = heap.length
     heap.push(event)
-    while (at > 0) {
-      const parent = (at - 1) >> 1
-      const above = heap[parent]
-      if (above === undefined || isBefore(above, event)) break
-      heap[at] = above
-      at = parent
+    while (index > 0) {
+      const parentIndex = (index - 1) >> 1
+      const parent = heap[parentIndex]
+      if (parent === undefined || isBefore(parent, event)) break
+      heap[index] = parent
+      index = parentIndex
     }
-    heap[at] = event
+    heap[index] = event
   }
 
   cancel(event: SimulatedEvent): void {
     if (event.task === undefined) return
     event.task = undefined
-    this.#cancelled += 1
-    if (this.#heap.length >= SWEEP_FROM && this.#cancelled * 2 > this.#heap.length) this.#sweep()
+    this.#canceledCount += 1
+
+    const { length } = this.#heap
+    if (length >= MIN_COMPACTION_SIZE && this.#canceledCount * 2 > length) this.#compact()
   }
 
-  /** Removes and returns the earliest event, if it is due by `untilUs`. */
+  /** Removes and returns the earliest event, if it is due at or before `untilUs`. */
   popDue(untilUs: number): SimulatedEvent | undefined {
     for (;;) {
-      const [first] = this.#heap
+      const first = this.#heap[0]
       if (first === undefined) return undefined
-      if (first.task !== undefined && first.atUs > untilUs) return undefined
+      const isCanceled = first.task === undefined
+      if (!isCanceled && first.atUs > untilUs) return undefined
+
       this.#removeFirst()
-      if (first.task !== undefined) return first
-      this.#cancelled -= 1
+      if (!isCanceled) return first
+      this.#canceledCount -= 1
     }
   }
 
   #removeFirst(): void {
     const last = this.#heap.pop()
-    if (last !== undefined && this.#heap.length > 0) this.#sink(last, 0)
+    if (last !== undefined && this.#heap.length > 0) this.#siftDown(last, 0)
   }
 
-  #sink(event: SimulatedEvent, from: number): void {
+  #siftDown(event: SimulatedEvent, startIndex: number): void {
     const heap = this.#heap
-    let at = from
+    let index = startIndex
     for (;;) {
-      const left = 2 * at + 1
-      const [a, b] = [heap[left], heap[left + 1]]
-      if (a === undefined) break
-      const isRight = b !== undefined && isBefore(b, a)
-      const below = isRight ? b : a
-      if (isBefore(event, below)) break
-      heap[at] = below
-      at = isRight ? left + 1 : left
+      let childIndex = 2 * index + 1
+      let child = heap[childIndex]
+      if (child === undefined) break
+
+      const rightChild = heap[childIndex + 1]
+      if (rightChild !== undefined && isBefore(rightChild, child)) {
+        child = rightChild
+        childIndex += 1
+      }
+      if (isBefore(event, child)) break
+      heap[index] = child
+      index = childIndex
     }
-    heap[at] = event
+    heap[index] = event
   }
 
-  #sweep(): void {
-    const live = this.#heap.filter(({ task }) => task !== undefined)
-    this.#heap = live
-    this.#cancelled = 0
-    for (let at = (live.length >> 1) - 1; at >= 0; at--) {
-      const event = live[at]
-      if (event !== undefined) this.#sink(event, at)
+  /** Removes all canceled events, and rebuilds the heap. */
+  #compact(): void {
+    this.#heap = this.#heap.filter(({ task }) => task !== undefined)
+    this.#canceledCount = 0
+
+    const lastParentIndex = (this.#heap.length >> 1) - 1
+    for (let index = lastParentIndex; index >= 0; index--) {
+      const event = this.#heap[index]
+      if (event !== undefined) this.#siftDown(event, index)
     }
   }
 }

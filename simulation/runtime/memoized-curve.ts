@@ -3,44 +3,50 @@ import { equalBytes, toHex } from '../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
 import type { Secp256k1 } from '../../src/protocol/signature.ts'
 
-/** Caches are cleared at this size: old rounds are not needed again. */
-const MEMORY_LIMIT = 100_000
+/** The cache is simply emptied at this size, because signatures from old rounds are not needed again. */
+const MAX_CACHED_SIGNATURES = 100_000
+/** A signature consists of r (32 bytes), s (32 bytes) and v. This offset is within s. */
+const CACHE_KEY_OFFSET = 34
 
-interface Recovered {
+interface CachedRecovery {
   readonly digest: Uint8Array
   readonly signature: Uint8Array
   readonly signer: Address | undefined
 }
 
-/** Recovers each signature once for all nodes. */
+/** Wraps a curve that all simulated nodes share, so that each signature's signer is only recovered once. */
 export function createMemoizedCurve(curve: Secp256k1): Secp256k1 {
-  const recovered = new Map<number, Recovered>()
-  const addresses = new Map<string, Address | undefined>()
+  const recoveries = new Map<number, CachedRecovery>()
+  const addressesByKey = new Map<string, Address | undefined>()
   return {
     ...curve,
     implementation: curve.implementation,
     sign: (digest, privateKey) => curve.sign(digest, privateKey),
+
     recover(digest, signature) {
-      const key = middleOf(signature)
-      const known = recovered.get(key)
-      if (known !== undefined && equalBytes(known.signature, signature) && equalBytes(known.digest, digest)) {
-        return known.signer
+      const key = getCacheKey(signature)
+      const cached = recoveries.get(key)
+      if (cached !== undefined && equalBytes(cached.signature, signature) && equalBytes(cached.digest, digest)) {
+        return cached.signer
       }
-      if (recovered.size >= MEMORY_LIMIT) recovered.clear()
+
+      if (recoveries.size >= MAX_CACHED_SIGNATURES) recoveries.clear()
       const signer = curve.recover(digest, signature)
-      recovered.set(key, { digest, signature, signer })
+      recoveries.set(key, { digest, signature, signer })
       return signer
     },
+
     getAddress(privateKey) {
       const key = toHex(privateKey)
-      if (!addresses.has(key)) addresses.set(key, nobleSecp256k1.getAddress(privateKey))
-      return addresses.get(key)
+      if (!addressesByKey.has(key)) addressesByKey.set(key, nobleSecp256k1.getAddress(privateKey))
+      return addressesByKey.get(key)
     },
   }
 }
 
-/** Four bytes of s, as a hash of the signature. */
-function middleOf(signature: Uint8Array): number {
-  const [a, b, c, d] = [signature[34] ?? 0, signature[35] ?? 0, signature[36] ?? 0, signature[37] ?? 0]
-  return (a << 24) | (b << 16) | (c << 8) | d
+/** Signatures look random, so four of their bytes make a cheap hash. A collision only causes a cache miss. */
+function getCacheKey(signature: Uint8Array): number {
+  let key = 0
+  for (let index = CACHE_KEY_OFFSET; index < CACHE_KEY_OFFSET + 4; index++) key = (key << 8) | (signature[index] ?? 0)
+  return key
 }

@@ -3,15 +3,15 @@ import type { Scheduler } from './scheduler.ts'
 import { sleepOnClock } from './timer-sleep.ts'
 
 /**
- * Start of the simulation, milliseconds since the Unix epoch. Rounds of all simulated lengths begin then, and a new day
- * twelve minutes later.
+ * The wall-clock time at which every simulation starts. It is the start of a round for all simulated round lengths, and a
+ * new UTC day begins twelve minutes later, so that most runs cross midnight.
  */
 export const SIMULATION_START_MS = Date.UTC(2025, 0, 1, 23, 48)
 
-/** The wall clock of a machine; it continues while no process runs. */
+/** A machine's wall clock, which may be wrong and may drift. It keeps running while the machine has no process. */
 export class MachineClock {
   readonly #scheduler: Scheduler
-  /** Speed relative to the virtual time. */
+  /** The clock's speed relative to virtual time. A perfect clock has a rate of 1. */
   readonly rate: number
   #aheadMs: number
 
@@ -25,39 +25,35 @@ export class MachineClock {
     return Math.floor(SIMULATION_START_MS + (this.#scheduler.nowUs / 1_000) * this.rate + this.#aheadMs)
   }
 
-  get aheadMs(): number {
-    return this.#aheadMs
-  }
-
   jump(byMs: number): void {
     this.#aheadMs += byMs
   }
 }
 
-/** Clock and timers of a process; the timers end with it. */
+/** The clock that a simulated process is given. Its monotonic time starts at 0, and its timers end with the process. */
 export class ProcessClock implements Clock {
   readonly #scheduler: Scheduler
-  readonly #machine: MachineClock
+  readonly #machineClock: MachineClock
   readonly #startedAtUs: number
-  #isTimeUp = false
+  #hasEnded = false
 
   constructor(scheduler: Scheduler, machine: MachineClock) {
     this.#scheduler = scheduler
-    this.#machine = machine
+    this.#machineClock = machine
     this.#startedAtUs = scheduler.nowUs
   }
 
   get monoMs(): number {
-    return ((this.#scheduler.nowUs - this.#startedAtUs) / 1_000) * this.#machine.rate
+    return ((this.#scheduler.nowUs - this.#startedAtUs) / 1_000) * this.#machineClock.rate
   }
 
   now(): Instant {
-    return { wallMs: this.#machine.wallMs, monoMs: this.monoMs }
+    return { wallMs: this.#machineClock.wallMs, monoMs: this.monoMs }
   }
 
   after(delayMs: number, task: () => void): () => void {
-    return this.#scheduler.after((Math.max(0, delayMs) * 1_000) / this.#machine.rate, () => {
-      if (!this.#isTimeUp) task()
+    return this.#scheduler.after((Math.max(0, delayMs) * 1_000) / this.#machineClock.rate, () => {
+      if (!this.#hasEnded) task()
     })
   }
 
@@ -65,8 +61,8 @@ export class ProcessClock implements Clock {
     return sleepOnClock(this, { delayMs, signal })
   }
 
-  /** Cancels all timers. */
+  /** Cancels all timers. Pending sleeps never resolve, just as if the process had been killed. */
   end(): void {
-    this.#isTimeUp = true
+    this.#hasEnded = true
   }
 }

@@ -1,21 +1,27 @@
 import { hash } from 'node:crypto'
 import type { Random } from '../../src/lib/clock.ts'
+import type { Hex } from '../../src/protocol/hex.ts'
 
-/** A stream of random numbers for each purpose, so that a change in one does not affect the others. */
-export type RandomStreams = (purpose: string) => Random
+/**
+ * Returns a deterministic random number generator for a label. Each part of the simulation has its own label, so that
+ * changing one part doesn't affect the numbers that the others draw.
+ *
+ * Changing a label, or the order of the draws from one generator, changes what existing seeds simulate.
+ */
+export type RandomStreams = (label: string) => Random
 
 export function createRandomStreams(seed: number): RandomStreams {
-  return (purpose) => {
-    const words = hash('sha256', `${seed} ${purpose}`, 'buffer')
-    return smallFastCounter([0, 4, 8, 12].map((at) => words.readUInt32LE(at)))
+  return (label) => {
+    const bytes = hash('sha256', `${seed} ${label}`, 'buffer')
+    return createSfc32(bytes.readUInt32LE(0), bytes.readUInt32LE(4), bytes.readUInt32LE(8), bytes.readUInt32LE(12))
   }
 }
 
-/** sfc32 of PractRand: 128 bits of state, no multiplication. */
-function smallFastCounter([a = 0, b = 0, c = 0, d = 0]: readonly number[]): Random {
+/** PractRand's "small fast counting" generator, sfc32. It has 128 bits of state, and needs no multiplication. */
+function createSfc32(a: number, b: number, c: number, counter: number): Random {
   return () => {
-    const sum = (a + b + d) | 0
-    d = (d + 1) | 0
+    const sum = (a + b + counter) | 0
+    counter = (counter + 1) | 0
     a = b ^ (b >>> 9)
     b = (c + (c << 3)) | 0
     c = ((c << 21) | (c >>> 11)) + sum
@@ -23,22 +29,47 @@ function smallFastCounter([a = 0, b = 0, c = 0, d = 0]: readonly number[]): Rand
   }
 }
 
-/** A whole number from `from` to `to`, both included. */
-export function drawInteger(random: Random, from: number, to: number): number {
-  return from + Math.floor(random() * (to - from + 1))
+/** Both `min` and `max` are inclusive. */
+export function drawInteger(random: Random, min: number, max: number): number {
+  return min + Math.floor(random() * (max - min + 1))
 }
 
-/** @throws {RangeError} when there is nothing to choose from */
-export function drawOne<T>(random: Random, from: readonly T[]): T {
-  const index = Math.floor(random() * from.length)
-  if (index >= from.length) throw new RangeError('nothing to choose from')
-  return from[index] as T
+/** Returns a number from -1 to 1. */
+export function drawPlusMinusOne(random: Random): number {
+  return 2 * random() - 1
 }
 
-/** Up to `count` different elements in random order. */
-export function drawSome<T>(random: Random, from: readonly T[], count: number): T[] {
-  const left = [...from]
+export function drawHex(random: Random, digitCount: number): Hex {
+  const digits = Array.from({ length: digitCount }, () => drawInteger(random, 0, 15).toString(16))
+  return `0x${digits.join('')}`
+}
+
+/** @throws {RangeError} if there are no items */
+export function drawOne<T>(random: Random, items: readonly T[]): T {
+  const index = Math.floor(random() * items.length)
+  if (index >= items.length) throw new RangeError('cannot draw from an empty list')
+  return items[index] as T
+}
+
+/** Returns up to `count` different items, in random order. */
+export function drawSome<T>(random: Random, items: readonly T[], count: number): T[] {
+  const remaining = [...items]
   const drawn: T[] = []
-  while (drawn.length < count && left.length > 0) drawn.push(...left.splice(Math.floor(random() * left.length), 1))
+  while (drawn.length < count && remaining.length > 0) {
+    const index = Math.floor(random() * remaining.length)
+    drawn.push(...remaining.splice(index, 1))
+  }
   return drawn
+}
+
+/** Returns one of the keys, with a probability that is proportional to its weight. */
+export function drawWeighted<Key extends string>(random: Random, weights: Readonly<Record<Key, number>>): Key {
+  const entries = Object.entries(weights) as [Key, number][]
+  const totalWeight = entries.reduce((sum, [, weight]) => sum + weight, 0)
+  let remainder = random() * totalWeight
+  for (const [key, weight] of entries) {
+    if (remainder < weight) return key
+    remainder -= weight
+  }
+  throw new RangeError('cannot draw without a positive weight')
 }

@@ -2,80 +2,85 @@ import { setFlagsFromString } from 'node:v8'
 import { runInThisContext } from 'node:vm'
 import { EventQueue } from './event-queue.ts'
 
+/** The scheduler yields to the real event loop after this many events. */
+const EVENTS_PER_BATCH = 500
+
 /**
- * Runs all pending microtasks. It is faster than a turn of the event loop after every event. Must not be called from a
- * microtask.
+ * Synchronously runs all pending microtasks, which is much faster than waiting for a turn of the event loop after every
+ * event. It must not be called from within a microtask.
  */
 export const runMicrotasks: () => void = (() => {
-  // It stays enabled: V8 discards the code of a function that has not run for some time, and then compiles it again.
+  // The flag has to stay enabled, because V8 discards the code of functions that haven't run lately and recompiles it.
   setFlagsFromString('--allow-natives-syntax')
   return runInThisContext('(() => { %PerformMicrotaskCheckpoint() })') as () => void
 })()
 
-/** Events that run before the event loop continues. */
-const TURN_STEPS = 500
-
-/** Runs tasks in virtual time. Only waiting takes time. */
+/**
+ * A discrete-event scheduler: it runs tasks in order of their virtual time, and jumps straight from one to the next.
+ * Computing takes no virtual time; only waiting does.
+ */
 export class Scheduler {
   readonly #queue = new EventQueue()
   #nowUs = 0
-  #order = 0
-  #steps = 0
+  #nextOrder = 0
+  #eventCount = 0
 
-  /** Whole microseconds since the start. */
+  /** The virtual time in whole microseconds since the start. */
   get nowUs(): number {
     return this.#nowUs
   }
 
-  /** Number of events so far. */
-  get steps(): number {
-    return this.#steps
+  /** The number of events that have run so far. */
+  get eventCount(): number {
+    return this.#eventCount
   }
 
   /**
-   * Runs `task` in `delayUs` microseconds. Tasks of the same time run in the order of their calls.
+   * Schedules a task. Tasks that are due at the same time run in the order in which they were scheduled.
    *
-   * @returns a function that cancels it
+   * @returns a function that cancels the task
    */
   after(delayUs: number, task: () => void): () => void {
-    const event = { atUs: this.#nowUs + Math.max(0, Math.ceil(delayUs)), order: this.#order++, task }
+    const event = { atUs: this.#nowUs + Math.max(0, Math.ceil(delayUs)), order: this.#nextOrder++, task }
     this.#queue.push(event)
     return () => this.#queue.cancel(event)
   }
 
   /**
-   * Runs all events until `untilUs`, or until `shouldContinue` returns false, with the microtasks of each event.
+   * Runs all events up to `untilUs`, or until `shouldContinue` returns false. The promises that an event settles are
+   * followed through before the next event runs.
    *
-   * @throws errors of events
+   * @throws whatever a task throws
    */
   run(untilUs: number, shouldContinue: () => boolean = () => true): Promise<void> {
     return new Promise((resolve, reject) => {
-      const turn = (): void => {
+      const runNextBatch = (): void => {
         try {
-          if (this.#runFor(TURN_STEPS, { untilUs, shouldContinue })) setImmediate(turn)
+          const hasMore = this.#runBatch(untilUs, shouldContinue)
+          if (hasMore) setImmediate(runNextBatch)
           else resolve()
         } catch (error) {
           reject(error)
         }
       }
-      setImmediate(turn)
+      // Even the first batch needs its own turn, because the caller may be running in a microtask.
+      setImmediate(runNextBatch)
     })
   }
 
-  /** @returns whether events remain */
-  #runFor(
-    steps: number,
-    { untilUs, shouldContinue }: { readonly untilUs: number; readonly shouldContinue: () => boolean },
-  ): boolean {
-    for (let step = 0; step < steps; step++) {
+  /** Returns true if the batch ended only because it was full. */
+  #runBatch(untilUs: number, shouldContinue: () => boolean): boolean {
+    for (let count = 0; count < EVENTS_PER_BATCH; count++) {
       if (!shouldContinue()) return false
       const event = this.#queue.popDue(untilUs)
       if (event === undefined) {
         this.#nowUs = Math.max(this.#nowUs, untilUs)
         return false
       }
+
       this.#nowUs = event.atUs
-      this.#steps += 1
+      this.#eventCount += 1
+      // Clearing the task makes a later attempt to cancel the event harmless.
       const { task } = event
       event.task = undefined
       task?.()

@@ -1,6 +1,6 @@
 import type { Clock } from '../../src/lib/clock.ts'
 
-/** Implements `sleep` with the timers of a virtual clock. */
+/** Implements `Clock.sleep` on top of a virtual clock's `after`. It rejects with the signal's reason when aborted. */
 export function sleepOnClock(
   clock: Pick<Clock, 'after'>,
   { delayMs, signal }: { readonly delayMs: number; readonly signal: AbortSignal | undefined },
@@ -10,6 +10,7 @@ export function sleepOnClock(
       reject(signal.reason)
       return
     }
+
     const onAbort = (): void => {
       cancel()
       reject(signal?.reason)

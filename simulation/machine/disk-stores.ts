@@ -1,0 +1,116 @@
+// The stores that a real node keeps in `node.sqlite`, implemented on the simulated disk.
+
+import type { PendingRowStore } from '../../src/core/consensus/pending-rows.ts'
+import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
+import type { SigningHistory } from '../../src/core/consensus/signer.ts'
+import { type Round, type Slot, getSlotKey } from '../../src/protocol/statement.ts'
+import { type Disk, DiskError, type DiskWrite } from './disk.ts'
+
+const NO_LOW_WATER_MARK = -1 as Round
+
+/** One process's access to its machine's disk. */
+export interface DiskHandle {
+  readonly disk: Disk
+  readonly isAlive: () => boolean
+}
+
+/** Creates the record of what the node has signed, which keeps it from signing two statements for one slot. */
+export function createSigningHistory(handle: DiskHandle): SigningHistory {
+  const { disk } = handle
+  return {
+    completeFromMs: 0,
+    findSignedInSlot: (slot) => disk.image.signed.get(getSlotKey(slot))?.id,
+    getLowWaterMark: (slot) => disk.image.lowWaterMarks.get(getProposerKey(slot)) ?? NO_LOW_WATER_MARK,
+
+    record(attestations) {
+      for (const { id, statement } of attestations) {
+        const previous = disk.image.signed.get(getSlotKey(statement))
+        if (previous !== undefined && previous.id !== id) {
+          throw new Error(`cannot record ${id}: another statement was already signed for its slot`)
+        }
+      }
+
+      // The caller's maps of signatures keep growing, but the disk must only contain what was written.
+      const copies = attestations.map((attestation) => ({
+        ...attestation,
+        signatures: new Map(attestation.signatures),
+      }))
+      writeIfAlive(handle, ({ signed }) => {
+        for (const attestation of copies) signed.set(getSlotKey(attestation.statement), attestation)
+      })
+    },
+
+    loadSince(network, round) {
+      const attestations = [...disk.image.signed.values()]
+      return attestations.filter(({ statement }) => statement.network === network && statement.round >= round)
+    },
+
+    forgetBefore(network, round) {
+      writeIfAlive(handle, ({ signed, lowWaterMarks }) => {
+        for (const [slotKey, { statement }] of signed) {
+          if (statement.network !== network || statement.round >= round) continue
+          signed.delete(slotKey)
+          const proposerKey = getProposerKey(statement)
+          const previousMark = lowWaterMarks.get(proposerKey) ?? NO_LOW_WATER_MARK
+          lowWaterMarks.set(proposerKey, Math.max(statement.round, previousMark) as Round)
+        }
+      })
+    },
+  }
+}
+
+/**
+ * Creates the store for rows that have a quorum, which keeps them from being lost before or after they reach Postgres.
+ *
+ * @param onStored - called for each row after it was saved to the outbox
+ */
+export function createPendingRowStore(handle: DiskHandle, onStored: (row: PriceRow) => void): PendingRowStore {
+  const { disk } = handle
+  return {
+    loadWaiting() {
+      const { outbox, parked } = disk.image
+      return [...outbox.values()]
+        .filter(({ attestation }) => !parked.has(attestation.id))
+        .toSorted((a, b) => a.attestation.statement.observedAt - b.attestation.statement.observedAt)
+    },
+
+    findLost({ fromMs, untilMs }, presentIds, limit) {
+      const isLost = ({ attestation: { id, statement } }: PriceRow): boolean =>
+        statement.observedAt >= fromMs && statement.observedAt < untilMs && !presentIds.has(id)
+      return [...disk.image.written.values()].filter(isLost).slice(0, limit)
+    },
+
+    countParked: () => disk.image.parked.size,
+
+    write({ keep, release, park }) {
+      // The write may be applied twice, and the caller may change its collections afterwards.
+      const rowsToKeep = [...keep]
+      const rowsToRelease = [...release]
+      const reasonsToPark = new Map(park)
+
+      writeIfAlive(handle, ({ outbox, parked, written }) => {
+        for (const row of rowsToKeep) outbox.set(row.attestation.id, row)
+        for (const row of rowsToRelease) {
+          const { id } = row.attestation
+          written.set(id, { ...row })
+          outbox.delete(id)
+          parked.delete(id)
+        }
+        for (const [id, reason] of reasonsToPark) {
+          if (outbox.has(id)) parked.set(id, reason)
+        }
+      })
+      for (const row of rowsToKeep) onStored(row)
+    },
+  }
+}
+
+function writeIfAlive({ disk, isAlive }: DiskHandle, write: DiskWrite): void {
+  if (!isAlive()) throw new DiskError('killed', 'the process has already been killed')
+  disk.write(write)
+}
+
+/** Identifies a proposer's slots across all rounds. */
+function getProposerKey({ network, pair, proposer }: Omit<Slot, 'round'>): string {
+  return `${network}/${pair}/${proposer}`
+}
