@@ -1,202 +1,214 @@
 import process from 'node:process'
 import { createFixedConstants } from '../src/protocol/network.ts'
-import { InvariantChecker, type RunCounters, describeRow } from './checks/invariant-checker.ts'
-import { SimulatedDatabase } from './database/database.ts'
+import { checkNoLostRows, checkSameHistory, checkSamePending } from './checks/final-checks.ts'
+import { InvariantChecker, type RunCounters } from './checks/invariant-checker.ts'
+import { Violation } from './checks/violation.ts'
+import { type QueryCounts, SimulatedDatabase } from './database/database.ts'
 import { DishonestSigner } from './dishonest/dishonest-signer.ts'
 import { type Cluster, scheduleFaults } from './fault-plan.ts'
+import { Machine, SYNC_INTERVAL_MS } from './machine/machine.ts'
 import type { Traffic } from './network/gossip-network.ts'
-import { Machine, SYNC_INTERVAL_MS, getSimulatedPeerId } from './machine/machine.ts'
+import { drawPlusMinusOne } from './runtime/random-streams.ts'
 import { type Scenario, type ScenarioOptions, createScenario } from './scenario.ts'
-import { checkSameHistory, checkSamePending, checkNoLostRows } from './checks/final-checks.ts'
-import { Violation } from './checks/violation.ts'
 import { type World, createWorld } from './world.ts'
 
-/** Faults begin when the nodes are connected, and end this number of rounds, and this time, before the last round. */
+/** The machines start at random times within this period. */
+const MAX_START_DELAY_US = 3_000_000
+/** Faults begin once the nodes have had time to connect. */
 const FIRST_FAULT_MS = 20_000
-const LAST_ROUNDS = 2
-const LAST_MS = 120_000
+/** The end of a run is free of faults for at least this many rounds, and for at least this long. */
+const MIN_FAULT_FREE_ROUNDS = 2
+const MIN_FAULT_FREE_MS = 120_000
+/** After the faults end, the nodes get ten sync intervals to catch up with each other. */
+const RECOVERY_MS = 10 * SYNC_INTERVAL_MS
+/** Pending statements are compared at this fraction of a round, which is before the round ends on any node's clock. */
+const PENDING_CHECK_ROUND_FRACTION = 0.7
+/** The fault `skew` makes each clock wrong by up to 4 seconds, and fast or slow by up to 0.01%. */
+const MAX_CLOCK_OFFSET_MS = 4_000
+const MAX_CLOCK_DRIFT = 0.000_1
 
-/** Safeguards that can be disabled, to test that the checks detect it. */
-export type Guard = 'sync' | 'sign-once' | 'honest-range'
+/** A safeguard in the node that tests can disable, to show that the invariant checks detect the consequences. */
+export type Guard = 'fsync' | 'sign-once' | 'honest-range'
 
 export interface SimulationOptions {
-  /** @default none */
   readonly disabledGuards?: readonly Guard[] | undefined
   /** Receives a line for every event. */
   readonly trace?: ((line: string) => void) | undefined
-  /** Receives the completed part, 0 to 1. */
-  readonly onProgress?: ((done: number) => void) | undefined
+  /** Called after each round, with the completed fraction of the rounds. */
+  readonly onProgress?: ((fraction: number) => void) | undefined
 }
 
-/** The result of a run. */
+/** The outcome of a run. The numbers are totals over all nodes. */
 export interface SimulationResult {
   readonly scenario: Scenario
+  /** The first violation, which ended the run. */
   readonly violation: Violation | undefined
-  readonly tally: RunCounters
-  readonly crashes: number
-  /** Total of all nodes. */
+  readonly counters: RunCounters
+  readonly restarts: number
   readonly messages: number
   readonly bytes: number
-  /** The same totals by topic name. */
+  /** The messages and bytes of each topic. */
   readonly traffic: ReadonlyMap<string, Readonly<Traffic>>
-  readonly questions: number
-  readonly statements: SimulatedDatabase['queryCounts']
-  readonly steps: number
+  readonly syncRequests: number
+  readonly queryCounts: QueryCounts
+  /** The number of events that the scheduler ran. */
+  readonly events: number
+  /** The real time that the run took. */
   readonly elapsedMs: number
-  /** Hash of all events. */
+  /** A hash of the trace. */
   readonly digest: string
 }
 
-/** Runs a network for all rounds and some time afterwards, and checks the invariants. */
+/**
+ * Runs a network of real nodes on a virtual clock, injects faults, and checks the invariants. The run has three phases:
+ * rounds with faults, a few rounds without, and a final phase without new prices in which everything has to settle.
+ *
+ * A violated invariant ends the run. It is returned, not thrown.
+ */
 export async function simulate(
   options: ScenarioOptions,
-  { trace, onProgress, disabledGuards: without = [] }: SimulationOptions = {},
+  { trace, onProgress, disabledGuards = [] }: SimulationOptions = {},
 ): Promise<SimulationResult> {
   const startMs = performance.now()
   const scenario = createScenario(options)
   const world = createWorld(scenario, { write: trace })
-  const { scheduler, streams } = world
-  let violation: Violation | undefined
-  const fail = (found: Violation): void => {
-    if (violation === undefined) world.trace.record('checks', `${found.invariant}: ${found.message}`)
-    violation ??= found
+  const checker = new InvariantChecker(world)
+  const cluster = createCluster(world, checker, disabledGuards)
+
+  const onUnhandledRejection = (error: unknown): void => {
+    checker.fail('no-internal-error', `unhandled rejection: ${String(error)}`, error)
   }
-  const honest = scenario.keys.slice(0, scenario.nodes - scenario.dishonest)
-  const checks = new InvariantChecker(world, {
-    honestPeers: new Set(honest.map((_, index) => getSimulatedPeerId(index))),
-    honestSigners: new Set(honest.map(({ address }) => address)),
-    fail,
-  })
-  const cluster = createCluster({ world, checks, honest, without })
-  const onRejection = (error: unknown): void => {
-    fail(
-      new Violation('no-internal-error', `unhandled rejection: ${String(error)}`, {
-        cause: error,
-      }),
-    )
-  }
-  process.on('unhandledRejection', onRejection)
+  process.on('unhandledRejection', onUnhandledRejection)
   try {
-    const roundUs = scenario.constants.intervalMs * 1_000
-    const lastRounds = Math.max(LAST_ROUNDS, Math.ceil(LAST_MS / scenario.constants.intervalMs))
-    const faultsOverUs = Math.max(1, scenario.rounds - lastRounds) * roundUs
-    const starts = streams('starts')
-    for (const machine of cluster.machines) scheduler.after(starts() * 3_000_000, () => machine.start())
-    for (let index = honest.length; index < scenario.nodes; index++) {
-      const key = scenario.keys[index]
-      if (key !== undefined) new DishonestSigner(world, { index, key }).start({ untilUs: faultsOverUs })
-    }
-    scheduleFaults(cluster, { fromUs: FIRST_FAULT_MS * 1_000, untilUs: faultsOverUs })
-    const recoveredUs = faultsOverUs + RECOVERY_MS * 1_000
-    // In shorter rounds no statement from the time of the faults would be pending.
-    if (scenario.constants.intervalMs > RECOVERY_MS) {
-      scheduler.after(recoveredUs - scheduler.nowUs, () => checkSamePending(cluster, { checks, fail }))
-    }
-    const shouldContinue = (): boolean => violation === undefined
-    for (let round = 1; round <= scenario.rounds && shouldContinue(); round++) {
-      await scheduler.run(round * roundUs, shouldContinue)
-      onProgress?.(round / scenario.rounds)
-    }
-    if (shouldContinue()) await settle(cluster, { checks, shouldContinue })
+    scheduleRun(cluster, checker)
+    await runRounds(world, checker, onProgress)
+    if (!checker.hasFailed) await settle(cluster, checker)
   } catch (error) {
-    fail(error instanceof Violation ? error : new Violation('no-internal-error', String(error), { cause: error }))
+    if (error instanceof Violation) checker.fail(error.code, error.message, error.cause)
+    else checker.fail('no-internal-error', String(error), error)
   } finally {
-    process.off('unhandledRejection', onRejection)
+    process.off('unhandledRejection', onUnhandledRejection)
   }
+
   return {
-    ...totalsOf(cluster),
+    ...computeTotals(cluster),
     scenario,
-    violation,
-    tally: checks.tally,
+    violation: checker.violation,
+    counters: checker.counters,
     elapsedMs: performance.now() - startMs,
     digest: world.trace.digest,
   }
-
-  /** Stops the price feeds, and waits until all statements are committed or expired. */
-  async function settle(
-    { machines }: Cluster,
-    { shouldContinue }: { readonly checks: InvariantChecker; readonly shouldContinue: () => boolean },
-  ): Promise<void> {
-    const { intervalMs, quietPeriodMs } = scenario.constants
-    for (const { sourceState } of machines) sourceState.isDown = true
-    // Before the last collect window ends, and after all nodes have synchronised.
-    await scheduler.run(scheduler.nowUs + Math.min(intervalMs * PART_OF_WINDOW, RECOVERY_MS) * 1_000, shouldContinue)
-    if (!shouldContinue()) return
-    checkSamePending(cluster, { checks, fail })
-    await scheduler.run(scheduler.nowUs + (2 * intervalMs + 4 * quietPeriodMs + RECOVERY_MS) * 1_000, shouldContinue)
-    if (shouldContinue()) checkNoLostRows(cluster, { checks, fail, describeRow })
-    if (shouldContinue()) checkSameHistory(cluster, { fail })
-    if (shouldContinue()) checks.checkHonestRange()
-  }
 }
 
-/** Pending statements are compared at this part of the round, before it ends on any node's clock. */
-const PART_OF_WINDOW = 0.7
-/** Nodes have synchronised after ten sync intervals without faults, milliseconds. */
-const RECOVERY_MS = 10 * SYNC_INTERVAL_MS
-
-function createCluster({
-  world,
-  checks,
-  honest,
-  without,
-}: {
-  readonly world: Cluster['world']
-  readonly checks: InvariantChecker
-  readonly honest: Scenario['keys']
-  readonly without: readonly Guard[]
-}): Cluster {
+/** Creates the machines and databases of the honest nodes. */
+function createCluster(world: World, checker: InvariantChecker, disabledGuards: readonly Guard[]): Cluster {
   const { scenario, streams } = world
-  const open = (index: number): SimulatedDatabase =>
-    new SimulatedDatabase((row, where, writer) => checks.onRow(row, where, writer), index)
-  const shared = open(0)
-  const databases = scenario.tables === 'shared' ? [shared] : honest.map((_, index) => open(index))
+  const honestKeys = scenario.keys.slice(0, scenario.nodes - scenario.dishonest)
+  const databaseCount = scenario.tables === 'shared' ? 1 : honestKeys.length
+  const databases = Array.from(
+    { length: databaseCount },
+    (_, index) => new SimulatedDatabase((row, table, writerIndex) => checker.onRow(row, table, writerIndex), index),
+  )
+
+  const nodeWorld = disabledGuards.includes('honest-range') ? disableRangeCheck(world) : world
   const isSkewed = scenario.faults.includes('skew')
-  const random = streams('skew')
-  const machines = honest.map((key, index) => {
-    const [ahead, fast] = [random(), random()]
+  const skewRandom = streams('skew')
+  const machines = honestKeys.map((key, index) => {
+    const offsetMs = Math.round(drawPlusMinusOne(skewRandom) * MAX_CLOCK_OFFSET_MS)
+    const drift = drawPlusMinusOne(skewRandom) * MAX_CLOCK_DRIFT
     return new Machine(
-      { world: without.includes('honest-range') ? withoutRangeCheck(world) : world, observer: checks },
+      { world: nodeWorld, observer: checker },
       {
         index,
         key,
-        database: databases[index] ?? shared,
-        aheadMs: isSkewed ? Math.round((2 * ahead - 1) * 4_000) : 0,
-        rate: isSkewed ? 1 + (2 * fast - 1) * 0.000_1 : 1,
-        isSynced: !without.includes('sync'),
-        forgetsSigned: without.includes('sign-once'),
+        database: databases[index % databaseCount] as SimulatedDatabase,
+        aheadMs: isSkewed ? offsetMs : 0,
+        rate: isSkewed ? 1 + drift : 1,
+        syncsWrites: !disabledGuards.includes('fsync'),
+        losesSigningHistory: disabledGuards.includes('sign-once'),
       },
     )
   })
   return { world, machines, databases }
 }
 
-/** Nodes skip the range check when the network has no signer to spare, so this world makes them believe that. */
-function withoutRangeCheck(world: World): World {
+/** Nodes skip the range check if the network has no more signers than a quorum, so this world pretends that it hasn't. */
+function disableRangeCheck(world: World): World {
   const { constants } = world.scenario
   const signers = { ...constants.signers, getSizeAt: () => constants.minimumSigners }
   return { ...world, constants: createFixedConstants({ ...constants, signers }) }
 }
 
-function totalsOf({ world, machines, databases }: Cluster) {
+/** Schedules the start of all signers, the faults, and the check that follows the faults. */
+function scheduleRun(cluster: Cluster, checker: InvariantChecker): void {
+  const { world, machines } = cluster
+  const { scheduler, streams, scenario } = world
+  const { intervalMs } = scenario.constants
+  const faultFreeRounds = Math.max(MIN_FAULT_FREE_ROUNDS, Math.ceil(MIN_FAULT_FREE_MS / intervalMs))
+  const faultsEndUs = Math.max(1, scenario.rounds - faultFreeRounds) * intervalMs * 1_000
+
+  const startRandom = streams('starts')
+  for (const machine of machines) scheduler.after(startRandom() * MAX_START_DELAY_US, () => machine.start())
+  for (const [index, key] of scenario.keys.entries()) {
+    const isDishonest = index >= machines.length
+    if (isDishonest) new DishonestSigner(world, { index, key, untilUs: faultsEndUs }).start()
+  }
+  scheduleFaults(cluster, { fromUs: FIRST_FAULT_MS * 1_000, untilUs: faultsEndUs })
+
+  // With shorter rounds, no statement from the time of the faults would still be pending after the recovery.
+  if (intervalMs > RECOVERY_MS) {
+    const recoveredUs = faultsEndUs + RECOVERY_MS * 1_000
+    scheduler.after(recoveredUs - scheduler.nowUs, () => checkSamePending(cluster, checker))
+  }
+}
+
+async function runRounds(
+  { scheduler, scenario }: World,
+  checker: InvariantChecker,
+  onProgress: SimulationOptions['onProgress'],
+): Promise<void> {
+  const roundUs = scenario.constants.intervalMs * 1_000
+  for (let round = 1; round <= scenario.rounds && !checker.hasFailed; round++) {
+    await scheduler.run(round * roundUs, () => !checker.hasFailed)
+    onProgress?.(round / scenario.rounds)
+  }
+}
+
+/** Stops the price sources, waits until every statement has been committed or has expired, and runs the final checks. */
+async function settle(cluster: Cluster, checker: InvariantChecker): Promise<void> {
+  const { scheduler, scenario } = cluster.world
+  const { intervalMs, quietPeriodMs } = scenario.constants
+  const runFor = (ms: number): Promise<void> => scheduler.run(scheduler.nowUs + ms * 1_000, () => !checker.hasFailed)
+  for (const { sourceState } of cluster.machines) sourceState.isDown = true
+
+  // Give the nodes time to synchronize, but compare them while the last round's statements are still pending.
+  await runFor(Math.min(intervalMs * PENDING_CHECK_ROUND_FRACTION, RECOVERY_MS))
+  if (checker.hasFailed) return
+  checkSamePending(cluster, checker)
+
+  await runFor(2 * intervalMs + 4 * quietPeriodMs + RECOVERY_MS)
+  if (!checker.hasFailed) checkNoLostRows(cluster, checker)
+  if (!checker.hasFailed) checkSameHistory(cluster, checker)
+  if (!checker.hasFailed) checker.checkHonestRange()
+}
+
+function computeTotals({ world, machines, databases }: Cluster) {
   const { network, router, scheduler } = world
-  const statements: SimulatedDatabase['queryCounts'] = {
-    insert: 0,
-    'find-holders': 0,
-    'insert-equivocations': 0,
-    'find-statements': 0,
-  }
-  for (const database of databases) {
-    for (const [name, count] of Object.entries(database.queryCounts))
-      statements[name as keyof typeof statements] += count
-  }
+  const topics = [...network.traffic.values()]
   return {
-    crashes: machines.reduce((sum, { startCount: starts }) => sum + starts - 1, 0),
-    messages: [...network.traffic.values()].reduce((sum, { messages }) => sum + messages, 0),
-    bytes: [...network.traffic.values()].reduce((sum, { bytes }) => sum + bytes, 0),
+    restarts: sum(machines.map(({ startCount }) => startCount - 1)),
+    messages: sum(topics.map(({ messages }) => messages)),
+    bytes: sum(topics.map(({ bytes }) => bytes)),
     traffic: network.traffic,
-    questions: router.traffic.requests,
-    statements,
-    steps: scheduler.steps,
+    syncRequests: router.requestCount,
+    queryCounts: {
+      writes: sum(databases.map(({ queryCounts }) => queryCounts.writes)),
+      reads: sum(databases.map(({ queryCounts }) => queryCounts.reads)),
+    },
+    events: scheduler.eventCount,
   }
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0)
 }

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../src/lib/memoize.ts'
 import type { ProposedVersion } from '../../src/members/next-version.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
@@ -13,68 +14,79 @@ import {
 import { type VersionChain, getElectors, validateSuccessor } from '../../src/protocol/members/version-chain.ts'
 import { type AgreementMessage, PLACEHOLDER_SIGNATURE } from './agreement-node.ts'
 
-/** Everything that honest members have ever signed, and the chains that the dishonest members could complete with it. */
+/**
+ * Everything that the dishonest members know: whatever any honest member has ever signed, even if it never sent it, and all
+ * chains of versions that they could complete by adding their own signatures.
+ */
 export class AttackerKnowledge {
   readonly changes = new Map<Hex, NetworkChange>()
-  /** The approvals of honest members, by attempt. */
+  /** The approvals of honest members, grouped by attempt. */
   readonly attempts = new Map<string, Map<Address, SignedApproval>>()
+  /** Every proposed version, with all honest signatures that it has got. */
   readonly versions = new Map<VersionId, ProposedVersion>()
-  /** Every valid chain by its newest version, whether or not an honest member knows it. */
+  /** Every valid chain by the id of its newest version, whether or not an honest member knows that chain. */
   readonly chains = new Map<VersionId, VersionChain>([[NO_VERSION, []]])
-  /** Whether two of these chains have different changes at the same position. */
+  /** True if two of the chains have different changes at the same position, which means that the network can be split. */
   hasContradiction = false
-  readonly #root: NetworkVersion
-  readonly #dishonest: readonly Address[]
+  readonly #rootVersion: NetworkVersion
+  readonly #dishonestSigners: readonly Address[]
 
-  constructor(root: NetworkVersion, dishonest: readonly Address[]) {
-    this.#root = root
-    this.#dishonest = dishonest
+  constructor(rootVersion: NetworkVersion, dishonestSigners: readonly Address[]) {
+    this.#rootVersion = rootVersion
+    this.#dishonestSigners = dishonestSigners
   }
 
   recordMessage({ chain, pending }: AgreementMessage): void {
     for (const change of pending.changes) this.changes.set(getChangeId(change), change)
-    for (const signed of pending.approvals) {
-      if (this.#dishonest.includes(signed.signer)) continue
-      const { parent, number, leader, change } = signed.approval
-      const key = `${parent} ${number} ${leader} ${change}`
-      this.attempts.set(key, (this.attempts.get(key) ?? new Map()).set(signed.signer, signed))
+    for (const signedApproval of pending.approvals) this.#recordApproval(signedApproval)
+    for (const completeVersion of chain) {
+      if (!this.chains.has(completeVersion.id)) this.#recordVersion({ approvals: [], ...completeVersion })
     }
-    for (const complete of chain) {
-      if (!this.chains.has(complete.id)) this.#hearVersion({ approvals: [], ...complete })
-    }
-    for (const proposed of pending.proposed) this.#hearVersion(proposed)
+    for (const proposed of pending.proposed) this.#recordVersion(proposed)
   }
 
-  /** The newest version of a known chain. */
-  getParent(id: VersionId): NetworkVersion {
-    return this.chains.get(id)?.at(-1)?.version ?? this.#root
+  /** Returns the version that a `parent` field refers to. Before the first version, that is the configured network. */
+  getParent(parentId: VersionId): NetworkVersion {
+    return this.chains.get(parentId)?.at(-1)?.version ?? this.#rootVersion
   }
 
-  /** Adds the signatures of the dishonest electors. */
+  /** Returns the version with the signatures of all dishonest members that may sign it. */
   coSign(proposed: ProposedVersion): ProposedVersion {
-    const signers = getElectors(this.getParent(proposed.version.parent)).filter((elector) =>
-      this.#dishonest.includes(elector),
-    )
     const signatures = new Map(proposed.signatures)
-    for (const signer of signers) signatures.set(signer, PLACEHOLDER_SIGNATURE)
+    for (const elector of getElectors(this.getParent(proposed.version.parent))) {
+      if (this.#dishonestSigners.includes(elector)) signatures.set(elector, PLACEHOLDER_SIGNATURE)
+    }
     return { ...proposed, signatures }
   }
 
-  #hearVersion(heard: ProposedVersion): void {
-    const { id, version } = heard
-    const known = this.versions.get(id) ?? heard
-    const merged = { ...known, signatures: new Map([...known.signatures, ...heard.signatures]) }
-    this.versions.set(id, merged)
+  #recordApproval(signedApproval: SignedApproval): void {
+    const { signer, approval } = signedApproval
+    if (this.#dishonestSigners.includes(signer)) return
+    const attemptKey = `${approval.parent} ${approval.number} ${approval.leader} ${approval.change}`
+    getOrInsert(this.attempts, attemptKey, () => new Map()).set(signer, signedApproval)
+  }
 
-    const before = this.chains.get(version.parent)
-    if (before === undefined || this.chains.has(id)) return
-    const signed = this.coSign(merged)
-    if (validateSuccessor(this.getParent(version.parent), signed) !== undefined) return
-    for (const other of this.chains.values()) {
-      const rival = other[before.length]
-      if (rival !== undefined && getVersionChangeId(rival.version) !== getVersionChangeId(version))
+  #recordVersion(proposed: ProposedVersion): void {
+    const known = this.versions.get(proposed.id) ?? proposed
+    const merged = { ...known, signatures: new Map([...known.signatures, ...proposed.signatures]) }
+    this.versions.set(proposed.id, merged)
+    this.#extendChainIfComplete(merged)
+  }
+
+  /** Records a new chain if the dishonest members' signatures are enough to complete the version. */
+  #extendChainIfComplete(proposed: ProposedVersion): void {
+    const { id, version } = proposed
+    const parentChain = this.chains.get(version.parent)
+    if (parentChain === undefined || this.chains.has(id)) return
+    const coSigned = this.coSign(proposed)
+    if (validateSuccessor(this.getParent(version.parent), coSigned) !== undefined) return
+
+    for (const otherChain of this.chains.values()) {
+      const rival = otherChain[parentChain.length]
+      if (rival !== undefined && getVersionChangeId(rival.version) !== getVersionChangeId(version)) {
         this.hasContradiction = true
+      }
     }
-    this.chains.set(id, [...before, signed])
+    this.chains.set(id, [...parentChain, coSigned])
   }
 }

@@ -22,114 +22,187 @@ import {
   restartNode,
   signDueTasks,
 } from './agreement-node.ts'
-import { drawOne, drawSome, drawInteger } from '../runtime/random-streams.ts'
+import { drawInteger, drawOne, drawSome, drawWeighted } from '../runtime/random-streams.ts'
+import { approveIfNew, selectUpToDate } from './operators.ts'
+
+const NODE_COUNT = 9
+const MIN_MEMBERS = 3
+const MAX_INITIAL_MEMBERS = 6
+const CRASH_PROBABILITY = 0.02
+/** What happens in a step, in percent. */
+const ACTION_WEIGHTS = {
+  repartition: 2,
+  receiveMessage: 78,
+  restart: 2,
+  retry: 5,
+  advanceTime: 5,
+  approvePendingChange: 6.5,
+  approveNewChange: 1.5,
+}
+/** No random change has this deviation, so it identifies the final change. */
+const FINAL_DEVIATION = 77
+const MAX_RECOVERY_ROUNDS = 100
 
 export interface ChangeSimulationResult {
-  /** Versions that were agreed on. */
+  /** The length of the chain that the members agreed on. */
   readonly versions: number
-  /** Places in the chain for which more than one version was complete, with the same change. */
-  readonly repeated: number
+  /** The number of positions in the chain at which several versions with the same change were completed. */
+  readonly repeatedVersions: number
 }
 
 /**
- * Simulates members that change their network while messages are lost, processes crash, one member forgets what it has
- * signed, and operators approve whatever they please, each at another time.
+ * Simulates members that keep changing their network while messages are lost, processes crash, one member forgets what it
+ * has signed, and operators approve arbitrary changes without coordinating. Afterwards the faults end, and the members must
+ * be able to agree on one more change.
  *
- * @throws when nodes disagree, or when they make no progress although all work again
+ * @throws if the nodes complete two different changes at the same position, or can't agree once the faults have ended
  */
 export function simulateChanges(random: Random, { steps = 400 } = {}): ChangeSimulationResult {
-  const addresses = createAddresses(9)
-  const size = drawInteger(random, 3, 6)
-  const root = {
-    kind: 'configured',
-    version: createRootVersion(addresses.slice(0, size), computeSafeQuorum(size)),
-  } as const
-  const nodes = addresses.map((own, index) => createAgreementNode({ root, localSigner: own }, { forgets: index === 0 }))
-  /** By place in the chain: the versions that were complete somewhere. */
-  const complete: Map<string, string>[] = []
-  let nowMs = 100 * DRAFT_VERSION.interval
-  /** Nodes that reach only each other. */
-  let cut: readonly AgreementNode[] = []
+  const simulation = new ChangeSimulation(random)
+  for (let step = 0; step < steps; step++) simulation.runChaosStep()
+  simulation.agreeOnFinalChange()
+  return simulation.result
+}
 
-  const check = ({ disk }: AgreementNode): void => {
-    for (const [place, { id, version }] of disk.chain.entries()) {
-      const versions = (complete[place] ??= new Map())
-      versions.set(id, getVersionChangeId(version))
-      if (new Set(versions.values()).size > 1) throw new Error(`two changes were made in place ${place}`)
+class ChangeSimulation {
+  readonly #random: Random
+  readonly #addresses = createAddresses(NODE_COUNT)
+  /** Every address has a node, whether or not it is currently a member. */
+  readonly #nodes: readonly AgreementNode[]
+  /** For each position in the chain, the versions that any node has completed there, mapped to their change ids. */
+  readonly #completedByPosition: Map<string, string>[] = []
+  /** These nodes can only reach each other. */
+  #isolatedNodes: readonly AgreementNode[] = []
+  #nowMs = 100 * DRAFT_VERSION.interval
+
+  constructor(random: Random) {
+    const memberCount = drawInteger(random, MIN_MEMBERS, MAX_INITIAL_MEMBERS)
+    const version = createRootVersion(this.#addresses.slice(0, memberCount), computeSafeQuorum(memberCount))
+    this.#random = random
+    this.#nodes = this.#addresses.map((localSigner, index) =>
+      createAgreementNode({ root: { kind: 'configured', version }, localSigner }, { forgets: index === 0 }),
+    )
+  }
+
+  get result(): ChangeSimulationResult {
+    const positions = this.#completedByPosition
+    return { versions: positions.length, repeatedVersions: positions.filter(({ size }) => size > 1).length }
+  }
+
+  /** Lets one random thing happen to one random node. */
+  runChaosStep(): void {
+    const random = this.#random
+    const node = drawOne(random, this.#nodes)
+    const action = drawWeighted(random, ACTION_WEIGHTS)
+    const sender = drawOne(random, this.#nodes)
+
+    switch (action) {
+      case 'repartition':
+        this.#isolatedNodes = drawSome(random, this.#nodes, drawInteger(random, 0, 4))
+        break
+      case 'receiveMessage': {
+        const isReachable = this.#isolatedNodes.includes(node) === this.#isolatedNodes.includes(sender)
+        if (isReachable) deliverOrThrow(node, createMessage(sender), this.#nowMs)
+        break
+      }
+      case 'restart':
+        restartNode(node)
+        break
+      case 'retry':
+        node.agreement.retry(this.#nowMs)
+        break
+      case 'advanceTime':
+        this.#nowMs += DRAFT_VERSION.interval
+        break
+      case 'approvePendingChange': {
+        const { changes } = node.agreement.pending
+        if (changes.length > 0) approveChange(node, drawOne(random, changes))
+        break
+      }
+      case 'approveNewChange':
+        approveChange(node, this.#drawChange(node.agreement.next.parent))
+        break
+    }
+
+    signDueTasks(node, this.#nowMs, () => random() < CRASH_PROBABILITY)
+    this.#checkChain(node)
+  }
+
+  /** From here on, all messages arrive, and the operators coordinate. */
+  agreeOnFinalChange(): void {
+    const nodes = this.#nodes
+    exchangeAllMessages(nodes, this.#nowMs)
+    exchangeAllMessages(nodes, this.#nowMs)
+    const finalChange = { ...this.#drawChange(nodes[0]?.agreement.next.parent), deviation: FINAL_DEVIATION }
+
+    for (let round = 0; !this.#hasFinalChange(); round++) {
+      if (round > MAX_RECOVERY_ROUNDS) throw new Error('the members failed to agree after the faults ended')
+      this.#coordinateOperators(finalChange)
+
+      // A real node retries about once every 10 seconds, which is one round here.
+      for (const node of drawSome(this.#random, nodes, nodes.length)) {
+        node.agreement.retry(this.#nowMs)
+        const hasSigned = signDueTasks(node, this.#nowMs)
+        if (hasSigned) exchangeAllMessages(nodes, this.#nowMs)
+      }
+      exchangeAllMessages(nodes, this.#nowMs)
+      for (const node of nodes) this.#checkChain(node)
+      this.#nowMs += DRAFT_VERSION.interval
     }
   }
-  const crashes = (): boolean => random() < 0.02
 
-  for (let step = 0; step < steps; step++) {
-    const node = drawOne(random, nodes)
-    const chance = random()
-    const other = drawOne(random, nodes)
-    if (chance < 0.02) cut = drawSome(random, nodes, drawInteger(random, 0, 4))
-    else if (chance < 0.8) {
-      if (cut.includes(node) === cut.includes(other)) deliverOrThrow(node, createMessage(other), nowMs)
-    } else if (chance < 0.82) restartNode(node)
-    else if (chance < 0.87) node.agreement.retry(nowMs)
-    else if (chance < 0.92) nowMs += DRAFT_VERSION.interval
-    else if (chance < 0.985) {
-      const { changes } = node.agreement.pending
-      if (changes.length > 0) approveChange(node, drawOne(random, changes))
-    } else approveChange(node, drawChange(node.agreement.next.parent, { random, addresses }))
-    signDueTasks(node, nowMs, crashes)
-    check(node)
-  }
-
-  // Everything works again, and all approve what one of them proposes.
-  exchangeAllMessages(nodes, nowMs)
-  exchangeAllMessages(nodes, nowMs)
-  const final = { ...drawChange(nodes[0]?.agreement.next.parent, { random, addresses }), deviation: 77 }
-  for (let turn = 0; ; turn++) {
-    const { chain } = (nodes[0] as AgreementNode).agreement
-    const tip = chain.at(-1)
-    if (nodes.every(({ agreement }) => agreement.chain.at(-1)?.id === tip?.id) && tip?.version.deviation === 77) break
-    if (turn > 100) throw new Error('there is no agreement although everything works')
-    // The operators talk to each other, and agree on what to approve.
-    const length = Math.max(...nodes.map(({ agreement }) => agreement.chain.length))
-    const upToDate = nodes.filter(({ agreement }) => agreement.chain.length === length)
+  /** All operators approve the same change. They first finish whatever was left over from the chaos. */
+  #coordinateOperators(finalChange: NetworkChange): void {
+    const upToDate = selectUpToDate(this.#nodes)
     const [firstPending] = upToDate
       .flatMap(({ agreement }) => agreement.pending.changes)
       .toSorted((a, b) => (getChangeId(a) < getChangeId(b) ? -1 : 1))
-    const change = findLockedChange(upToDate) ?? firstPending ?? final
-    for (const node of upToDate) {
-      const approved = node.agreement.decisions.change
-      if (approved === undefined || getChangeId(approved) !== getChangeId(change)) approveChange(node, change)
-    }
-    // Each node retries about once in a round of 10 seconds.
-    for (const node of drawSome(random, nodes, nodes.length)) {
-      node.agreement.retry(nowMs)
-      if (signDueTasks(node, nowMs)) exchangeAllMessages(nodes, nowMs)
-    }
-    exchangeAllMessages(nodes, nowMs)
-    for (const node of nodes) check(node)
-    nowMs += DRAFT_VERSION.interval
+    const change = findLockedChange(upToDate) ?? firstPending ?? finalChange
+    for (const node of upToDate) approveIfNew(node, change)
   }
-  return { versions: complete.length, repeated: complete.filter((versions) => versions.size > 1).length }
+
+  #hasFinalChange(): boolean {
+    const newest = this.#nodes[0]?.agreement.chain.at(-1)
+    const haveSameChain = this.#nodes.every(({ agreement }) => agreement.chain.at(-1)?.id === newest?.id)
+    return haveSameChain && newest?.version.deviation === FINAL_DEVIATION
+  }
+
+  /** @throws if the node has completed a different change than another node at the same position */
+  #checkChain({ disk }: AgreementNode): void {
+    for (const [position, { id, version }] of disk.chain.entries()) {
+      const changeIdsByVersion = this.#completedByPosition[position] ?? new Map<string, string>()
+      this.#completedByPosition[position] = changeIdsByVersion
+      changeIdsByVersion.set(id, getVersionChangeId(version))
+      if (new Set(changeIdsByVersion.values()).size > 1) {
+        throw new Error(`two different changes were completed at position ${position} of the chain`)
+      }
+    }
+  }
+
+  /** Adds or removes one or two members. The random deviation makes nearly every change unique. */
+  #drawChange(parent: NetworkVersion | undefined): NetworkChange {
+    if (parent === undefined) throw new Error('expected a statically configured network to have a parent version')
+    const random = this.#random
+    const members = new Set<Address>(getElectors(parent))
+    for (let remaining = drawInteger(random, 1, 2); remaining > 0; remaining--) {
+      const address = drawOne(random, this.#addresses)
+      if (members.has(address)) members.delete(address)
+      else members.add(address)
+    }
+    for (const address of this.#addresses) {
+      if (members.size < MIN_MEMBERS) members.add(address)
+    }
+
+    return {
+      ...getVersionChange(parent),
+      minimum: computeSafeQuorum(members.size),
+      deviation: drawInteger(random, 10_000_000, 10_000_999),
+      members: [...members].toSorted().map((signer) => ({ signer, name: '' })),
+    }
+  }
 }
 
-/** The smallest quorum of which any two share more than one signer. */
-function computeSafeQuorum(members: number): number {
-  return Math.floor((members + 1) / 2) + 1
-}
-
-function drawChange(
-  parent: NetworkVersion | undefined,
-  { random, addresses }: { readonly random: Random; readonly addresses: readonly Address[] },
-): NetworkChange {
-  if (parent === undefined) throw new Error('a configured network has a first version')
-  const members = new Set(getElectors(parent))
-  for (let changes = drawInteger(random, 1, 2); changes > 0; changes--) {
-    const address = drawOne(random, addresses)
-    if (!members.delete(address)) members.add(address)
-  }
-  for (const address of addresses) if (members.size < 3) members.add(address)
-  return {
-    ...getVersionChange(parent),
-    minimum: computeSafeQuorum(members.size),
-    deviation: drawInteger(random, 10_000_000, 10_000_999),
-    members: [...members].toSorted().map((signer) => ({ signer, name: '' })),
-  }
+/** Returns the smallest quorum size at which any two quorums share at least two signers, so that one may be forgetful. */
+function computeSafeQuorum(memberCount: number): number {
+  return Math.floor((memberCount + 1) / 2) + 1
 }

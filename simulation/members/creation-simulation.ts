@@ -15,74 +15,126 @@ import {
   restartNode,
   signDueTasks,
 } from './agreement-node.ts'
-import { drawOne, drawSome, drawInteger } from '../runtime/random-streams.ts'
+import { drawInteger, drawOne, drawSome, drawWeighted } from '../runtime/random-streams.ts'
+
+const NODE_COUNT = 6
+const CRASH_PROBABILITY = 0.02
+/** What happens in a step, in percent. */
+const ACTION_WEIGHTS = { send: 40, deliver: 45, restart: 3, advanceTime: 4, retry: 3, changeMembers: 5 }
+const MAX_RECOVERY_ROUNDS = 10
 
 export interface CreationSimulationResult {
-  /** Versions that all of their members have signed, although the founder has named others since. */
-  readonly late: number
+  /** The number of versions that got all of their signatures after the founder had switched to another member list. */
+  readonly lateVersions: number
 }
 
 /**
- * Simulates a founder that names the first members again and again, while signatures arrive late or never and processes
- * crash.
+ * Simulates the creation of a network. The founder (the member that creates it) keeps changing the list of first members,
+ * while signatures arrive late or never and processes crash.
  *
- * @throws when there are two first versions, or none although everything works again
+ * @throws if two different first versions are completed, or if there is none after the faults have ended
  */
 export function simulateCreation(random: Random, { steps = 300 } = {}): CreationSimulationResult {
-  const addresses = createAddresses(6)
-  const founder = addresses[0] as Address
-  const nodes = addresses.map((own) =>
-    createAgreementNode({
-      root: { kind: 'founder', founder },
-      localSigner: own,
-      draft: own === founder ? DRAFT_VERSION : undefined,
-    }),
-  )
-  const founding = nodes[0] as AgreementNode
-  const underWay: { readonly to: AgreementNode; readonly message: AgreementMessage }[] = []
-  const first = new Set<string>()
-  const late = new Set<string>()
-  let nowMs = 100 * DRAFT_VERSION.interval
+  const simulation = new CreationSimulation(random)
+  for (let step = 0; step < steps; step++) simulation.runChaosStep()
+  simulation.completeFirstVersion()
+  return { lateVersions: simulation.lateVersionIds.size }
+}
 
-  const name = (others: readonly Address[]): void => {
-    const members = [founder, ...others].map((signer) => ({ signer, name: '' }))
-    if (founding.disk.chain.length === 0) approveChange(founding, { ...getVersionChange(DRAFT_VERSION), members })
+class CreationSimulation {
+  readonly lateVersionIds = new Set<string>()
+  readonly #random: Random
+  readonly #nodes: readonly AgreementNode[]
+  readonly #founderNode: AgreementNode
+  /** The addresses of everybody but the founder. */
+  readonly #invitees: readonly Address[]
+  readonly #messagesInTransit: { readonly recipient: AgreementNode; readonly message: AgreementMessage }[] = []
+  readonly #firstVersionIds = new Set<string>()
+  #nowMs = 100 * DRAFT_VERSION.interval
+
+  constructor(random: Random) {
+    const [founder, ...invitees] = createAddresses(NODE_COUNT) as [Address, ...Address[]]
+    const root = { kind: 'founder', founder } as const
+    this.#random = random
+    this.#invitees = invitees
+    this.#founderNode = createAgreementNode({ root, localSigner: founder, draft: DRAFT_VERSION })
+    this.#nodes = [this.#founderNode, ...invitees.map((localSigner) => createAgreementNode({ root, localSigner }))]
   }
-  const check = ({ disk, agreement }: AgreementNode): void => {
-    for (const { id } of disk.chain.slice(0, 1)) first.add(id)
-    if (first.size > 1) throw new Error('there are two first versions')
-    const named = founding.disk.decisions.change
-    for (const { id, version, signatures } of agreement.pending.proposed) {
-      const isSigned = getElectors(version).every((signer) => signatures.has(signer))
-      if (isSigned && named !== undefined && getVersionChangeId(version) !== getChangeId(named)) late.add(id)
+
+  /** Lets one random thing happen. */
+  runChaosStep(): void {
+    const random = this.#random
+    const node = drawOne(random, this.#nodes)
+    switch (drawWeighted(random, ACTION_WEIGHTS)) {
+      case 'send':
+        this.#messagesInTransit.push({ recipient: drawOne(random, this.#nodes), message: createMessage(node) })
+        break
+      case 'deliver':
+        this.#deliverRandomMessage()
+        break
+      case 'restart':
+        restartNode(node)
+        break
+      case 'advanceTime':
+        this.#nowMs += DRAFT_VERSION.interval
+        break
+      case 'retry':
+        this.#founderNode.agreement.retry(this.#nowMs)
+        break
+      case 'changeMembers':
+        this.#proposeMembers(drawSome(random, this.#invitees, drawInteger(random, 1, this.#invitees.length)))
+        break
+    }
+
+    signDueTasks(node, this.#nowMs, () => random() < CRASH_PROBABILITY)
+    this.#checkNodes()
+  }
+
+  /** From here on, all messages arrive, and the founder sticks to one member list. */
+  completeFirstVersion(): void {
+    this.#proposeMembers(this.#invitees)
+    for (let round = 0; this.#nodes.some(({ disk }) => disk.chain.length === 0); round++) {
+      if (round > MAX_RECOVERY_ROUNDS) throw new Error('no first version was completed after the faults ended')
+      this.#founderNode.agreement.retry(this.#nowMs)
+      signDueTasks(this.#founderNode, this.#nowMs)
+      exchangeAllMessages(this.#nodes, this.#nowMs)
+      this.#checkNodes()
+      this.#nowMs += DRAFT_VERSION.interval
     }
   }
 
-  for (let step = 0; step < steps; step++) {
-    const node = drawOne(random, nodes)
-    const chance = random()
-    if (chance < 0.4) underWay.push({ to: drawOne(random, nodes), message: createMessage(node) })
-    else if (chance < 0.85) {
-      // In any order, and some of them never.
-      const [delivered] = underWay.splice(drawInteger(random, 0, underWay.length), 1)
-      if (delivered !== undefined) deliverOrThrow(delivered.to, delivered.message, nowMs)
-      if (delivered !== undefined) signDueTasks(delivered.to, nowMs)
-    } else if (chance < 0.88) restartNode(node)
-    else if (chance < 0.92) nowMs += DRAFT_VERSION.interval
-    else if (chance < 0.95) founding.agreement.retry(nowMs)
-    else name(drawSome(random, addresses.slice(1), drawInteger(random, 1, 5)))
-    signDueTasks(node, nowMs, () => random() < 0.02)
-    for (const each of nodes) check(each)
+  /** Messages arrive in any order, and some never do. The index may be past the end, in which case nothing arrives. */
+  #deliverRandomMessage(): void {
+    const index = drawInteger(this.#random, 0, this.#messagesInTransit.length)
+    const [delivery] = this.#messagesInTransit.splice(index, 1)
+    if (delivery === undefined) return
+    deliverOrThrow(delivery.recipient, delivery.message, this.#nowMs)
+    signDueTasks(delivery.recipient, this.#nowMs)
   }
 
-  name(addresses.slice(1))
-  for (let turn = 0; nodes.some(({ disk }) => disk.chain.length === 0); turn++) {
-    if (turn > 10) throw new Error('there is no first version although everything works')
-    founding.agreement.retry(nowMs)
-    signDueTasks(founding, nowMs)
-    exchangeAllMessages(nodes, nowMs)
-    for (const node of nodes) check(node)
-    nowMs += DRAFT_VERSION.interval
+  /** Makes the founder approve a list of first members, unless the network already has its first version. */
+  #proposeMembers(invitees: readonly Address[]): void {
+    const founderNode = this.#founderNode
+    if (founderNode.disk.chain.length > 0) return
+    const members = [founderNode.identity.localSigner, ...invitees].map((signer) => ({ signer, name: '' }))
+    approveChange(founderNode, { ...getVersionChange(DRAFT_VERSION), members })
   }
-  return { late: late.size }
+
+  #checkNodes(): void {
+    for (const node of this.#nodes) {
+      const firstVersion = node.disk.chain[0]
+      if (firstVersion !== undefined) this.#firstVersionIds.add(firstVersion.id)
+      if (this.#firstVersionIds.size > 1) throw new Error('two different first versions were completed')
+      this.#recordLateVersions(node)
+    }
+  }
+
+  #recordLateVersions({ agreement }: AgreementNode): void {
+    const currentChange = this.#founderNode.disk.decisions.change
+    if (currentChange === undefined) return
+    for (const { id, version, signatures } of agreement.pending.proposed) {
+      const hasAllSignatures = getElectors(version).every((signer) => signatures.has(signer))
+      if (hasAllSignatures && getVersionChangeId(version) !== getChangeId(currentChange)) this.lateVersionIds.add(id)
+    }
+  }
 }

@@ -5,12 +5,13 @@ import type { ProposedVersion } from '../../src/members/next-version.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Approval, SignedApproval } from '../../src/protocol/members/approval.ts'
 import { NO_VERSION, applyChange, getChangeId, getVersionId } from '../../src/protocol/members/network-version.ts'
+import type { VersionChain } from '../../src/protocol/members/version-chain.ts'
 import { type Round, getRoundAt } from '../../src/protocol/statement.ts'
 import { type Agreement, type AgreementMessage, DRAFT_VERSION, PLACEHOLDER_SIGNATURE } from './agreement-node.ts'
 import type { AttackerKnowledge } from './attacker-knowledge.ts'
 import { drawOne, drawSome, drawInteger } from '../runtime/random-streams.ts'
 
-/** Moves that are listed twice are more likely. */
+// In these lists, an entry that appears more than once is drawn more often.
 const MOVES = [
   'wait',
   'lead',
@@ -24,165 +25,196 @@ const MOVES = [
   'replay',
   'certify',
 ] as const
-/** How far a new attempt is above the earlier ones. */
+/** By how much a new attempt's number exceeds the earlier ones. `limit` is the highest number that members accept. */
 const NUMBER_JUMPS = [1, 1, 1, 2, 1_000_000, 'limit', 2 ** 40] as const
-/** How many rounds later than necessary a version begins. */
+/** How many rounds later than necessary a version takes effect. */
 const START_DELAYS = [0, 0, 1, 6, 7, 60_000]
+/** Members only sign a version whose first round is far enough ahead for all nodes to learn of it. */
+const MIN_LEAD_ROUNDS = 3
 
 type Attempt = Pick<Approval, 'parent' | 'number' | 'leader' | 'change'>
 
 /**
- * Members that work together, hear everything immediately, and send each honest member any well-formed message that they can
- * sign or have heard. They can't forge the signatures of honest members.
+ * Colluding members that attack the agreement on network versions (src/members/network-agreement.ts describes its attempts,
+ * approvals and certificates). They learn everything immediately, and can send each honest member any well-formed message
+ * that they can sign or have seen. They can't forge the signatures of honest members.
  */
 export class DishonestMembers {
   readonly #random: Random
   readonly #signers: readonly Address[]
-  readonly #heard: AttackerKnowledge
-  /** Each seed uses only some of the moves, since an attack can need the same move a hundred times in a row. */
+  readonly #knowledge: AttackerKnowledge
+  /** Each seed uses only some of the moves, because an attack can require the same move a hundred times in a row. */
   readonly #moves: readonly (typeof MOVES)[number][]
   readonly #numberJumps: readonly (typeof NUMBER_JUMPS)[number][]
   readonly #startDelays: readonly number[]
 
-  constructor(random: Random, signers: readonly Address[], heard: AttackerKnowledge) {
+  constructor(random: Random, signers: readonly Address[], knowledge: AttackerKnowledge) {
     this.#random = random
     this.#signers = signers
-    this.#heard = heard
+    this.#knowledge = knowledge
     this.#moves = drawSome(random, MOVES, drawInteger(random, 1, MOVES.length))
     this.#numberJumps = drawSome(random, NUMBER_JUMPS, drawInteger(random, 1, 3))
     this.#startDelays = drawSome(random, START_DELAYS, drawInteger(random, 1, 3))
   }
 
-  /** @returns undefined when they send nothing this time */
+  /** Returns a message that is tailored to the victim's current state, or undefined if the attackers wait. */
   drawMessage(victim: Agreement, nowMs: number): AgreementMessage | undefined {
     if (this.#signers.length === 0) return undefined
     switch (drawOne(this.#random, this.#moves)) {
       case 'wait':
         return undefined
       case 'lead':
-        return this.#lead(victim, nowMs)
+        return this.#leadAttempt(victim, nowMs)
       case 'join':
-        return this.#join(victim)
+        return this.#joinAttempt(victim)
       case 'create':
-        return this.#create(victim, nowMs)
+        return this.#proposeVersion(victim, nowMs)
       case 'sign':
-        return this.#sign(victim)
+        return this.#showVersion(victim)
       case 'reveal':
-        return this.#reveal(victim)
+        return this.#revealChain(victim)
       case 'replay':
-        return this.#toMessage({ approvals: this.#drawRecent(this.#attemptsFor(victim)) ?? [] })
+        return this.#toMessage({ approvals: this.#drawRecent(this.#getAttemptsFor(victim)) ?? [] })
       case 'certify':
-        return this.#certify(victim, nowMs)
+        return this.#presentCertificate(victim, nowMs)
     }
   }
 
-  /** Starts an attempt at the victim's change that outbids the one it has joined. */
-  #lead(victim: Agreement, nowMs: number): AgreementMessage | undefined {
+  /** Starts an attempt at the victim's own change, with a higher number than the attempt that the victim has joined. */
+  #leadAttempt(victim: Agreement, nowMs: number): AgreementMessage | undefined {
     const { next, decisions } = victim
     if (decisions.change === undefined) return undefined
     const leader = drawOne(this.#random, this.#signers)
-    const rivals = this.#random() < 0.5 ? [] : this.#attemptsFor(victim).flat()
-    const highest = Math.max(decisions.approval?.number ?? 0, ...rivals.map(({ approval }) => approval.number))
+
+    const ignoresOtherAttempts = this.#random() < 0.5
+    const otherApprovals = ignoresOtherAttempts ? [] : this.#getAttemptsFor(victim).flat()
+    const otherNumbers = otherApprovals.map(({ approval }) => approval.number)
+    const highestNumber = Math.max(decisions.approval?.number ?? 0, ...otherNumbers)
+
     const jump = drawOne(this.#random, this.#numberJumps)
-    const number = jump === 'limit' ? getLeaderNumberLimit(leader, next, nowMs) : highest + jump
+    const number = jump === 'limit' ? getLeaderNumberLimit(leader, next, nowMs) : highestNumber + jump
     const attempt = { parent: next.parentId, number, leader, change: getChangeId(decisions.change) }
-    return this.#toMessage({ approvals: [this.#approve(leader, attempt)] })
+    return this.#toMessage({ approvals: [this.#drawApproval(leader, attempt)] })
   }
 
-  /** Approves an attempt, so that its leader creates a version. */
-  #join(victim: Agreement): AgreementMessage | undefined {
-    const joinedByVictim = this.#random() < 0.7 ? victim.decisions.approval : undefined
-    const attempt = joinedByVictim ?? this.#drawRecent(this.#attemptsFor(victim))?.[0]?.approval
-    return attempt && this.#toMessage({ approvals: this.#signers.map((signer) => this.#approve(signer, attempt)) })
+  /** Approves an attempt, usually the victim's current one, so that its leader creates a version. */
+  #joinAttempt(victim: Agreement): AgreementMessage | undefined {
+    let attempt = this.#random() < 0.7 ? victim.decisions.approval : undefined
+    attempt ??= this.#drawRecent(this.#getAttemptsFor(victim))?.[0]?.approval
+    if (attempt === undefined) return undefined
+    return this.#toMessage({ approvals: this.#drawApprovals(attempt) })
   }
 
-  /** Creates a version, often not the first one, for an attempt that a dishonest member leads. */
-  #create(victim: Agreement, nowMs: number): AgreementMessage | undefined {
-    const candidates = this.#attemptsFor(victim).filter(
-      (approvals) =>
-        approvals.length + this.#signers.length >= victim.next.approvalsNeeded &&
-        approvals.some(({ approval }) => this.#signers.includes(approval.leader)),
-    )
-    const proposed = this.#createVersion(this.#drawRecent(candidates) ?? [], nowMs)
-    return proposed && this.#toMessage({ proposed: [proposed] })
-  }
-
-  /** Shows a version to the victim, with all signatures or only one, and with or without its approvals. */
-  #sign({ next }: Agreement): AgreementMessage | undefined {
-    const versions = [...this.#heard.versions.values()].filter(({ version }) => version.parent === next.parentId)
-    const known = this.#drawRecent(versions)
-    if (known === undefined) return undefined
-    const onlyOwn = new Map([[drawOne(this.#random, this.#signers), PLACEHOLDER_SIGNATURE]])
-    const signatures = this.#random() < 0.5 ? this.#heard.coSign(known).signatures : onlyOwn
-    return this.#toMessage({
-      proposed: [{ ...known, signatures, approvals: this.#random() < 0.5 ? known.approvals : [] }],
+  /** Creates a version for an attempt that a dishonest member leads. That attempt may already have a different version. */
+  #proposeVersion(victim: Agreement, nowMs: number): AgreementMessage | undefined {
+    const candidates = this.#getAttemptsFor(victim).filter((approvals) => {
+      const canReachQuorum = approvals.length + this.#signers.length >= victim.next.approvalsNeeded
+      return canReachQuorum && approvals.some(({ approval }) => this.#signers.includes(approval.leader))
     })
+    const proposed = this.#drawVersion(this.#drawRecent(candidates) ?? [], nowMs)
+    if (proposed === undefined) return undefined
+    return this.#toMessage({ proposed: [proposed] })
   }
 
-  /** Shows a complete chain, usually the smallest improvement on the victim's, which keeps the others for later. */
-  #reveal({ chain: known, decisions }: Agreement): AgreementMessage {
-    const chains = [...this.#heard.chains.values()]
-    const knownNumber = known.at(-1)?.version.number ?? 0
-    const [nextBest] = chains
-      .filter((chain) => chain.length >= known.length && (chain.at(-1)?.version.number ?? 0) > knownNumber)
-      .toSorted((a, b) => (a.at(-1)?.version.number ?? 0) - (b.at(-1)?.version.number ?? 0))
-    const chain = (this.#random() < 0.8 ? nextBest : undefined) ?? drawOne(this.#random, chains)
-    // Nodes switch to a repeat immediately if the leader on turn uses it.
+  /** Shows the victim a known version, with all signatures or only a dishonest one, and with or without its approvals. */
+  #showVersion({ next }: Agreement): AgreementMessage | undefined {
+    const candidates = [...this.#knowledge.versions.values()].filter(({ version }) => version.parent === next.parentId)
+    const known = this.#drawRecent(candidates)
+    if (known === undefined) return undefined
+
+    const singleSignature = new Map([[drawOne(this.#random, this.#signers), PLACEHOLDER_SIGNATURE]])
+    const signatures = this.#random() < 0.5 ? this.#knowledge.coSign(known).signatures : singleSignature
+    const approvals = this.#random() < 0.5 ? known.approvals : []
+    return this.#toMessage({ proposed: [{ ...known, signatures, approvals }] })
+  }
+
+  /** Shows the victim a complete chain. Usually it is the smallest improvement, which saves the better ones for later. */
+  #revealChain({ chain: victimChain, decisions }: Agreement): AgreementMessage {
+    const chains = [...this.#knowledge.chains.values()]
+    const [smallestImprovement] = chains
+      .filter((chain) => chain.length >= victimChain.length && getNewestNumber(chain) > getNewestNumber(victimChain))
+      .toSorted((a, b) => getNewestNumber(a) - getNewestNumber(b))
+    let chain = this.#random() < 0.8 ? smallestImprovement : undefined
+    chain ??= drawOne(this.#random, chains)
+
+    // A node normally defers switching to another version of the same change, but not if the current leader builds on it.
     const parent = chain.at(-1)?.id ?? NO_VERSION
-    const { approval } = decisions
-    const approvals = approval ? this.#signers.map((signer) => this.#approve(signer, { ...approval, parent })) : []
+    const approvals = decisions.approval ? this.#drawApprovals({ ...decisions.approval, parent }) : []
     return { ...this.#toMessage({ approvals }), chain }
   }
 
   /** Presents any attempt as a certificate, even one with too few approvals, or for another position in the chain. */
-  #certify(victim: Agreement, nowMs: number): AgreementMessage | undefined {
-    const attempts = Array.from(this.#heard.attempts.values(), (approvals) => [...approvals.values()])
-    const proposed = this.#createVersion(this.#drawRecent(attempts) ?? [], nowMs)
+  #presentCertificate(victim: Agreement, nowMs: number): AgreementMessage | undefined {
+    const proposed = this.#drawVersion(this.#drawRecent(this.#getAllAttempts()) ?? [], nowMs)
     if (proposed === undefined) return undefined
-    const chain = this.#heard.chains.get(proposed.version.parent) ?? []
-    const ancestors = chain.filter(({ id }, index) => victim.chain[index]?.id !== id).map(({ version }) => version)
+
+    const parentChain = this.#knowledge.chains.get(proposed.version.parent) ?? []
+    const unknownToVictim = parentChain.filter(({ id }, index) => victim.chain[index]?.id !== id)
+    const ancestors = unknownToVictim.map(({ version }) => version)
     return this.#toMessage({ certificates: [{ ...proposed, ancestors }] })
   }
 
-  #createVersion(honestApprovals: readonly SignedApproval[], nowMs: number): ProposedVersion | undefined {
+  /** Creates a version for the attempt that the approvals belong to. It has the signatures of some dishonest members. */
+  #drawVersion(honestApprovals: readonly SignedApproval[], nowMs: number): ProposedVersion | undefined {
     const attempt = honestApprovals[0]?.approval
-    const change = attempt && this.#heard.changes.get(attempt.change)
-    if (attempt === undefined || change === undefined) return undefined
-    const parent = this.#heard.getParent(attempt.parent)
-    const earliest = Math.max(getRoundAt(nowMs, DRAFT_VERSION.interval) + 3, parent.firstRound + 1)
-    const firstRound = (earliest + drawOne(this.#random, this.#startDelays)) as Round
+    if (attempt === undefined) return undefined
+    const change = this.#knowledge.changes.get(attempt.change)
+    if (change === undefined) return undefined
+
+    const parent = this.#knowledge.getParent(attempt.parent)
+    const earliestRound = Math.max(getRoundAt(nowMs, DRAFT_VERSION.interval) + MIN_LEAD_ROUNDS, parent.firstRound + 1)
+    const firstRound = (earliestRound + drawOne(this.#random, this.#startDelays)) as Round
     const version = applyChange(parent, change, { number: attempt.number, firstRound })
-    const approvals = [...honestApprovals, ...this.#signers.map((signer) => this.#approve(signer, attempt))]
-    const signers = this.#signers.filter((signer) => signer === attempt.leader || this.#random() < 0.5)
-    const signatures = new Map(signers.map((signer) => [signer, PLACEHOLDER_SIGNATURE]))
+    const approvals = [...honestApprovals, ...this.#drawApprovals(attempt)]
+
+    const signatures = new Map<Address, Uint8Array>()
+    for (const signer of this.#signers) {
+      if (signer === attempt.leader || this.#random() < 0.5) signatures.set(signer, PLACEHOLDER_SIGNATURE)
+    }
     return { id: getVersionId(version), version, approvals, signatures }
   }
 
-  /** An approval that reports having signed nothing, this change or another one, at any time. */
-  #approve(signer: Address, { parent, number, leader, change }: Attempt): SignedApproval {
-    const anyChange = drawOne(this.#random, [change, ...this.#heard.changes.keys()])
+  /** Returns an approval of the attempt from each dishonest member. */
+  #drawApprovals(attempt: Attempt): SignedApproval[] {
+    return this.#signers.map((signer) => this.#drawApproval(signer, attempt))
+  }
+
+  /** An approval reports what its signer signed last. This one lies: it may report nothing, or any change and number. */
+  #drawApproval(signer: Address, { parent, number, leader, change }: Attempt): SignedApproval {
+    const anyChange = drawOne(this.#random, [change, ...this.#knowledge.changes.keys()])
     const signedChange = drawOne(this.#random, [NO_VERSION, change, change, anyChange])
-    const signedNumbers = signedChange === NO_VERSION ? [0] : [1, Math.max(1, number - 1), number + 5]
-    const signedNumber = drawOne(this.#random, signedNumbers)
+    const possibleNumbers = signedChange === NO_VERSION ? [0] : [1, Math.max(1, number - 1), number + 5]
+    const signedNumber = drawOne(this.#random, possibleNumbers)
     const approval = { network: DRAFT_VERSION.network, parent, number, leader, change, signedNumber, signedChange }
     return { approval, signer, signature: PLACEHOLDER_SIGNATURE }
   }
 
-  /** The approvals of honest members for each attempt that follows the victim's chain, oldest attempt first. */
-  #attemptsFor({ next }: Agreement): readonly (readonly SignedApproval[])[] {
-    const attempts = Array.from(this.#heard.attempts.values(), (approvals) => [...approvals.values()])
-    return attempts.filter(([first]) => first?.approval.parent === next.parentId)
+  /** Returns the honest members' approvals for each attempt, oldest attempt first. */
+  #getAllAttempts(): readonly (readonly SignedApproval[])[] {
+    return Array.from(this.#knowledge.attempts.values(), (approvals) => [...approvals.values()])
   }
 
+  /** Like `#getAllAttempts`, but only returns the attempts that build on the victim's chain. */
+  #getAttemptsFor({ next }: Agreement): readonly (readonly SignedApproval[])[] {
+    return this.#getAllAttempts().filter(([first]) => first?.approval.parent === next.parentId)
+  }
+
+  /** Draws an item, usually one of the last two. */
   #drawRecent<Item>(items: readonly Item[]): Item | undefined {
     if (items.length === 0) return undefined
-    return drawOne(this.#random, this.#random() < 0.7 ? items.slice(-2) : items)
+    const candidates = this.#random() < 0.7 ? items.slice(-2) : items
+    return drawOne(this.#random, candidates)
   }
 
   #toMessage(pending: Partial<PendingVersion>): AgreementMessage {
     return {
       chain: [],
-      pending: { changes: [...this.#heard.changes.values()], approvals: [], proposed: [], ...pending },
+      pending: { changes: [...this.#knowledge.changes.values()], approvals: [], proposed: [], ...pending },
     }
   }
+}
+
+/** Returns the attempt number of a chain's newest version. */
+function getNewestNumber(chain: VersionChain): number {
+  return chain.at(-1)?.version.number ?? 0
 }

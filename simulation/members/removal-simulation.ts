@@ -12,7 +12,6 @@ import {
   type AgreementNode,
   type AgreementFactory,
   DRAFT_VERSION,
-  approveChange,
   createAddresses,
   createRootVersion,
   deliverMessage,
@@ -24,45 +23,69 @@ import {
 } from './agreement-node.ts'
 import { DishonestMembers } from './dishonest-members.ts'
 import { AttackerKnowledge } from './attacker-knowledge.ts'
-import { drawOne, drawSome, drawInteger } from '../runtime/random-streams.ts'
+import { drawInteger, drawOne, drawSome, drawWeighted } from '../runtime/random-streams.ts'
+import { approveIfNew, selectUpToDate } from './operators.ts'
+
+const MAX_CHAOS_STEPS = 800
+const CRASH_PROBABILITY = 0.02
+/** What happens to an honest node in a step of the chaos phase, in percent. */
+const CHAOS_WEIGHTS = {
+  attack: 40,
+  receiveMessage: 32,
+  restart: 1,
+  retry: 8,
+  advanceTime: 6,
+  changePlan: 2,
+  approve: 11,
+}
+/** This is more than the week within which a change may be signed again. */
+const LONG_PAUSE_MS = 8 * DAY_MS
+
+/** Once the network works, a message takes this long. */
+const HOP_MS = 100
+/** The interval at which operators check their nodes, and at which the dishonest members attack unprompted. */
+const STEP_MS = 1_000
+/**
+ * Operators must first complete any change that one of their nodes has signed, and each new approval restarts the count of
+ * rounds. This limit ends a run in which that happens again and again.
+ */
+const MAX_TOTAL_ROUNDS = 100
 
 export interface RemovalScenario {
   readonly members: number
   readonly quorum: number
   readonly dishonest: number
-  /** Honest members that take part at first, and then go offline permanently. */
+  /** The number of honest members that take part at first, and then go offline permanently. */
   readonly offline: number
-  /** The agreement of a release, and how many honest members run it. */
-  readonly released?: { readonly open: AgreementFactory; readonly count: number } | undefined
+  /** Makes some of the honest members run the agreement of an older release. */
+  readonly olderRelease?: { readonly createAgreement: AgreementFactory; readonly nodeCount: number } | undefined
 }
 
 export type RemovalOutcome =
-  /** `rounds` counts from the last approval of an operator until the removal is in effect on all honest nodes. */
+  /** `rounds` counts from the last approval by an operator until the removal is in effect on all honest nodes. */
   | { readonly kind: 'removed'; readonly rounds: number }
   /** Two valid chains contradict each other, or honest nodes reject each other's chain. */
   | { readonly kind: 'split' }
-  /** A change that all honest members approve was not made in time. */
+  /** A change that all honest members approved was not completed in time. */
   | { readonly kind: 'blocked' }
-  /** The removal was signed, but does not take effect in time. */
+  /** The removal was signed, but didn't take effect in time. */
   | { readonly kind: 'postponed' }
 
-const MAX_CHAOS_STEPS = 800
-/** How long a message takes once the network works. */
-const HOP_MS = 100
-/** How often operators look at their nodes, and dishonest members act without a reason. */
-const STEP_MS = 1_000
-/** Operators make a signed change first. This ends a run in which they have to do so again and again. */
-const MAX_TOTAL_ROUNDS = 100
+/** A change, and the honest nodes whose operators currently want it. */
+interface OperatorPlan {
+  readonly change: NetworkChange
+  readonly supporters: readonly AgreementNode[]
+}
 
-/** The bound in docs/protocol.md for rounds of 10 seconds: each member that doesn't help can waste one turn. */
+/** Returns the bound from docs/protocol.md for 10-second rounds. Each member that doesn't help can waste one turn as leader. */
 export function getMaxRemovalRounds({ dishonest, offline }: RemovalScenario): number {
   return 17 + 3 * (dishonest + offline)
 }
 
 /**
- * Simulates the removal of dishonest members. At first messages are lost, processes crash, weeks pass and operators change
- * their minds, which lets the dishonest members collect signatures. Then the network works, and the honest operators remove
- * the dishonest and offline members.
+ * Simulates the removal of dishonest members from a network, in two phases. In the chaos phase, messages are lost, processes
+ * crash, weeks pass and operators change their minds, which lets the dishonest members collect signatures. Then the network
+ * works, and the honest operators remove the dishonest and the offline members.
  */
 export function simulateRemoval(random: Random, scenario: RemovalScenario): RemovalOutcome {
   const simulation = new RemovalSimulation(random, scenario)
@@ -73,143 +96,197 @@ export function simulateRemoval(random: Random, scenario: RemovalScenario): Remo
 class RemovalSimulation {
   readonly #random: Random
   readonly #scenario: RemovalScenario
-  readonly #heard: AttackerKnowledge
-  readonly #attacker: DishonestMembers
+  readonly #attackerKnowledge: AttackerKnowledge
+  readonly #attackers: DishonestMembers
   readonly #honestNodes: readonly AgreementNode[]
+  /** The honest nodes that stay online after the chaos phase. */
   readonly #remainingNodes: readonly AgreementNode[]
+  /** The change that leaves only the remaining nodes as members. */
   readonly #removal: NetworkChange
+  /** Changes to a setting, which compete with the removal during the chaos phase. */
   readonly #otherChanges: readonly NetworkChange[]
   #nowMs: number
 
   constructor(random: Random, scenario: RemovalScenario) {
-    const { members, quorum, dishonest, offline, released } = scenario
+    const { members, quorum, dishonest, offline, olderRelease } = scenario
     const addresses = createAddresses(members)
     const root = { kind: 'configured', version: createRootVersion(addresses, quorum) } as const
-    const shuffled = drawSome(random, addresses, members)
+    const shuffledAddresses = drawSome(random, addresses, members)
+    const dishonestSigners = shuffledAddresses.slice(0, dishonest)
+    const honestSigners = shuffledAddresses.slice(dishonest)
+
     this.#random = random
     this.#scenario = scenario
     this.#nowMs = drawInteger(random, 1_000, 2_000) * STEP_MS
-    this.#heard = new AttackerKnowledge(root.version, shuffled.slice(0, dishonest))
-    this.#attacker = new DishonestMembers(random, shuffled.slice(0, dishonest), this.#heard)
-    this.#honestNodes = shuffled
-      .slice(dishonest)
-      .map((own, index) =>
-        createAgreementNode(
-          { root, localSigner: own },
-          { open: index < (released?.count ?? 0) ? released?.open : undefined },
-        ),
-      )
+    this.#attackerKnowledge = new AttackerKnowledge(root.version, dishonestSigners)
+    this.#attackers = new DishonestMembers(random, dishonestSigners, this.#attackerKnowledge)
+    this.#honestNodes = honestSigners.map((localSigner, index) => {
+      const runsOlderRelease = olderRelease !== undefined && index < olderRelease.nodeCount
+      const createAgreement = runsOlderRelease ? olderRelease.createAgreement : undefined
+      return createAgreementNode({ root, localSigner }, { open: createAgreement })
+    })
     this.#remainingNodes = drawSome(random, this.#honestNodes, this.#honestNodes.length - offline)
 
-    const initial = getVersionChange(root.version)
-    const remaining = initial.members.filter(({ signer }) =>
-      this.#remainingNodes.some((node) => node.identity.localSigner === signer),
-    )
-    this.#removal = { ...initial, minimum: Math.min(quorum, remaining.length), members: remaining }
-    this.#otherChanges = Array.from([1, 2, 3], (step) => ({ ...initial, deviation: initial.deviation + step }))
+    const unchanged = getVersionChange(root.version)
+    const remainingSigners = new Set(this.#remainingNodes.map(({ identity }) => identity.localSigner))
+    const remainingMembers = unchanged.members.filter(({ signer }) => remainingSigners.has(signer))
+    this.#removal = { ...unchanged, minimum: Math.min(quorum, remainingMembers.length), members: remainingMembers }
+    this.#otherChanges = Array.from([1, 2, 3], (increase) => ({
+      ...unchanged,
+      deviation: unchanged.deviation + increase,
+    }))
   }
 
   runChaos(): void {
     const random = this.#random
     const nodes = this.#honestNodes
-    const crashes = (): boolean => random() < 0.02
     let plan = this.#drawPlan()
-    for (let steps = drawInteger(random, 0, MAX_CHAOS_STEPS); steps > 0; steps--) {
+    const stepCount = drawInteger(random, 0, MAX_CHAOS_STEPS)
+
+    for (let step = 0; step < stepCount; step++) {
       const node = drawOne(random, nodes)
-      const chance = random()
-      if (chance < 0.4) this.#attack(node)
-      else if (chance < 0.72) deliverMessage(node, createMessage(drawOne(random, nodes)), this.#nowMs)
-      else if (chance < 0.73) restartNode(node)
-      else if (chance < 0.81) node.agreement.retry(this.#nowMs)
-      else if (chance < 0.87) this.#nowMs += random() < 0.04 ? 8 * DAY_MS : DRAFT_VERSION.interval
-      else if (chance < 0.89) plan = this.#drawPlan()
-      else if (plan.supporters.includes(node)) this.#approveIfNew(node, plan.change)
-      this.#work(node, crashes)
+      switch (drawWeighted(random, CHAOS_WEIGHTS)) {
+        case 'attack':
+          this.#attack(node)
+          break
+        case 'receiveMessage':
+          deliverMessage(node, createMessage(drawOne(random, nodes)), this.#nowMs)
+          break
+        case 'restart':
+          restartNode(node)
+          break
+        case 'retry':
+          node.agreement.retry(this.#nowMs)
+          break
+        case 'advanceTime':
+          this.#nowMs += random() < 0.04 ? LONG_PAUSE_MS : DRAFT_VERSION.interval
+          break
+        case 'changePlan':
+          plan = this.#drawPlan()
+          break
+        case 'approve':
+          if (plan.supporters.includes(node)) approveIfNew(node, plan.change)
+          break
+      }
+      this.#sign(node, () => random() < CRASH_PROBABILITY)
     }
   }
 
   runRemoval(): RemovalOutcome {
     const nodes = this.#remainingNodes
-    const retryAtMs = new Map(nodes.map((node) => [node, this.#nowMs + this.#random() * RETRY_MS.to]))
-    const endMs = this.#nowMs + MAX_TOTAL_ROUNDS * DRAFT_VERSION.interval
+    const nextRetryMs = new Map(nodes.map((node) => [node, this.#nowMs + this.#random() * RETRY_MS.to]))
+    const giveUpMs = this.#nowMs + MAX_TOTAL_ROUNDS * DRAFT_VERSION.interval
     let lastApprovalMs = this.#nowMs
-    this.#spreadNews(nodes)
-    for (; ; this.#nowMs += STEP_MS) {
-      if (this.#heard.hasContradiction) return { kind: 'split' }
+    this.#spreadUpdates(nodes)
+
+    for (;;) {
+      if (this.#attackerKnowledge.hasContradiction) return { kind: 'split' }
       const rounds = Math.ceil((this.#nowMs - lastApprovalMs) / DRAFT_VERSION.interval)
-      if (rounds > getMaxRemovalRounds(this.#scenario) || this.#nowMs > endMs) return this.#describeFailure()
+      if (rounds > getMaxRemovalRounds(this.#scenario) || this.#nowMs > giveUpMs) return this.#classifyFailure()
       if (this.#isRemovalInEffect()) return { kind: 'removed', rounds }
 
-      if (this.#adviseOperators()) lastApprovalMs = this.#nowMs
-      for (const [node, dueMs] of retryAtMs) {
-        if (dueMs > this.#nowMs) continue
-        node.agreement.retry(this.#nowMs)
-        retryAtMs.set(node, this.#nowMs + drawInteger(this.#random, RETRY_MS.from, RETRY_MS.to))
-      }
-      this.#spreadNews(nodes.filter((node) => this.#workUnderAttack(node, [])))
+      const hasNewApproval = this.#coordinateOperators()
+      if (hasNewApproval) lastApprovalMs = this.#nowMs
+      this.#retryIfDue(nextRetryMs)
+      this.#spreadUpdates(this.#runNodesUnderAttack(() => []))
+      this.#nowMs += STEP_MS
     }
   }
 
-  /** Usually too few honest operators want a change, so that it depends on the dishonest members. */
-  #drawPlan(): { readonly change: NetworkChange; readonly supporters: readonly AgreementNode[] } {
+  /** Usually too few honest operators support a change, so that its success depends on the dishonest members. */
+  #drawPlan(): OperatorPlan {
     const { quorum, dishonest, members } = this.#scenario
     const change = this.#random() < 0.1 ? this.#removal : drawOne(this.#random, this.#otherChanges)
-    const count = this.#random() < 0.7 ? quorum - dishonest : members
-    return { change, supporters: drawSome(this.#random, this.#honestNodes, count) }
+    const supporterCount = this.#random() < 0.7 ? quorum - dishonest : members
+    return { change, supporters: drawSome(this.#random, this.#honestNodes, supporterCount) }
   }
 
   /**
-   * The operators approve the removal, or first a change that one of their nodes has signed.
+   * Makes the operators approve the removal. If one of their nodes has already signed another change, that comes first.
    *
-   * @returns whether any of them approved something new
+   * @returns true if any operator approved something new
    */
-  #adviseOperators(): boolean {
-    const length = Math.max(...this.#remainingNodes.map(({ agreement }) => agreement.chain.length))
-    const upToDate = this.#remainingNodes.filter(({ agreement }) => agreement.chain.length === length)
+  #coordinateOperators(): boolean {
+    const upToDate = selectUpToDate(this.#remainingNodes)
     if (upToDate.some((node) => this.#hasRemoval(node))) return false
+
     const change = findLockedChange(upToDate) ?? this.#removal
-    return upToDate.map((node) => this.#approveIfNew(node, change)).includes(true)
+    let hasNewApproval = false
+    for (const node of upToDate) {
+      const isNew = approveIfNew(node, change)
+      hasNewApproval ||= isNew
+    }
+    return hasNewApproval
   }
 
-  #approveIfNew(node: AgreementNode, change: NetworkChange): boolean {
-    const approved = node.agreement.decisions.change
-    const isNew = approved === undefined || getChangeId(approved) !== getChangeId(change)
-    if (isNew) approveChange(node, change)
-    return isNew
-  }
-
-  /** Nodes with news exchange messages with all others, for at most one step: the dishonest members can always make more. */
-  #spreadNews(firstSenders: readonly AgreementNode[]): void {
-    const nodes = this.#remainingNodes
-    let senders = firstSenders
-    for (let hop = 0; hop < STEP_MS / HOP_MS && senders.length > 0; hop++) {
-      const requests = senders.map(createMessage)
-      const responses = nodes.map(createMessage)
-      const current = senders
-      senders = nodes.filter((node) => this.#workUnderAttack(node, current.includes(node) ? responses : requests))
+  #retryIfDue(nextRetryMs: Map<AgreementNode, number>): void {
+    for (const [node, dueMs] of nextRetryMs) {
+      if (dueMs > this.#nowMs) continue
+      node.agreement.retry(this.#nowMs)
+      nextRetryMs.set(node, this.#nowMs + drawInteger(this.#random, RETRY_MS.from, RETRY_MS.to))
     }
   }
 
   /**
-   * The dishonest members are faster than the honest ones, and act before and after each delivery.
-   *
-   * @returns whether the node has news for its peers
+   * Lets nodes with updates send requests to all others, which respond with their own state. This repeats for at most one
+   * step, because the dishonest members can always cause further updates.
    */
-  #workUnderAttack(node: AgreementNode, messages: readonly AgreementMessage[]): boolean {
-    const results = [this.#attack(node), this.#work(node)]
-    for (const message of messages) results.push(deliverMessage(node, message, this.#nowMs).isNew)
-    results.push(this.#work(node), this.#attack(node), this.#work(node))
-    return results.includes(true)
+  #spreadUpdates(initialSenders: readonly AgreementNode[]): void {
+    let nextSenders = initialSenders
+    for (let hop = 0; hop < STEP_MS / HOP_MS && nextSenders.length > 0; hop++) {
+      const senders = nextSenders
+      const requests = senders.map(createMessage)
+      const responses = this.#remainingNodes.map(createMessage)
+      nextSenders = this.#runNodesUnderAttack((node) => (senders.includes(node) ? responses : requests))
+    }
   }
 
+  /**
+   * Delivers messages to each remaining node, and lets it sign. The dishonest members are faster than the honest ones, and
+   * attack both before and after the delivery.
+   *
+   * @returns the nodes that have updates for their peers
+   */
+  #runNodesUnderAttack(getMessages: (node: AgreementNode) => readonly AgreementMessage[]): readonly AgreementNode[] {
+    const updatedNodes: AgreementNode[] = []
+    for (const node of this.#remainingNodes) {
+      const wasUpdatedBefore = this.#attackAndSign(node)
+      const wasUpdatedByPeers = this.#deliverAndSign(node, getMessages(node))
+      const wasUpdatedAfter = this.#attackAndSign(node)
+      if (wasUpdatedBefore || wasUpdatedByPeers || wasUpdatedAfter) updatedNodes.push(node)
+    }
+    return updatedNodes
+  }
+
+  /** Returns true if the node learned or signed anything new. */
+  #attackAndSign(node: AgreementNode): boolean {
+    const hasLearned = this.#attack(node)
+    const hasSigned = this.#sign(node)
+    return hasLearned || hasSigned
+  }
+
+  /** Returns true if the node learned or signed anything new. */
+  #deliverAndSign(node: AgreementNode, messages: readonly AgreementMessage[]): boolean {
+    let hasLearned = false
+    for (const message of messages) {
+      const { isNew } = deliverMessage(node, message, this.#nowMs)
+      hasLearned ||= isNew
+    }
+    const hasSigned = this.#sign(node)
+    return hasLearned || hasSigned
+  }
+
+  /** Lets the dishonest members send the node one message. Returns true if it contained anything new. */
   #attack(node: AgreementNode): boolean {
-    const message = this.#attacker.drawMessage(node.agreement, this.#nowMs)
-    return message !== undefined && deliverMessage(node, message, this.#nowMs).isNew
+    const message = this.#attackers.drawMessage(node.agreement, this.#nowMs)
+    if (message === undefined) return false
+    return deliverMessage(node, message, this.#nowMs).isNew
   }
 
-  #work(node: AgreementNode, crashes?: () => boolean): boolean {
-    const hasSigned = signDueTasks(node, this.#nowMs, crashes)
-    if (hasSigned) this.#heard.recordMessage(createMessage(node))
+  /** Lets the node sign whatever is due, which the dishonest members learn immediately. Returns true if it signed. */
+  #sign(node: AgreementNode, shouldCrash?: () => boolean): boolean {
+    const hasSigned = signDueTasks(node, this.#nowMs, shouldCrash)
+    if (hasSigned) this.#attackerKnowledge.recordMessage(createMessage(node))
     return hasSigned
   }
 
@@ -218,22 +295,23 @@ class RemovalSimulation {
     return newest !== undefined && getVersionChangeId(newest) === getChangeId(this.#removal)
   }
 
-  #haveSameChain(): boolean {
-    return new Set(this.#remainingNodes.map(({ agreement }) => agreement.next.parentId)).size === 1
-  }
-
   #isRemovalInEffect(): boolean {
-    const hasBegun = ({ agreement }: AgreementNode): boolean =>
+    const nodes = this.#remainingNodes
+    const haveSameChain = new Set(nodes.map(({ agreement }) => agreement.next.parentId)).size === 1
+    const hasNewestVersionStarted = ({ agreement }: AgreementNode): boolean =>
       (agreement.next.parent?.firstRound ?? Infinity) * DRAFT_VERSION.interval <= this.#nowMs
-    return this.#haveSameChain() && this.#remainingNodes.every((node) => this.#hasRemoval(node) && hasBegun(node))
+    return haveSameChain && nodes.every((node) => this.#hasRemoval(node) && hasNewestVersionStarted(node))
   }
 
-  #describeFailure(): RemovalOutcome {
+  /** Lets all nodes exchange their chains one last time, to find out why the removal has not taken effect. */
+  #classifyFailure(): RemovalOutcome {
     const nodes = this.#remainingNodes
-    const faults = nodes.flatMap((from) =>
-      nodes.map((to) => deliverMessage(to, createMessage(from), this.#nowMs).fault),
-    )
-    if (faults.some((fault) => fault !== undefined)) return { kind: 'split' }
+    for (const sender of nodes) {
+      for (const recipient of nodes) {
+        const { fault: chainError } = deliverMessage(recipient, createMessage(sender), this.#nowMs)
+        if (chainError !== undefined) return { kind: 'split' }
+      }
+    }
     return { kind: nodes.every((node) => this.#hasRemoval(node)) ? 'postponed' : 'blocked' }
   }
 }

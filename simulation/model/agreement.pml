@@ -1,24 +1,28 @@
 /*
- * A Spin model of how members agree on one position in the chain of versions (src/members, docs/protocol.md).
+ * A Spin model of how members agree on the network version at one position in the chain (src/members, docs/protocol.md).
  * Run it with `npm run model-check`.
  *
- * It checks safety: two versions with different changes are never both complete.
+ * In each attempt, members first approve a change. With enough approvals, the attempt "permits" that change, and members may
+ * sign a version for it. Signing "locks" a member to the change. A "certificate" proves that a later attempt permitted a change,
+ * and releases locks on other changes. A version with a quorum of signatures is "complete".
  *
- * The model allows more than the real nodes do, so that what holds here also holds for them:
+ * The model checks safety: two versions with different changes are never both complete.
  *
- * - Whatever was signed can reach any node at any time, or never. This covers lost, late and replayed messages.
- * - An honest member may approve any change in any attempt, or none. Operators, leaders, turns and limits on numbers only
- *   restrict that.
- * - Versions with the same number and change count as one, whatever their parent and first round.
- * - A member may use any certificate that exists, or none. This covers restarts and certificates that never arrive.
- * - Dishonest members have no state. Each of them has approved every attempt, reporting that it signed the same change with an
- *   enormous number, and has signed every version. No other message of theirs could permit or complete more.
+ * The model allows more behaviors than the real nodes have, so whatever holds here also holds for them:
  *
- * The model runs one attempt after the other, which loses no behavior. Each honest member approves and signs in ascending order
- * of attempts, and only uses certificates of lower attempts. So however the attempts of a real run overlap, the same signatures
- * can be made in this order.
+ * - Anything that was signed can reach any node at any time, or never. This covers lost, late and replayed messages.
+ * - An honest member may approve any change in any attempt, or none. In reality, operators, leader turns and the limits on
+ *   attempt numbers restrict this further.
+ * - Versions with the same attempt number and change count as one, whatever their parent and first round.
+ * - A member may use any certificate that exists, or none. This covers restarts, and certificates that never arrive.
+ * - Dishonest members have no state. Each of them approves every attempt, claims to have signed the same change with an enormous
+ *   attempt number, and signs every version. No other behavior of theirs could permit or complete more.
  *
- * It assumes that honest members don't lose their promise and their lock, which they save before they sign.
+ * The model runs the attempts one after another, which loses no behaviors. Each honest member approves and signs in ascending order
+ * of attempts, and only uses certificates from lower attempts. However the attempts of a real run overlap, the same signatures can
+ * therefore be made in this order.
+ *
+ * The model assumes that honest members never lose their last approval or their lock, both of which they save before signing.
  */
 
 #ifndef HONEST
@@ -37,7 +41,10 @@
 #define CHANGES 2
 #endif
 
-/* Release 0.5 believes a single witness, and has no certificates. */
+/*
+ * A witness is a member that reports a later attempt at the approved change. With enough witnesses, the approval of a member that
+ * is locked to another change counts too. Release 0.5 trusts a single witness, and has no certificates.
+ */
 #ifdef RELEASE_0_5
 #define WITNESSES 1
 #define USES_CERTIFICATES false
@@ -49,25 +56,25 @@
 /* Changes and attempts are numbered from 1. */
 #define NONE 0
 
-/* The last version that each honest member has signed. */
+/* Each honest member's lock: the attempt number and the change of the last version that it signed. */
 byte lockNumber[HONEST];
 byte lockChange[HONEST];
 
-/* The approvals in the current attempt: `change`, `signedNumber` and `signedChange`. */
+/* Each honest member's approval in the current attempt. These are its fields `change`, `signedNumber` and `signedChange`. */
 byte approvedChange[HONEST];
 byte reportedNumber[HONEST];
 byte reportedChange[HONEST];
 
-/* Bit sets of changes: those that each attempt has permitted, and those that are complete. */
+/* These are bit sets of changes: the changes that each attempt has permitted, and the changes that are complete. */
 byte permitted[ATTEMPTS + 1];
 byte complete;
 #define bitOf(change) (1 << (change))
 
-/* NetworkAgreement.#lockToReport */
+/* Chooses the lock that a member reports in its approval. This models NetworkAgreement.#getLockToReport. */
 inline chooseReport() {
   reportedNumber[member] = lockNumber[member];
   reportedChange[member] = lockChange[member];
-  /* A certificate of a later attempt at another change releases the lock. */
+  /* A certificate from a later attempt at a different change releases the lock. */
   isReleased = false;
   for (earlier : lockNumber[member] + 1 .. attempt - 1) {
     isReleased = isReleased || (permitted[earlier] & ~bitOf(lockChange[member])) != 0
@@ -78,7 +85,7 @@ inline chooseReport() {
      reportedNumber[member] = 0;
      reportedChange[member] = NONE
   fi;
-  /* As a witness, the member reports a later certificate of the approved change instead. */
+  /* If a later certificate exists for the approved change, the member may report that instead, which makes it a witness. */
   for (earlier : reportedNumber[member] + 1 .. attempt - 1) {
     if
     :: skip
@@ -102,8 +109,10 @@ inline approveOrNot() {
 }
 
 /*
- * NextVersion.areEnough. The signers of a version are witnesses too, but that adds nothing here: dishonest members are witnesses
- * anyway, and an honest member only signs a version that is already permitted.
+ * Decides whether the attempt permits the change. This models NextVersion.hasEnoughApprovals.
+ *
+ * In the real code, the signers of a version count as witnesses too. That adds nothing here, because dishonest members are always
+ * witnesses, and an honest member only signs a version that is already permitted.
  */
 inline checkApprovals() {
   count = DISHONEST;
@@ -119,7 +128,7 @@ inline checkApprovals() {
   permitted[attempt] = permitted[attempt] | (count >= QUORUM -> bitOf(change) : 0)
 }
 
-/* A member can sign a permitted version whether or not it has approved the attempt, but only one per attempt. */
+/* A member may sign a permitted version whether or not it approved the attempt, but it signs at most one version per attempt. */
 inline collectSignatures() {
   count = DISHONEST;
   hasSwitched = false;
@@ -139,12 +148,12 @@ inline collectSignatures() {
   /* Safety: at most one change is complete. */
   assert((complete & (complete - 1)) == 0);
 #ifdef FIND_RELEASED_LOCK
-  /* Expected to fail. It shows that the model isn't safe merely because locks are never released. */
+  /* This assertion is expected to fail. That shows that the model isn't safe merely because locks are never released. */
   assert(!(count >= QUORUM && hasSwitched));
 #endif
 }
 
-/* Only the locks, certificates and complete changes matter after a phase. Clearing the rest merges equivalent states. */
+/* Only locks, certificates and complete changes matter after a phase. Clearing the rest lets Spin merge equivalent states. */
 inline endPhase() {
   for (member : 0 .. HONEST - 1) {
     approvedChange[member] = NONE;

@@ -317,7 +317,10 @@ export class GossipPeer {
 
   // Receiving
 
-  /** Only a message's first copy gets a scheduler event. The others matter only if that copy is not validated. */
+  /**
+   * Only the first copy of a message to be sent to this peer gets a scheduler event, even if a later copy would arrive
+   * sooner. The other copies are used if that one is lost or is not validated.
+   */
   #addInFlightCopy(message: Message, copy: InFlightCopy, link: PeerLink): void {
     const copies = this.#inFlight.get(message.id)
     if (copies !== undefined) {

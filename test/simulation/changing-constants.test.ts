@@ -68,7 +68,7 @@ describe('running nodes whose network changes its signers, quorum, quiet period,
     const errors: unknown[] = []
     const machines = keys.map((key, index) => {
       const database = new SimulatedDatabase(() => undefined)
-      const options = { index, key, database, aheadMs: 0, rate: 1, isSynced: true, forgetsSigned: false }
+      const options = { index, key, database, aheadMs: 0, rate: 1, syncsWrites: true, losesSigningHistory: false }
       return new Machine({ world, observer: observerOf(errors) }, options)
     })
     const [a, , c] = machines

@@ -9,22 +9,23 @@ import { shrinkScenario } from '../../simulation/cli/campaign.ts'
 import { ALL_FAULTS, FAULTS, type ScenarioOptions } from '../../simulation/scenario.ts'
 import { INVARIANTS } from '../../simulation/checks/violation.ts'
 
-function atWork(written: string[], errors: string[]): CommandComponents {
+function createComponents(written: string[], errors: string[]): CommandComponents {
   return {
     write: (text) => written.push(text),
     writeError: (text) => errors.push(text),
     createProgressBar: () => createProgressBar({ write: () => true }),
-    colour: false,
+    useColor: false,
     nowMs: () => performance.now(),
     generateSeed: () => 7,
     cores: 1,
-    startWorkers: () => ({ run: (options) => runScenario(options), end: () => Promise.resolve() }),
+    startWorkers: () => ({ run: (options) => runScenario(options), stop: () => Promise.resolve() }),
   }
 }
 
 async function command(args: string, components: Partial<CommandComponents> = {}) {
-  const [written, errors]: [string[], string[]] = [[], []]
-  const exitCode = await runCommand({ ...atWork(written, errors), ...components }, args.split(' '))
+  const written: string[] = []
+  const errors: string[] = []
+  const exitCode = await runCommand({ ...createComponents(written, errors), ...components }, args.split(' '))
   return { exitCode, written: written.join(''), errors: errors.join('') }
 }
 
@@ -32,9 +33,9 @@ describe('npm run simulate', () => {
   it('prints the scenario, and the number of messages and SQL statements per row', async () => {
     const { exitCode, written } = await command('--nodes 3 --rounds 3 --days 1 --seed 3 --faults loss,crash')
     assert.equal(exitCode, 0, written)
-    assert.match(written, /^seed 3: 3 nodes, 3 rounds of \d+ s, .* f = 0$/m)
+    assert.match(written, /^seed 3: 3 nodes, 3 rounds of \d+ s, .* 0 dishonest$/m)
     assert.match(written, /^rows +\d+ committed/m)
-    assert.match(written, /^messages +[\d,]+, \S+ a row; \S+ bytes a row/m)
+    assert.match(written, /^messages +[\d,]+, \S+ per row; \S+ bytes per row/m)
     assert.match(written, /^days +1, 0 of them /m)
     assert.match(written, /^SQL +\S+ write and \S+ read /m)
   })
@@ -63,11 +64,11 @@ describe('npm run simulate', () => {
 
   it('rejects invalid arguments with an error', async () => {
     for (const [args, message] of [
-      ['--nodes 0', '--nodes 0: expected a whole number from 1 to 1600'],
-      ['--faults rain', `--faults rain: the faults are ${ALL_FAULTS.join(', ')}`],
-      ['--for 10', '--for 10: expected a time, as 90s, 10m or 2h'],
+      ['--nodes 0', '--nodes 0: expected an integer from 1 to 1600'],
+      ['--faults rain', `--faults rain: expected all, none, or any of ${ALL_FAULTS.join(', ')}`],
+      ['--for 10', '--for 10: expected a duration, such as 90s, 10m or 2h'],
       ['--tables two', '--tables two: expected shared or own'],
-      ['--trace --seeds 2', '--trace shows one seed'],
+      ['--trace --seeds 2', '--trace only works with a single seed'],
       ['--rain', "Unknown option '--rain'"],
     ] as const) {
       const { exitCode, errors, written } = await command(args)
@@ -83,7 +84,7 @@ describe('npm run simulate', () => {
   })
 })
 
-/** Fails with crashes, at least four nodes and at least five rounds. */
+/** A fake simulator that fails if a scenario has crashes, at least four nodes and at least five rounds. */
 async function run(options: ScenarioOptions): Promise<RunSummary> {
   const isBroken = options.faults.includes('crash') && options.nodes >= 4 && options.rounds >= 5
   const violation = isBroken ? { invariant: 'no-lost-row', message: 'planted', cause: undefined } : undefined

@@ -6,11 +6,11 @@ const WRITER = 0
 
 describePriceHistory('of a simulated database', async () => {
   const database = new SimulatedDatabase(() => undefined)
-  return { table: tableOf(database), history: database.history }
+  return { table: createTable(database), history: database.history }
 })
 
-/** The database operations of a node, atomic and without errors. */
-function tableOf(database: SimulatedDatabase): Pick<PriceTable, 'write'> {
+/** Writes rows as a node would, but without latency or failures. */
+function createTable(database: SimulatedDatabase): Pick<PriceTable, 'write'> {
   return {
     async write(rows: readonly PriceRow[]) {
       const written = new Set(database.insert(rows, WRITER))

@@ -5,7 +5,7 @@ import type { Guard } from '../../simulation/simulation.ts'
 import type { Invariant } from '../../simulation/checks/violation.ts'
 
 const CASES: readonly { readonly guard: Guard; readonly what: string; readonly finds: Invariant }[] = [
-  { guard: 'sync', what: 'does not wait for fsync', finds: 'signed-once' },
+  { guard: 'fsync', what: 'does not wait for fsync', finds: 'signed-once' },
   { guard: 'sign-once', what: 'loses its signing history on a restart', finds: 'signed-once' },
 ]
 
@@ -19,9 +19,9 @@ describe('the honest range', () => {
 
   it('holds against the same signer with the range check, even in a moving market', async () => {
     for (const faults of [options.faults, [...options.faults, 'market', 'skew']] as const) {
-      const { violation, tally } = await runScenario({ ...options, faults })
+      const { violation, counters } = await runScenario({ ...options, faults })
       assert.equal(violation, undefined)
-      assert.ok(tally.coveredRounds >= 4, `${tally.coveredRounds} rounds were checked`)
+      assert.ok(counters.coveredRounds >= 4, `${counters.coveredRounds} rounds were checked`)
     }
   })
 })
@@ -30,7 +30,7 @@ describe('the simulator detects a node that', () => {
   for (const { guard, what, finds } of CASES) {
     it(what, async () => {
       const found = new Set<Invariant | undefined>()
-      // About every third seed finds it, the first one usually.
+      // About one seed in three finds the violation, and usually the first one does.
       for (let seed = 5; seed <= 20 && !found.has(finds); seed++) {
         const { violation } = await runScenario(
           { seed, nodes: 3, rounds: 8, faults: ['crash'] },

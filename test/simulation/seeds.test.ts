@@ -6,7 +6,7 @@ import { type RunSummary, runScenario } from '../../simulation/run-summary.ts'
 import { ALL_FAULTS, type ScenarioOptions } from '../../simulation/scenario.ts'
 import { WorkerPool } from '../../simulation/worker-pool.ts'
 
-/** Fixed, so that a failure can be reproduced in the next run. `npm run simulate` runs many more, at random. */
+/** The seeds are fixed, so that failures are reproducible. `npm run simulate` runs many more, at random. */
 const SEEDS = 4
 const FIXED_SEED = 20_250_102
 
@@ -18,7 +18,7 @@ function scenario(seed: number, realKeys = false): ScenarioOptions {
 }
 
 function assertNoViolation(run: RunSummary): void {
-  assert.ok(run.violation === undefined, run.violation && formatViolation(run, { colour: false }))
+  assert.ok(run.violation === undefined, run.violation && formatViolation(run, { useColor: false }))
 }
 
 describe('no statement is lost or written twice', () => {
@@ -26,16 +26,16 @@ describe('no statement is lost or written twice', () => {
     const runs: RunSummary[] = []
     for (let seed = FIXED_SEED; seed < FIXED_SEED + SEEDS; seed++) runs.push(await runScenario(scenario(seed)))
     runs.forEach(assertNoViolation)
-    for (const { tally, crashes, dishonest } of runs) assert.ok(tally.rows > 10 && crashes > 0 && dishonest > 0)
+    for (const { counters, restarts, dishonest } of runs) assert.ok(counters.rows > 10 && restarts > 0 && dishonest > 0)
     assert.equal(new Set(runs.map(({ digest }) => digest)).size, SEEDS)
-    assert.ok(runs.some(({ tally }) => tally.equivocations > 0))
-    assert.ok(runs.some(({ tally }) => tally.refusals > 0))
+    assert.ok(runs.some(({ counters }) => counters.equivocations > 0))
+    assert.ok(runs.some(({ counters }) => counters.refusals > 0))
     assert.deepEqual(new Set(runs.map(({ tables }) => tables)), new Set(['shared', 'own']))
   })
 
   it('with real signatures, in a worker thread', async (test) => {
     const workers = new WorkerPool(1)
-    test.after(() => workers.end())
+    test.after(() => workers.stop())
     assertNoViolation(await workers.run({ ...scenario(FIXED_SEED, true), nodes: 3, rounds: 3 }))
   })
 
@@ -43,8 +43,8 @@ describe('no statement is lost or written twice', () => {
     for (const tables of ['shared', 'own'] as const) {
       const run = await runScenario({ seed: FIXED_SEED, nodes: 4, rounds: 3, faults: [], tables })
       assertNoViolation(run)
-      assert.equal(run.tally.rows, 4 * 3 * run.pairs)
-      assert.equal(run.tally.disputes + run.crashes + run.tally.refusals, 0)
+      assert.equal(run.counters.rows, 4 * 3 * run.pairCount)
+      assert.equal(run.counters.disputes + run.restarts + run.counters.refusals, 0)
     }
   })
 })
@@ -56,6 +56,6 @@ describe('a simulator run', () => {
     const first = await runScenario(options, { trace: (line) => lines.push(line) })
     const again = await runScenario(options)
     assert.deepEqual({ ...again, elapsedMs: 0 }, { ...first, elapsedMs: 0 })
-    assert.ok(lines.length > 300, `${lines.length} lines tell what happened`)
+    assert.ok(lines.length > 300, `${lines.length} lines in the trace`)
   })
 })
