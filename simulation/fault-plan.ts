@@ -46,8 +46,8 @@ const SCHEDULES: Partial<Record<Fault, FaultSchedule>> = {
 }
 
 /**
- * Injects the scenario's faults at random times between `fromUs` and `untilUs`. Each kind of fault alternates between on
- * and off, independently of the other kinds. At `untilUs`, all faults end and every machine that is down is started.
+ * Injects the scenario's faults at random times between `fromUs` and `untilUs`. Each kind of fault alternates between
+ * on and off, independently of the other kinds. At `untilUs`, all faults end and every machine that is down is started.
  */
 export function scheduleFaults(
   cluster: Cluster,
@@ -98,7 +98,9 @@ function createMessageFault(kind: 'loss' | 'duplication' | 'reordering' | 'delay
   }
 }
 
-/** Isolates up to half of the nodes from the others, in one direction or both. Their connections either break or hang. */
+/**
+ * Isolates up to half of the nodes from the others, in one direction or both. Their connections either break or hang.
+ */
 function partitionNetwork({ world: { network, scenario } }: Cluster, random: Random): EndFault {
   const allIndexes = Array.from({ length: scenario.nodes }, (_, index) => index)
   const isolatedCount = drawInteger(random, 1, Math.max(1, Math.floor(scenario.nodes / 2)))

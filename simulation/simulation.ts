@@ -132,7 +132,9 @@ function createCluster(world: World, checker: InvariantChecker, disabledGuards: 
   return { world, machines, databases }
 }
 
-/** Nodes skip the range check if the network has no more signers than a quorum, so this world pretends that it hasn't. */
+/**
+ * Nodes skip the range check if the network has no more signers than a quorum, so this world pretends that it hasn't.
+ */
 function disableRangeCheck(world: World): World {
   const { constants } = world.scenario
   const signers = { ...constants.signers, getSizeAt: () => constants.minimumSigners }
@@ -174,7 +176,9 @@ async function runRounds(
   }
 }
 
-/** Stops the price sources, waits until every statement has been committed or has expired, and runs the final checks. */
+/**
+ * Stops the price sources, waits until every statement has been committed or has expired, and runs the final checks.
+ */
 async function settle(cluster: Cluster, checker: InvariantChecker): Promise<void> {
   const { scheduler, scenario } = cluster.world
   const { intervalMs, quietPeriodMs } = scenario.constants

@@ -28,7 +28,9 @@ export function checkSamePending({ machines }: Cluster, checker: InvariantChecke
   }
 }
 
-/** Checks that every row that was saved at quorum is in every database, and that no node is still waiting to write one. */
+/**
+ * Checks that every row that was saved at quorum is in every database, and that no node is still waiting to write one.
+ */
 export function checkNoLostRows({ machines, databases }: Cluster, checker: InvariantChecker): void {
   for (const row of checker.storedRows.values()) {
     const missingIndex = databases.findIndex((database) => !database.contains(row.attestation.id))
@@ -62,7 +64,9 @@ export function checkSameHistory({ databases }: Cluster, checker: InvariantCheck
   checker.fail('same-history', message)
 }
 
-/** Describes the signers of each pending statement. A statement that accepts no more signatures may have any signers. */
+/**
+ * Describes the signers of each pending statement. A statement that accepts no more signatures may have any signers.
+ */
 function describePending({ engine, clock }: NodeProcess): ReadonlyMap<StatementId, string> {
   const descriptions = new Map<StatementId, string>()
   for (const { id, phase, signatures } of engine?.pool.getPending(clock.now()) ?? []) {

@@ -38,8 +38,8 @@ export interface HonestRangeResult {
 }
 
 /**
- * Checks the guarantee that no single signer can choose the price: every price with a quorum must lie within the range of
- * the honest signers' proposals. The guarantee only covers rounds in which enough honest signers were on time.
+ * Checks the guarantee that no single signer can choose the price: every price with a quorum must lie within the range
+ * of the honest signers' proposals. The guarantee only covers rounds in which enough honest signers were on time.
  */
 export class HonestRangeCheck {
   readonly #scenario: Scenario
@@ -95,7 +95,10 @@ export class HonestRangeCheck {
     return nodes - this.#countPunctualSigners(round) <= maxFaultySigners
   }
 
-  /** Counts the honest signers that observed their prices together, received each other's proposals in time and stayed up. */
+  /**
+   * Counts the honest signers that observed their prices together, received each other's proposals in time and stayed
+   * up.
+   */
   #countPunctualSigners({ honestProposals, views }: RoundRecord): number {
     const allowedDelayMs = Math.min(MAX_DELAY_MS, this.#scenario.constants.intervalMs / 2)
     const firstObservedAt = Math.min(...Array.from(honestProposals.values(), ({ statement }) => statement.observedAt))

@@ -25,8 +25,9 @@ interface StatementTimes {
 }
 
 /**
- * Records when one process received each statement and each signature. It does so independently of the consensus engine,
- * so that it can check the engine's timing: a row must be committed exactly one quiet period after its last signature.
+ * Records when one process received each statement and each signature. It does so independently of the consensus
+ * engine, so that it can check the engine's timing: a row must be committed exactly one quiet period after its last
+ * signature.
  */
 export class ProcessTimeline {
   readonly #constants: NetworkConstants

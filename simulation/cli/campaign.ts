@@ -50,7 +50,8 @@ export interface ShrinkOptions {
 }
 
 /**
- * Looks for a smaller scenario that violates the same invariant, by reducing the days, faults, rounds and nodes in turn.
+ * Looks for a smaller scenario that violates the same invariant, by reducing the days, faults, rounds and nodes in
+ * turn.
  *
  * @returns the smallest failing run that was found, which may be `failed` itself
  */

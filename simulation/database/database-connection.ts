@@ -30,8 +30,8 @@ export interface ConnectionComponents {
 }
 
 /**
- * Creates a process's connection to the simulated database, with latency and connection failures. As in real life, a write
- * can succeed even though the process sees it fail.
+ * Creates a process's connection to the simulated database, with latency and connection failures. As in real life, a
+ * write can succeed even though the process sees it fail.
  */
 export function createSimulatedTable(components: ConnectionComponents): PriceTable {
   const { scheduler, random, database, isAlive, writerIndex, onWrite } = components

@@ -20,8 +20,8 @@ interface LogEntry {
 }
 
 /**
- * A simulated Postgres with the tables `prices` and `equivocations`. Each query method stands for one SQL statement, which
- * is atomic and durable. `createSimulatedTable` adds the latency and the faults of a connection.
+ * A simulated Postgres with the tables `prices` and `equivocations`. Each query method stands for one SQL statement,
+ * which is atomic and durable. `createSimulatedTable` adds the latency and the faults of a connection.
  */
 export class SimulatedDatabase {
   readonly rows = new Map<StatementId, PriceRow>()

@@ -54,8 +54,8 @@ export class DayLeaves {
   hashLeavesBefore(untilMs: number): { readonly hash: Hex; readonly leaves: number } {
     const hasher = createHash('sha256')
     let leafCount = 0
-    // Few leaves are excluded, so each run of included leaves is hashed in one call. The loop goes one index past the end
-    // in order to finish the last run.
+    // Few leaves are excluded, so each run of included leaves is hashed in one call. The loop goes one index past the
+    // end in order to finish the last run.
     let runStart = 0
     for (let index = 0; index <= this.#entries.length; index++) {
       const entry = this.#entries[index]

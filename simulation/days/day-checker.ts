@@ -42,8 +42,8 @@ export class DayChecker {
   /**
    * Checks that all nodes accept the same days.
    *
-   * Some recent days are exempt. A node that has lost a record only accepts it again if enough of its signers are still in
-   * the network, or once a later record's history proves it.
+   * Some recent days are exempt. A node that has lost a record only accepts it again if enough of its signers are still
+   * in the network, or once a later record's history proves it.
    */
   checkSameDays(today: DayNumber): void {
     const signedDaysByNode = this.#nodes.map(({ ledger }) => ledger?.getSignedDays() ?? [])

@@ -46,8 +46,8 @@ export interface DayNodeOptions {
 }
 
 /**
- * A machine in the simulation of signed days. Its process runs the real `DayLedger`, which agrees on each day's record with
- * the other signers. Nodes are identified by their signer's address instead of a peer id.
+ * A machine in the simulation of signed days. Its process runs the real `DayLedger`, which agrees on each day's record
+ * with the other signers. Nodes are identified by their signer's address instead of a peer id.
  */
 export class DayNode {
   readonly key: PrivateKey

@@ -57,8 +57,8 @@ export interface DaySimulationResult {
 }
 
 /**
- * Simulates signers that agree on a record of each day's prices. Messages are lost, nodes and databases go down, processes
- * crash, tables lose rows, signers are replaced, and dishonest signers sign whatever they have seen.
+ * Simulates signers that agree on a record of each day's prices. Messages are lost, nodes and databases go down,
+ * processes crash, tables lose rows, signers are replaced, and dishonest signers sign whatever they have seen.
  *
  * The signing of prices is not simulated here: each round simply adds one statement to the tables.
  *
@@ -290,8 +290,8 @@ function createConstants(signerEntries: readonly SignerEntry[], signers: number)
 }
 
 /**
- * Decides who signs in which rounds. In half of the runs with faults, some or all signers are replaced, either one by one
- * or all at once.
+ * Decides who signs in which rounds. In half of the runs with faults, some or all signers are replaced, either one by
+ * one or all at once.
  *
  * @returns the original signers, followed by their replacements
  */

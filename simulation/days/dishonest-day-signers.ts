@@ -34,8 +34,8 @@ interface DishonestDayComponents {
 }
 
 /**
- * The attack by dishonest signers on signed days. They run normal nodes, but also announce, confirm and sign any record that
- * one of them has seen, regardless of what they have signed before. Each such message goes to a single node.
+ * The attack by dishonest signers on signed days. They run normal nodes, but also announce, confirm and sign any record
+ * that one of them has seen, regardless of what they have signed before. Each such message goes to a single node.
  */
 export class DishonestDaySigners {
   readonly #components: DishonestDayComponents

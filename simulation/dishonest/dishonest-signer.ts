@@ -56,7 +56,8 @@ interface DishonestSignerOptions {
 
 /**
  * A signer with a valid key that violates the protocol. It proposes early, late and at the edge of the allowed range,
- * equivocates, co-signs without checking prices, withholds or delays signatures, replays messages and forges signatures.
+ * equivocates, co-signs without checking prices, withholds or delays signatures, replays messages and forges
+ * signatures.
  *
  * It doesn't run the node's code, but talks to the simulated network directly.
  */
@@ -193,7 +194,9 @@ export class DishonestSigner {
     }
   }
 
-  /** Merges an attestation's signatures with those that are already known, and evicts the oldest statement if needed. */
+  /**
+   * Merges an attestation's signatures with those that are already known, and evicts the oldest statement if needed.
+   */
   #remember(attestation: Attestation): void {
     const known = this.#knownAttestations
     const knownSignatures = known.get(attestation.id)?.signatures ?? []

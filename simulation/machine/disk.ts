@@ -6,8 +6,8 @@ import type { Attestation, Round, StatementId } from '../../src/protocol/stateme
 export type WriteFault = 'crash-before' | 'crash-within' | 'crash-after' | 'full'
 
 /**
- * A write to the simulated disk failed. JavaScript code can't really be killed, so the code `killed` serves to unwind the
- * stack of a dead process. Whatever that process does afterwards has no effect.
+ * A write to the simulated disk failed. JavaScript code can't really be killed, so the code `killed` serves to unwind
+ * the stack of a dead process. Whatever that process does afterwards has no effect.
  */
 export class DiskError extends CodedError<'killed' | 'disk-full'> {
   override readonly name = 'DiskError'

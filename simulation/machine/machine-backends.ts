@@ -24,7 +24,9 @@ interface Backends extends Omit<NodeBackends, 'network'> {
   readonly connect: (options: ConnectOptions) => Promise<PeerNetwork>
 }
 
-/** Creates the simulated replacements for everything outside a node's process: disk, database, price source and network. */
+/**
+ * Creates the simulated replacements for everything outside a node's process: disk, database, price source and network.
+ */
 export function createBackends(process: NodeProcess, components: BackendComponents): Backends {
   const { world, observer, random } = components
   const { clock, machine } = process

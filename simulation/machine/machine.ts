@@ -37,8 +37,8 @@ export interface MachineOptions {
 }
 
 /**
- * A simulated computer that runs one honest node, using the real code from src/node. Its disk and its clock persist when
- * the node's process is stopped or killed.
+ * A simulated computer that runs one honest node, using the real code from src/node. Its disk and its clock persist
+ * when the node's process is stopped or killed.
  */
 export class Machine implements MachineResources {
   readonly index: number

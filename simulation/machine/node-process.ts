@@ -22,8 +22,8 @@ export interface MachineResources {
   readonly database: SimulatedDatabase
   readonly sourceState: SourceState
   /**
-   * False if the node sends no sync requests. Peers would otherwise remind it of what it has signed, which would hide the
-   * effect of a disk that forgets.
+   * False if the node sends no sync requests. Peers would otherwise remind it of what it has signed, which would hide
+   * the effect of a disk that forgets.
    */
   readonly syncsWithPeers: boolean
 }

@@ -52,8 +52,8 @@ export class Market {
   /**
    * Returns the current price in cents.
    *
-   * @param cachePhase - a number from 0 to 1 that shifts the times at which the caller's cache is refreshed. Without it, or
-   *   in a calm market, there is no cache
+   * @param cachePhase - a number from 0 to 1 that shifts the times at which the caller's cache is refreshed. Without
+   *   it, or in a calm market, there is no cache
    */
   getCents(pair: string, cachePhase?: number): number {
     const nowMs = this.#scheduler.nowUs / 1_000
@@ -86,7 +86,10 @@ interface SourceComponents {
   readonly cachePhase: number
 }
 
-/** Creates a process's price source, which reports the market price with some latency and noise, and any injected faults. */
+/**
+ * Creates a process's price source, which reports the market price with some latency and noise, and any injected
+ * faults.
+ */
 export function createSimulatedSource({ clock, random, market, state, cachePhase }: SourceComponents): PriceSource {
   return {
     async fetch(pairs, signal) {

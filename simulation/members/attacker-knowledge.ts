@@ -15,8 +15,8 @@ import { type VersionChain, getElectors, validateSuccessor } from '../../src/pro
 import { type AgreementMessage, PLACEHOLDER_SIGNATURE } from './agreement-node.ts'
 
 /**
- * Everything that the dishonest members know: whatever any honest member has ever signed, even if it never sent it, and all
- * chains of versions that they could complete by adding their own signatures.
+ * Everything that the dishonest members know: whatever any honest member has ever signed, even if it never sent it, and
+ * all chains of versions that they could complete by adding their own signatures.
  */
 export class AttackerKnowledge {
   readonly changes = new Map<Hex, NetworkChange>()
@@ -26,7 +26,9 @@ export class AttackerKnowledge {
   readonly versions = new Map<VersionId, ProposedVersion>()
   /** Every valid chain by the id of its newest version, whether or not an honest member knows that chain. */
   readonly chains = new Map<VersionId, VersionChain>([[NO_VERSION, []]])
-  /** True if two of the chains have different changes at the same position, which means that the network can be split. */
+  /**
+   * True if two of the chains have different changes at the same position, which means that the network can be split.
+   */
   hasContradiction = false
   readonly #rootVersion: NetworkVersion
   readonly #dishonestSigners: readonly Address[]

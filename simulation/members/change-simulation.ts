@@ -51,9 +51,9 @@ export interface ChangeSimulationResult {
 }
 
 /**
- * Simulates members that keep changing their network while messages are lost, processes crash, one member forgets what it
- * has signed, and operators approve arbitrary changes without coordinating. Afterwards the faults end, and the members must
- * be able to agree on one more change.
+ * Simulates members that keep changing their network while messages are lost, processes crash, one member forgets what
+ * it has signed, and operators approve arbitrary changes without coordinating. Afterwards the faults end, and the
+ * members must be able to agree on one more change.
  *
  * @throws if the nodes complete two different changes at the same position, or can't agree once the faults have ended
  */
@@ -202,7 +202,9 @@ class ChangeSimulation {
   }
 }
 
-/** Returns the smallest quorum size at which any two quorums share at least two signers, so that one may be forgetful. */
+/**
+ * Returns the smallest quorum size at which any two quorums share at least two signers, so that one may be forgetful.
+ */
 function computeSafeQuorum(memberCount: number): number {
   return Math.floor((memberCount + 1) / 2) + 1
 }

@@ -29,8 +29,8 @@ export interface CreationSimulationResult {
 }
 
 /**
- * Simulates the creation of a network. The founder (the member that creates it) keeps changing the list of first members,
- * while signatures arrive late or never and processes crash.
+ * Simulates the creation of a network. The founder (the member that creates it) keeps changing the list of first
+ * members, while signatures arrive late or never and processes crash.
  *
  * @throws if two different first versions are completed, or if there is none after the faults have ended
  */

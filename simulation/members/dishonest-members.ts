@@ -35,9 +35,9 @@ const MIN_LEAD_ROUNDS = 3
 type Attempt = Pick<Approval, 'parent' | 'number' | 'leader' | 'change'>
 
 /**
- * Colluding members that attack the agreement on network versions (src/members/network-agreement.ts describes its attempts,
- * approvals and certificates). They learn everything immediately, and can send each honest member any well-formed message
- * that they can sign or have seen. They can't forge the signatures of honest members.
+ * Colluding members that attack the agreement on network versions (src/members/network-agreement.ts describes its
+ * attempts, approvals and certificates). They learn everything immediately, and can send each honest member any
+ * well-formed message that they can sign or have seen. They can't forge the signatures of honest members.
  */
 export class DishonestMembers {
   readonly #random: Random
@@ -105,7 +105,9 @@ export class DishonestMembers {
     return this.#toMessage({ approvals: this.#drawApprovals(attempt) })
   }
 
-  /** Creates a version for an attempt that a dishonest member leads. That attempt may already have a different version. */
+  /**
+   * Creates a version for an attempt that a dishonest member leads. That attempt may already have a different version.
+   */
   #proposeVersion(victim: Agreement, nowMs: number): AgreementMessage | undefined {
     const candidates = this.#getAttemptsFor(victim).filter((approvals) => {
       const canReachQuorum = approvals.length + this.#signers.length >= victim.next.approvalsNeeded
@@ -116,7 +118,9 @@ export class DishonestMembers {
     return this.#toMessage({ proposed: [proposed] })
   }
 
-  /** Shows the victim a known version, with all signatures or only a dishonest one, and with or without its approvals. */
+  /**
+   * Shows the victim a known version, with all signatures or only a dishonest one, and with or without its approvals.
+   */
   #showVersion({ next }: Agreement): AgreementMessage | undefined {
     const candidates = [...this.#knowledge.versions.values()].filter(({ version }) => version.parent === next.parentId)
     const known = this.#drawRecent(candidates)
@@ -128,7 +132,9 @@ export class DishonestMembers {
     return this.#toMessage({ proposed: [{ ...known, signatures, approvals }] })
   }
 
-  /** Shows the victim a complete chain. Usually it is the smallest improvement, which saves the better ones for later. */
+  /**
+   * Shows the victim a complete chain. Usually it is the smallest improvement, which saves the better ones for later.
+   */
   #revealChain({ chain: victimChain, decisions }: Agreement): AgreementMessage {
     const chains = [...this.#knowledge.chains.values()]
     const [smallestImprovement] = chains
@@ -137,7 +143,8 @@ export class DishonestMembers {
     let chain = this.#random() < 0.8 ? smallestImprovement : undefined
     chain ??= drawOne(this.#random, chains)
 
-    // A node normally defers switching to another version of the same change, but not if the current leader builds on it.
+    // A node normally defers switching to another version of the same change, but not if the current leader builds on
+    // it.
     const parent = chain.at(-1)?.id ?? NO_VERSION
     const approvals = decisions.approval ? this.#drawApprovals({ ...decisions.approval, parent }) : []
     return { ...this.#toMessage({ approvals }), chain }
@@ -154,7 +161,9 @@ export class DishonestMembers {
     return this.#toMessage({ certificates: [{ ...proposed, ancestors }] })
   }
 
-  /** Creates a version for the attempt that the approvals belong to. It has the signatures of some dishonest members. */
+  /**
+   * Creates a version for the attempt that the approvals belong to. It has the signatures of some dishonest members.
+   */
   #drawVersion(honestApprovals: readonly SignedApproval[], nowMs: number): ProposedVersion | undefined {
     const attempt = honestApprovals[0]?.approval
     if (attempt === undefined) return undefined
@@ -179,7 +188,9 @@ export class DishonestMembers {
     return this.#signers.map((signer) => this.#drawApproval(signer, attempt))
   }
 
-  /** An approval reports what its signer signed last. This one lies: it may report nothing, or any change and number. */
+  /**
+   * An approval reports what its signer signed last. This one lies: it may report nothing, or any change and number.
+   */
   #drawApproval(signer: Address, { parent, number, leader, change }: Attempt): SignedApproval {
     const anyChange = drawOne(this.#random, [change, ...this.#knowledge.changes.keys()])
     const signedChange = drawOne(this.#random, [NO_VERSION, change, change, anyChange])

@@ -46,8 +46,8 @@ const HOP_MS = 100
 /** The interval at which operators check their nodes, and at which the dishonest members attack unprompted. */
 const STEP_MS = 1_000
 /**
- * Operators must first complete any change that one of their nodes has signed, and each new approval restarts the count of
- * rounds. This limit ends a run in which that happens again and again.
+ * Operators must first complete any change that one of their nodes has signed, and each new approval restarts the count
+ * of rounds. This limit ends a run in which that happens again and again.
  */
 const MAX_TOTAL_ROUNDS = 100
 
@@ -77,15 +77,18 @@ interface OperatorPlan {
   readonly supporters: readonly AgreementNode[]
 }
 
-/** Returns the bound from docs/protocol.md for 10-second rounds. Each member that doesn't help can waste one turn as leader. */
+/**
+ * Returns the bound from docs/protocol.md for 10-second rounds. Each member that doesn't help can waste one turn as
+ * leader.
+ */
 export function getMaxRemovalRounds({ dishonest, offline }: RemovalScenario): number {
   return 17 + 3 * (dishonest + offline)
 }
 
 /**
- * Simulates the removal of dishonest members from a network, in two phases. In the chaos phase, messages are lost, processes
- * crash, weeks pass and operators change their minds, which lets the dishonest members collect signatures. Then the network
- * works, and the honest operators remove the dishonest and the offline members.
+ * Simulates the removal of dishonest members from a network, in two phases. In the chaos phase, messages are lost,
+ * processes crash, weeks pass and operators change their minds, which lets the dishonest members collect signatures.
+ * Then the network works, and the honest operators remove the dishonest and the offline members.
  */
 export function simulateRemoval(random: Random, scenario: RemovalScenario): RemovalOutcome {
   const simulation = new RemovalSimulation(random, scenario)
@@ -228,8 +231,8 @@ class RemovalSimulation {
   }
 
   /**
-   * Lets nodes with updates send requests to all others, which respond with their own state. This repeats for at most one
-   * step, because the dishonest members can always cause further updates.
+   * Lets nodes with updates send requests to all others, which respond with their own state. This repeats for at most
+   * one step, because the dishonest members can always cause further updates.
    */
   #spreadUpdates(initialSenders: readonly AgreementNode[]): void {
     let nextSenders = initialSenders
@@ -242,8 +245,8 @@ class RemovalSimulation {
   }
 
   /**
-   * Delivers messages to each remaining node, and lets it sign. The dishonest members are faster than the honest ones, and
-   * attack both before and after the delivery.
+   * Delivers messages to each remaining node, and lets it sign. The dishonest members are faster than the honest ones,
+   * and attack both before and after the delivery.
    *
    * @returns the nodes that have updates for their peers
    */

@@ -65,8 +65,8 @@ const ignoreMessage: ValidateMessage = () => Promise.resolve(ignore('overload'))
 /**
  * One node's endpoint in the simulated network: a simplified gossipsub.
  *
- * It publishes to all connected subscribers of a topic, and forwards accepted messages to its mesh. The same bytes are only
- * validated once in two minutes, unless the validator dropped them for lack of capacity.
+ * It publishes to all connected subscribers of a topic, and forwards accepted messages to its mesh. The same bytes are
+ * only validated once in two minutes, unless the validator dropped them for lack of capacity.
  */
 export class GossipPeer {
   readonly peerId: string

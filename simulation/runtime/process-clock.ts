@@ -3,8 +3,8 @@ import type { Scheduler } from './scheduler.ts'
 import { sleepOnClock } from './timer-sleep.ts'
 
 /**
- * The wall-clock time at which every simulation starts. It is the start of a round for all simulated round lengths, and a
- * new UTC day begins twelve minutes later, so that most runs cross midnight.
+ * The wall-clock time at which every simulation starts. It is the start of a round for all simulated round lengths, and
+ * a new UTC day begins twelve minutes later, so that most runs cross midnight.
  */
 export const SIMULATION_START_MS = Date.UTC(2025, 0, 1, 23, 48)
 

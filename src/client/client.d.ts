@@ -158,8 +158,8 @@ export interface NodeOptions {
    */
   readonly timeoutMs?: number | undefined
   /**
-   * If true, a price is returned as soon as `minimum` proposals of its round have a quorum, which takes seconds, instead
-   * of when they are written to the database. A provisional price may still change.
+   * If true, a price is returned as soon as `minimum` proposals of its round have a quorum, which takes seconds,
+   * instead of when they are written to the database. A provisional price may still change.
    *
    * @default false
    */
@@ -205,8 +205,8 @@ export interface VerifiedPrice {
   /** The number of the round: the Unix time divided by the round length, rounded down. */
   readonly round: number
   /**
-   * True if some of the round's statements have not been written to a database yet, so the price may still change. It is
-   * always false unless you set the option `provisional`.
+   * True if some of the round's statements have not been written to a database yet, so the price may still change. It
+   * is always false unless you set the option `provisional`.
    */
   readonly provisional: boolean
   /** The id of the signed statement, which is its EIP-712 digest. */

@@ -67,8 +67,8 @@ export class DayFiles {
   /**
    * Reads one day, in the format of `/v1/rounds/signed`.
    *
-   * If our pair doesn't have every round of the day, the other pairs are read too. Only all pairs together can prove that
-   * no rounds were withheld.
+   * If our pair doesn't have every round of the day, the other pairs are read too. Only all pairs together can prove
+   * that no rounds were withheld.
    *
    * @param options.checkMissingFile - also read the other pairs if our pair has no file at all for this day
    * @throws {NodeError} if a request fails

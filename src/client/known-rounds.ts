@@ -25,7 +25,10 @@ export interface KnownRounds {
   /** When the newest price was observed. */
   readonly newestTimeMs: number
   readonly provenDays: ProvenDays
-  /** The period that the archives cover. It is only set if no live node has prices, so that signed days are all there is. */
+  /**
+   * The period that the archives cover. It is only set if no live node has prices, so that signed days are all there
+   * is.
+   */
   readonly archive?: Period & { readonly node: string }
 }
 

@@ -4,7 +4,9 @@ import type * as Api from './client.d.ts'
 export const FUTURE_PRICE_MESSAGE = "the price's timestamp is in the future: check this device's clock"
 export const TIMEOUT_MESSAGE = 'the request timed out'
 
-/** The most informative code comes first: a node with a stale price tells the user more than one that doesn't respond. */
+/**
+ * The most informative code comes first: a node with a stale price tells the user more than one that doesn't respond.
+ */
 const CODES_BY_PRIORITY: readonly Api.ProblemCode[] = [
   'too-old',
   'too-few-signers',

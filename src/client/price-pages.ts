@@ -38,8 +38,8 @@ const PageSchema = v.object({
 })
 
 /**
- * Yields a node's prices with their proofs, page by page and newest first, until the oldest requested round is complete.
- * The prices are not verified yet.
+ * Yields a node's prices with their proofs, page by page and newest first, until the oldest requested round is
+ * complete. The prices are not verified yet.
  *
  * Provisional prices are fetched first, so that a price that is written between the two requests isn't missed.
  *
@@ -63,7 +63,8 @@ export async function* fetchPricePages(
 
   const filters: Record<string, string> = { pair }
   if (endMs !== undefined) filters['to'] = new Date(endMs).toISOString()
-  // For the newest price, one page usually suffices: a row per signer, and an older row that shows the round is complete.
+  // For the newest price, one page usually suffices: a row per signer, and an older row that shows the round is
+  // complete.
   let limit = isRange ? INITIAL_PAGE_SIZE : Math.min(trust.signers.entries.length + 1, MAX_PAGE_SIZE)
   let cursor: string | null = ''
 

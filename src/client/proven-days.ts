@@ -58,8 +58,8 @@ interface WithheldDayOptions {
  * Fetches, verifies and caches the signed days of one pair.
  *
  * After each day, the signers sign a record that proves all of the day's prices with hashes, which saves verifying
- * thousands of signatures. Records are complete and final, so one honest node is enough. Nodes are therefore queried one
- * after another, each for the days that are still missing.
+ * thousands of signatures. Records are complete and final, so one honest node is enough. Nodes are therefore queried
+ * one after another, each for the days that are still missing.
  *
  * The methods that fetch days throw a `PriceError` if nodes have conflicting records for a day.
  */
@@ -172,8 +172,8 @@ export class ProvenDays {
   /**
    * Looks for a day that has a record, but whose prices no node returns.
    *
-   * It first reads the days around each gap, whose records show whether the gap is signed. It then reads the other pairs
-   * of the signed days in the gap, because the network may not have had our pair on those days.
+   * It first reads the days around each gap, whose records show whether the gap is signed. It then reads the other
+   * pairs of the signed days in the gap, because the network may not have had our pair on those days.
    *
    * @returns the start of the first such day, formatted for a message
    */
@@ -210,7 +210,9 @@ export class ProvenDays {
     return this.getGaps(rounds).length === 0 && this.getPrices(rounds).length === 0
   }
 
-  /** Returns the rounds from the oldest to the newest day in the nodes' indexes of day files. Ignores unproven indexes. */
+  /**
+   * Returns the rounds from the oldest to the newest day in the nodes' indexes of day files. Ignores unproven indexes.
+   */
   async findArchivedRounds(): Promise<Range | undefined> {
     const boundaryDays: number[] = []
     for (const files of await this.#openAllDayFiles()) {

@@ -94,7 +94,9 @@ function addRow(result: NodeResult, row: unknown, settings: Settings): ListedSta
   return listed
 }
 
-/** A node's problem is its first invalid statement, or if there is none, its first statement with too few signatures. */
+/**
+ * A node's problem is its first invalid statement, or if there is none, its first statement with too few signatures.
+ */
 function recordRowError(result: NodeResult, error: NodeError): void {
   if (error.round !== undefined) result.roundsWithoutQuorum.add(error.round)
   const isFirstInvalid = error.code === 'invalid' && result.problem?.code !== 'invalid'
@@ -136,8 +138,8 @@ function dropPrematureStatements({ statements }: NodeResult): void {
 }
 
 /**
- * Decides whether the statements with too few trusted signers matter. The network may have signers that the user doesn't
- * list, so such statements are harmless, unless they are all that a requested range has for one of its rounds.
+ * Decides whether the statements with too few trusted signers matter. The network may have signers that the user
+ * doesn't list, so such statements are harmless, unless they are all that a requested range has for one of its rounds.
  */
 function resolveRoundsWithoutQuorum(result: NodeResult, { isRange = false }: QueryOptions): void {
   const provenRounds = getListedRounds(result)

@@ -19,8 +19,8 @@ const UNAUTHORIZED = 401
 const TOO_MANY_REQUESTS = 429
 
 /**
- * Stops Next.js from caching the first response. The standard `cache` option is no alternative: some runtimes reject it,
- * and others change the URL.
+ * Stops Next.js from caching the first response. The standard `cache` option is no alternative: some runtimes reject
+ * it, and others change the URL.
  */
 const NEXT_JS_NO_CACHE = { next: { revalidate: 0 } }
 

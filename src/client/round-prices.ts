@@ -22,8 +22,8 @@ const TO_JSON_DESCRIPTOR = { value: toJson }
 /**
  * Computes the price of each settled round, which is the median of the statements from all nodes.
  *
- * A node that is ahead of the others could choose the price of a new round by listing only one of its statements. A round
- * is therefore only settled once half of the nodes have reached it. Nodes without recent prices are not counted.
+ * A node that is ahead of the others could choose the price of a new round by listing only one of its statements. A
+ * round is therefore only settled once half of the nodes have reached it. Nodes without recent prices are not counted.
  */
 export function computeRoundPrices(results: readonly NodeResult[], settings: Settings): RoundPrices {
   const minFreshTimeMs = Date.now() - settings.maxAgeMs

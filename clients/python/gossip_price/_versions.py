@@ -22,7 +22,8 @@ SignedVersion = dict[str, Any]
 _CopiesById = dict[str, list[SignedVersion]]
 
 CONFLICT_ADVICE = (
-    "former members can sign a competing version. Pin a newer fingerprint that you get from someone you trust"
+    "former members can sign a conflicting version. "
+    "Get the fingerprint of a newer version from somebody you trust, and pin that"
 )
 
 _EIP712_TYPES = {
@@ -62,7 +63,7 @@ class VersionConflictError(Exception):
         versions = "; and ".join(
             f"{version_id}, signed by {signers}" for version_id, signers in signers_by_version.items()
         )
-        super().__init__(f"two network versions contradict each other: {versions}: {CONFLICT_ADVICE}")
+        super().__init__(f"two versions of the network contradict each other: {versions}: {CONFLICT_ADVICE}")
         # Maps the id of each of the two versions to a formatted list of its signers.
         self.signers_by_version = signers_by_version
 

@@ -164,7 +164,7 @@ class ClientTest(unittest.TestCase):
         with self.assertRaises(PriceError) as caught:
             latest_price("ETH-USD", nodes=nodes, **options)
         self.assertEqual(len(caught.exception.problems), 2)
-        self.assertRegex(str(caught.exception), 'contradict each other: 0x.*, signed by 0x.* "lagos", .*Pin a newer')
+        self.assertRegex(str(caught.exception), 'contradict each other: 0x.*, signed by 0x.* "lagos", .*and pin that')
 
         # The watcher verified the second version earlier, so it ignores the conflicting one.
         self.nodes.rows = {path: ["exact", "of the round before"] for path in self.nodes.rows}
