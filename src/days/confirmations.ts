@@ -1,53 +1,66 @@
 import type { Address } from '../protocol/address.ts'
-import { type DayNumber, HISTORY_DELAY_DAYS, type SignedDay } from '../protocol/days/day-record.ts'
-import type { Announcement } from './day-agreement.ts'
+import { type DayNumber, type DayRecordId, HISTORY_DELAY_DAYS, type SignedDay } from '../protocol/days/day-record.ts'
+import type { VerifiedSignature } from '../protocol/statement.ts'
 
-/** Records that one signer can confirm while no later one contains them. Honest ones confirm at most {@link HISTORY_DELAY_DAYS}. */
+/** Limits the memory that a dishonest signer can use. An honest signer needs at most {@link HISTORY_DELAY_DAYS}. */
 const MAX_CONFIRMATIONS_PER_SIGNER = 2 * HISTORY_DELAY_DAYS
 
+/** A current signer's signed claim that it has known the complete record of a day since that day was signed. */
+export interface Confirmation extends VerifiedSignature {
+  readonly day: DayNumber
+  readonly id: DayRecordId
+}
+
+/** Distinguishes today's signers from former signers, whose keys are still valid for past days. */
 export interface CurrentSigners {
-  /** Whether enough of them are signers today: former ones can still sign the days of their time. */
+  /** Whether these signers include enough of today's signers to vouch for a record. */
   readonly areEnoughCurrentSigners: (signers: Iterable<Address>) => boolean
   readonly isCurrentSigner: (signer: Address) => boolean
 }
 
 /**
- * What signers of today say of complete records whose signers have left. It tells records that honest signers have known in time
- * from those that former signers may have signed today. Only records that are in no `history` yet need this.
+ * Collects confirmations of day records whose signers have since left the network.
+ *
+ * Former signers keep their keys, so they could sign a forged record of a past day at any time. Confirmations from current
+ * signers distinguish a genuine record from such a forgery. They are only needed until a later record includes the record in
+ * its `history`.
  */
 export class Confirmations {
-  readonly #today: CurrentSigners
-  readonly #bySigner = new Map<Address, readonly Announcement[]>()
+  readonly #currentSigners: CurrentSigners
+  readonly #bySigner = new Map<Address, readonly Confirmation[]>()
 
-  constructor(today: CurrentSigners) {
-    this.#today = today
+  constructor(currentSigners: CurrentSigners) {
+    this.#currentSigners = currentSigners
   }
 
-  /** @returns whether it is new */
-  add(confirmation: Announcement): boolean {
+  /** @returns whether the confirmation was added */
+  add(confirmation: Confirmation): boolean {
     const { day, signer } = confirmation
     const known = this.#bySigner.get(signer) ?? []
-    const isKnown = known.length >= MAX_CONFIRMATIONS_PER_SIGNER || known.some((each) => each.day === day)
-    if (isKnown || !this.#today.isCurrentSigner(signer)) return false
+    if (known.length >= MAX_CONFIRMATIONS_PER_SIGNER) return false
+    if (known.some((other) => other.day === day)) return false
+    if (!this.#currentSigners.isCurrentSigner(signer)) return false
+
     this.#bySigner.set(signer, [...known, confirmation])
     return true
   }
 
-  getAll(): readonly Announcement[] {
+  getAll(): readonly Confirmation[] {
     return [...this.#bySigner.values()].flat()
   }
 
-  /** Whether enough signers of today have signed or confirmed a record. */
+  /** Whether enough current signers have signed or confirmed a record. */
   isConfirmed(day: SignedDay): boolean {
-    return this.#today.areEnoughCurrentSigners(this.#signersOf(day))
+    return this.#currentSigners.areEnoughCurrentSigners(this.#getSupporters(day))
   }
 
-  /** Whether a signer has to confirm a record, so that nodes that lack it can take it. */
+  /** Whether a signer still has to confirm a record, so that nodes that don't have the record yet will accept it. */
   isNeededFrom(day: SignedDay, signer: Address): boolean {
-    return this.#today.isCurrentSigner(signer) && !this.isConfirmed(day) && !this.#signersOf(day).includes(signer)
+    if (!this.#currentSigners.isCurrentSigner(signer)) return false
+    return !this.isConfirmed(day) && !this.#getSupporters(day).includes(signer)
   }
 
-  /** Forgets those of days that need none any more. */
+  /** Removes the confirmations of decided days, which no longer need any. */
   prune(isDecided: (day: DayNumber) => boolean): void {
     for (const [signer, confirmations] of this.#bySigner) {
       const undecided = confirmations.filter(({ day }) => !isDecided(day))
@@ -55,8 +68,9 @@ export class Confirmations {
     }
   }
 
-  #signersOf({ id, signatures }: SignedDay): readonly Address[] {
-    const confirmed = this.getAll().filter((each) => each.id === id)
-    return [...new Set([...signatures.keys(), ...confirmed.map(({ signer }) => signer)])]
+  /** Returns the signers that have signed or confirmed a record. */
+  #getSupporters({ id, signatures }: SignedDay): readonly Address[] {
+    const confirmations = this.getAll().filter((confirmation) => confirmation.id === id)
+    return [...new Set([...signatures.keys(), ...confirmations.map(({ signer }) => signer)])]
   }
 }

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../lib/memoize.ts'
 import type { Address } from '../protocol/address.ts'
 import {
   type DayNumber,
@@ -11,87 +10,87 @@ import {
   computeRecordId,
   computeRecordsRoot,
 } from '../protocol/days/day-record.ts'
-import type { Signature, VerifiedSignature } from '../protocol/statement.ts'
-import { Confirmations, type CurrentSigners } from './confirmations.ts'
+import type { Signature, SignatureSet, VerifiedSignature } from '../protocol/statement.ts'
+import { type Candidate, CandidatePool } from './candidate-pool.ts'
+import { type Confirmation, Confirmations, type CurrentSigners } from './confirmations.ts'
 
-/** A signer signs a day for so many days after its end. */
+/** A day can be signed for this many days after it ends. */
 const OPEN_DAYS = HISTORY_DELAY_DAYS - 1
-/** Records that are completed again at a time, the newest first: a message has the signatures of all. */
+/** The number of lost records that are signed again at a time. Every message carries the signatures of all of them. */
 export const MAX_LOST_DAYS = 32
-/** Different records that one signer can announce, and sign, for a day. More can only come from a dishonest one. */
-const MAX_ANNOUNCEMENTS_PER_DAY = 32
-const MAX_SIGNATURES_PER_DAY = 4
 
-/** What one signer says that it has computed for a day. */
+/** A signer's signed claim that it has computed a certain record for a day. It doesn't commit the signer to that record. */
 export interface Announcement extends VerifiedSignature {
   readonly day: DayNumber
   readonly id: DayRecordId
 }
 
-/** What a signer has to sign now. With `sign`, the decision has to be on the disk before the signature is used. */
-type DayTask = { readonly kind: 'announce' | 'sign'; readonly day: UnsignedDay }
+/** What the local signer has to do next. A `sign` task must be saved to disk before its signature is used. */
+export interface DayTask {
+  readonly kind: 'announce' | 'sign'
+  readonly day: UnsignedDay
+}
 
 export interface DayAgreementOptions extends CurrentSigners {
   readonly localSigner: Address
   readonly getSigners: (day: DayNumber) => DaySigners
-  /** The record that this key has signed of each day. */
+  /** The records that the local key has signed, by day. */
   readonly signed: ReadonlyMap<DayNumber, UnsignedDay>
 }
 
-interface Attempt {
-  /** Undefined while only its id is known. */
-  day: UnsignedDay | undefined
-  readonly announced: Map<Address, Signature>
-  readonly signatures: Map<Address, Signature>
-}
-
-/** Records of earlier days, without their rounds and signatures. */
+/** The records of earlier days, without their rounds and signatures. */
 export type EarlierRecords = ReadonlyMap<DayNumber, DayRecord>
 
-/** Callers pass records together with their rounds. Those can be megabytes a day, and records are kept forever. */
-function withoutRounds({ id, record, historyDays }: UnsignedDay): UnsignedDay {
-  return { id, record, historyDays }
+/** The state of the days that are still being agreed on, as it is sent to peers. */
+interface PendingDays {
+  readonly announcements: readonly Announcement[]
+  readonly confirmations: readonly Confirmation[]
+  /** Records that have some signatures but are not complete. */
+  readonly days: readonly SignedDay[]
+}
+
+interface MissingSigners {
+  /** The signers that have neither announced nor signed any record of the day. */
+  readonly silent: readonly Address[]
+  /** The signers that support a record, but not the one with the most supporters. */
+  readonly differing: readonly Address[]
 }
 
 /**
- * How signers agree on the record of each day. It has no I/O and no clock.
+ * The logic by which signers agree on the record of each day. It does no I/O and uses no clock, and the caller must have
+ * verified all signatures.
  *
- * Tables can differ when a day ends, and each signer signs one record of a day, ever. So signers first announce which record
- * they compute, as often as it changes. A record that as many have announced as it needs signatures is permitted: those who
- * announced it sign it, if they have signed nothing for the day, and the others follow once more than a third have signed.
- * Two records of a day are never complete while at most a third of the signers is dishonest. While honest tables differ,
- * even one dishonest signer can get two records permitted and split the signatures. That day then has no record, which
- * stops no other day.
+ * The signers' tables can differ when a day ends, but each signer may only ever sign one record per day. So there are two phases:
+ *
+ * 1. Each signer announces the record that it has computed, and announces again whenever that record changes.
+ * 2. A record is *permitted* once it has as many announcements as it needs signatures. The signers that announced it sign it,
+ *    unless they have already signed a record of that day. The others follow once more than a third have signed.
+ *
+ * A record with enough signatures is *complete*. Two records of one day can't both be complete as long as at most a third of the
+ * signers are dishonest. But while honest tables differ, even one dishonest signer can get two records permitted and split the
+ * signatures. That day then has no record, which doesn't affect any other day.
+ *
+ * Each record has a `history`, a hash of the records that are at least {@link HISTORY_DELAY_DAYS} days older. Those days are
+ * *decided*: the record in the history is the only one that counts, and a day that isn't in the history never gets a record.
  */
 export class DayAgreement {
   readonly #options: DayAgreementOptions
   readonly #complete = new Map<DayNumber, SignedDay>()
   #newest: SignedDay | undefined
-  /** Those in the `history` of the newest record: no others of their time count. */
+  /** The records in the history of the newest record. */
   #decided: EarlierRecords = new Map()
-  /** Newer records whose `history` is not all known here, and earlier ones that they need. */
-  readonly #waiting = new Map<DayNumber, SignedDay>()
-  readonly #attempts = new Map<DayNumber, Map<DayRecordId, Attempt>>()
+  /** Newer records whose history can't be verified yet, and the earlier records that have arrived for that history so far. */
+  readonly #awaitingHistory = new Map<DayNumber, SignedDay>()
+  readonly #candidates = new CandidatePool()
   readonly #confirmations: Confirmations
-  /** Days of which peers have sent a record that only former signers have signed, as far as this node knows. */
-  readonly #refused = new Set<DayNumber>()
-  readonly #signed: Map<DayNumber, UnsignedDay>
+  /** Days for which a peer has sent a record with enough signatures that too few current signers have signed or confirmed. */
+  readonly #awaitingConfirmation = new Set<DayNumber>()
+  readonly #signedLocally: Map<DayNumber, UnsignedDay>
 
   constructor(options: DayAgreementOptions) {
     this.#options = options
-    this.#signed = new Map(options.signed)
+    this.#signedLocally = new Map(options.signed)
     this.#confirmations = new Confirmations(options)
-  }
-
-  /** The complete record of a day, if it counts. */
-  get(day: DayNumber): SignedDay | undefined {
-    const known = this.#complete.get(day)
-    return known !== undefined && this.#mayCount(known) ? known : undefined
-  }
-
-  /** The days that have a complete record which counts. */
-  getCompleteDays(): readonly DayNumber[] {
-    return [...this.#complete.keys()].filter((day) => this.get(day) !== undefined)
   }
 
   /** The newest complete record. */
@@ -99,38 +98,61 @@ export class DayAgreement {
     return this.#newest
   }
 
-  /** The record that the newest one contains of a day. */
+  /** Returns the complete record of a day, unless the history of the newest record rules it out. */
+  get(day: DayNumber): SignedDay | undefined {
+    const complete = this.#complete.get(day)
+    if (complete === undefined || this.#isRuledOut(complete)) return undefined
+    return complete
+  }
+
+  /** Returns the days for which {@link get} returns a record. */
+  getCompleteDays(): readonly DayNumber[] {
+    return [...this.#complete.keys()].filter((day) => this.get(day) !== undefined)
+  }
+
+  /** Returns the id that the history of the newest record contains for a day. */
   getDecidedId(day: DayNumber): DayRecordId | undefined {
     const record = this.#decided.get(day)
     return record && computeRecordId(record)
   }
 
   /**
-   * Whether the record of a day can be stored, from where it cannot be removed. While the first one that could contain it is
-   * being signed, it may have reached this node alone: then it has to be in that one, unless there is none for a week.
+   * Whether the complete record of a day may be written to the table, from which it can never be removed.
+   *
+   * Once the signers are working on the first record whose history could include the day, a record that arrives may have reached
+   * only this node, and the others would leave it out. It has to wait until a history includes it, or for about another week.
    */
   isFinal(day: DayNumber, today: DayNumber): boolean {
-    return this.#decided.has(day) || day >= today - HISTORY_DELAY_DAYS || day < today - 2 * HISTORY_DELAY_DAYS
+    if (this.#decided.has(day)) return true
+    const isTooRecentForHistory = day >= today - HISTORY_DELAY_DAYS
+    const hasWaitedLongEnough = day < today - 2 * HISTORY_DELAY_DAYS
+    return isTooRecentForHistory || hasWaitedLongEnough
   }
 
   /**
-   * Takes the records of the own table which count.
+   * Loads the complete records from the local table, skipping those that the newest record rules out.
    *
-   * @returns false while this node lacks some of the `history` of the newest one, which peers can send
+   * @returns false if part of the newest record's history is missing, and has to come from peers first
    */
   restore(table: readonly SignedDay[]): boolean {
     const records = new Map(table.map(({ record }) => [record.day, record]))
-    for (const day of table.toSorted((one, other) => other.record.day - one.record.day)) {
-      if (this.get(day.record.day) !== undefined || !this.#mayCount(day)) continue
-      // The newest one proves it. Computing the history of each takes seconds after a year.
-      if (this.#isDecided(day.record.day)) {
-        this.#complete.set(day.record.day, day)
+    const newestFirst = table.toSorted((a, b) => b.record.day - a.record.day)
+
+    for (const day of newestFirst) {
+      const dayNumber = day.record.day
+      if (this.get(dayNumber) !== undefined || this.#isRuledOut(day)) continue
+
+      // The newest record already proves this one. Verifying every record's history would take seconds for a year of records.
+      if (this.#isDecided(dayNumber)) {
+        this.#complete.set(dayNumber, day)
         continue
       }
-      const history = this.#historyOf(day, records)
-      if (history !== undefined) this.#accept(day, history)
-      else if (this.#isNewest(day)) {
-        for (const each of table) this.#waiting.set(each.record.day, each)
+
+      const history = this.#resolveHistory(day, records)
+      if (history !== undefined) {
+        this.#markComplete(day, history)
+      } else if (this.#isAfterNewest(day)) {
+        for (const stored of table) this.#awaitingHistory.set(stored.record.day, stored)
         return false
       }
     }
@@ -138,296 +160,393 @@ export class DayAgreement {
   }
 
   /**
-   * The records in the `history` of a day: those in that of the newest one, and what was completed since then. Whatever has no
-   * record by then never gets one, since former signers could sign one years later.
+   * Returns the records that belong in the history of a new record for `day`: the history of the newest record, plus the records
+   * that were completed since. A day that has no record by then never gets one, because its former signers could otherwise sign
+   * one years later.
    *
-   * @returns undefined while this node lacks some of the past
+   * @returns undefined if an earlier record is missing or still awaits confirmation
    */
   getHistory(day: DayNumber): readonly DayRecord[] | undefined {
-    const lacksSome = [...this.#refused].some((refused) => refused <= day - HISTORY_DELAY_DAYS)
-    return lacksSome ? undefined : this.#historyWith(this.#undecided(), day)
+    const isIncomplete = [...this.#awaitingConfirmation].some((earlier) => isInHistoryRange(earlier, day))
+    if (isIncomplete) return undefined
+    return this.#buildHistory(day, this.#getUndecidedRecords())
   }
 
-  /** The same without those that too few present signers have: they must not stop the signing for good. */
+  /** Like {@link getHistory}, but leaves out unconfirmed records, so that they can't block the signing of days forever. */
   getConfirmedHistory(day: DayNumber): readonly DayRecord[] | undefined {
-    const confirmed = this.#undecided().filter((each) => this.#confirmations.isConfirmed(each))
-    return this.#historyWith(confirmed, day)
-  }
-
-  #historyWith(undecided: readonly SignedDay[], day: DayNumber): readonly DayRecord[] | undefined {
-    if (this.#waiting.size > 0) return undefined
-    return [...this.#decided.values(), ...undecided.map(({ record }) => record)]
-      .filter((each) => each.day <= day - HISTORY_DELAY_DAYS)
-      .toSorted((one, other) => one.day - other.day)
-  }
-
-  /** What proves the `history` of these records to a peer that has others: it knows what is in theirs. */
-  getHistoryForPeer(days: readonly DayNumber[], has: readonly DayNumber[]): readonly DayRecord[] {
-    const historyDays = (day: DayNumber): readonly DayNumber[] => this.get(day)?.historyDays ?? []
-    const known = new Set(historyDays(Math.max(...has.filter((day) => this.get(day) !== undefined)) as DayNumber))
-    const unknown = new Set(days.flatMap(historyDays).filter((day) => !known.has(day)))
-    return [...unknown].flatMap((day) => this.#recordOf(day) ?? [])
-  }
-
-  /** Days of which this node needs the record to go on. */
-  getUnknownDays(): readonly DayNumber[] {
-    const days = new Set([...this.#waiting.values()].flatMap(({ historyDays }) => historyDays))
-    return [...days].filter((day) => this.#recordOf(day) === undefined)
-  }
-
-  /** The days before `today` that may still get a record, the oldest first. */
-  getOpenDays(today: DayNumber): readonly DayNumber[] {
-    return this.#undecidedDays(today, OPEN_DAYS)
-  }
-
-  /** The days before `today` whose signatures this node takes from peers: databases can also lose complete records. */
-  getWantedDays(today: DayNumber): readonly DayNumber[] {
-    return [...this.#undecidedDays(today, 2 * HISTORY_DELAY_DAYS), ...this.#lostDays()]
-  }
-
-  /** Days whose record the newest one contains, while this node lacks its signatures. Their signers make them again. */
-  #lostDays(): readonly DayNumber[] {
-    const lost = [...this.#decided.keys()].filter((day) => !this.#complete.has(day))
-    return lost.toSorted((a, b) => b - a).slice(0, MAX_LOST_DAYS)
-  }
-
-  #undecidedDays(today: DayNumber, count: number): readonly DayNumber[] {
-    const days = Array.from({ length: count }, (_, index) => (today - count + index) as DayNumber)
-    return days.filter((day) => !this.#complete.has(day) && !this.#isDecided(day))
+    const confirmed = this.#getUndecidedRecords().filter((signed) => this.#confirmations.isConfirmed(signed))
+    return this.#buildHistory(day, confirmed)
   }
 
   /**
-   * Complete records that this signer has to confirm, since most of their signers have left: nodes that lack them would not take
-   * them any more, and compute another `history`.
+   * Returns the earlier records that a peer needs in order to verify the history of `days`.
+   *
+   * @param peerDays - the days whose records the peer has. It already knows the history of the newest of them
+   */
+  getHistoryForPeer(days: readonly DayNumber[], peerDays: readonly DayNumber[]): readonly DayRecord[] {
+    const getHistoryDays = (day: DayNumber): readonly DayNumber[] => this.get(day)?.historyDays ?? []
+    const sharedDays = peerDays.filter((day) => this.get(day) !== undefined)
+    const newestSharedDay = Math.max(...sharedDays) as DayNumber
+    const knownToPeer = new Set(getHistoryDays(newestSharedDay))
+    const unknownToPeer = new Set(days.flatMap(getHistoryDays).filter((day) => !knownToPeer.has(day)))
+    return [...unknownToPeer].flatMap((day) => this.#findRecord(day) ?? [])
+  }
+
+  /** Returns the days whose records this node still needs in order to verify the history of a newer record. */
+  getUnknownDays(): readonly DayNumber[] {
+    const days = new Set([...this.#awaitingHistory.values()].flatMap(({ historyDays }) => historyDays))
+    return [...days].filter((day) => this.#findRecord(day) === undefined)
+  }
+
+  /** Returns the days before `today` that can still be signed, oldest first. */
+  getOpenDays(today: DayNumber): readonly DayNumber[] {
+    return this.#getDaysWithoutRecord(today, OPEN_DAYS)
+  }
+
+  /**
+   * Returns the days before `today` for which this node accepts signatures from peers. They go further back than the open days,
+   * because a database can lose complete records.
+   */
+  getWantedDays(today: DayNumber): readonly DayNumber[] {
+    return [...this.#getDaysWithoutRecord(today, 2 * HISTORY_DELAY_DAYS), ...this.#getLostDays()]
+  }
+
+  /**
+   * Returns the complete records that the local signer has to confirm because most of their signers have left. Without
+   * confirmations, nodes that don't have these records would reject them and compute a different history.
    */
   getDaysToConfirm(): readonly UnsignedDay[] {
-    return this.#undecided().filter((day) => this.#confirmations.isNeededFrom(day, this.#options.localSigner))
+    const { localSigner } = this.#options
+    return this.#getUndecidedRecords().filter((day) => this.#confirmations.isNeededFrom(day, localSigner))
   }
 
-  /** @returns whether it is new */
-  addConfirmation(confirmation: Announcement): boolean {
-    return !this.#isDecided(confirmation.day) && this.#confirmations.add(confirmation)
-  }
-
-  /** Days in the `history` of another one whose record too few present signers have, as far as this node knows. */
+  /** Returns the days that belong in the history of `day`, but whose record too few current signers are known to support. */
   getUnconfirmedDays(day: DayNumber): readonly DayNumber[] {
-    const unconfirmed = this.#undecided().filter((each) => !this.#confirmations.isConfirmed(each))
-    return [...new Set([...unconfirmed.map(({ record }) => record.day), ...this.#refused])]
-      .filter((each) => each <= day - HISTORY_DELAY_DAYS)
-      .toSorted((a, b) => a - b)
+    const unconfirmed = this.#getUndecidedRecords().filter((signed) => !this.#confirmations.isConfirmed(signed))
+    const days = new Set([...unconfirmed.map(({ record }) => record.day), ...this.#awaitingConfirmation])
+    return [...days].filter((earlier) => isInHistoryRange(earlier, day)).toSorted((a, b) => a - b)
   }
 
-  /** Announcements, confirmations and incomplete records, for peers. */
-  getPending(today: DayNumber): {
-    readonly announcements: readonly Announcement[]
-    readonly confirmations: readonly Announcement[]
-    readonly days: readonly SignedDay[]
-  } {
-    const open = this.getWantedDays(today).flatMap((day) =>
-      [...(this.#attempts.get(day) ?? [])].map(([id, attempt]) => ({ day, id, attempt })),
-    )
-    return {
-      announcements: open.flatMap(({ day, id, attempt }) =>
-        Array.from(attempt.announced, ([signer, signature]) => ({ day, id, signer, signature })),
-      ),
-      confirmations: this.#confirmations.getAll(),
-      days: open.flatMap(({ attempt: { day, signatures } }) =>
-        day === undefined || signatures.size === 0 ? [] : [{ ...day, signatures }],
-      ),
+  getPending(today: DayNumber): PendingDays {
+    const announcements: Announcement[] = []
+    const days: SignedDay[] = []
+    for (const day of this.getWantedDays(today)) {
+      for (const [id, candidate] of this.#candidates.getEntries(day)) {
+        for (const [signer, signature] of candidate.announcements) announcements.push({ day, id, signer, signature })
+        if (candidate.day !== undefined && candidate.signatures.size > 0) {
+          days.push({ ...candidate.day, signatures: candidate.signatures })
+        }
+      }
     }
+    return { announcements, confirmations: this.#confirmations.getAll(), days }
   }
 
-  /** Those of these signers who have neither announced nor signed a record of a day, and those who have another one than most. */
-  getMissingSigners(
-    day: DayNumber,
-    signers: readonly Address[],
-  ): { readonly silent: readonly Address[]; readonly differing: readonly Address[] } {
-    const named = Array.from(this.#attempts.get(day)?.values() ?? [], ({ announced, signatures }) =>
-      signers.filter((signer) => announced.has(signer) || signatures.has(signer)),
-    )
-    const [most = []] = named.toSorted((one, other) => other.length - one.length)
-    const all = new Set(named.flat())
+  /** Returns which of `signers` are holding up the record of a day. */
+  getMissingSigners(day: DayNumber, signers: readonly Address[]): MissingSigners {
+    const getSupporters = ({ announcements, signatures }: Candidate): readonly Address[] =>
+      signers.filter((signer) => announcements.has(signer) || signatures.has(signer))
+    const groups = this.#candidates.getEntries(day).map(([, candidate]) => getSupporters(candidate))
+    const [largestGroup = []] = groups.toSorted((a, b) => b.length - a.length)
+    const active = new Set(groups.flat())
     return {
-      silent: signers.filter((signer) => !all.has(signer)),
-      differing: [...all].filter((signer) => !most.includes(signer)),
+      silent: signers.filter((signer) => !active.has(signer)),
+      differing: [...active].filter((signer) => !largestGroup.includes(signer)),
     }
   }
 
   /** Whether the signatures for a day are split between several permitted records. */
   isSplit(day: DayNumber): boolean {
-    return this.#permitted(day).filter(({ signatures }) => signatures.size > 0).length > 1
+    return this.#getPermittedCandidates(day).filter(({ signatures }) => signatures.size > 0).length > 1
   }
 
-  /** What to sign, now that this node computes these records from its table. Only of days whose signing history is complete. */
+  /**
+   * Returns what the local signer has to announce or sign next, if anything.
+   *
+   * @param computed - the records that this node computes from its table. Pass only days for which the key's signing history
+   *   is complete, or the key could sign a day twice
+   */
   getNextTask(computed: readonly UnsignedDay[]): DayTask | undefined {
-    const { localSigner: own, getSigners: signersOf } = this.#options
-    for (const number of this.#lostDays()) {
-      const signed = this.#signed.get(number)
-      const isLost = signed !== undefined && !this.#attempts.get(number)?.get(signed.id)?.signatures.has(own)
-      if (isLost && this.getDecidedId(number) === signed.id) return { kind: 'sign', day: signed }
+    for (const dayNumber of this.#getLostDays()) {
+      const task = this.#getTaskForLostDay(dayNumber)
+      if (task !== undefined) return task
     }
     for (const day of computed) {
-      const number = day.record.day
-      const { isSigner: has } = signersOf(number)
-      if (!has(own) || this.#complete.has(number) || this.#isDecided(number)) continue
-      const signed = this.#signed.get(number)
-      if (signed !== undefined) {
-        // After a crash, the signature may be lost.
-        const { signatures } = this.#attempt(number, signed.id)
-        const isLost = !signatures.has(own) && this.#countOf('signatures', own, number) < MAX_SIGNATURES_PER_DAY
-        // The table can have lost earlier records, too: peers send them again.
-        if (isLost && this.#historyOf(signed) !== undefined) return { kind: 'sign', day: signed }
-        continue
-      }
-      const computedNow = this.#attempt(number, day.id)
-      computedNow.day = withoutRounds(day)
-      // Dishonest signers can change the tables again and again, by disputes: then the day may stay without a record.
-      if (!computedNow.announced.has(own) && this.#countOf('announced', own, number) < MAX_ANNOUNCEMENTS_PER_DAY) {
-        return { kind: 'announce', day }
-      }
-      const chosen = this.#chooseRecord(number)
-      if (chosen !== undefined) return { kind: 'sign', day: chosen }
+      const task = this.#getTaskForOpenDay(day)
+      if (task !== undefined) return task
     }
     return undefined
   }
 
-  /** The permitted record that this signer should sign, if there is one. */
-  #chooseRecord(day: DayNumber): UnsignedDay | undefined {
-    const { localSigner: own, getSigners: signersOf } = this.#options
-    const { requiredSignatures: needed } = signersOf(day)
-    const permitted = this.#permitted(day)
-    // Once more than a third have signed a record, the rest are too few to complete another. Signing it even if the local
-    // table differs saves the day from a signer who announced it and then withholds its signature.
-    const onlyCandidate = permitted.find(({ signatures }) => signatures.size >= needed / 2)
-    return (onlyCandidate ?? permitted.find(({ announced }) => announced.has(own)))?.day
-  }
-
-  /** Sorted by id, so that signers who know the same permitted records choose the same one. */
-  #permitted(day: DayNumber): readonly Attempt[] {
-    const { requiredSignatures: needed } = this.#options.getSigners(day)
-    return [...(this.#attempts.get(day) ?? [])]
-      .toSorted(([one], [other]) => (one < other ? -1 : 1))
-      .map(([, attempt]) => attempt)
-      .filter((attempt) => attempt.day !== undefined && attempt.announced.size >= needed)
-  }
-
   hasSigned(day: DayNumber): boolean {
-    return this.#signed.has(day)
+    return this.#signedLocally.has(day)
   }
 
-  /** Notes what this node signs. It has to be on the disk before. */
+  /** Records that the local key signs this record. The caller must have saved that to disk first. */
   recordSigned(day: UnsignedDay): void {
-    this.#signed.set(day.record.day, withoutRounds(day))
+    this.#signedLocally.set(day.record.day, withoutRounds(day))
   }
 
-  /** @returns whether it is new */
+  /** @returns whether the confirmation was added */
+  addConfirmation(confirmation: Confirmation): boolean {
+    if (this.#isDecided(confirmation.day)) return false
+    return this.#confirmations.add(confirmation)
+  }
+
+  /** @returns whether the announcement was added */
   addAnnouncement({ day, id, signer, signature }: Announcement): boolean {
-    if (this.#complete.has(day) || this.#isDecided(day) || !this.#options.getSigners(day).isSigner(signer)) return false
-    if (this.#countOf('announced', signer, day) >= MAX_ANNOUNCEMENTS_PER_DAY) return false
-    const { announced } = this.#attempt(day, id)
-    if (announced.has(signer)) return false
-    announced.set(signer, signature)
+    if (this.#isClosed(day)) return false
+    if (!this.#options.getSigners(day).isSigner(signer)) return false
+    if (!this.#candidates.hasRoomForAnnouncement(day, signer)) return false
+
+    const { announcements } = this.#candidates.getOrCreate(day, id)
+    if (announcements.has(signer)) return false
+    announcements.set(signer, signature)
     return true
   }
 
   /**
-   * Takes a record with some signatures, or with enough.
+   * Adds the signatures of a record, and completes the record if it has enough of them.
    *
-   * @param sent - records that came with it, for its `history`
-   * @returns whether anything is new
+   * @param earlier - the records that arrived in the same message, to verify the history of this one
+   * @returns whether anything was new
    */
-  addSignatures({ signatures, ...received }: SignedDay, sent: EarlierRecords = new Map()): boolean {
+  addSignatures(received: SignedDay, earlier: EarlierRecords = new Map()): boolean {
     const day = withoutRounds(received)
-    const number = day.record.day
-    const known = this.get(number)
-    if (known === undefined ? !this.#mayCount(day) : known.id !== day.id) return false
-    const { isSigner: has, requiredSignatures: needed } = this.#options.getSigners(number)
-    const all = known?.signatures ?? this.#attempts.get(number)?.get(day.id)?.signatures ?? new Map()
-    const valid = Array.from(signatures).filter(([signer]) => has(signer) && !all.has(signer))
-    if (valid.length === 0) return false
-    const merged = { ...(known ?? day), signatures: new Map([...all, ...valid]) }
-    const signers = merged.signatures
-    const isOfItsTime = known !== undefined || this.#decided.has(number) || this.#confirmations.isConfirmed(merged)
-    const isComplete = signers.size >= needed && isOfItsTime
-    if (signers.size >= needed && !isOfItsTime) this.#refused.add(number)
-    const history = this.#historyOf(merged, sent)
-    if (isComplete && history !== undefined) {
-      this.#accept(merged, history)
+    const dayNumber = day.record.day
+    if (this.#conflictsWithKnownRecords(day)) return false
+
+    const { isSigner, requiredSignatures } = this.#options.getSigners(dayNumber)
+    const known = this.get(dayNumber) ?? this.#candidates.find(dayNumber, day.id)
+    const knownSignatures: SignatureSet = known?.signatures ?? new Map()
+    const newSignatures = new Map(
+      [...received.signatures].filter(([signer]) => isSigner(signer) && !knownSignatures.has(signer)),
+    )
+    if (newSignatures.size === 0) return false
+
+    const merged = { ...(this.get(dayNumber) ?? day), signatures: new Map([...knownSignatures, ...newSignatures]) }
+    const history = this.#resolveHistory(merged, earlier)
+    if (merged.signatures.size >= requiredSignatures) return this.#addFullySigned(merged, history, newSignatures)
+
+    if (history === undefined) return false
+    return this.#addToCandidate(day, newSignatures)
+  }
+
+  /**
+   * Handles a record that has enough signatures. It becomes complete only if it can't be a forgery by former signers, and if its
+   * history is verified.
+   *
+   * @param history - the record's verified history, or undefined if some of it is unknown
+   * @returns whether anything was new
+   */
+  #addFullySigned(day: SignedDay, history: readonly DayRecord[] | undefined, newSignatures: SignatureSet): boolean {
+    const dayNumber = day.record.day
+    const isGenuine = this.#isGenuine(day)
+    if (isGenuine && history !== undefined) {
+      this.#markComplete(day, history)
       return true
     }
-    if (signers.size >= needed && ((isComplete && this.#isNewest(day)) || this.getUnknownDays().includes(number))) {
-      // Release 0.3 doesn't send the earlier records, so this node has to request them.
-      const isNew = !this.#waiting.has(number)
-      this.#waiting.set(number, merged)
+    if (!isGenuine) this.#awaitingConfirmation.add(dayNumber)
+
+    // Release 0.3 doesn't send the earlier records along with a new one, so this node keeps the record and requests them.
+    const wouldBecomeNewest = isGenuine && this.#isAfterNewest(day)
+    const isNeededForHistory = this.getUnknownDays().includes(dayNumber)
+    if (wouldBecomeNewest || isNeededForHistory) {
+      const isNew = !this.#awaitingHistory.has(dayNumber)
+      this.#awaitingHistory.set(dayNumber, day)
       return isNew
     }
-    // What former signers have signed alone can only become complete while others still sign.
-    if (history === undefined || (signers.size >= needed && !this.#attempts.has(number))) return false
-    const added = valid.filter(([signer]) => this.#countOf('signatures', signer, number) < MAX_SIGNATURES_PER_DAY)
-    if (added.length === 0) return false
-    const attempt = this.#attempt(number, day.id)
-    attempt.day ??= day
-    for (const [signer, signature] of added) attempt.signatures.set(signer, signature)
-    return true
-  }
 
-  #accept(day: SignedDay, history: readonly DayRecord[]): void {
-    const number = day.record.day
-    const accepted = { ...day, historyDays: history.map((record) => record.day) }
-    this.#complete.set(number, accepted)
-    this.#attempts.delete(number)
-    this.#refused.delete(number)
-    if (number < (this.#newest?.record.day ?? 0)) return
-    this.#newest = accepted
-    this.#decided = new Map(history.map((record) => [record.day, record]))
-    if ([...this.#waiting.keys()].every((waiting) => waiting <= number)) this.#waiting.clear()
-    for (const refused of this.#refused) if (this.#isDecided(refused)) this.#refused.delete(refused)
-    this.#confirmations.prune((each) => this.#isDecided(each))
-  }
-
-  /** Complete records that are in no `history` yet. */
-  #undecided(): readonly SignedDay[] {
-    return [...this.#complete.values()].filter(({ record }) => !this.#isDecided(record.day))
+    // A record that only former signers have signed can still become complete, but only while others are signing that day.
+    if (history === undefined || !this.#candidates.hasDay(dayNumber)) return false
+    return this.#addToCandidate(withoutRounds(day), newSignatures)
   }
 
   /**
-   * The records in the `history` of one. Nobody signs the list of their days, but the root proves it.
+   * Stores the signatures of a record that is not complete, skipping signers that have reached their limit.
    *
-   * @returns undefined while this node does not know all of them
+   * @returns whether any signature was stored
    */
-  #historyOf({ record, historyDays }: UnsignedDay, sent?: EarlierRecords): readonly DayRecord[] | undefined {
-    const days = [...new Set(historyDays)].toSorted((a, b) => a - b)
-    const records = days.flatMap((day) => sent?.get(day) ?? this.#recordOf(day) ?? [])
-    return computeRecordsRoot(records.map(computeRecordId)) === record.history ? records : undefined
+  #addToCandidate(day: UnsignedDay, signatures: Iterable<readonly [Address, Signature]>): boolean {
+    const dayNumber = day.record.day
+    const withinLimit = [...signatures].filter(([signer]) => this.#candidates.hasRoomForSignature(dayNumber, signer))
+    if (withinLimit.length === 0) return false
+
+    const candidate = this.#candidates.getOrCreate(dayNumber, day.id)
+    candidate.day ??= day
+    for (const [signer, signature] of withinLimit) candidate.signatures.set(signer, signature)
+    return true
   }
 
-  /** A record of a day, which need not be the one that counts. */
-  #recordOf(day: DayNumber): DayRecord | undefined {
-    const known = this.#complete.get(day) ?? this.#signed.get(day) ?? this.#waiting.get(day)
+  #markComplete(day: SignedDay, history: readonly DayRecord[]): void {
+    const dayNumber = day.record.day
+    const complete = { ...day, historyDays: history.map((record) => record.day) }
+    this.#complete.set(dayNumber, complete)
+    this.#candidates.deleteDay(dayNumber)
+    this.#awaitingConfirmation.delete(dayNumber)
+    if (dayNumber >= (this.#newest?.record.day ?? 0)) this.#setNewest(complete, history)
+  }
+
+  /** Makes a record the newest one, which decides the days in its history, and drops the state that this makes obsolete. */
+  #setNewest(day: SignedDay, history: readonly DayRecord[]): void {
+    this.#newest = day
+    this.#decided = new Map(history.map((record) => [record.day, record]))
+
+    const isNewerRecordWaiting = [...this.#awaitingHistory.keys()].some((waiting) => waiting > day.record.day)
+    if (!isNewerRecordWaiting) this.#awaitingHistory.clear()
+    for (const unconfirmed of this.#awaitingConfirmation) {
+      if (this.#isDecided(unconfirmed)) this.#awaitingConfirmation.delete(unconfirmed)
+    }
+    this.#confirmations.prune((dayNumber) => this.#isDecided(dayNumber))
+  }
+
+  /** A lost record is signed again only if it is exactly the record that the local key signed originally. */
+  #getTaskForLostDay(dayNumber: DayNumber): DayTask | undefined {
+    const signed = this.#signedLocally.get(dayNumber)
+    if (signed === undefined || this.getDecidedId(dayNumber) !== signed.id) return undefined
+    const hasSignedAgain = this.#candidates.find(dayNumber, signed.id)?.signatures.has(this.#options.localSigner)
+    return hasSignedAgain ? undefined : { kind: 'sign', day: signed }
+  }
+
+  /** Also adds the computed record to the candidates, so that announcements of its id can permit it. */
+  #getTaskForOpenDay(computed: UnsignedDay): DayTask | undefined {
+    const { localSigner, getSigners } = this.#options
+    const dayNumber = computed.record.day
+    if (!getSigners(dayNumber).isSigner(localSigner) || this.#isClosed(dayNumber)) return undefined
+
+    const signed = this.#signedLocally.get(dayNumber)
+    if (signed !== undefined) return this.#getTaskForSignedDay(signed)
+
+    const candidate = this.#candidates.getOrCreate(dayNumber, computed.id)
+    candidate.day = withoutRounds(computed)
+    // Dishonest signers can keep changing the tables through disputes. At the limit, the day may stay without a record.
+    const isAnnounced = candidate.announcements.has(localSigner)
+    if (!isAnnounced && this.#candidates.hasRoomForAnnouncement(dayNumber, localSigner)) {
+      return { kind: 'announce', day: computed }
+    }
+
+    const chosen = this.#chooseRecordToSign(dayNumber)
+    return chosen && { kind: 'sign', day: chosen }
+  }
+
+  /** A key that has signed a record never signs another for that day, but it recreates its signature if a crash has lost it. */
+  #getTaskForSignedDay(signed: UnsignedDay): DayTask | undefined {
+    const { localSigner } = this.#options
+    const dayNumber = signed.record.day
+    const { signatures } = this.#candidates.getOrCreate(dayNumber, signed.id)
+    if (signatures.has(localSigner) || !this.#candidates.hasRoomForSignature(dayNumber, localSigner)) return undefined
+
+    // The table may have lost earlier records too. In that case, wait until peers have sent them again.
+    if (this.#resolveHistory(signed) === undefined) return undefined
+    return { kind: 'sign', day: signed }
+  }
+
+  #chooseRecordToSign(day: DayNumber): UnsignedDay | undefined {
+    const { localSigner, getSigners } = this.#options
+    const { requiredSignatures } = getSigners(day)
+    const permitted = this.#getPermittedCandidates(day)
+
+    // Once more than a third have signed a record, the rest are too few to complete another. Signing it even if the local
+    // table differs saves the day from a signer who announced it and then withholds its signature.
+    const onlyViable = permitted.find(({ signatures }) => signatures.size >= requiredSignatures / 2)
+    if (onlyViable !== undefined) return onlyViable.day
+
+    return permitted.find(({ announcements }) => announcements.has(localSigner))?.day
+  }
+
+  /** The result is sorted by id, so that signers who know the same permitted records choose the same one. */
+  #getPermittedCandidates(day: DayNumber): readonly Candidate[] {
+    const { requiredSignatures } = this.#options.getSigners(day)
+    return this.#candidates
+      .getEntries(day)
+      .toSorted(([idA], [idB]) => (idA < idB ? -1 : 1))
+      .map(([, candidate]) => candidate)
+      .filter((candidate) => candidate.day !== undefined && candidate.announcements.size >= requiredSignatures)
+  }
+
+  #buildHistory(day: DayNumber, undecided: readonly SignedDay[]): readonly DayRecord[] | undefined {
+    if (this.#awaitingHistory.size > 0) return undefined
+    return [...this.#decided.values(), ...undecided.map(({ record }) => record)]
+      .filter((record) => isInHistoryRange(record.day, day))
+      .toSorted((a, b) => a.day - b.day)
+  }
+
+  /**
+   * Looks up the records in the history of a record. The list `historyDays` isn't signed, but the hash in `history` verifies it.
+   *
+   * @returns undefined if a record is unknown, or the hash doesn't match
+   */
+  #resolveHistory({ record, historyDays }: UnsignedDay, earlier?: EarlierRecords): readonly DayRecord[] | undefined {
+    const days = [...new Set(historyDays)].toSorted((a, b) => a - b)
+    const records = days.flatMap((day) => earlier?.get(day) ?? this.#findRecord(day) ?? [])
+    const root = computeRecordsRoot(records.map(computeRecordId))
+    return root === record.history ? records : undefined
+  }
+
+  /** Returns any known record of a day, which isn't necessarily one that counts. */
+  #findRecord(day: DayNumber): DayRecord | undefined {
+    const known = this.#complete.get(day) ?? this.#signedLocally.get(day) ?? this.#awaitingHistory.get(day)
     return this.#decided.get(day) ?? known?.record
   }
 
-  #isNewest({ record }: UnsignedDay): boolean {
-    return record.day > (this.#newest?.record.day ?? -Infinity)
+  /** Returns the decided days whose signatures this node doesn't have, newest first. Their signers sign them again. */
+  #getLostDays(): readonly DayNumber[] {
+    const lost = [...this.#decided.keys()].filter((day) => !this.#complete.has(day))
+    return lost.toSorted((a, b) => b - a).slice(0, MAX_LOST_DAYS)
   }
 
-  /** Whether the newest record says for good which record a day has, or that it has none. */
+  /** Returns those of the `count` days before `today` that are neither complete nor decided, oldest first. */
+  #getDaysWithoutRecord(today: DayNumber, count: number): readonly DayNumber[] {
+    const days = Array.from({ length: count }, (_, index) => (today - count + index) as DayNumber)
+    return days.filter((day) => !this.#isClosed(day))
+  }
+
+  /** Returns the complete records that no history includes yet. */
+  #getUndecidedRecords(): readonly SignedDay[] {
+    return [...this.#complete.values()].filter(({ record }) => !this.#isDecided(record.day))
+  }
+
+  /** Whether the day already has a different complete record, or has been decided without this record. */
+  #conflictsWithKnownRecords(day: UnsignedDay): boolean {
+    const complete = this.get(day.record.day)
+    if (complete !== undefined) return complete.id !== day.id
+    return this.#isRuledOut(day)
+  }
+
+  /**
+   * Whether a record can't be a later forgery by former signers: it is already complete, the newest record includes it, or enough
+   * current signers vouch for it. The record must not conflict with known records.
+   */
+  #isGenuine(day: SignedDay): boolean {
+    const dayNumber = day.record.day
+    return this.get(dayNumber) !== undefined || this.#decided.has(dayNumber) || this.#confirmations.isConfirmed(day)
+  }
+
+  /** Whether a record's day has been decided without it. Such a record doesn't count, even if it has enough signatures. */
+  #isRuledOut({ id, record }: UnsignedDay): boolean {
+    return this.#isDecided(record.day) && this.getDecidedId(record.day) !== id
+  }
+
+  /** Whether it is too late to announce a record for a day. */
+  #isClosed(day: DayNumber): boolean {
+    return this.#complete.has(day) || this.#isDecided(day)
+  }
+
+  /** Whether the newest record permanently determines which record a day has, or that it has none. */
   #isDecided(day: DayNumber): boolean {
-    return day <= (this.#newest?.record.day ?? -Infinity) - HISTORY_DELAY_DAYS
+    return this.#newest !== undefined && isInHistoryRange(day, this.#newest.record.day)
   }
 
-  /** Whether the newest record contains a record, or still could: what is completed later does not count. */
-  #mayCount({ id, record }: UnsignedDay): boolean {
-    return !this.#isDecided(record.day) || this.getDecidedId(record.day) === id
+  #isAfterNewest({ record }: UnsignedDay): boolean {
+    return this.#newest === undefined || record.day > this.#newest.record.day
   }
+}
 
-  /** How many records of a day a signer has announced or signed. */
-  #countOf(kind: 'announced' | 'signatures', signer: Address, day: DayNumber): number {
-    return [...(this.#attempts.get(day)?.values() ?? [])].filter((attempt) => attempt[kind].has(signer)).length
-  }
+/** Whether the day `earlier` is old enough to be in the history of the record for `day`. */
+function isInHistoryRange(earlier: DayNumber, day: DayNumber): boolean {
+  return earlier <= day - HISTORY_DELAY_DAYS
+}
 
-  #attempt(day: DayNumber, id: DayRecordId): Attempt {
-    const attempts = getOrInsert(this.#attempts, day, () => new Map())
-    return getOrInsert(attempts, id, () => ({ day: undefined, announced: new Map(), signatures: new Map() }))
-  }
+/** Callers pass records together with their rounds, which can be megabytes per day. Records are kept forever, so drop the rounds. */
+function withoutRounds({ id, record, historyDays }: UnsignedDay): UnsignedDay {
+  return { id, record, historyDays }
 }

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import axios, { isAxiosError } from 'axios'
+import axios, { type AxiosRequestConfig, isAxiosError } from 'axios'
 import { withTimeout } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
 import { InvalidDataError } from '../lib/errors.ts'
@@ -15,176 +15,210 @@ import { UnknownAuthorityError } from '../protocol/timestamps/timestamp-error.ts
 import { verifyTimestampResponse, encodeTimestampRequest } from '../protocol/timestamps/timestamp.ts'
 import { listSignatures } from '../protocol/statement.ts'
 
-/** A stamp that this node has verified. */
+/** A timestamp of a signed day that this node has obtained and verified. */
 export interface VerifiedTimestamp extends DayTimestamp {
   readonly day: DayNumber
-  /** Milliseconds since the Unix epoch. */
+  /** The Unix time that the authority attests. */
   readonly timeMs: number
 }
 
-/** Where the stamps of a network are stored. Other nodes can use the same one. */
+/** Stores the timestamps of a network. Several nodes can share one table. */
 export interface TimestampTable {
   readTimestampedDays(): Promise<readonly Pick<VerifiedTimestamp, 'day' | 'timeMs'>[]>
-  /** Keeps the first one of a day. */
-  saveTimestamp(stamp: VerifiedTimestamp): Promise<void>
+  /** Does nothing if the day already has a timestamp. */
+  saveTimestamp(timestamp: VerifiedTimestamp): Promise<void>
 }
 
 interface TimestamperOptions extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly table: TimestampTable
-  /** All complete records, as this node has verified them. */
+  /** Returns all complete records, as this node has verified them. */
   readonly getSignedDays: () => readonly SignedDay[]
-  /** Tried in turn; at least one. */
+  /** The timestamp servers, in the order in which they are tried. There must be at least one. */
   readonly servers: readonly URL[]
-  /** Certificates of further authorities, in base64. */
+  /** The root certificates of additional trusted authorities, in base64. */
   readonly roots: readonly string[]
 }
 
-/** Nodes that share a database look for new records at different times within this, so that mostly one of them asks. */
-const CHECK_MS = 120_000
-/** Sectigo asks for it. */
-const PAUSE_MS = 15_000
-const TIMEOUT_MS = 30_000
-/** A stamp with another time than that of this machine would stay in the table for ever. */
-const CLOCK_TOLERANCE_MS = 600_000
-const OLD_MS = 3 * DAY_MS
-/** Ten times as much as a usual answer. */
-const LARGEST_BYTES = 65_536
+interface TimestampResponse extends Pick<VerifiedTimestamp, 'token' | 'timeMs'> {
+  /** The name of the authority that signed the timestamp. */
+  readonly authority: string
+}
 
-/** Gets a timestamp for each complete record. Nothing else in a node depends on it. */
+/** The longest time between checks. The actual time is random, so that nodes that share a table rarely send the same request. */
+const MAX_CHECK_INTERVAL_MS = 120_000
+/** Sectigo asks its users to wait this long between requests. */
+const REQUEST_PAUSE_MS = 15_000
+const REQUEST_TIMEOUT_MS = 30_000
+/** A timestamp that differs more than this from the local clock is rejected, because it would stay in the table forever. */
+const CLOCK_TOLERANCE_MS = 600_000
+/** A problem is reported when the newest timestamp is older than this. */
+const MAX_TIMESTAMP_AGE_MS = 3 * DAY_MS
+/** About ten times the size of a typical response. */
+const MAX_RESPONSE_BYTES = 65_536
+
+/**
+ * Obtains an RFC 3161 timestamp for each signed day, as outside evidence of when the record existed. It starts running when it is
+ * created. Nothing else in a node depends on it.
+ */
 export class DayTimestamper {
   readonly #options: TimestamperOptions
-  readonly #checking: ScheduledTask
-  readonly #stopped = new AbortController()
-  /** Of the records that were there at the last attempt, and when all are compared with the table again. */
-  #attempted = { days: '', untilMs: 0 }
-  #nextRequestMs = 0
-  /** The time of the newest stamp; undefined while none is known. */
-  #lastMs: number | undefined
-  /** Why the last attempt failed. */
-  #fault: string | undefined
+  readonly #checkTask: ScheduledTask
+  readonly #stopping = new AbortController()
+  /** The records that the last attempt covered. The same records aren't attempted again before `retryAtMs`. */
+  #lastAttempt = { recordIds: '', retryAtMs: 0 }
+  #nextRequestAtMs = 0
+  /** The time of the newest timestamp, or undefined if none is known. */
+  #newestTimestampMs: number | undefined
+  /** Why the last attempt failed, or undefined if it succeeded. */
+  #lastError: string | undefined
 
   constructor(options: TimestamperOptions) {
     this.#options = options
-    this.#checking = new ScheduledTask(options, () => void this.check())
-    this.#checking.runWithin(options.random() * CHECK_MS)
+    this.#checkTask = new ScheduledTask(options, () => void this.check())
+    this.#checkTask.runWithin(options.random() * MAX_CHECK_INTERVAL_MS)
   }
 
   stop(): void {
-    this.#stopped.abort()
-    this.#checking.cancel()
+    this.#stopping.abort()
+    this.#checkTask.cancel()
   }
 
-  /** What an operator has to know; undefined while there are stamps. */
+  /** Returns a message for the operator if timestamps are failing or outdated. */
   getProblem(): string | undefined {
-    const [lastMs, fault] = [this.#lastMs, this.#fault]
-    if (lastMs === undefined) return fault && `this node has no timestamp yet: ${fault}`
-    if (this.#options.clock.now().wallMs - lastMs <= OLD_MS) return undefined
-    return `the last timestamp is from ${formatUtcTime(lastMs)}: ${fault ?? 'no day was signed since'}`
+    const newestMs = this.#newestTimestampMs
+    if (newestMs === undefined) return this.#lastError && `this node has no timestamp yet: ${this.#lastError}`
+
+    const ageMs = this.#options.clock.now().wallMs - newestMs
+    if (ageMs <= MAX_TIMESTAMP_AGE_MS) return undefined
+    const reason = this.#lastError ?? 'no day has been signed since then'
+    return `the last timestamp is from ${formatUtcTime(newestMs)}: ${reason}`
   }
 
-  /** Stamps what is new, and every hour what has failed, or what the table has lost. It runs by itself, and never rejects. */
+  /**
+   * Timestamps new records. Once an hour, it also retries failed requests and replaces timestamps that the table has lost. This
+   * method schedules its own next run, and never rejects.
+   */
   async check(): Promise<void> {
-    const { clock, random, logger, getSignedDays: signedDays } = this.#options
-    const { signal } = this.#stopped
-    const all = signedDays().toSorted((a, b) => a.record.day - b.record.day)
-    // The stamp of the newest record covers those in its history.
-    const covered = new Set(all.at(-1)?.historyDays)
-    const recent = all.filter(({ record }) => !covered.has(record.day))
-    const [days, { monoMs }] = [recent.map(({ id }) => id).join(), clock.now()]
+    const { clock, random, logger } = this.#options
+    const { signal } = this.#stopping
+    const days = this.#getDaysThatNeedTimestamps()
+    const recordIds = days.map(({ id }) => id).join()
+    const { monoMs } = clock.now()
     try {
-      if (days === this.#attempted.days && monoMs < this.#attempted.untilMs) return
-      this.#attempted = { days, untilMs: monoMs + HOUR_MS }
-      await this.#stampMissing(recent)
-      this.#fault = undefined
+      if (recordIds === this.#lastAttempt.recordIds && monoMs < this.#lastAttempt.retryAtMs) return
+      this.#lastAttempt = { recordIds, retryAtMs: monoMs + HOUR_MS }
+      await this.#addMissingTimestamps(days)
+      this.#lastError = undefined
     } catch (error) {
       if (signal.aborted) return
-      this.#fault = (error as Error).message
-      logger.warn(`could not get a timestamp for a signed day, retrying in an hour: ${this.#fault}`)
+      this.#lastError = (error as Error).message
+      logger.warn(`could not get a timestamp for a signed day, retrying in an hour: ${this.#lastError}`)
     } finally {
-      if (!signal.aborted) this.#checking.runWithin((0.5 + random() / 2) * CHECK_MS)
+      if (!signal.aborted) this.#checkTask.runWithin((0.5 + random() / 2) * MAX_CHECK_INTERVAL_MS)
     }
   }
 
-  async #stampMissing(days: readonly SignedDay[]): Promise<void> {
+  /** The timestamp of the newest record also covers every record in its history, so those days don't need their own. */
+  #getDaysThatNeedTimestamps(): readonly SignedDay[] {
+    const oldestFirst = this.#options.getSignedDays().toSorted((a, b) => a.record.day - b.record.day)
+    const coveredDays = new Set(oldestFirst.at(-1)?.historyDays)
+    return oldestFirst.filter(({ record }) => !coveredDays.has(record.day))
+  }
+
+  async #addMissingTimestamps(days: readonly SignedDay[]): Promise<void> {
     const { table, logger } = this.#options
-    for (let rest = days; rest.length > 0;) {
-      await this.#pause()
-      // Only now, since another node may be stamping them, too.
-      const stamps = await table.readTimestampedDays()
-      if (stamps.length > 0) this.#lastMs = Math.max(...stamps.map(({ timeMs }) => timeMs))
-      const [next, ...others] = rest.filter(({ record }) => stamps.every(({ day }) => day !== record.day))
+    let remaining = days
+    while (remaining.length > 0) {
+      await this.#waitForRequestPause()
+
+      // Read the table after every pause, because another node may be timestamping the same days.
+      const existing = await table.readTimestampedDays()
+      if (existing.length > 0) this.#newestTimestampMs = Math.max(...existing.map(({ timeMs }) => timeMs))
+      const [next, ...later] = remaining.filter(({ record }) => existing.every(({ day }) => day !== record.day))
       if (next === undefined) return
-      rest = others
+      remaining = later
+
       const { record, signatures } = next
       const text = JSON.stringify({ record, signatures: listSignatures(signatures) })
-      const { authority, ...stamp } = await this.#askInTurn(encodeUtf8(text))
-      await table.saveTimestamp({ ...stamp, day: record.day, text })
-      logger.info(`${authority} has stamped the record of ${formatDay(record.day, record.network)}`)
-      this.#lastMs = stamp.timeMs
+      const { authority, ...timestamp } = await this.#requestFromAnyServer(encodeUtf8(text))
+      await table.saveTimestamp({ ...timestamp, day: record.day, text })
+      logger.info(`${authority} has timestamped the record of ${formatDay(record.day, record.network)}`)
+      this.#newestTimestampMs = timestamp.timeMs
     }
   }
 
-  async #pause(): Promise<void> {
+  async #waitForRequestPause(): Promise<void> {
     const { clock } = this.#options
-    const waitMs = this.#nextRequestMs - clock.now().monoMs
-    if (waitMs > 0) await clock.sleep(waitMs, this.#stopped.signal)
+    const waitMs = this.#nextRequestAtMs - clock.now().monoMs
+    if (waitMs > 0) await clock.sleep(waitMs, this.#stopping.signal)
   }
 
-  /** @throws with what each server did */
-  async #askInTurn(data: Uint8Array): Promise<Answer> {
+  /** @throws if all servers fail. The message lists each server's failure */
+  async #requestFromAnyServer(data: Uint8Array): Promise<TimestampResponse> {
     const { servers, clock } = this.#options
-    const faults: string[] = []
+    const failures: string[] = []
     for (const url of servers) {
-      await this.#pause()
+      await this.#waitForRequestPause()
       try {
-        return await this.#ask(url, data)
+        return await this.#requestTimestamp(url, data)
       } catch (error) {
-        this.#stopped.signal.throwIfAborted()
-        faults.push(`${url.host} ${describeFault(error)}`)
+        this.#stopping.signal.throwIfAborted()
+        failures.push(describeFailure(url.host, error))
       } finally {
-        this.#nextRequestMs = clock.now().monoMs + PAUSE_MS
+        this.#nextRequestAtMs = clock.now().monoMs + REQUEST_PAUSE_MS
       }
     }
-    throw new Error(faults.join('; '))
+    throw new Error(failures.join('; '))
   }
 
-  async #ask(url: URL, data: Uint8Array): Promise<Answer> {
+  async #requestTimestamp(url: URL, data: Uint8Array): Promise<TimestampResponse> {
     const { clock, roots } = this.#options
+    // With a leading 1, the nonce is a positive DER integer that needs no padding.
     const nonce = toHex(Buffer.concat([Buffer.of(1), randomBytes(7)]))
-    const request = encodeTimestampRequest(toHex(createHash('sha256').update(data).digest()), nonce)
-    // The timeout of axios starts again with every byte.
-    const { data: answer } = await withTimeout({ clock, ms: TIMEOUT_MS, signal: this.#stopped.signal }, (signal) =>
-      axios.post<Buffer>(url.href, Buffer.from(request), {
-        headers: { 'Content-Type': 'application/timestamp-query', 'User-Agent': 'gossip-price' },
-        responseType: 'arraybuffer',
-        maxContentLength: LARGEST_BYTES,
-        maxRedirects: 0,
-        signal,
-        ...(isLoopback(url) && { proxy: false }),
-      }),
-    )
-    const stamp = await verifyTimestampResponse(answer, data, {
+    const digest = toHex(createHash('sha256').update(data).digest())
+    const response = await this.#post(url, encodeTimestampRequest(digest, nonce))
+    const timestamp = await verifyTimestampResponse(response, data, {
       subtle: crypto.subtle,
       roots: getTimestampRoots(roots),
       nonce,
     })
+
     const { wallMs } = clock.now()
-    if (Math.abs(stamp.timeMs - wallMs) <= CLOCK_TOLERANCE_MS) return { ...stamp, token: toBase64(answer) }
-    const times = `it says ${formatUtcTime(stamp.timeMs)}, and this machine ${formatUtcTime(wallMs)}`
+    if (Math.abs(timestamp.timeMs - wallMs) <= CLOCK_TOLERANCE_MS) return { ...timestamp, token: toBase64(response) }
+    const times = `the server's time is ${formatUtcTime(timestamp.timeMs)} but the local time is ${formatUtcTime(wallMs)}`
     throw new InvalidDataError(`${times}, so one of the two clocks is wrong`)
+  }
+
+  async #post(url: URL, request: Uint8Array): Promise<Buffer> {
+    const config: AxiosRequestConfig = {
+      headers: { 'Content-Type': 'application/timestamp-query', 'User-Agent': 'gossip-price' },
+      responseType: 'arraybuffer',
+      maxContentLength: MAX_RESPONSE_BYTES,
+      maxRedirects: 0,
+    }
+    if (isLoopback(url)) config.proxy = false
+
+    // The `timeout` option of axios restarts with every byte, so it doesn't limit a slow response.
+    const timeout = { clock: this.#options.clock, ms: REQUEST_TIMEOUT_MS, signal: this.#stopping.signal }
+    const response = await withTimeout(timeout, (signal) =>
+      axios.post<Buffer>(url.href, Buffer.from(request), { ...config, signal }),
+    )
+    return response.data
   }
 }
 
-type Answer = Pick<VerifiedTimestamp, 'token' | 'timeMs'> & { readonly authority: string }
-
-/** Follows the name of a server. */
-function describeFault(error: unknown): string {
-  const advice = 'check GP_TIMESTAMPURL, or add another server there'
+function describeFailure(host: string, error: unknown): string {
+  const advice = 'check GP_TIMESTAMPURL, or add another server to it'
   if (!isAxiosError(error)) {
-    const roots = error instanceof UnknownAuthorityError && 'if you trust it, name its certificate in GP_TIMESTAMPROOTS'
-    return `gave no valid timestamp (${(error as Error).message}): ${roots || advice}`
+    const failure = `${host} returned an invalid timestamp (${(error as Error).message})`
+    if (error instanceof UnknownAuthorityError) {
+      return `${failure}: if you trust this authority, add its certificate to GP_TIMESTAMPROOTS`
+    }
+    return `${failure}: ${advice}`
   }
-  if (error.code === 'ERR_CANCELED') return `gave no answer in ${TIMEOUT_MS / 1_000} s: ${advice}`
+
+  if (error.code === 'ERR_CANCELED') return `${host} timed out after ${REQUEST_TIMEOUT_MS / 1_000} s: ${advice}`
   const status = error.response?.status
-  return `${status === undefined ? `gave no answer (${error.code})` : `answered HTTP ${status}`}: ${advice}`
+  if (status === undefined) return `${host} did not respond (${error.code}): ${advice}`
+  return `${host} responded with HTTP ${status}: ${advice}`
 }

@@ -1,5 +1,7 @@
-import { unwrap } from '../lib/result.ts'
+import * as v from 'valibot'
+import { InvalidDataError } from '../lib/errors.ts'
 import { type JsonObject, decodeJsonObject, parseObjectArray } from '../lib/json.ts'
+import { unwrap } from '../lib/result.ts'
 import type { Address } from '../protocol/address.ts'
 import {
   MAX_HISTORY_DAYS,
@@ -13,6 +15,7 @@ import {
 import {
   type DayNumber,
   type DayRecord,
+  type DayRecordId,
   type SignedDay,
   getAnnouncementDataToSign,
   getConfirmationDataToSign,
@@ -23,131 +26,161 @@ import { type ConstantsByRound, MAX_PAIRS } from '../protocol/network.ts'
 import type { Curve } from '../protocol/signature.ts'
 import { isNonNegativeInteger } from '../protocol/statement.ts'
 import { parseAndVerifySignature } from '../protocol/members/version-json.ts'
+import type { Confirmation } from './confirmations.ts'
 import type { Announcement, EarlierRecords } from './day-agreement.ts'
+
+const MAX_MESSAGE_BYTES = 32 * 1024 * 1024
 
 export const DAYS_PROTOCOL = {
   name: '/gossip-price/days/1',
-  requestLimit: 33_554_432,
-  responseLimit: 33_554_432,
+  requestLimit: MAX_MESSAGE_BYTES,
+  responseLimit: MAX_MESSAGE_BYTES,
 } as const
 
-/** Complete records in a message: each has about 40 kB for four signers and a pair. */
+/** The limit for complete records. With four signers and one pair, each is about 40 kB. */
 export const MAX_RECORDS_PER_MESSAGE = 8
-/** Announcements, or incomplete records, in a message: 64 signers can announce 32 records for each of 7 days. */
-const ITEMS_LIMIT = 64 * 32 * 7
-/** The members of a network can change its pairs during a day. */
-const CLOSES_LIMIT = 4 * MAX_PAIRS
+/** The limit for the other lists in a message: 64 signers can announce 32 records for each of 7 days. */
+const MAX_LIST_ITEMS = 64 * 32 * 7
+/** A record has one daily close per pair. That can exceed {@link MAX_PAIRS}, because the pairs can change during a day. */
+const MAX_CLOSES = 4 * MAX_PAIRS
 
-/** What two nodes tell each other of the days of their network. */
+/** The message with which two nodes synchronize their signed days. The property names are part of the wire format. */
 export interface DaysMessage {
   readonly network: string
-  /** Recent days whose complete record the sender has. */
+  /** The recent days for which the sender has a complete record. */
   readonly has: readonly DayNumber[]
-  /** Earlier days whose record it needs. */
+  /** The days whose records the sender requests. */
   readonly needs: readonly DayNumber[]
-  /** Complete records that the receiver lacks. */
+  /** Complete records that the receiver is missing. */
   readonly complete: readonly StoredDay[]
   /** Earlier records, which prove the `history` of the complete ones. Release 0.3 doesn't send this field. */
   readonly earlier: EarlierRecords
   readonly announcements: readonly Announcement[]
   /** Release 0.3 doesn't send this field. */
-  readonly confirmations: readonly Announcement[]
-  /** Records without enough signatures. */
+  readonly confirmations: readonly Confirmation[]
+  /** Records without their rounds. Most of them don't have enough signatures yet. */
   readonly incomplete: readonly SignedDay[]
 }
 
-/** Complete records are sent as they are in Postgres: the receiver verifies them. */
+/** The sender passes complete records on as it reads them from Postgres, and leaves their verification to the receiver. */
 export type OutgoingDaysMessage = Omit<DaysMessage, 'complete' | 'earlier'> & {
   readonly complete: readonly JsonObject[]
   readonly earlier: readonly DayRecord[]
 }
 
-/** JSON, as for versions of the network: it is rare, and Postgres has the records in the same form. */
-export function encodeDaysMessage({
-  announcements,
-  confirmations,
-  incomplete,
-  ...message
-}: OutgoingDaysMessage): Uint8Array {
+/** What the receiving node needs. The decoder skips everything else in a message. */
+interface DaysMessageContext {
+  readonly constants: ConstantsByRound
+  /** The days for which the node accepts announcements and signatures. */
+  readonly openDays: ReadonlySet<unknown>
+  /** Whether the node is missing the complete record of a day. */
+  readonly isMissing: (day: DayNumber) => boolean
+  readonly isCurrentSigner: (signer: Address) => boolean
+}
+
+const DayNumberSchema = v.custom<DayNumber>(isNonNegativeInteger)
+/** Announcements and confirmations have the same fields. Their `signer` and `signature` are checked during verification. */
+const AnnouncementSchema = v.object({ day: DayNumberSchema, id: v.custom<DayRecordId>(isHash) })
+/** The part of a signed day that is needed to decide whether to parse the rest. */
+const DayHeaderSchema = v.object({ record: v.object({ day: DayNumberSchema }) })
+
+/** Encodes a message as JSON. These messages are rare, and Postgres stores the records in the same form. */
+export function encodeDaysMessage(message: OutgoingDaysMessage): Uint8Array {
   const json = {
     ...message,
-    announcements: announcements.map(announcementJson),
-    confirmations: confirmations.map(announcementJson),
-    incomplete: incomplete.map(toSignedDayJson),
+    announcements: message.announcements.map(toAnnouncementJson),
+    confirmations: message.confirmations.map(toAnnouncementJson),
+    incomplete: message.incomplete.map(toSignedDayJson),
   }
   return new TextEncoder().encode(JSON.stringify(json))
 }
 
-function announcementJson({ day, id, signer, signature }: Announcement): JsonObject {
-  return { day, id, signer, signature: toHex(signature) }
-}
-
-/** What a node can use of the messages of its peers. */
-interface DaysMessageContext {
-  readonly constants: ConstantsByRound
-  /** Days whose record can still be agreed on. */
-  readonly openDays: ReadonlySet<unknown>
-  /** Whether the complete record of a day is not here yet. */
-  readonly isMissing: (day: DayNumber) => boolean
-  /** Whether somebody is a signer today. */
-  readonly isCurrentSigner: (signer: Address) => boolean
-}
-
 /**
- * Reads a message, and verifies what this node can use of it. Anybody can make any number of valid signatures, so only those of
- * signers are verified.
+ * Decodes a message, and verifies the items that this node needs. Signatures from non-signers are skipped without verification,
+ * because anybody can create any number of valid ones.
  *
- * @throws when anything that is read is malformed or invalid
+ * @throws if a needed item is malformed or has an invalid signature
  */
-export function decodeDaysMessage(curve: Curve, bytes: Uint8Array, wanted: DaysMessageContext): DaysMessage {
-  const json = decodeJsonObject(bytes)
-  const { constants, openDays: open, isMissing: lacks, isCurrentSigner: isPresent } = wanted
+export function decodeDaysMessage(curve: Curve, bytes: Uint8Array, context: DaysMessageContext): DaysMessage {
+  const { constants, openDays, isMissing, isCurrentSigner } = context
   const { network } = constants
-  if (json['network'] !== network) throw new Error('it is about another network')
-  const bySigners = (item: JsonObject): JsonObject & { readonly signatures: readonly JsonObject[] } => {
-    const { isSigner: has } = getDaySigners(dayOf(item), constants)
-    const signatures = parseObjectArray(item['signatures'], ITEMS_LIMIT).filter(({ signer }) => has(signer as Address))
-    return { ...item, signatures: [...new Map(signatures.map((each) => [each['signer'], each])).values()] }
-  }
-  const readAnnouncement = (item: JsonObject, dataOf: typeof getAnnouncementDataToSign): Announcement => {
-    const { day, id } = item as unknown as Announcement
-    if (!isNonNegativeInteger(day) || !isHash(id)) throw new Error('an announcement is malformed')
-    return { day, id, ...unwrap(parseAndVerifySignature(curve, dataOf(network, day, id).digest, item)) }
-  }
-  // Whoever does not know a change of the members yet may take a complete record for an incomplete one, and gets it again.
+  const json = decodeJsonObject(bytes)
+  if (json['network'] !== network) throw new InvalidDataError('the message is for a different network')
+
+  // A node that doesn't know of a membership change yet may count too few signatures. It skips the record, and gets it again later.
   const complete = parseObjectArray(json['complete'], MAX_RECORDS_PER_MESSAGE)
-    .filter((item) => lacks(dayOf(item)))
-    .map(bySigners)
-    .filter((item) => item.signatures.length >= getDaySigners(dayOf(item), constants).requiredSignatures)
-  const announcements = parseObjectArray(json['announcements'], ITEMS_LIMIT).filter(
-    ({ day, signer }) => open.has(day) && getDaySigners(day as DayNumber, constants).isSigner(signer as Address),
+    .filter((item) => isMissing(parseDayNumber(item)))
+    .map((item) => removeForeignSignatures(item, constants))
+    .filter((item) => item.signatures.length >= getDaySigners(parseDayNumber(item), constants).requiredSignatures)
+  const announcements = parseObjectArray(json['announcements'], MAX_LIST_ITEMS).filter(
+    ({ day, signer }) => openDays.has(day) && getDaySigners(day as DayNumber, constants).isSigner(signer as Address),
   )
-  const confirmations = parseObjectArray(json['confirmations'] ?? [], ITEMS_LIMIT).filter(({ signer }) =>
-    isPresent(signer as Address),
+  const confirmations = parseObjectArray(json['confirmations'] ?? [], MAX_LIST_ITEMS).filter(({ signer }) =>
+    isCurrentSigner(signer as Address),
   )
-  const incomplete = parseObjectArray(json['incomplete'], ITEMS_LIMIT).filter((item) => open.has(dayOf(item)))
-  const earlier = complete.length === 0 ? [] : parseObjectArray(json['earlier'] ?? [], MAX_HISTORY_DAYS)
-  const records = [...earlier, ...complete.map(({ record }) => record)].map((record) => parseDayRecord(record, network))
+  const incomplete = parseObjectArray(json['incomplete'], MAX_LIST_ITEMS).filter((item) =>
+    openDays.has(parseDayNumber(item)),
+  )
+  const earlier = parseEarlierRecords(json['earlier'], complete, network)
+
   return {
     network,
     has: parseDayNumbers(json['has']),
     needs: parseDayNumbers(json['needs']),
     complete: complete.map((item) => parseStoredDay(curve, item, network)),
-    earlier: new Map(records.map((record) => [record.day, record])),
-    announcements: announcements.map((item) => readAnnouncement(item, getAnnouncementDataToSign)),
-    confirmations: confirmations.map((item) => readAnnouncement(item, getConfirmationDataToSign)),
-    incomplete: incomplete.map(bySigners).map((item) => {
-      const day = parseSignedDay(curve, item, network)
-      // It is passed on to all peers.
-      if (day.record.closes.length > CLOSES_LIMIT) throw new Error('a record has too many pairs')
-      return day
-    }),
+    earlier,
+    announcements: announcements.map((item) => parseAnnouncement(curve, item, network, getAnnouncementDataToSign)),
+    confirmations: confirmations.map((item) => parseAnnouncement(curve, item, network, getConfirmationDataToSign)),
+    incomplete: incomplete.map((item) => parseIncompleteDay(curve, item, constants)),
   }
 }
 
-/** @throws when the record of a day has no number */
-function dayOf({ record }: JsonObject): DayNumber {
-  const { day } = (record ?? {}) as DayRecord
-  if (!isNonNegativeInteger(day)) throw new Error('the record of a day is malformed')
+function toAnnouncementJson({ day, id, signer, signature }: Announcement | Confirmation): JsonObject {
+  return { day, id, signer, signature: toHex(signature) }
+}
+
+/** Parses and verifies an announcement or a confirmation. The two differ only in the data that is signed. */
+function parseAnnouncement(
+  curve: Curve,
+  json: JsonObject,
+  network: string,
+  getDataToSign: typeof getAnnouncementDataToSign,
+): Announcement {
+  if (!v.is(AnnouncementSchema, json)) throw new InvalidDataError('an announcement is malformed')
+  const { day, id } = json
+  const { digest } = getDataToSign(network, day, id)
+  return { day, id, ...unwrap(parseAndVerifySignature(curve, digest, json)) }
+}
+
+function parseIncompleteDay(curve: Curve, json: JsonObject, constants: ConstantsByRound): SignedDay {
+  const day = parseSignedDay(curve, removeForeignSignatures(json, constants), constants.network)
+  // One signature is enough for this node to pass the record on to all its peers, so its size has to be limited.
+  if (day.record.closes.length > MAX_CLOSES) throw new InvalidDataError('a record has too many pairs')
   return day
+}
+
+/** Returns the records with which the history of the complete records can be verified, including those records themselves. */
+function parseEarlierRecords(json: unknown, complete: readonly JsonObject[], network: string): EarlierRecords {
+  if (complete.length === 0) return new Map()
+  const items = [...parseObjectArray(json ?? [], MAX_HISTORY_DAYS), ...complete.map(({ record }) => record)]
+  const records = items.map((item) => parseDayRecord(item, network))
+  return new Map(records.map((record) => [record.day, record]))
+}
+
+/** Reduces the unverified signatures of a signed day to at most one for each of that day's signers. */
+function removeForeignSignatures(
+  json: JsonObject,
+  constants: ConstantsByRound,
+): JsonObject & { readonly signatures: readonly JsonObject[] } {
+  const { isSigner } = getDaySigners(parseDayNumber(json), constants)
+  const bySigner = new Map<unknown, JsonObject>()
+  for (const signature of parseObjectArray(json['signatures'], MAX_LIST_ITEMS)) {
+    if (isSigner(signature['signer'] as Address)) bySigner.set(signature['signer'], signature)
+  }
+  return { ...json, signatures: [...bySigner.values()] }
+}
+
+function parseDayNumber(signedDay: JsonObject): DayNumber {
+  if (!v.is(DayHeaderSchema, signedDay)) throw new InvalidDataError('the record of a day is malformed')
+  return signedDay.record.day
 }

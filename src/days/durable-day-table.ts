@@ -8,9 +8,9 @@ import type { Secp256k1 } from '../protocol/signature.ts'
 import type { DayTable } from './day-ledger.ts'
 import { getDayRounds } from './open-days.ts'
 
-/** The newest complete records, on the disk of the node. */
+/** Copies of the newest complete records on the node's disk. */
 export interface SavedDays {
-  /** As JSON texts. */
+  /** Returns each record as a JSON string. */
   load(): readonly string[]
   find(day: DayNumber): JsonObject | undefined
   save(day: DayNumber, json: JsonObject): void
@@ -20,43 +20,41 @@ interface DurableDayTableComponents extends Pick<Components, 'logger'> {
   readonly curve: Secp256k1
   readonly table: DayTable
   readonly disk: SavedDays
-  /** Asks the table, and writes what it has lost. @returns how many statements with a quorum it lacks */
+  /** Counts the statements with a quorum that are missing from the `prices` table, and causes them to be written again. */
   readonly countMissing: (rounds: RoundRange) => Promise<number>
   readonly constants: ConstantsByRound
 }
 
 /**
- * The table of signed days, for a database that can lose what it has confirmed. Records are also on the disk of the node,
- * and written again; and no record is computed from rounds that lack statements.
+ * Wraps the table of signed days to protect against a database that loses committed writes, as it can in a failover.
+ *
+ * Each record is also saved on the node's disk, and is written to the table again if necessary. In addition, no record is computed
+ * while the database is missing statements of that day.
  */
-export function createDurableDayTable({
-  curve,
-  table,
-  disk,
-  countMissing,
-  constants,
-  logger,
-}: DurableDayTableComponents): DayTable {
-  function read(text: string): StoredDay | undefined {
+export function createDurableDayTable(components: DurableDayTableComponents): DayTable {
+  const { curve, table, disk, countMissing, constants, logger } = components
+
+  function parseSavedDay(text: string): StoredDay | undefined {
     try {
       return parseStoredDay(curve, JSON.parse(text) as JsonObject, constants.network)
     } catch (error) {
-      logger.warn('a signed day in node.sqlite is damaged: only peers have it if the database loses it', { error })
+      const message = 'a signed day in node.sqlite is corrupt: if the database loses it, only peers can restore it'
+      logger.warn(message, { error })
       return undefined
     }
   }
 
   return {
-    /** Writes the records again that the table has lost, and returns all. */
+    /** First restores any records that the table has lost. */
     async readSignedDays() {
       for (const text of disk.load()) {
-        const day = read(text)
+        const day = parseSavedDay(text)
         if (day !== undefined) await table.saveDay(day, getDayRounds(day.record.day, constants))
       }
       return table.readSignedDays()
     },
 
-    /** Peers get the newest ones also while the database is away. */
+    /** Falls back to the disk, so that peers can get the newest records while the database is unavailable. */
     readStoredDays: (days) =>
       table.readStoredDays(days).catch((error: unknown) => {
         const saved = days.flatMap<JsonObject>((day) => disk.find(day) ?? [])
@@ -70,9 +68,10 @@ export function createDurableDayTable({
     },
 
     async readStatementsBetween(from, before) {
-      const missing = await countMissing({ from, before })
-      if (missing === 0) return table.readStatementsBetween(from, before)
-      throw new TableUnavailableError('other', `The database lacks ${missing} signed prices, which are being written.`)
+      const missingCount = await countMissing({ from, before })
+      if (missingCount === 0) return table.readStatementsBetween(from, before)
+      const message = `The database is missing ${missingCount} signed prices, which are being written again.`
+      throw new TableUnavailableError('other', message)
     },
   }
 }

@@ -8,14 +8,18 @@ import type { Round } from '../protocol/statement.ts'
 import type { DayLedger } from './day-ledger.ts'
 import { getDayRounds } from './open-days.ts'
 
-/** A round of which the table lacks prices of a pair that were signed. */
+/** A round in which some of a pair's signed prices are missing from the `prices` table. */
 export interface IncompleteRound {
   readonly pair: string
   readonly round: Round
 }
 
 export interface RoundsTable {
-  /** The rounds of a day of which `prices` lacks statements that the record of the day has; `rounds` are all of it. */
+  /**
+   * Finds the rounds in which the record of a day lists statements that are missing from the `prices` table.
+   *
+   * @param rounds - all rounds of the day
+   */
   findIncompleteRounds(day: DayNumber, rounds: RoundRange): Promise<readonly IncompleteRound[]>
 }
 
@@ -23,110 +27,137 @@ interface IncompleteRoundsComponents extends Pick<Components, 'clock' | 'logger'
   readonly table: RoundsTable
   readonly days: Pick<DayLedger, 'getSignedDays' | 'getMissingDays'>
   readonly constants: ConstantsByRound
-  /** How old prices are that this node takes over from peers, milliseconds. */
+  /** How far back this node syncs prices from its peers. Older days aren't checked. */
   readonly historyMs: number
 }
 
-/** Before, nodes write what they have on their disks, milliseconds. */
+/** The delay before a comparison, which gives nodes time to restore lost rows from their disks. */
 export const RESTORE_GRACE_MS = 90_000
-/** How often the days that lack prices are compared again, milliseconds. */
-const REPEAT_MS = 60_000
-/** Earlier days are compared when fewer rounds are incomplete. */
-const ROUNDS_LIMIT = 10_000
+/** How often days with missing prices are compared again. */
+const RECHECK_INTERVAL_MS = 60_000
+/** A comparison stops at this many incomplete rounds. Earlier days are compared once the number has dropped. */
+const MAX_INCOMPLETE_ROUNDS = 10_000
 
 /**
- * Finds out which prices of signed days the table lacks. Nodes write again what is on their disks; earlier prices can only come
- * from peers with another database, or from a backup, so that operators have to know.
+ * Compares the `prices` table with the signed days, and reports prices that are missing from the table.
+ *
+ * Nodes restore recent rows from their disks by themselves. Older rows can only come from a backup or from peers that use another
+ * database, so the operator has to be told.
  */
 export class IncompleteRoundsMonitor {
   readonly #components: IncompleteRoundsComponents
-  readonly #comparing: ScheduledTask
-  #days: ReadonlyMap<DayNumber, readonly IncompleteRound[]> = new Map()
-  /** The newest first. */
-  #withoutRecord: readonly DayNumber[] = []
-  /** Whether the other days have been compared. */
-  #isCompared = false
+  readonly #compareTask: ScheduledTask
+  #roundsByDay: ReadonlyMap<DayNumber, readonly IncompleteRound[]> = new Map()
+  /** The signed days whose record is missing from the table, newest first. */
+  #daysWithoutRecord: readonly DayNumber[] = []
+  /** Whether the next comparison has to cover all signed days, instead of only those that were incomplete last time. */
+  #needsFullComparison = true
   #isStopped = false
 
   constructor(components: IncompleteRoundsComponents) {
     this.#components = components
-    this.#comparing = new ScheduledTask(components, () => void this.#compare())
+    this.#compareTask = new ScheduledTask(components, () => void this.#compare())
   }
 
-  /** Compares all signed days: the table may have lost something, or is another one. */
+  /** Schedules a comparison of all signed days. Call this when the database may have lost rows or was replaced. */
   compareSoon(): void {
-    this.#isCompared = false
-    this.#comparing.runWithin(RESTORE_GRACE_MS)
+    this.#needsFullComparison = true
+    this.#compareTask.runWithin(RESTORE_GRACE_MS)
   }
 
   stop(): void {
     this.#isStopped = true
-    this.#comparing.cancel()
+    this.#compareTask.cancel()
   }
 
   getRounds(): readonly IncompleteRound[] {
-    return [...this.#days.values()].flat()
+    return [...this.#roundsByDay.values()].flat()
   }
 
-  /** What operators have to know; undefined while nothing is missing. */
+  /** Returns a message for the operator, or undefined if nothing is missing. */
   describe(): string | undefined {
-    const { constants } = this.#components
-    if (this.#withoutRecord.length > 0) {
-      const names = this.#withoutRecord.map((day) => formatDay(day, constants.network))
+    const { network, intervalMs } = this.#components.constants
+    if (this.#daysWithoutRecord.length > 0) {
+      const days = formatList(this.#daysWithoutRecord.map((day) => formatDay(day, network)))
       return (
-        `the table signed_days lacks the records of ${formatList(names)}, so that prices of these days and of earlier ones ` +
-        'cannot be proven. Other nodes send them, or their signers sign them again: see that these are connected. Otherwise, ' +
-        'restore the table from a backup'
+        `the table signed_days is missing the records of ${days}, so the prices of those days and earlier days cannot be proven. ` +
+        'Check that this node is connected to nodes that have the records, or to their signers, which will sign them again. ' +
+        'Otherwise, restore the table from a backup'
       )
     }
+
     const rounds = new Set(this.getRounds().map(({ round }) => round))
     if (rounds.size === 0) return undefined
-    const timeOf = (round: number): string => formatUtcTime(round * constants.intervalMs)
+    const from = formatUtcTime(Math.min(...rounds) * intervalMs)
+    const to = formatUtcTime(Math.max(...rounds) * intervalMs)
     return (
-      `the database lacks signed prices of ${formatCount(rounds.size, 'round')} from ${timeOf(Math.min(...rounds))} to ` +
-      `${timeOf(Math.max(...rounds))}. They come from nodes with another database: see that one is connected, or restore a ` +
-      'backup that has them. gossip-price verify lists these rounds'
+      `the database is missing signed prices of ${formatCount(rounds.size, 'round')} from ${from} to ${to}. ` +
+      'Connect to a node that uses another database, or restore a backup that contains them. ' +
+      'Run gossip-price verify to list these rounds'
     )
   }
 
   async #compare(): Promise<void> {
     const { clock, table, days, constants, historyMs, logger } = this.#components
-    const firstMs = clock.now().wallMs - historyMs
-    const incomplete = new Map<DayNumber, readonly IncompleteRound[]>()
-    const all = this.#isCompared ? [...this.#days.keys()] : days.getSignedDays().map(({ record }) => record.day)
-    const withoutRecord = new Set(days.getMissingDays())
-    let count = 0
-    // Another server may answer meanwhile.
-    this.#isCompared = true
+    const oldestMs = clock.now().wallMs - historyMs
+    const daysWithoutRecord = new Set(days.getMissingDays())
+    const newestFirst = [...new Set([...daysWithoutRecord, ...this.#getDaysToCompare()])].toSorted((a, b) => b - a)
+    // Reset this before the queries, because a failover during them sets it again.
+    this.#needsFullComparison = false
+
+    const roundsByDay = new Map<DayNumber, readonly IncompleteRound[]>()
+    let roundCount = 0
     try {
-      for (const day of [...new Set([...withoutRecord, ...all])].toSorted((a, b) => b - a)) {
-        if (getDayStartMs(day, constants) < firstMs) break
+      for (const day of newestFirst) {
+        if (getDayStartMs(day, constants) < oldestMs) break
         const range = getDayRounds(day, constants)
-        const rounds = withoutRecord.has(day) ? this.#allOf(range) : await table.findIncompleteRounds(day, range)
-        if (rounds.length > 0) incomplete.set(day, rounds)
-        count += rounds.length
-        if (count >= ROUNDS_LIMIT) break
+        // Without the record, it is unknown which rounds had prices, so all of them count as incomplete.
+        const rounds = daysWithoutRecord.has(day)
+          ? this.#listRounds(range)
+          : await table.findIncompleteRounds(day, range)
+        if (rounds.length > 0) roundsByDay.set(day, rounds)
+        roundCount += rounds.length
+        if (roundCount >= MAX_INCOMPLETE_ROUNDS) break
       }
     } catch (error) {
       if (this.#isStopped) return
-      logger.debug('signed days could not be compared with the table', { error })
-      this.#isCompared = false
-      this.#comparing.runWithin(REPEAT_MS)
+      logger.debug('failed to compare the signed days with the prices table', { error })
+      this.#needsFullComparison = true
+      this.#compareTask.runWithin(RECHECK_INTERVAL_MS)
       return
     }
+
     if (this.#isStopped) return
-    if (count >= ROUNDS_LIMIT) this.#isCompared = false
-    const wasIncomplete = this.describe() !== undefined
-    this.#days = incomplete
-    this.#withoutRecord = [...withoutRecord].toReversed()
-    const description = this.describe()
-    if (description !== undefined) this.#comparing.runWithin(REPEAT_MS)
-    if (description !== undefined && !wasIncomplete) logger.warn(description)
-    if (description === undefined && wasIncomplete) logger.info('the database has all prices of signed days again')
+    if (roundCount >= MAX_INCOMPLETE_ROUNDS) this.#needsFullComparison = true
+    this.#recordResult(roundsByDay, [...daysWithoutRecord].toReversed())
   }
 
-  /** Without the record, nobody knows which of them have prices. */
-  #allOf({ from, before }: RoundRange): readonly IncompleteRound[] {
+  #getDaysToCompare(): readonly DayNumber[] {
+    if (this.#needsFullComparison) return this.#components.days.getSignedDays().map(({ record }) => record.day)
+    return [...this.#roundsByDay.keys()]
+  }
+
+  /** Stores the result of a comparison, and logs when the table becomes incomplete or complete again. */
+  #recordResult(
+    roundsByDay: ReadonlyMap<DayNumber, readonly IncompleteRound[]>,
+    daysWithoutRecord: readonly DayNumber[],
+  ): void {
+    const { logger } = this.#components
+    const wasIncomplete = this.describe() !== undefined
+    this.#roundsByDay = roundsByDay
+    this.#daysWithoutRecord = daysWithoutRecord
+
+    const problem = this.describe()
+    if (problem !== undefined) {
+      this.#compareTask.runWithin(RECHECK_INTERVAL_MS)
+      if (!wasIncomplete) logger.warn(problem)
+    } else if (wasIncomplete) {
+      logger.info('the database contains all prices of the signed days again')
+    }
+  }
+
+  /** Lists every combination of pair and round in a range. */
+  #listRounds({ from, before }: RoundRange): readonly IncompleteRound[] {
     const { constants } = this.#components
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
     return rounds.flatMap((round) => constants.at(round).pairs.map((pair) => ({ pair, round })))

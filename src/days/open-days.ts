@@ -14,11 +14,14 @@ import type { ConstantsByRound } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { DayAgreement } from './day-agreement.ts'
 
-/** So many days after its end, a day is signed without earlier records that too few signers have: operators can restore them. */
-const UNCONFIRMED_DAYS = 3
+/**
+ * How long a day waits for unconfirmed earlier records, so that operators have time to restore them. After that, the day may be
+ * signed with a history that leaves them out.
+ */
+const CONFIRMATION_WAIT_DAYS = 3
 
 export interface StatementTable {
-  /** The undisputed statements of these rounds by pair, round and source, in order of price and id. */
+  /** Reads the undisputed statements of a range of rounds, grouped by pair, round and source, and ordered by price and id. */
   readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]>
 }
 
@@ -26,10 +29,11 @@ export interface RoundStatements extends RoundContent {
   readonly source: string
 }
 
-interface ComputedDay extends UnsignedDay {
+/** A record that this node has computed from its table. */
+export interface ComputedDay extends UnsignedDay {
   readonly rounds: readonly RoundContent[]
-  /** What it was computed from: hashing takes longer than reading the table. */
-  readonly key: string
+  /** Identifies the inputs. The record is reused while they stay the same, because hashing is slower than reading the table. */
+  readonly cacheKey: string
 }
 
 interface OpenDaysComponents {
@@ -38,15 +42,18 @@ interface OpenDaysComponents {
   readonly constants: ConstantsByRound
 }
 
-/** Computes the records of days that may still get one from what the table has now. */
+/**
+ * Computes the records of the days that can still be signed, from the current contents of the `prices` table. A day is computed
+ * once it has *settled*, which means that all of its rows should have been written.
+ */
 export class OpenDays {
   readonly #components: OpenDaysComponents
   readonly #agreement: DayAgreement
-  /** In ascending order; those whose rows should all be written. */
+  /** The records from the last computation, in ascending order of day. */
   days: readonly ComputedDay[] = []
-  /** All that have ended, and had prices or come after a signed day. */
+  /** The settled days that should get a record, because they have prices or come after a signed day. */
   unsignedDays: readonly DayNumber[] = []
-  /** Whether an earlier record is missing, which these have to contain. */
+  /** Whether a record could not be computed because an earlier record for its history is missing. */
   isHistoryMissing = false
 
   constructor(components: OpenDaysComponents, agreement: DayAgreement) {
@@ -54,68 +61,93 @@ export class OpenDays {
     this.#agreement = agreement
   }
 
-  /** When all rows of a day should be in the table, milliseconds since the Unix epoch. */
+  /** Returns the Unix time at which a day settles. */
   getSettleTimeMs(day: number): number {
     const { constants } = this.#components
     const lastRound = (getFirstRoundOfDay(day + 1, constants) - 1) as Round
     return computeFinalTimeMs(lastRound, constants.intervalMs, constants.at(lastRound).quietPeriodMs)
   }
 
-  /** When the next day settles of which there is no record yet. */
+  /** Returns the Unix time at which the next unsigned day settles. */
   getNextSettleTimeMs(today: DayNumber): number {
     const { wallMs } = this.#components.clock.now()
     const next = this.#agreement.getOpenDays(today).find((day) => this.getSettleTimeMs(day) > wallMs)
     return this.getSettleTimeMs(next ?? today)
   }
 
+  /** Computes the records of those `days` that have settled, and updates the public properties. */
   async compute(days: readonly DayNumber[]): Promise<void> {
     const { clock, constants, table } = this.#components
-    const { network } = constants
     const { wallMs } = clock.now()
     const computed: ComputedDay[] = []
-    const unsigned: DayNumber[] = []
+    const unsignedDays: DayNumber[] = []
     this.isHistoryMissing = false
+
     for (const day of days.toSorted((a, b) => a - b)) {
       if (wallMs < this.getSettleTimeMs(day)) continue
       const { from, before } = getDayRounds(day, constants)
-      // Rounds can be longer than days.
+      // If rounds are longer than a day, some days have no round.
       if (from === before) continue
+
       const statements = await table.readStatementsBetween(from, before)
-      // A network that did not exist yet.
-      if (statements.length === 0 && this.#agreement.getCompleteDays().every((each) => each > day)) continue
-      unsigned.push(day)
-      const isLate = wallMs >= this.getSettleTimeMs(day + UNCONFIRMED_DAYS)
-      const possible = [this.#agreement.getHistory(day), isLate ? this.#agreement.getConfirmedHistory(day) : undefined]
-      const keyOf = (history: readonly DayRecord[]): string =>
-        JSON.stringify([statements, history.map(computeRecordId)])
-      const histories = new Map(possible.filter((each) => each !== undefined).map((each) => [keyOf(each), each]))
-      // Without one of them, its signers would give up that day.
-      if (histories.size === 0) this.isHistoryMissing = true
-      for (const [key, history] of histories) {
-        const known = this.days.find((each) => each.record.day === day && each.key === key)
-        const rounds = known?.rounds ?? contentsOf(statements, day, constants)
-        computed.push(known ?? { ...createUnsignedDay({ network, day }, rounds, history), rounds, key })
-      }
+      const isBeforeNetworkStart =
+        statements.length === 0 && this.#agreement.getCompleteDays().every((signedDay) => signedDay > day)
+      if (isBeforeNetworkStart) continue
+
+      unsignedDays.push(day)
+      const histories = this.#getPossibleHistories(day, wallMs)
+      // Don't sign with an incomplete history, because that would permanently drop the missing day.
+      if (histories.length === 0) this.isHistoryMissing = true
+      computed.push(...this.#computeRecords(day, statements, histories))
     }
+
     this.days = computed
-    this.unsignedDays = unsigned
+    this.unsignedDays = unsignedDays
+  }
+
+  /** Returns the histories that this node would sign for a day: the full one and, after a wait, one without unconfirmed records. */
+  #getPossibleHistories(day: DayNumber, nowMs: number): readonly (readonly DayRecord[])[] {
+    const histories = [this.#agreement.getHistory(day)]
+    const hasWaitedForConfirmations = nowMs >= this.getSettleTimeMs(day + CONFIRMATION_WAIT_DAYS)
+    if (hasWaitedForConfirmations) histories.push(this.#agreement.getConfirmedHistory(day))
+    return histories.filter((history) => history !== undefined)
+  }
+
+  /** Returns one record for each distinct history. */
+  #computeRecords(
+    day: DayNumber,
+    statements: readonly RoundStatements[],
+    histories: readonly (readonly DayRecord[])[],
+  ): readonly ComputedDay[] {
+    const { constants } = this.#components
+    const historiesByKey = new Map(
+      histories.map((history) => [JSON.stringify([statements, history.map(computeRecordId)]), history]),
+    )
+    return Array.from(historiesByKey, ([cacheKey, history]) => {
+      const cached = this.days.find((other) => other.record.day === day && other.cacheKey === cacheKey)
+      if (cached !== undefined) return cached
+      const rounds = listRoundContents(statements, day, constants)
+      return { ...createUnsignedDay({ network: constants.network, day }, rounds, history), rounds, cacheKey }
+    })
   }
 }
 
+/** Returns the range of the rounds that begin in a day. */
 export function getDayRounds(day: DayNumber, constants: ConstantsByRound): RoundRange {
   return { from: getFirstRoundOfDay(day, constants), before: getFirstRoundOfDay(day + 1, constants) }
 }
 
-/** All rounds of a day for each pair that the network has in them, also those without a price. */
-function contentsOf(
+/** Lists the statement ids for every round of a day and every pair of that round, including those without a price. */
+function listRoundContents(
   statements: readonly RoundStatements[],
   day: DayNumber,
   constants: ConstantsByRound,
 ): readonly RoundContent[] {
   const { from, before } = getDayRounds(day, constants)
-  const known = new Map(statements.map(({ pair, round, source, ids }) => [`${pair} ${round} ${source}`, ids]))
-  return Array.from({ length: before - from }, (_, index) => (from + index) as Round).flatMap((round) => {
+  const idsByKey = new Map(statements.map(({ pair, round, source, ids }) => [`${pair} ${round} ${source}`, ids]))
+  const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
+  return rounds.flatMap((round) => {
     const { pairs, source } = constants.at(round)
-    return pairs.toSorted().map((pair) => ({ pair, round, ids: known.get(`${pair} ${round} ${source}`) ?? [] }))
+    return pairs.toSorted().map((pair) => ({ pair, round, ids: idsByKey.get(`${pair} ${round} ${source}`) ?? [] }))
   })
 }

@@ -3,58 +3,86 @@ import { type DayNumber, formatDay, getFirstRoundOfDay, getDayStartMs } from '..
 import { type ConstantsByRound, formatSignerLabel } from '../protocol/network.ts'
 import type { DayAgreement } from './day-agreement.ts'
 
-/** A day that should be signed, and is not. */
+/** A day that should have been signed by now. */
 export interface OverdueDay {
   readonly day: DayNumber
-  /** Whose signatures are missing, and what to do. */
+  /** Why the day isn't signed, and what the operator can do. */
   readonly reason: string
 }
 
-/** The shortest time, milliseconds: simulated days take minutes. */
-const LEAST_LATE_MS = 300_000
-
-/** How long after a day could be signed it is overdue: an hour, milliseconds. */
-export function getOverdueDelayMs(constants: ConstantsByRound): number {
-  return Math.max(LEAST_LATE_MS, getDayStartMs(1, constants) / 24)
-}
-
-interface Situation {
+interface OverdueContext {
   readonly agreement: DayAgreement
   readonly constants: ConstantsByRound
-  /** Whether an earlier record is missing, which that of the day has to contain. */
+  /** Whether an earlier record is missing that belongs in the day's history. */
   readonly isHistoryMissing: boolean
-  /** This node, if it is unable to sign the day. */
-  readonly cannotSign: Address | undefined
+  /** The local signer, if its signing history begins too late for it to sign the day. */
+  readonly unableSigner: Address | undefined
 }
 
-/** Why the signers have not agreed on a day, and what to do. */
-export function explainOverdueDay(
-  day: DayNumber,
-  { agreement, constants, isHistoryMissing: lacksHistory, cannotSign }: Situation,
-): string {
-  const unconfirmed = agreement.getUnconfirmedDays(day).map((each) => formatDay(each, constants.network))
+/** The lower bound matters in simulated networks, where a day can last only minutes. */
+const MIN_OVERDUE_DELAY_MS = 300_000
+
+/** Returns how long a day may stay unsigned after it is ready to sign: a 24th of a day, which is normally one hour. */
+export function getOverdueDelayMs(constants: ConstantsByRound): number {
+  const dayLengthMs = getDayStartMs(1, constants)
+  return Math.max(MIN_OVERDUE_DELAY_MS, dayLengthMs / 24)
+}
+
+/** Explains to an operator why the signers have not agreed on a day's record, and what to do about it. */
+export function explainOverdueDay(day: DayNumber, context: OverdueContext): string {
+  const { agreement, constants, isHistoryMissing } = context
+  const unconfirmed = agreement.getUnconfirmedDays(day).map((earlier) => formatDay(earlier, constants.network))
   if (unconfirmed.length > 0) {
     const days = unconfirmed.length === 1 ? unconfirmed[0] : `${unconfirmed[0]} to ${unconfirmed.at(-1)}`
-    return `only former signers have signed records of earlier days (${days}), and too few present ones have them. Start and update all nodes that have them, or restore their table signed_days from a backup and restart them. Otherwise, days are signed three days late, without these records, which then prove nothing any more`
+    return (
+      `only former signers have signed the records of earlier days (${days}), and too few current signers have confirmed them. ` +
+      'Start and update all nodes that have these records, or restore their signed_days table from a backup and restart them. ' +
+      'Otherwise, days are signed three days late and leave these records out, so that they no longer prove anything'
+    )
   }
-  if (lacksHistory) {
-    return 'this node lacks records of earlier days. Connect it to nodes that have them, or restore the table signed_days from a backup'
+
+  if (isHistoryMissing) {
+    return (
+      'this node is missing records of earlier days. ' +
+      'Connect it to nodes that have them, or restore the table signed_days from a backup'
+    )
   }
+
   if (agreement.isSplit(day)) {
-    return 'the signers have signed different records of it while their tables differed. A signer never signs twice, so the day stays unsigned unless the remaining signers complete one of them. Other days are not affected'
+    return (
+      'the signers have signed different records of this day because their tables differed. A signer never signs twice, so the ' +
+      'day stays unsigned unless the remaining signers complete one of the records. Other days are not affected'
+    )
   }
+
+  return explainMissingSigners(day, context)
+}
+
+function explainMissingSigners(day: DayNumber, { agreement, constants, unableSigner }: OverdueContext): string {
+  const formatSigners = (signers: readonly Address[]): string =>
+    signers.map((signer) => formatSignerLabel(constants, signer)).join(', ')
   const round = getFirstRoundOfDay(day + 1, constants)
   const { silent, differing } = agreement.getMissingSigners(day, constants.at(round).signers.getSignersAt(round))
-  const names = (signers: readonly Address[]): string =>
-    signers.map((signer) => formatSignerLabel(constants, signer)).join(', ')
-  const unable = silent.filter((signer) => signer === cannotSign)
-  const others = silent.filter((signer) => signer !== cannotSign)
-  const reasons = [
-    others.length > 0 &&
-      `signatures of ${names(others)} are missing. Start these nodes, update old ones, and see that they reach their databases and peers`,
-    differing.length > 0 &&
-      `the tables of ${names(differing)} have other prices than most. Update old nodes, and run gossip-price resync on these`,
-    unable.length > 0 && `${names(unable)} cannot sign it, since the signing history of this key begins later`,
-  ].filter((reason) => reason !== false)
-  return reasons.length === 0 ? 'the signers have signed different records of it' : reasons.join('; ')
+  const absent = silent.filter((signer) => signer !== unableSigner)
+  const unable = silent.filter((signer) => signer === unableSigner)
+
+  const reasons: string[] = []
+  if (absent.length > 0) {
+    reasons.push(
+      `signatures of ${formatSigners(absent)} are missing. ` +
+        'Check that these nodes are running, are up to date, and can reach their databases and peers',
+    )
+  }
+  if (differing.length > 0) {
+    reasons.push(
+      `the prices in the tables of ${formatSigners(differing)} differ from the majority. ` +
+        'Update these nodes if they are outdated, and run gossip-price resync on them',
+    )
+  }
+  if (unable.length > 0) {
+    reasons.push(`${formatSigners(unable)} cannot sign this day, because the signing history of its key begins later`)
+  }
+
+  if (reasons.length === 0) return 'the signers have signed different records of this day'
+  return reasons.join('; ')
 }

@@ -1,29 +1,45 @@
 import { Agent as HttpAgent } from 'node:http'
-import { Agent as HttpsAgent } from 'node:https'
+import { type AgentOptions, Agent as HttpsAgent } from 'node:https'
 import { type AxiosResponse, create as createAxios, isAxiosError, isCancel } from 'axios'
+import * as v from 'valibot'
 import { withTimeout } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
 import { isObject } from '../lib/json.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
-import { tryParseJson, escapeUnprintable } from '../lib/text.ts'
+import { escapeUnprintable, tryParseJson } from '../lib/text.ts'
 import { SigningError } from './typed-data-signer.ts'
 
-/** For a whole request, from the connection to the last byte of the answer, milliseconds. */
+/** The timeout for a whole request, from connecting to the last byte of the response. */
 const TIMEOUT_MS = 5_000
-/** Requests at the same time. Others wait, within their timeout: cloud key stores limit the rate. */
-const CONNECTIONS_LIMIT = 16
-const AGENT_OPTIONS = { keepAlive: true, maxSockets: CONNECTIONS_LIMIT }
-/** Characters of an error message that are shown. */
-const MESSAGE_LIMIT = 200
-/** By the HTTP status. */
-const HINTS: Readonly<Record<number, string>> = {
-  401: ': write a user and a password into GP_REMOTESIGNER, as https://USER:PASSWORD@HOST',
-  403: ': Web3signer only answers to the host names in its --http-host-allowlist',
+/** Cloud key stores limit the request rate. Additional requests wait for a connection, which counts toward their timeout. */
+const MAX_CONNECTIONS = 16
+const AGENT_OPTIONS: AgentOptions = { keepAlive: true, maxSockets: MAX_CONNECTIONS }
+const MAX_RESPONSE_BYTES = 100_000
+/** Error messages from the server are truncated to this many characters. */
+const MAX_QUOTED_LENGTH = 200
+
+const ADVICE_BY_HTTP_STATUS: Readonly<Record<number, string>> = {
+  401: 'add a user and password to GP_REMOTESIGNER, for example https://USER:PASSWORD@HOST',
+  403: 'Web3signer only accepts requests for the host names in its --http-host-allowlist',
 }
 
+/** All fields are optional, because the response may be an error page from a proxy or from some other kind of server. */
+const ResponseSchema = v.object({
+  result: v.optional(v.unknown()),
+  error: v.optional(v.unknown()),
+  message: v.optional(v.unknown()),
+})
+
 /**
- * Returns a function that calls a method of a remote signer: JSON-RPC 2.0 over HTTP, never through a proxy. It gives the
- * member `result` of the answer, and throws a {@link SigningError} when there is none, or the reason of `signal`.
+ * Calls a JSON-RPC method, and returns the `result` of the response.
+ *
+ * @throws {SigningError} if the request fails or the response has no result
+ * @throws the abort reason if the client's signal is aborted
+ */
+type JsonRpcCall = (method: string, ...params: readonly unknown[]) => Promise<unknown>
+
+/**
+ * Creates a client for a remote signer. It uses JSON-RPC 2.0 over HTTP or HTTPS, and never goes through a proxy.
  *
  * @param getCertificate - returns the current TLS client certificate and its private key, as PEM
  */
@@ -31,92 +47,116 @@ export function createJsonRpcClient(
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
   url: SecretValue<URL>,
   getCertificate: (() => string) | undefined,
-): (method: string, ...params: readonly unknown[]) => Promise<unknown> {
+): JsonRpcCall {
   const { host, href } = url.reveal()
-  const getHttpsAgent = followCertificate(getCertificate)
+  const getHttpsAgent = createHttpsAgentGetter(getCertificate)
   const http = createAxios({
     headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
     httpAgent: new HttpAgent(AGENT_OPTIONS),
     proxy: false,
     maxRedirects: 0,
-    maxContentLength: 100_000,
+    maxContentLength: MAX_RESPONSE_BYTES,
     responseType: 'text',
     validateStatus: () => true,
   })
+
+  async function post(request: object, requestSignal: AbortSignal): Promise<AxiosResponse<string>> {
+    const send = (): Promise<AxiosResponse<string>> =>
+      http.post(href, request, { signal: requestSignal, httpsAgent: getHttpsAgent() })
+    try {
+      return await send()
+    } catch (error) {
+      if (isStaleConnectionError(error)) return send()
+      throw error
+    }
+  }
+
   return async (method, ...params) => {
     const request = { jsonrpc: '2.0', id: 1, method, params }
     try {
-      const response = await withTimeout({ clock, ms: TIMEOUT_MS, signal }, (ended) => {
-        const post = (): Promise<AxiosResponse<string>> =>
-          http.post(href, request, { signal: ended, httpsAgent: getHttpsAgent() })
-        return post().catch((error: unknown) => (isStale(error) ? post() : Promise.reject(error)))
-      })
-      return resultOf(host, response)
+      const timeout = { clock, ms: TIMEOUT_MS, signal }
+      const response = await withTimeout(timeout, (requestSignal) => post(request, requestSignal))
+      return parseResult(host, response)
     } catch (error) {
       signal.throwIfAborted()
-      if (isCancel(error)) throw new SigningError('timeout', `${host} gave no answer in ${TIMEOUT_MS / 1_000} s`)
+      if (isCancel(error)) throw new SigningError('timeout', `${host} timed out after ${TIMEOUT_MS / 1_000} s`)
       if (!isAxiosError(error)) throw error
-      // Not with the axios error as its cause, which holds the request with its credentials.
-      throw error.message.startsWith('maxContentLength')
-        ? new SigningError('unexpected-shape', `${host} answers with too much data: check GP_REMOTESIGNER`)
-        : new SigningError('unreachable', `${host} ${describeCode(error.code ?? 'no code')}`)
+
+      // Don't pass the axios error on as the cause, because it contains the request with its credentials.
+      if (error.message.startsWith('maxContentLength')) {
+        throw new SigningError('unexpected-shape', `${host} sent a response that is too large: check GP_REMOTESIGNER`)
+      }
+      throw new SigningError('unreachable', describeConnectionError(host, error.code ?? 'no code'))
     }
   }
 }
 
 /**
- * Returns a function that returns the agent for the current certificate. A renewed certificate gets a new agent, because
- * open connections and resumed TLS sessions would go on using the old one.
+ * Creates a function that returns the agent for the current certificate. A renewed certificate gets a new agent, because open
+ * connections and resumed TLS sessions would keep using the old certificate.
  */
-function followCertificate(getCertificate: (() => string) | undefined): () => HttpsAgent {
+function createHttpsAgentGetter(getCertificate: (() => string) | undefined): () => HttpsAgent {
   let current: { readonly pem: string | undefined; readonly agent: HttpsAgent } | undefined
   return () => {
     const pem = getCertificate?.()
     if (current !== undefined && current.pem === pem) return current.agent
-    if (current !== undefined) retire(current.agent)
-    current = { pem, agent: new HttpsAgent({ ...AGENT_OPTIONS, ...(pem !== undefined && { cert: pem, key: pem }) }) }
+    if (current !== undefined) retireAgent(current.agent)
+
+    const options = pem === undefined ? AGENT_OPTIONS : { ...AGENT_OPTIONS, cert: pem, key: pem }
+    current = { pem, agent: new HttpsAgent(options) }
     return current.agent
   }
 }
 
-/** Closes the idle connections of an agent now, and the others when their requests have ended. */
-function retire(agent: HttpsAgent): void {
+/** Closes an agent's idle connections now, and its other connections when their requests end. */
+function retireAgent(agent: HttpsAgent): void {
   agent.maxFreeSockets = 0
   for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy()
 }
 
-/** Web3signer gives errors of JSON-RPC with various HTTP statuses. */
-function resultOf(host: string, { status, data }: AxiosResponse<string>): unknown {
-  const answer = tryParseJson(data)
-  const error = memberOf(answer, 'error')
-  const message = memberOf(error, 'message') ?? memberOf(answer, 'message')
-  const quoted =
-    typeof message === 'string' ? ` ${JSON.stringify(escapeUnprintable(message).slice(0, MESSAGE_LIMIT))}` : ''
+function parseResult(host: string, { status, data }: AxiosResponse<string>): unknown {
+  const parsed = v.safeParse(ResponseSchema, tryParseJson(data))
+  const { result, error, message } = parsed.success ? parsed.output : {}
+  const errorMessage = isObject(error) ? error['message'] : undefined
+  const details = quoteServerMessage(errorMessage ?? message)
+
+  // Check this before the HTTP status, because Web3signer sends JSON-RPC errors with various statuses.
   if (error !== undefined && error !== null) {
-    throw new SigningError('error-answer', `${host} answers${quoted || ' with an error'}`)
+    throw new SigningError('error-answer', `${host} responded with an error${details}`)
   }
   if (status < 200 || status > 299) {
-    throw new SigningError('http-status', `${host} answers HTTP ${status}${quoted}${HINTS[status] ?? ''}`)
+    const failure = `${host} responded with HTTP ${status}${details}`
+    const advice = ADVICE_BY_HTTP_STATUS[status]
+    throw new SigningError('http-status', advice === undefined ? failure : `${failure}: ${advice}`)
   }
-  const result = memberOf(answer, 'result')
-  if (result !== undefined) return result
-  throw new SigningError('unexpected-shape', `${host} does not answer as a JSON-RPC server: check GP_REMOTESIGNER`)
+  if (result === undefined) {
+    throw new SigningError('unexpected-shape', `${host} did not send a JSON-RPC response: check GP_REMOTESIGNER`)
+  }
+  return result
 }
 
-function describeCode(code: string): string {
-  if (/ALERT/.test(code)) return `does not accept our TLS client certificate (${code}): check GP_REMOTESIGNERCERTFILE`
-  if (/ALTNAME/.test(code)) return `has a certificate for another host name (${code})`
-  return /CERT|SELF_SIGNED/.test(code)
-    ? `has a certificate that is not trusted (${code}): name a file with that of its issuer in NODE_EXTRA_CA_CERTS, and restart the node`
-    : `cannot be reached (${code})`
+/** Formats a message from the server so that it can safely be appended to a log line. Returns '' if there is no message. */
+function quoteServerMessage(message: unknown): string {
+  if (typeof message !== 'string') return ''
+  return ` ${JSON.stringify(escapeUnprintable(message).slice(0, MAX_QUOTED_LENGTH))}`
 }
 
-/** Whether the server closed an idle connection at the moment at which the request was sent. */
-function isStale(error: unknown): boolean {
-  const request: unknown = isAxiosError(error) && error.code === 'ECONNRESET' ? error.request : undefined
-  return memberOf(request, 'reusedSocket') === true
+/** @param code - the error code from Node.js or OpenSSL */
+function describeConnectionError(host: string, code: string): string {
+  if (code.includes('ALERT')) {
+    return `${host} rejected the TLS client certificate (${code}): check GP_REMOTESIGNERCERTFILE`
+  }
+  if (code.includes('ALTNAME')) return `${host} has a certificate for a different host name (${code})`
+  if (code.includes('CERT') || code.includes('SELF_SIGNED')) {
+    const advice = "set NODE_EXTRA_CA_CERTS to a file with its issuer's certificate, and restart the node"
+    return `${host} has a certificate that is not trusted (${code}): ${advice}`
+  }
+  return `${host} cannot be reached (${code})`
 }
 
-function memberOf(value: unknown, name: string): unknown {
-  return isObject(value) ? value[name] : undefined
+/** Whether the server closed an idle keep-alive connection just as the request was sent on it. */
+function isStaleConnectionError(error: unknown): boolean {
+  if (!isAxiosError(error) || error.code !== 'ECONNRESET') return false
+  const request: unknown = error.request
+  return isObject(request) && request['reusedSocket'] === true
 }

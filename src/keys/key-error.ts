@@ -11,7 +11,7 @@ export type KeyErrorCode =
   | 'not-a-key'
   | 'no-remote-key'
 
-/** A key cannot be read or written. The message is for an operator and holds no secret. */
+/** A key can't be read or written. The message is meant for operators, and never contains a secret. */
 export class KeyError extends CodedError<KeyErrorCode> {
   override readonly name = 'KeyError'
 }

@@ -11,107 +11,131 @@ import { getFirstLine } from '../lib/text.ts'
 import { KeyError } from './key-error.ts'
 import { type KeystoreCost, type PrivateKey, decryptKeystore, encryptKeystore } from './keystore.ts'
 
-/** A keystore, and the file whose first line is its password. */
+/** The paths of a keystore and of its password file. The password is the first line of that file. */
 export interface KeyFiles {
   readonly file: string
   readonly passwordFile: string
 }
 
-/**
- * Opens a keystore with the password in its password file.
- *
- * @returns undefined when the keystore does not exist
- * @throws {KeyError} `no-password`, and what reading and decrypting can throw
- */
-export async function readKeyFiles({ file, passwordFile }: KeyFiles, logger: Logger): Promise<PrivateKey | undefined> {
-  const keystore = await readPrivateFile(file, logger)
-  if (keystore === undefined) return undefined
-  const text = decodeText(keystore, file)
-  const password = await readPassword({ file, passwordFile }, logger)
-  for (const candidate of possiblePasswords(password)) {
-    try {
-      return await decryptKeystore(text, new SecretValue(candidate), file)
-    } catch (error) {
-      if (!(error instanceof KeyError) || error.code !== 'wrong-password') throw error
-    }
-  }
-  const isEmpty = getFirstLine(decodeText(password, passwordFile)) === ''
-  const which = isEmpty ? `the first line of ${passwordFile} is empty: an empty password` : 'the password'
-  throw new KeyError('wrong-password', `${which} does not open ${file}, or the file is damaged`)
+const GENERATED_PASSWORD_BYTES = 24
+/** The permission bits that let the group and other users read a file. */
+const READABLE_BY_OTHERS = 0o044
+
+/** Returns the paths of the signing key in a data directory. */
+export function getKeyFiles(directory: string): KeyFiles {
+  return { file: join(directory, 'signing-key.json'), passwordFile: join(directory, 'signing-key.password') }
 }
 
 /**
- * Writes a key into a new keystore. Without a password file, a random password is written first, so that there is never
- * a keystore without its password.
+ * Reads a keystore, and decrypts it with the password in its password file.
  *
- * @throws {KeyError} `exists` when the keystore exists, which is then left as it is
+ * @returns undefined if the keystore doesn't exist
+ * @throws {KeyError} if a file is unreadable or corrupt, or the password is missing or wrong
+ */
+export async function readKeyFiles(files: KeyFiles, logger: Logger): Promise<PrivateKey | undefined> {
+  const { file, passwordFile } = files
+  const keystoreBytes = await readPrivateFile(file, logger)
+  if (keystoreBytes === undefined) return undefined
+  const keystore = decodeText(keystoreBytes, file)
+
+  const passwordBytes = await readPasswordFile(files, logger)
+  for (const password of getPasswordCandidates(passwordBytes)) {
+    try {
+      return await decryptKeystore(keystore, new SecretValue(password), file)
+    } catch (error) {
+      const isWrongPassword = error instanceof KeyError && error.code === 'wrong-password'
+      if (!isWrongPassword) throw error
+    }
+  }
+
+  const failure = `cannot decrypt ${file}: the password is wrong, or the file is corrupt`
+  if (getFirstLine(decodeText(passwordBytes, passwordFile)) === '') {
+    throw new KeyError('wrong-password', `${failure}. The first line of ${passwordFile} is empty`)
+  }
+  throw new KeyError('wrong-password', failure)
+}
+
+/**
+ * Writes a key to a new keystore. If there is no password file, one with a random password is written first, so that a keystore
+ * never exists without its password.
+ *
+ * @throws {KeyError} with the code `exists` if the keystore already exists. It is left unchanged
  */
 export async function writeKeyFiles(
-  { file, passwordFile }: KeyFiles,
+  files: KeyFiles,
   { privateKey, cost }: { readonly privateKey: SecretValue<Uint8Array>; readonly cost: KeystoreCost },
   logger: Logger,
 ): Promise<void> {
-  if (existsSync(file)) throw new KeyError('exists', `${file} exists already`)
-  // Another process may write one at the same time.
-  if (!existsSync(passwordFile)) {
-    await createPrivateFile(passwordFile, `${randomBytes(24).toString('hex')}\n`).catch((error: unknown) => {
-      if (!isFileExistsError(error)) throw error
-    })
-  }
-  const password = getFirstLine(decodeText(await readPassword({ file, passwordFile }, logger), passwordFile))
-  // An empty one is accepted for keystores of other programs only.
+  const { file, passwordFile } = files
+  if (existsSync(file)) throw new KeyError('exists', `${file} already exists`)
+  if (!existsSync(passwordFile)) await generatePasswordFile(passwordFile)
+
+  const password = getFirstLine(decodeText(await readPasswordFile(files, logger), passwordFile))
+  // An empty password is accepted only for reading keystores that other programs have written.
   if (password === '') {
-    const message = `the first line of ${passwordFile} is empty: put a password there, or delete the file to have one generated`
-    throw new KeyError('no-password', message)
+    const advice = 'put a password there, or delete the file to have one generated'
+    throw new KeyError('no-password', `the first line of ${passwordFile} is empty: ${advice}`)
   }
-  await createPrivateFile(file, await encryptKeystore(privateKey, { password: new SecretValue(password), cost }))
+
+  const keystore = await encryptKeystore(privateKey, { password: new SecretValue(password), cost })
+  await createPrivateFile(file, keystore)
 }
 
-/** @throws {KeyError} `no-password`, `unreadable` */
-async function readPassword({ file, passwordFile }: KeyFiles, logger: Logger): Promise<Uint8Array> {
-  const password = await readPrivateFile(passwordFile, logger)
-  if (password !== undefined) return password
-  throw new KeyError('no-password', `${passwordFile} does not exist: put the password of ${file} there`)
+async function generatePasswordFile(passwordFile: string): Promise<void> {
+  try {
+    await createPrivateFile(passwordFile, `${randomBytes(GENERATED_PASSWORD_BYTES).toString('hex')}\n`)
+  } catch (error) {
+    // Another process may have created the file at the same time. Its password is then used instead.
+    if (!isFileExistsError(error)) throw error
+  }
+}
+
+/** @throws {KeyError} with the code `no-password` or `unreadable` */
+async function readPasswordFile({ file, passwordFile }: KeyFiles, logger: Logger): Promise<Uint8Array> {
+  const bytes = await readPrivateFile(passwordFile, logger)
+  if (bytes !== undefined) return bytes
+  throw new KeyError('no-password', `${passwordFile} does not exist: create it with the password of ${file}`)
 }
 
 /**
- * The passwords that a password file can mean, the most likely first. Some wallets normalise what is typed and others do
- * not, and `echo` of Windows adds a space.
+ * Returns the passwords that the contents of a password file could stand for, most likely first. Some wallets normalize the
+ * Unicode of a password and others don't, and `echo` on Windows appends a space.
  */
-function possiblePasswords(bytes: Uint8Array): ReadonlySet<string> {
-  // Release 0.1 decoded every password file as UTF-8, so its keystores may be encrypted with that reading.
-  const asUtf8 = getFirstLine(Buffer.from(bytes).toString())
-  let line = asUtf8
+function getPasswordCandidates(bytes: Uint8Array): ReadonlySet<string> {
+  // Release 0.1 decoded every password file as UTF-8, so its keystores may be encrypted with the result of that.
+  const utf8Line = getFirstLine(Buffer.from(bytes).toString())
+  let line = utf8Line
   try {
     line = getFirstLine(decodeText(bytes, ''))
   } catch (error) {
     if (!(error instanceof TextFileError)) throw error
   }
-  return new Set([line, line.normalize('NFKC'), line.trim(), asUtf8])
+  return new Set([line, line.normalize('NFKC'), line.trim(), utf8Line])
 }
 
 /**
- * Creates a file that only its owner can read: completely or not at all, and on disk when this resolves. When several
- * processes create the same file at once, one of them succeeds.
+ * Atomically creates a file that only its owner can read, and flushes it to disk. If several processes create the same file at
+ * the same time, only one of them succeeds.
  *
- * @throws {KeyError} `exists` when the file exists, which is then left as it is; `unwritable`
+ * @throws {KeyError} with the code `exists` if the file already exists, which is then left unchanged, or `unwritable`
  */
 export async function createPrivateFile(file: string, content: string | Uint8Array): Promise<void> {
-  const temporary = `${file}.${randomUUID()}.tmp`
+  const temporaryFile = `${file}.${randomUUID()}.tmp`
   try {
     await mkdir(dirname(file), { recursive: true })
-    await writeFile(temporary, content, { flag: 'wx', mode: 0o600, flush: true })
-    await renameToNew(temporary, file)
+    await writeFile(temporaryFile, content, { flag: 'wx', mode: 0o600, flush: true })
+    await renameWithoutOverwriting(temporaryFile, file)
     await syncToDisk(dirname(file))
-  } catch (error) {
-    if (getErrorCode(error) === 'EEXIST') throw new KeyError('exists', `${file} exists already`, { cause: error })
-    const advice = 'see that this user may write there, and that its disk has space'
-    throw new KeyError('unwritable', `cannot write ${file} (${getErrorCode(error)}): ${advice}`, { cause: error })
+  } catch (cause) {
+    const code = getErrorCode(cause)
+    if (code === 'EEXIST') throw new KeyError('exists', `${file} already exists`, { cause })
+    const advice = 'check that this user can write to the directory, and that the disk is not full'
+    throw new KeyError('unwritable', `cannot write ${file} (${code}): ${advice}`, { cause })
   }
 }
 
-/** A hard link fails when the name is taken, which a rename does not; some file systems have no hard links. */
-async function renameToNew(from: string, to: string): Promise<void> {
+/** Uses a hard link, which unlike `rename` fails if the target exists. `rename` is the fallback for file systems without links. */
+async function renameWithoutOverwriting(from: string, to: string): Promise<void> {
   try {
     await link(from, to)
   } catch (error) {
@@ -123,32 +147,27 @@ async function renameToNew(from: string, to: string): Promise<void> {
 }
 
 /**
- * Reads a file that only its owner should be able to read; logs a warning when others can read it too.
+ * Reads a file that contains a secret, and logs a warning if other users can read it.
  *
- * @returns undefined when it does not exist
- * @throws {KeyError} `unreadable`
+ * @returns undefined if the file doesn't exist
+ * @throws {KeyError} with the code `unreadable`
  */
 export async function readPrivateFile(file: string, logger: Logger): Promise<Uint8Array | undefined> {
   try {
     const bytes = readFileBytes(file)
     const { mode } = await stat(file)
-    // Windows has no such bits and reports all of them as set.
-    if (process.platform !== 'win32' && (mode & 0o044) !== 0) {
+    // Windows doesn't have these permission bits, and always reports them as set.
+    if (process.platform !== 'win32' && (mode & READABLE_BY_OTHERS) !== 0) {
       logger.warn(`other users of this machine can read ${file}: run chmod 600 ${quoteForShell(file)}`)
     }
     return bytes
   } catch (cause) {
     if (getErrorCode(cause) === 'ENOENT') return undefined
     const reason = cause instanceof TextFileError ? cause.reason : getErrorCode(cause)
-    throw new KeyError('unreadable', `cannot read ${file} (${reason}): see that this user may read it`, { cause })
+    throw new KeyError('unreadable', `cannot read ${file} (${reason}): check that this user can read it`, { cause })
   }
 }
 
 export function isFileExistsError(error: unknown): boolean {
   return error instanceof KeyError && error.code === 'exists'
-}
-
-/** Where the signing key of a data directory is. */
-export function getKeyFiles(directory: string): KeyFiles {
-  return { file: join(directory, 'signing-key.json'), passwordFile: join(directory, 'signing-key.password') }
 }

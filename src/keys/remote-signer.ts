@@ -1,3 +1,4 @@
+import * as v from 'valibot'
 import type { Components } from '../lib/components.ts'
 import { type BackoffOptions, computeRetryDelayMs, sleepUnlessAborted } from '../lib/backoff.ts'
 import { validateClientCertificate } from '../lib/client-certificate.ts'
@@ -5,6 +6,7 @@ import { readTextFile } from '../lib/files.ts'
 import { followFile } from '../lib/follow-file.ts'
 import type { Logger } from '../lib/logger.ts'
 import type { Histograms } from '../lib/measurements.ts'
+import { isErr } from '../lib/result.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
 import { type Address, parseAddress } from '../protocol/address.ts'
 import type { DataToSign } from '../protocol/eip712.ts'
@@ -15,32 +17,35 @@ import { createJsonRpcClient } from './json-rpc-client.ts'
 import { KeyError } from './key-error.ts'
 import { SigningError, type TypedDataSigner } from './typed-data-signer.ts'
 
-const RETRY: BackoffOptions = { firstMs: 250, capMs: 2_000 }
-/** Addresses that are listed in a message. */
-const SHOWN_ADDRESSES = 10
+const RETRY_BACKOFF: BackoffOptions = { firstMs: 250, capMs: 2_000 }
+/** The number of addresses that an error message lists. */
+const MAX_LISTED_ADDRESSES = 10
+
+/** A signature in hexadecimal: 65 bytes, or 64 if the server omits v. */
+const SignatureSchema = v.pipe(v.string(), v.regex(/^0x(?:[\da-f]{2}){64,65}$/i))
 
 export interface RemoteSignerSource {
   readonly kind: 'remote-signer'
-  /** May contain a user and a password. */
+  /** The URL is secret because it may contain a user and password. */
   readonly url: SecretValue<URL>
-  /** Undefined when the remote signer has one key only. */
+  /** Selects the key. It may be undefined if the remote signer has only one key. */
   readonly address: Address | undefined
-  /** A file with a TLS client certificate and its private key, as PEM. It can be renewed while the node runs. */
+  /** A PEM file with a TLS client certificate and its private key. It can be replaced while the node runs. */
   readonly certificateFile: string | undefined
 }
 
 /**
- * Signs through Web3signer in its eth1 mode, or another server with the JSON-RPC methods `eth_signTypedData` and
- * `eth_accounts`. Asks for the address of the key first, if it is not configured.
+ * Creates a signer whose key is held by Web3signer in its eth1 mode, or by any other server with the JSON-RPC methods
+ * `eth_signTypedData` and `eth_accounts`. If no address is configured, this first requests it from the server.
  *
- * @param options - `retryForMs`: for how long it asks, milliseconds
- * @throws {SigningError} when the remote signer does not answer
- * @throws {KeyError} when it has no key, or several
+ * @param options.retryForMs - how long to keep retrying the request for the address
+ * @throws {SigningError} if the request for the address fails
+ * @throws {KeyError} if no address is configured and the server doesn't have exactly one key
  * @see https://docs.web3signer.consensys.io/reference/api/json-rpc
  */
 export async function openRemoteSigner(
   components: Pick<Components, 'clock' | 'random' | 'logger'> & { readonly histograms?: Histograms },
-  { url, certificateFile, ...source }: RemoteSignerSource,
+  { url, certificateFile, address: configuredAddress }: RemoteSignerSource,
   { curve, retryForMs }: { readonly curve: Secp256k1; readonly retryForMs: number },
 ): Promise<TypedDataSigner> {
   const { clock, random, histograms, logger } = components
@@ -49,39 +54,42 @@ export async function openRemoteSigner(
   const { signal } = stopping
   const getCertificate = certificateFile === undefined ? undefined : followCertificateFile(logger, certificateFile)
   const call = createJsonRpcClient({ clock, signal }, url, getCertificate)
-  const askForAccounts = (): Promise<unknown> => repeat(() => call('eth_accounts'), retryForMs)
-  const address = source.address ?? (await findAddress(host, askForAccounts()))
-  let fault: string | undefined
+  const requestAccounts = (): Promise<unknown> => withRetries(() => call('eth_accounts'), retryForMs)
+  const address = configuredAddress ?? (await discoverAddress(host, requestAccounts))
+  let failureReason: string | undefined
 
-  /** Repeats what fails with a {@link SigningError}, with growing delays, as long as the next attempt begins in time. */
-  async function repeat<T>(attempt: () => Promise<T>, forMs: number): Promise<T> {
-    const untilMs = clock.now().monoMs + forMs
+  /** Retries after a {@link SigningError} with growing delays, as long as the next attempt can start within `durationMs`. */
+  async function withRetries<T>(attempt: () => Promise<T>, durationMs: number): Promise<T> {
+    const deadlineMs = clock.now().monoMs + durationMs
     for (let failures = 0; ; failures++) {
       try {
         return await attempt()
       } catch (error) {
-        const delayMs = computeRetryDelayMs(random, { ...RETRY, failures })
-        const isOver = clock.now().monoMs + delayMs > untilMs
-        if (!(error instanceof SigningError) || isOver || !(await sleepUnlessAborted(clock, delayMs, signal)))
-          throw error
+        const delayMs = computeRetryDelayMs(random, { ...RETRY_BACKOFF, failures })
+        const isTooLate = clock.now().monoMs + delayMs > deadlineMs
+        if (!(error instanceof SigningError) || isTooLate) throw error
+
+        const isStillRunning = await sleepUnlessAborted(clock, delayMs, signal)
+        if (!isStillRunning) throw error
       }
     }
   }
 
-  async function request({ digest, typedData }: DataToSign): Promise<Signature> {
+  /** Sends one request. Only the first failure of an outage and the recovery are logged. */
+  async function requestSignature({ digest, typedData }: DataToSign): Promise<Signature> {
     const data = typedData()
     const startMs = clock.now().monoMs
     let outcome = 'signed'
     try {
-      const signature = validate(digest, await call('eth_signTypedData', address, data))
-      if (fault !== undefined) logger.info(`signing again: ${host} signs`)
-      fault = undefined
+      const signature = verifySignature(digest, await call('eth_signTypedData', address, data))
+      if (failureReason !== undefined) logger.info(`signing again: the remote signer ${host} has recovered`)
+      failureReason = undefined
       return signature
     } catch (error) {
       outcome = error instanceof SigningError ? error.code : 'internal-error'
       if (error instanceof SigningError && !signal.aborted) {
-        if (fault === undefined) logger.warn(`cannot sign: the remote signer ${error.message}`)
-        fault = error.message
+        if (failureReason === undefined) logger.warn(`cannot sign: the remote signer ${error.message}`)
+        failureReason = error.message
       }
       throw error
     } finally {
@@ -90,68 +98,87 @@ export async function openRemoteSigner(
     }
   }
 
-  function validate(digest: DataToSign['digest'], result: unknown): Signature {
-    if (typeof result !== 'string' || !/^0x(?:[\da-f]{2}){64,65}$/i.test(result)) {
-      throw new SigningError('unexpected-shape', `${host} answers with something that is no signature`)
+  /** Checks that the server returned a signature of the digest by the expected key, and returns it in canonical form. */
+  function verifySignature(digest: DataToSign['digest'], result: unknown): Signature {
+    if (!v.is(SignatureSchema, result)) {
+      throw new SigningError('unexpected-shape', `${host} returned a result that is not a signature`)
     }
     const signature = fromHex(result.toLowerCase())
     const canonical = toCanonicalSignature(curve, { id: digest, signature, signer: address })
     if (canonical !== undefined) return canonical
-    // The last byte is 27 or 28, or 0 or 1; without one, two keys come into question.
-    if ((signature[64] ?? 27) < 27) signature[64] = (signature[64] ?? 0) + 27
-    const recovered = recoverSigner(curve, { id: digest, signature })
-    const other = 'signer' in recovered ? `, but by ${recovered.signer}` : ''
+
+    const actualSigner = findActualSigner(curve, digest, signature)
+    const actual = actualSigner === undefined ? '' : `, but by ${actualSigner}`
     throw new SigningError(
       'wrong-signature',
-      `${host} answers with a signature that is not by ${address}${other}: correct the key there, or ` +
-        'GP_REMOTESIGNERADDRESS. Web3signer must be version 25.9.0 or newer: earlier ones sign other data',
+      `${host} returned a signature that is not by ${address}${actual}: check its key and GP_REMOTESIGNERADDRESS. ` +
+        'Web3signer must be version 25.9.0 or newer, because earlier versions sign different data',
     )
   }
 
   return {
     address,
     isRemote: true,
-    sign: (data, options) => repeat(() => request(data), options?.retryForMs ?? 0),
-    getFailureReason: () => fault,
+    sign: (data, options) => withRetries(() => requestSignature(data), options?.retryForMs ?? 0),
+    getFailureReason: () => failureReason,
     stop: () => stopping.abort(new SigningError('unreachable', 'the node is stopping')),
   }
 }
 
-/** @throws {KeyError} when the file cannot be used at startup */
+/** Recovers the signer of an unexpected signature for an error message. A signature without v has two possible signers. */
+function findActualSigner(curve: Secp256k1, digest: DataToSign['digest'], signature: Uint8Array): Address | undefined {
+  // Some servers encode v as 0 or 1 instead of 27 or 28.
+  const normalized = signature.slice()
+  const lastByte = normalized[64]
+  if (lastByte !== undefined && lastByte < 27) normalized[64] = lastByte + 27
+
+  const recovered = recoverSigner(curve, { id: digest, signature: normalized })
+  return isErr(recovered) ? undefined : recovered.signer
+}
+
+/**
+ * Creates a function that returns the current contents of a certificate file.
+ *
+ * @throws {KeyError} if the file is unusable at startup
+ */
 function followCertificateFile(logger: Logger, path: string): () => string {
   const initial = readCertificate(path)
-  let valid = initial
+  let lastValid = initial
   const read = (): string => {
-    // Validating takes much longer than reading, and this runs for every signature.
-    if (readTextFile(path) !== valid) valid = readCertificate(path)
-    return valid
+    // This runs for every signature, and validating takes much longer than reading, so only validate a changed file.
+    if (readTextFile(path) !== lastValid) lastValid = readCertificate(path)
+    return lastValid
   }
   return followFile(logger, { path, initial, read })
 }
 
-/** @throws {KeyError} when the file has no certificate, no private key, or one of another certificate */
+/** @throws {KeyError} unless the file contains a certificate and the matching private key */
 function readCertificate(file: string): string {
   const pem = readTextFile(file)
-  const fault = validateClientCertificate({ cert: pem, key: pem })?.error
-  if (fault === undefined) return pem
-  const hint = 'it must contain the TLS client certificate and then its private key, unencrypted'
-  throw new KeyError('unreadable', `${file}, which GP_REMOTESIGNERCERTFILE names, cannot be used: ${fault}; ${hint}`)
+  const invalid = validateClientCertificate({ cert: pem, key: pem })
+  if (invalid === undefined) return pem
+  const advice = 'the file must contain the TLS client certificate followed by its unencrypted private key'
+  throw new KeyError('unreadable', `cannot use ${file} (GP_REMOTESIGNERCERTFILE): ${invalid.error}; ${advice}`)
 }
 
-/** The only address in the answer to `eth_accounts`. */
-async function findAddress(host: string, answer: Promise<unknown>): Promise<Address> {
-  const accounts = await answer.catch((error: unknown) => {
+/** Returns the address of the remote signer's only key. */
+async function discoverAddress(host: string, requestAccounts: () => Promise<unknown>): Promise<Address> {
+  const accounts = await requestAccounts().catch((error: unknown) => {
     if (!(error instanceof SigningError)) throw error
-    const message = `the remote signer ${error.message}; with GP_REMOTESIGNERADDRESS, a node starts without it`
-    throw new SigningError(error.code, message)
+    const advice = 'set GP_REMOTESIGNERADDRESS to let the node start without it'
+    throw new SigningError(error.code, `the remote signer ${error.message}; ${advice}`)
   })
+
   const addresses = Array.isArray(accounts) ? accounts.map((account) => parseAddress(String(account))) : []
-  const [address, ...others] = addresses
+  const [address] = addresses
   if (address === undefined) {
-    throw new KeyError('no-remote-key', `the remote signer ${host} has no key: start Web3signer with eth1 and a key`)
+    const advice = 'start Web3signer in eth1 mode with a key'
+    throw new KeyError('no-remote-key', `the remote signer ${host} has no key: ${advice}`)
   }
-  if (others.length === 0) return address
-  const shown = addresses.slice(0, SHOWN_ADDRESSES).join(', ')
-  const message = `the remote signer ${host} has ${addresses.length} keys: set GP_REMOTESIGNERADDRESS to the address of one, as ${shown}`
-  throw new KeyError('no-remote-key', message)
+  if (addresses.length > 1) {
+    const listed = addresses.slice(0, MAX_LISTED_ADDRESSES).join(', ')
+    const advice = `set GP_REMOTESIGNERADDRESS to one of their addresses, such as ${listed}`
+    throw new KeyError('no-remote-key', `the remote signer ${host} has ${addresses.length} keys: ${advice}`)
+  }
+  return address
 }

@@ -7,59 +7,65 @@ import { type PrivateKey, generatePrivateKey, toPrivateKey } from './keystore.ts
 
 /** The key that a node signs with. */
 export interface SigningKey extends PrivateKey {
-  /** Whether this call generated it: then nothing can have been signed with it before. */
+  /** Whether the key was just generated, in which case it can't have signed anything yet. */
   readonly isNew: boolean
-  /** Its keystore; undefined when the key comes from the environment. */
+  /** The path of the keystore, or undefined if the key comes from an environment variable. */
   readonly file: string | undefined
 }
 
-/** Where the signing key is. */
+/** Where the configuration says that the signing key is. */
 export type SigningKeySource =
   | { readonly kind: 'private-key'; readonly privateKey: SecretValue<Uint8Array> }
   | ({ readonly kind: 'key-file' } & KeyFiles)
   | { readonly kind: 'data-dir'; readonly directory: string }
 
-/** @returns undefined when there is no key at `source` */
+/** Reads the signing key, or returns undefined if its keystore doesn't exist. */
 export async function findSigningKey(source: SigningKeySource, logger: Logger): Promise<SigningKey | undefined> {
   if (source.kind === 'private-key') return { ...toPrivateKey(source.privateKey), isNew: false, file: undefined }
+
   const files = source.kind === 'key-file' ? source : getKeyFiles(source.directory)
   const key = await readKeyFiles(files, logger)
-  return key && { ...key, isNew: false, file: files.file }
+  if (key === undefined) return undefined
+  return { ...key, isNew: false, file: files.file }
 }
 
 /**
- * Finds the signing key. In a data directory without one, it generates one.
+ * Reads the signing key. If the source is a data directory that has no key yet, a new key is generated and saved there.
  *
- * @throws {KeyError} whose message says what to do
+ * @throws {KeyError} with a message that tells the operator what to do
  */
 export async function loadSigningKey(source: SigningKeySource, logger: Logger): Promise<SigningKey> {
-  const found = await findSigningKey(source, logger)
-  if (found !== undefined) return found
+  const existing = await findSigningKey(source, logger)
+  if (existing !== undefined) return existing
   if (source.kind !== 'data-dir') throw new KeyError('unreadable', describeMissingKey(source))
+
   const files = getKeyFiles(source.directory)
   const key = generatePrivateKey()
   try {
-    // The password is stored next to the keystore: an expensive derivation would protect nothing.
+    // The password is stored next to the keystore, so an expensive key derivation wouldn't protect anything.
     await writeKeyFiles(files, { privateKey: key.privateKey, cost: 'light' }, logger)
   } catch (error) {
-    // Another process may have generated one at the same time.
-    const other = isFileExistsError(error) ? await findSigningKey(source, logger) : undefined
-    if (other === undefined) throw error
-    return other
+    if (!isFileExistsError(error)) throw error
+    // Another process generated a key at the same time, so use that key instead.
+    const concurrentKey = await findSigningKey(source, logger)
+    if (concurrentKey === undefined) throw error
+    return concurrentKey
   }
-  logger.info(`generated a signing key in ${files.file}: keep a backup of it and of its password`, {
+
+  logger.info(`generated a signing key in ${files.file}: back up this file and its password file`, {
     address: key.address,
   })
   return { ...key, isNew: true, file: files.file }
 }
 
-/** Says what to do where no key was found. */
+/** Returns the error message for a source that has no key, including how to create one. */
 export function describeMissingKey(source: SigningKeySource): string {
   if (source.kind === 'private-key') return 'GP_PRIVATEKEY is empty'
   if (source.kind === 'data-dir') {
     const { file } = getKeyFiles(source.directory)
-    return `${file} does not exist: gossip-price keys new generates a key, and so does the first start of a node`
+    return `${file} does not exist: run gossip-price keys new, or start a node, to generate a key`
   }
-  const [file, passwordFile] = [source.file, source.passwordFile].map(quoteForShell)
-  return `${source.file} does not exist: gossip-price keys new --out ${file} --password-file ${passwordFile} creates it`
+
+  const flags = `--out ${quoteForShell(source.file)} --password-file ${quoteForShell(source.passwordFile)}`
+  return `${source.file} does not exist: create it with gossip-price keys new ${flags}`
 }

@@ -6,23 +6,24 @@ import type { Secp256k1 } from '../protocol/signature.ts'
 import type { Signature } from '../protocol/statement.ts'
 import type { PrivateKey } from './keystore.ts'
 
-/** Signs EIP-712 typed data with the key of a node, wherever the key is. */
+/** Signs EIP-712 typed data with a node's key, whether the key is in this process or on a remote signer. */
 export interface TypedDataSigner {
   readonly address: Address
-  /** Whether requests leave this process. What they are about must then be on disk before. */
+  /** If true, a signature can exist outside this process as soon as it is requested, so the caller must save its decision first. */
   readonly isRemote: boolean
   /**
-   * @param options - `retryForMs`: how long failed requests are repeated, milliseconds. @default they are not
-   * @returns the signature, which is by {@link address} and in the only valid form
-   * @throws {SigningError}
+   * @param options.retryForMs - how long to keep retrying failed requests. By default, they aren't retried
+   * @returns a signature by {@link address}, in canonical form
+   * @throws {SigningError} if a remote signer fails
    */
   sign(data: DataToSign, options?: { readonly retryForMs?: number }): Promise<Signature>
-  /** Why there are no signatures now; undefined when there are, as far as is known. */
+  /** Returns why the last request failed, or undefined if it succeeded or there hasn't been one. */
   getFailureReason(): string | undefined
-  /** Ends all requests. */
+  /** Aborts all pending requests. */
   stop(): void
 }
 
+/** These codes are also label values of the metric `gp_remote_signer_seconds`. */
 export type SigningErrorCode =
   | 'timeout'
   | 'unreachable'
@@ -31,12 +32,12 @@ export type SigningErrorCode =
   | 'error-answer'
   | 'wrong-signature'
 
-/** A key outside this process gave no valid signature. The message is for an operator and holds no secret. */
+/** A remote signer didn't return a valid signature. The message is meant for operators, and never contains a secret. */
 export class SigningError extends CodedError<SigningErrorCode> {
   override readonly name = 'SigningError'
 }
 
-/** Signs in this process. */
+/** Creates a signer for a private key that this process holds. */
 export function createLocalSigner(curve: Pick<Secp256k1, 'sign'>, key: PrivateKey): TypedDataSigner {
   return {
     address: key.address,

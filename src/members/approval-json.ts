@@ -1,8 +1,10 @@
-import { unwrap } from '../lib/result.ts'
+import * as v from 'valibot'
+import { InvalidDataError } from '../lib/errors.ts'
 import { type JsonObject, parseObjectArray } from '../lib/json.ts'
+import { unwrap } from '../lib/result.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
-import { isHash, toHex } from '../protocol/hex.ts'
-import { type Approval, type SignedApproval, getApprovalData } from '../protocol/members/approval.ts'
+import { type Hex, isHash, toHex } from '../protocol/hex.ts'
+import { type SignedApproval, getApprovalData } from '../protocol/members/approval.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import {
   parseAndVerifySignature,
@@ -15,14 +17,26 @@ import { isNonNegativeInteger } from '../protocol/statement.ts'
 import { type Certificate, MAX_CERTIFICATES } from './certificates.ts'
 import type { ProposedVersion } from './next-version.ts'
 
-/** The maximum length of a list in a message. */
+// Converts approvals and certificates to and from the JSON that is used in members messages and in network.json.
+
+/** The maximum length of a list in a members message. */
 export const MAX_LIST_ITEMS = 256
 
-/** Whose signatures to verify. All others are skipped, since anybody can make any number of valid signatures. */
+/** Selects whose signatures are verified. All others are skipped, because anybody can create any number of valid signatures. */
 interface Electorate {
   readonly network: string
   readonly electors: readonly Address[]
 }
+
+/** The signed fields of an approval, except for the network, which follows from the context. */
+const ApprovalSchema = v.object({
+  parent: v.custom<VersionId>(isHash),
+  number: v.custom<number>(isNonNegativeInteger),
+  leader: v.custom<Address>(isAddress),
+  change: v.custom<Hex>(isHash),
+  signedNumber: v.custom<number>(isNonNegativeInteger),
+  signedChange: v.custom<Hex>(isHash),
+})
 
 export function toApprovalJson({ approval, signer, signature }: SignedApproval): JsonObject {
   const { network: _network, ...fields } = approval
@@ -38,9 +52,9 @@ export function toCertificateJson(certificate: Certificate): JsonObject {
 }
 
 /**
- * Reads and verifies at most one approval per elector, skipping those that don't follow `parentId`.
+ * Parses and verifies at most one approval per elector. Approvals for a parent other than `parentId` are skipped.
  *
- * @throws when an approval that is read is malformed, or has an invalid signature
+ * @throws if an approval that isn't skipped is malformed or has an invalid signature
  */
 export function parseApprovals(
   curve: Curve,
@@ -48,33 +62,36 @@ export function parseApprovals(
   { network, electors, parentId }: Electorate & { readonly parentId: VersionId },
 ): readonly SignedApproval[] {
   const relevant = parseObjectArray(json, MAX_LIST_ITEMS).filter(({ parent }) => parent === parentId)
-  const bySigner = new Map(relevant.map((approval) => [approval['signer'], approval]))
-  return electors.flatMap((elector) => {
+  const bySigner = new Map(relevant.map((item) => [item['signer'], item]))
+
+  const approvals: SignedApproval[] = []
+  for (const elector of electors) {
     const item = bySigner.get(elector)
-    if (item === undefined) return []
-    const { parent, number, leader, change, signedNumber, signedChange } = item as unknown as Approval
-    const isWellFormed =
-      [parent, change, signedChange].every(isHash) &&
-      [number, signedNumber].every(isNonNegativeInteger) &&
-      isAddress(leader)
-    if (!isWellFormed) throw new Error('an approval is malformed')
-    const approval = { network, parent, number, leader, change, signedNumber, signedChange }
-    return { approval, ...unwrap(parseAndVerifySignature(curve, getApprovalData(approval).digest, item)) }
-  })
+    if (item !== undefined) approvals.push(parseApproval(curve, item, network))
+  }
+  return approvals
+}
+
+function parseApproval(curve: Curve, json: JsonObject, network: string): SignedApproval {
+  const fields = v.safeParse(ApprovalSchema, json)
+  if (!fields.success) throw new InvalidDataError('an approval is malformed')
+
+  const approval = { network, ...fields.output }
+  const { signer, signature } = unwrap(parseAndVerifySignature(curve, getApprovalData(approval).digest, json))
+  return { approval, signer, signature }
 }
 
 /**
- * Reads certificates and verifies their signatures, but not whether they prove anything.
+ * Parses certificates and verifies their signatures. Use `checkCertificate` to find out whether they prove anything.
  *
- * @throws when a certificate is malformed, or has an invalid signature
+ * @throws if a certificate is malformed or has an invalid signature
  */
 export function parseCertificates(curve: Curve, json: unknown, electorate: Electorate): readonly Certificate[] {
   return parseObjectArray(json, MAX_CERTIFICATES).map((item) => {
     const { id, version, signatures } = unwrap(parseSignedVersion(curve, item, electorate.electors))
     const approvals = parseApprovals(curve, item['approvals'], { ...electorate, parentId: version.parent })
-    const ancestors = parseObjectArray(item['ancestors'], MAX_LIST_ITEMS).map((ancestor) =>
-      unwrap(parseNetworkVersion(ancestor)),
-    )
+    const ancestorItems = parseObjectArray(item['ancestors'], MAX_LIST_ITEMS)
+    const ancestors = ancestorItems.map((ancestor) => unwrap(parseNetworkVersion(ancestor)))
     return { id, version, signatures, approvals, ancestors }
   })
 }

@@ -12,15 +12,16 @@ import { type VersionChain, getElectors } from '../protocol/members/version-chai
 import { type Certificate, addCertificate, checkCertificate, rebaseCertificate } from './certificates.ts'
 import type { NextVersion, ProposedVersion } from './next-version.ts'
 
-/** How many incomplete versions are kept. */
+/** The number of incomplete versions that are kept. Those with the lowest numbers are dropped first. */
 const MAX_PROPOSED_VERSIONS = 16
 
-/** What members know of the next version, and tell each other. */
+/** The state of the agreement on the next version, as members send it to each other. */
 export interface PendingVersion {
+  /** The contents of the changes, which approvals refer to only by id. */
   readonly changes: readonly NetworkChange[]
   readonly approvals: readonly SignedApproval[]
   readonly proposed: readonly ProposedVersion[]
-  /** Releases up to 0.5 neither send nor read them. */
+  /** Releases up to 0.5 neither send nor read certificates. */
   readonly certificates?: readonly Certificate[] | undefined
 }
 
@@ -30,11 +31,15 @@ interface KnownApproval {
   readonly changes: readonly NetworkChange[]
 }
 
-/** The valid approvals, proposed versions and certificates that a node has seen for the version that follows a chain. */
+/**
+ * Holds the valid approvals, proposed versions and certificates that a node has seen for the next version of its network. See
+ * `NetworkAgreement` for how they are used.
+ */
 export class AttemptPool {
+  /** The rules for the next version. */
   readonly next: NextVersion
   readonly #chain: VersionChain
-  /** The latest approval of each member, which withdraws its earlier ones. */
+  /** The latest approval of each member. A new approval withdraws the member's earlier ones. */
   readonly #approvals = new Map<Address, KnownApproval>()
   readonly #proposed = new Map<VersionId, ProposedVersion>()
   #certificates: readonly Certificate[] = []
@@ -44,7 +49,7 @@ export class AttemptPool {
     this.next = next
   }
 
-  /** After {@link rebase}, some of them can name a parent that was replaced. */
+  /** After {@link rebase}, some approvals can refer to a parent that was replaced. */
   get approvals(): readonly SignedApproval[] {
     return Array.from(this.#approvals.values(), ({ signed }) => signed)
   }
@@ -53,26 +58,28 @@ export class AttemptPool {
     return [...this.#proposed.values()]
   }
 
-  /** Latest first. The same array as long as nothing in it changes. */
+  /** Sorted from latest to earliest. The same array is returned until its contents change. */
   get certificates(): readonly Certificate[] {
     return this.#certificates
   }
 
-  /** The changes that the rest of the pool refers to, with duplicates. */
+  /** The changes that the items in the pool refer to. The list can contain duplicates. */
   get changes(): readonly NetworkChange[] {
-    return [
-      ...[...this.#approvals.values()].flatMap(({ changes }) => changes),
-      ...this.#certificates.map(({ version }) => getVersionChange(version)),
-      ...(this.next.founder === undefined ? [] : this.proposed.map(({ version }) => getVersionChange(version))),
-    ]
+    const changes = [...this.#approvals.values()].flatMap((approval) => approval.changes)
+    for (const { version } of this.#certificates) changes.push(getVersionChange(version))
+    // A founder's first version has no certificate, so its change is taken from the proposed version itself.
+    if (this.next.founder !== undefined) {
+      for (const { version } of this.#proposed.values()) changes.push(getVersionChange(version))
+    }
+    return changes
   }
 
   getApprovalBy(member: Address): Approval | undefined {
     return this.#approvals.get(member)?.signed.approval
   }
 
-  getApprovalsFor(change: Hex): readonly SignedApproval[] {
-    return this.approvals.filter(({ approval }) => approval.change === change)
+  getApprovalsFor(changeId: Hex): readonly SignedApproval[] {
+    return this.approvals.filter(({ approval }) => approval.change === changeId)
   }
 
   getVersionsSignedBy(member: Address): readonly NetworkVersion[] {
@@ -81,59 +88,68 @@ export class AttemptPool {
       .map(({ version }) => version)
   }
 
-  /** The highest number of an approved attempt, ignoring numbers above `limit`; 0 if there is none. */
+  /** Returns the highest attempt number that a member has approved, ignoring numbers above `limit`, or 0 if there is none. */
   getHighestNumberUpTo(limit: number): number {
-    return Math.max(0, ...this.approvals.map(({ approval }) => approval.number).filter((number) => number <= limit))
+    const numbers = this.approvals.map(({ approval }) => approval.number)
+    return Math.max(0, ...numbers.filter((number) => number <= limit))
   }
 
   /**
-   * @param changes - where to look up the changes that the approval refers to
+   * @param changes - the list in which to look up the changes that the approval refers to
    * @returns whether the approval is valid and new
    */
   addApproval(signed: SignedApproval, changes: readonly NetworkChange[]): boolean {
     const { approval, signer } = signed
     if (approval.parent !== this.next.parentId || !this.next.electors.includes(signer)) return false
+
     const previous = this.getApprovalBy(signer)
     const previousNumber = previous?.parent === approval.parent ? previous.number : 0
     if (approval.number <= previousNumber) return false
-    // Look the changes up last: anybody can send changes with many members, and hashing those is slow.
-    const approved = this.#findChange(approval.change, changes)
-    if (approved === undefined) return false
-    const reported = approval.signedNumber > 0 ? this.#findChange(approval.signedChange, changes) : undefined
-    this.#approvals.set(signer, { signed, changes: reported ? [approved, reported] : [approved] })
+
+    // Look up the changes last, because anybody can send changes with many members, and hashing those is slow.
+    const approvedChange = this.#findAllowedChange(approval.change, changes)
+    if (approvedChange === undefined) return false
+    const referencedChanges = [approvedChange]
+    if (approval.signedNumber > 0) {
+      const signedChange = this.#findAllowedChange(approval.signedChange, changes)
+      if (signedChange !== undefined) referencedChanges.push(signedChange)
+    }
+
+    this.#approvals.set(signer, { signed, changes: referencedChanges })
     return true
   }
 
-  /** @returns the version with all of its known signatures; undefined if it is not permitted, or adds nothing */
+  /** @returns the version with all of its known signatures, or undefined if it isn't permitted or has no new signature */
   addProposed(offered: ProposedVersion): ProposedVersion | undefined {
     const known = this.#proposed.get(offered.id)
     if (known === undefined && !this.next.permits(offered)) return undefined
-    // Anybody can make signatures, with any number of keys.
-    const deciding = new Set([...this.next.electors, ...getElectors(offered.version)])
-    const counted = [...offered.signatures].filter(([signer]) => deciding.has(signer))
-    const signatures = new Map([...(known?.signatures ?? []), ...counted])
+
+    // Keep only the signatures of old and new members, because anybody can create signatures with any number of other keys.
+    const members = new Set([...this.next.electors, ...getElectors(offered.version)])
+    const memberSignatures = [...offered.signatures].filter(([signer]) => members.has(signer))
+    const signatures = new Map([...(known?.signatures ?? []), ...memberSignatures])
     if (signatures.size === known?.signatures.size) return undefined
 
-    // A known version keeps the approvals that were checked: the offered ones could be anything.
+    // A known version keeps the approvals that were checked, because the offered approvals haven't been.
     const merged = { ...(known ?? offered), signatures }
     this.#proposed.set(merged.id, merged)
-    const [oldest] = this.proposed.toSorted((a, b) => a.version.number - b.version.number)
-    if (this.#proposed.size > MAX_PROPOSED_VERSIONS && oldest !== undefined) this.#proposed.delete(oldest.id)
+    this.#limitProposedVersions()
     this.addCertificate({ ...merged, ancestors: [] })
     return merged
   }
 
   /** @returns whether the certificate is valid and new */
   addCertificate(offered: Certificate): boolean {
-    const known = this.#certificates
     const certificate = checkCertificate(offered, this.#chain, this.next)
-    if (certificate !== undefined) this.#certificates = addCertificate(known, certificate)
-    return this.#certificates !== known
+    if (certificate === undefined) return false
+    const previous = this.#certificates
+    this.#certificates = addCertificate(previous, certificate)
+    return this.#certificates !== previous
   }
 
   /**
-   * The pool for an equally long chain that replaces this one. Proposed versions are dropped, since they have the wrong parent.
-   * Approvals can't permit a version any more, but they still show what members want and have promised.
+   * Creates the pool for an equally long chain that replaces the current chain. Proposed versions are dropped, because they have
+   * the wrong parent. Approvals can no longer permit a version, but they still show what members want and have promised.
    */
   rebase(chain: VersionChain, next: NextVersion): AttemptPool {
     const pool = new AttemptPool(chain, next)
@@ -142,7 +158,13 @@ export class AttemptPool {
     return pool
   }
 
-  #findChange(id: Hex, changes: readonly NetworkChange[]): NetworkChange | undefined {
+  #limitProposedVersions(): void {
+    if (this.#proposed.size <= MAX_PROPOSED_VERSIONS) return
+    const [lowest] = this.proposed.toSorted((a, b) => a.version.number - b.version.number)
+    if (lowest !== undefined) this.#proposed.delete(lowest.id)
+  }
+
+  #findAllowedChange(id: Hex, changes: readonly NetworkChange[]): NetworkChange | undefined {
     const change = changes.find((candidate) => getChangeId(candidate) === id)
     return change !== undefined && this.next.allows(change) ? change : undefined
   }

@@ -10,45 +10,52 @@ import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { type NextVersion, type ProposedVersion, isSuccessor } from './next-version.ts'
 
 /**
- * Proof that an attempt was permitted: its version, with the approvals behind it. Once an attempt is permitted, no earlier
- * attempt at a different change is complete or can become complete.
+ * Proof that an attempt to change the network was permitted. It consists of the attempt's version and the approvals behind it. Once
+ * an attempt is permitted, no earlier attempt at a different change is complete or can become complete.
  */
 export interface Certificate extends ProposedVersion {
   /**
-   * The versions leading up to this one that are not in the holder's chain because repeats have replaced them, oldest first.
-   * They prove that the certificate is for the same position in the chain. Usually empty.
+   * The versions leading up to this one that are no longer in the holder's chain, oldest first. That happens when they were replaced
+   * by repeats, which are later versions with the same change. The ancestors prove that the certificate is still for the same
+   * position in the chain. The list is usually empty.
    */
   readonly ancestors: readonly NetworkVersion[]
 }
 
-/** The attempt in which a member last signed a version, and its change. The member can't help to make another change. */
+/** The number and change of the last version that a member signed. While the lock holds, the member can't support another change. */
 export type Lock = Pick<Approval, 'signedNumber' | 'signedChange'>
 
 export const NO_LOCK: Lock = { signedNumber: 0, signedChange: NO_VERSION }
 
-/** For any change, the latest certificate of a different change is among the latest two. */
+/** Releasing a lock takes the latest certificate for any other change, and that is always one of the latest two. */
 export const MAX_CERTIFICATES = 2
 
 /**
- * Keeps the latest certificate of each of the latest two changes.
+ * Adds a certificate to a list that keeps only the latest certificate for each of the latest two changes.
  *
- * @returns `known` itself if the certificate adds nothing
+ * @returns a new list, or `known` itself if the certificate adds nothing
  */
 export function addCertificate(known: readonly Certificate[], certificate: Certificate): readonly Certificate[] {
   const { version } = certificate
   const sameChange = findCertificate(known, getVersionChangeId(version))
   if (sameChange !== undefined && sameChange.version.number >= version.number) return known
+
   const latest = [...known.filter((other) => other !== sameChange), certificate]
     .toSorted((a, b) => b.version.number - a.version.number)
     .slice(0, MAX_CERTIFICATES)
   return latest.includes(certificate) ? latest : known
 }
 
-export function findCertificate(certificates: readonly Certificate[], change: Hex): Certificate | undefined {
-  return certificates.find(({ version }) => getVersionChangeId(version) === change)
+export function findCertificate(certificates: readonly Certificate[], changeId: Hex): Certificate | undefined {
+  return certificates.find(({ version }) => getVersionChangeId(version) === changeId)
 }
 
-/** Whether a lock still holds: no certificate proves that the signed version was abandoned. */
+/** Returns the lock that a member has after signing a version. */
+export function toLock(version: NetworkVersion): Lock {
+  return { signedNumber: version.number, signedChange: getVersionChangeId(version) }
+}
+
+/** Whether a lock still holds. It is released by a later certificate for another change, which proves that the version was abandoned. */
 export function isLockInForce({ signedNumber, signedChange }: Lock, certificates: readonly Certificate[]): boolean {
   const isReleased = certificates.some(
     ({ version }) => version.number > signedNumber && getVersionChangeId(version) !== signedChange,
@@ -57,9 +64,10 @@ export function isLockInForce({ signedNumber, signedChange }: Lock, certificates
 }
 
 /**
- * Checks a certificate for the version that follows `chain`. Its signatures must have been verified.
+ * Checks that a certificate proves a permitted attempt at the version that follows `chain`. The caller must have verified its
+ * signatures.
  *
- * @returns the certificate without the ancestors that are in `chain`; undefined if it is invalid, or for another position
+ * @returns the certificate without the ancestors that are in `chain`, or undefined if it is invalid or for another position
  */
 export function checkCertificate(
   certificate: Certificate,
@@ -67,16 +75,13 @@ export function checkCertificate(
   next: NextVersion,
 ): Certificate | undefined {
   const { ancestors } = certificate
-  // Check the approvals first: anybody can send ancestors, and hashing them is slow.
-  if (next.founder !== undefined || ancestors.length > chain.length || !next.isApproved(certificate)) return undefined
-  const start = chain.length - ancestors.length
-  let parentId = chain[start - 1]?.id ?? NO_VERSION
-  for (const [index, ancestor] of ancestors.entries()) {
-    const counterpart = chain[start + index]?.version
-    if (ancestor.parent !== parentId) return undefined
-    if (counterpart === undefined || getVersionChangeId(ancestor) !== getVersionChangeId(counterpart)) return undefined
-    parentId = getVersionId(ancestor)
-  }
+  // The founder decides on the first version alone, so there are no certificates for it.
+  if (next.founder !== undefined || ancestors.length > chain.length) return undefined
+
+  // Check the approvals first, because anybody can send ancestors, and hashing them is slow.
+  if (!next.isApproved(certificate)) return undefined
+  if (!isEquivalentBranch(ancestors, chain)) return undefined
+
   const parent = ancestors.at(-1) ?? next.parent
   if (parent === undefined || !isSuccessor(certificate, parent)) return undefined
   return { ...certificate, ancestors: ancestors.filter((ancestor) => !isInChain(ancestor, chain)) }
@@ -84,9 +89,22 @@ export function checkCertificate(
 
 /** Updates the ancestors of a certificate when the holder's chain is replaced by an equally long one. */
 export function rebaseCertificate(certificate: Certificate, from: VersionChain, to: VersionChain): Certificate {
-  const shared = from.slice(0, from.length - certificate.ancestors.length).map(({ version }) => version)
-  const ancestors = [...shared, ...certificate.ancestors].filter((ancestor) => !isInChain(ancestor, to))
+  const sharedVersions = from.slice(0, from.length - certificate.ancestors.length).map(({ version }) => version)
+  const ancestors = [...sharedVersions, ...certificate.ancestors].filter((ancestor) => !isInChain(ancestor, to))
   return { ...certificate, ancestors }
+}
+
+/** Whether `branch` could replace the last versions of `chain`: it links to the version before them, and has the same changes. */
+function isEquivalentBranch(branch: readonly NetworkVersion[], chain: VersionChain): boolean {
+  const start = chain.length - branch.length
+  let parentId = chain[start - 1]?.id ?? NO_VERSION
+  for (const [index, version] of branch.entries()) {
+    const counterpart = chain[start + index]?.version
+    if (version.parent !== parentId || counterpart === undefined) return false
+    if (getVersionChangeId(version) !== getVersionChangeId(counterpart)) return false
+    parentId = getVersionId(version)
+  }
+  return true
 }
 
 function isInChain(version: NetworkVersion, chain: VersionChain): boolean {

@@ -1,4 +1,4 @@
-import { type Result } from '../lib/result.ts'
+import type { Result } from '../lib/result.ts'
 import { getVersionChangeId } from '../protocol/members/network-version.ts'
 import {
   type SignedVersion,
@@ -10,18 +10,21 @@ import {
 import type { Round } from '../protocol/statement.ts'
 
 /**
- * Chooses between the chain of this node and a valid chain from a peer.
+ * Chooses between this node's chain of network versions and a valid chain that a peer offers.
  *
- * An attempt that seemed to fail may have succeeded, so two chains can contain the same changes in versions that differ in
- * number and first round. The longer chain wins, and of equally long chains the one with the higher last number.
+ * An attempt that seemed to fail may have succeeded, so two chains can contain the same changes in versions that differ in number
+ * and first round. The later version is called a *repeat*. The longer chain wins, and of two equally long chains, the one whose
+ * last version has the higher number.
  *
  * @returns one of the two chains, or the reason why the offered chain is rejected
  */
 export function chooseChain(known: VersionChain, offered: VersionChain, round: Round): Result<VersionChain> {
-  if (!haveSameChanges(known, offered)) return { error: 'it contradicts a version that is complete here' }
-  const [knownTip, offeredTip] = [known.at(-1), offered.at(-1)]
+  if (!haveSameChanges(known, offered)) return { error: 'it contradicts a version that is complete on this node' }
+
+  const knownTip = known.at(-1)
+  const offeredTip = offered.at(-1)
   if (offeredTip === undefined || offered.length < known.length) return known
-  // Enough current members have signed a version on top of the offered chain.
+  // A longer chain is always safe, because enough current members have signed a version on top of it.
   if (knownTip === undefined || offered.length > known.length) return offered
   if (offeredTip.version.number <= knownTip.version.number) return known
 
@@ -29,21 +32,23 @@ export function chooseChain(known: VersionChain, offered: VersionChain, round: R
   // can also hide a complete version for weeks, and refusing the honest repeat would then split the network.
   const isLateRepeat = isSettled(known, round) || findContradiction(known, offered) !== undefined
   if (isLateRepeat && !isSignedByCurrentMembers(offeredTip)) {
-    return { error: 'the last one repeats an old change, and too few current members have signed it' }
+    return { error: 'the last version repeats an old change, and too few current members have signed it' }
   }
   return offered
 }
 
-function haveSameChanges(one: VersionChain, other: VersionChain): boolean {
-  return one.every(({ id, version }, index) => {
-    const rival = other[index]
-    return rival === undefined || rival.id === id || getVersionChangeId(rival.version) === getVersionChangeId(version)
+/** Whether two chains have the same change at every position that both have. */
+function haveSameChanges(chain: VersionChain, otherChain: VersionChain): boolean {
+  return chain.every(({ id, version }, index) => {
+    const rival = otherChain[index]
+    if (rival === undefined || rival.id === id) return true
+    return getVersionChangeId(rival.version) === getVersionChangeId(version)
   })
 }
 
 /**
- * Whether a version is signed by at least two, and at least a third, of the members that it keeps or adds. No quorum tolerates
- * that many dishonest members, so one of the signers is honest.
+ * Whether a version is signed by at least two, and at least a third, of the members that it keeps or adds. That is more dishonest
+ * members than any quorum tolerates, so at least one of the signers is honest.
  */
 function isSignedByCurrentMembers({ version, signatures }: SignedVersion): boolean {
   const members = getElectors(version)

@@ -10,71 +10,81 @@ import type { Address } from '../protocol/address.ts'
 import type { NetworkChange } from '../protocol/members/network-version.ts'
 import type { Membership, MembershipControl } from './membership.ts'
 
-const FILE = 'control.sock'
-/** Systems allow 104 to 108 bytes, with a zero at the end. */
-const LONGEST_PATH = 103
-const TIMEOUT_MS = 30_000
-/** Commands that read the database also work while a node hangs. */
-const CONNECTION_TIMEOUT_MS = 5_000
+const SOCKET_FILE = 'control.sock'
+/** Depending on the operating system, the path of a socket is limited to between 104 and 108 bytes, including the final zero. */
+const MAX_SOCKET_PATH_BYTES = 103
+/** With this umask, a new socket is accessible only to its owner. */
+const OWNER_ONLY_UMASK = 0o177
+const REQUEST_TIMEOUT_MS = 30_000
+/** The `connection` request has a short timeout, so that commands that read the database still work while the node hangs. */
+const CONNECTION_REQUEST_TIMEOUT_MS = 5_000
 
-/** A client sends one request and ends its side of the connection; the node responds and ends the other one. */
-type Request =
+// The client sends one request as JSON and closes its side of the connection. The node then responds and closes the other side.
+// The command and the node can be different releases, so these messages and the types in them must stay compatible.
+type ControlRequest =
   | { readonly method: 'membership' }
   | { readonly method: 'connection' }
   | { readonly method: 'approve'; readonly change: NetworkChange }
   | { readonly method: 'dismiss'; readonly signers: readonly Address[] }
-type Response = { readonly result?: unknown } | { readonly error: string }
+type ControlResponse = { readonly result?: unknown } | { readonly error: string }
 
-/** Where commands find the prices of a node. */
+/** Tells commands where a node stores its prices. */
 export interface NodeConnection {
   readonly network: string
-  /** With its password, which only the user that runs the node gets. Undefined if the node runs the database itself. */
+  /** Includes the password, which is safe because only the node's user can connect. Undefined for an embedded Postgres. */
   readonly databaseUrl: string | undefined
   /** Whether the network accepts any signer, and therefore has no members. */
   readonly isOpen?: boolean
 }
 
-interface ControlOptions {
+interface ControlServerOptions {
+  /** The node's data directory. */
   readonly directory: string
   /** Undefined in an open network, which has no members. */
   readonly control: MembershipControl | undefined
   readonly connection: NodeConnection
 }
 
+interface ControlClient extends MembershipControl {
+  connection(): Promise<NodeConnection>
+}
+
 /**
- * Serves a socket in the data directory, through which commands find the node's database and manage its network. Only the
+ * Listens on a Unix socket in the data directory, through which commands find the node's database and manage its network. Only the
  * user who runs the node can connect. The node works without the socket, so a failure to create it is only logged.
  */
 export async function startControlServer(
   { logger }: { readonly logger: Logger },
-  { directory, ...controlled }: ControlOptions,
+  options: ControlServerOptions,
 ): Promise<{ close(): Promise<void> }> {
-  const file = resolve(directory, FILE)
+  const file = resolve(options.directory, SOCKET_FILE)
   const server = createServer({ allowHalfOpen: true }, (socket) => {
-    socket.on('error', (error) => logger.debug('a command has closed its connection', { error }))
+    socket.on('error', (error) => logger.debug('a command closed its connection to the control socket', { error }))
     void text(socket).then(
-      async (request) => socket.end(JSON.stringify(await respond(controlled, request))),
+      async (request) => socket.end(JSON.stringify(await handleRequest(options, request))),
       () => socket.destroy(),
     )
   })
+
   try {
-    // The directory is locked: a socket that is there belongs to a process that was killed.
+    // This process holds the lock on the directory, so an existing socket was left behind by a process that was killed.
     await rm(file, { force: true })
     await withShortPath(file, async (path) => {
-      // Others must not connect before a chmod either.
-      const umask = process.umask(0o177)
+      // A chmod after listening would leave a moment in which other users could connect.
+      const previousUmask = process.umask(OWNER_ONLY_UMASK)
       try {
         server.listen(path)
       } finally {
-        process.umask(umask)
+        process.umask(previousUmask)
       }
       await once(server, 'listening')
     })
-    // Without a listener, an error such as too many open files would end the node.
+    // Without a listener, an error such as EMFILE would crash the node.
     server.on('error', (error) => logger.error('the control socket failed', { error }))
   } catch (error) {
     logger.warn('cannot create a socket in GP_DATADIR, so commands such as members cannot reach this node', { error })
   }
+
   return {
     async close() {
       server.close()
@@ -83,12 +93,13 @@ export async function startControlServer(
   }
 }
 
-async function respond({ control, connection }: Omit<ControlOptions, 'directory'>, json: string): Promise<Response> {
+async function handleRequest({ control, connection }: ControlServerOptions, json: string): Promise<ControlResponse> {
   try {
-    const request = JSON.parse(json) as Request
+    const request = JSON.parse(json) as ControlRequest
     if (request.method === 'connection') return { result: { ...connection, isOpen: control === undefined } }
     if (control === undefined) return { error: explainOpenNetwork(connection.network) }
     if (request.method === 'membership') return { result: await control.getMembership() }
+
     if (request.method === 'dismiss') await control.dismiss(request.signers)
     else await control.approve(request.change)
     return {}
@@ -98,28 +109,42 @@ async function respond({ control, connection }: Omit<ControlOptions, 'directory'
 }
 
 function explainOpenNetwork(network: string): string {
-  return `${network} is an open network, so it has no members: the node runs without GP_SIGNERS and accepts any signer. Run gossip-price status to see who is signing. To restrict that, set GP_SIGNERS, or start a new network with gossip-price network create`
+  return (
+    `${network} is an open network, so it has no members: the node runs without GP_SIGNERS and accepts any signer. ` +
+    'Run gossip-price status to see who is signing. ' +
+    'To restrict that, set GP_SIGNERS, or start a new network with gossip-price network create'
+  )
 }
 
-/** Controls the node that runs on a data directory. The methods throw when there is none. */
-export function createControlClient(directory: string): MembershipControl & { connection(): Promise<NodeConnection> } {
-  const ask = async (request: Request, timeoutMs = TIMEOUT_MS): Promise<unknown> => {
-    const socket = await withShortPath(resolve(directory, FILE), connect).catch((cause: unknown) => {
-      throw new Error(connectionFault(getErrorCode(cause), directory), { cause })
+/** Creates a client for the node that runs on a data directory. Its methods throw if no node is running there. */
+export function createControlClient(directory: string): ControlClient {
+  async function send(request: ControlRequest, timeoutMs = REQUEST_TIMEOUT_MS): Promise<unknown> {
+    const socket = await withShortPath(resolve(directory, SOCKET_FILE), connect).catch((cause: unknown) => {
+      throw new Error(explainConnectionError(getErrorCode(cause), directory), { cause })
     })
-    socket.setTimeout(timeoutMs, () => socket.destroy(new Error('the node does not respond: see its log')))
+    socket.setTimeout(timeoutMs, () => socket.destroy(new Error('the node does not respond: check its log')))
     socket.end(JSON.stringify(request))
-    const answer = await text(socket)
-    if (answer === '') throw new Error('the node has stopped')
-    const response = JSON.parse(answer) as Response
+
+    const json = await text(socket)
+    if (json === '') throw new Error('the node has stopped')
+    const response = JSON.parse(json) as ControlResponse
     if ('error' in response) throw new Error(response.error)
     return response.result
   }
+
   return {
-    getMembership: async () => (await ask({ method: 'membership' })) as Membership,
-    connection: async () => (await ask({ method: 'connection' }, CONNECTION_TIMEOUT_MS)) as NodeConnection,
-    approve: async (change) => void (await ask({ method: 'approve', change })),
-    dismiss: async (signers) => void (await ask({ method: 'dismiss', signers })),
+    async getMembership() {
+      return (await send({ method: 'membership' })) as Membership
+    },
+    async connection() {
+      return (await send({ method: 'connection' }, CONNECTION_REQUEST_TIMEOUT_MS)) as NodeConnection
+    },
+    async approve(change) {
+      await send({ method: 'approve', change })
+    },
+    async dismiss(signers) {
+      await send({ method: 'dismiss', signers })
+    },
   }
 }
 
@@ -129,20 +154,26 @@ async function connect(path: string): Promise<Socket> {
   return socket
 }
 
-function connectionFault(code: string, directory: string): string {
-  return code === 'EACCES' || code === 'EPERM'
-    ? `this user may not control the node of ${directory}: run the command as the user that runs the node`
-    : `no node is running on ${directory} (${code}): start it, or pass the data directory of a signing node with --data-dir (after npm start, for example .gossip-price/node1)`
+function explainConnectionError(code: string, directory: string): string {
+  if (code === 'EACCES' || code === 'EPERM') {
+    return `permission denied for the control socket in ${directory}: run the command as the user that runs the node`
+  }
+  return (
+    `no node is running on ${directory} (${code}): start it, or pass the data directory of a signing node with --data-dir ` +
+    '(after npm start, for example .gossip-price/node1)'
+  )
 }
 
-/** Gives `use` a path for a socket that is short enough: `file`, or the same file through a link. */
+/** Calls `use` with a path to the socket file that is within the length limit, through a temporary symlink if necessary. */
 async function withShortPath<T>(file: string, use: (path: string) => Promise<T>): Promise<T> {
-  if (Buffer.byteLength(file) <= LONGEST_PATH) return use(file)
-  const links = await mkdtemp(join(tmpdir(), 'gp-'))
+  if (Buffer.byteLength(file) <= MAX_SOCKET_PATH_BYTES) return use(file)
+
+  const temporaryDirectory = await mkdtemp(join(tmpdir(), 'gp-'))
   try {
-    await symlink(resolve(file, '..'), join(links, 'd'))
-    return await use(join(links, 'd', FILE))
+    const link = join(temporaryDirectory, 'd')
+    await symlink(resolve(file, '..'), link)
+    return await use(join(link, SOCKET_FILE))
   } finally {
-    await rm(links, { recursive: true, force: true })
+    await rm(temporaryDirectory, { recursive: true, force: true })
   }
 }

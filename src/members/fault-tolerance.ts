@@ -4,57 +4,79 @@ import { getRequiredDaySignatures } from '../protocol/days/day-record.ts'
 /** The smallest network that can outvote and remove a dishonest member, and its quorum. */
 const SMALLEST_TOLERANT_NETWORK = { members: 4, quorum: 3 }
 
-/** How many members can fail before the network does. A dishonest member can also go offline, so the numbers don't add up. */
+/** How many members can fail before the network does. The two numbers are alternatives, and can't be added up. */
 export interface FaultTolerance {
-  /** Dishonest members that can neither get conflicting prices or changes signed, nor block their own removal. */
+  /** The number of dishonest members that can neither get conflicting prices or changes signed, nor block their own removal. */
   readonly dishonest: number
-  /** Members that can be offline while the others still sign prices. */
+  /** The number of members that can be offline while the others still sign prices. */
   readonly offline: number
 }
 
 export function getFaultTolerance(memberCount: number, quorum: number): FaultTolerance {
   const offline = Math.max(0, memberCount - quorum)
-  // Two quorums share at least 2 × quorum − memberCount members, and one of those has to be honest. If that holds, the
-  // quorum is a majority, so it is also the number of approvals that a change needs.
-  const withoutConflict = 2 * quorum - memberCount - 1
-  return { dishonest: Math.max(0, Math.min(withoutConflict, offline)), offline }
+  // Any two quorums overlap, and at least one member in the overlap has to be honest. If that holds, the quorum is a majority, so
+  // it is also the number of approvals that a change needs.
+  const minOverlap = 2 * quorum - memberCount
+  // A dishonest member can also go offline.
+  const dishonest = Math.max(0, Math.min(minOverlap - 1, offline))
+  return { dishonest, offline }
 }
 
-/** The smallest quorum with which one dishonest member cannot get two conflicting prices signed. */
+/** Returns the smallest quorum with which one dishonest member can't get two conflicting prices signed. */
 export function getMinSafeQuorum(memberCount: number): number {
   return Math.min(memberCount, Math.floor((memberCount + 1) / 2) + 1)
 }
 
-/** States the fault tolerance of a network, for operators. */
+/** Describes the fault tolerance of a network to its operators. */
 export function formatFaultTolerance(memberCount: number, quorum: number): string {
   const { dishonest, offline } = getFaultTolerance(memberCount, quorum)
-  const dishonestMembers = dishonest === 0 ? 'no dishonest member' : formatCount(dishonest, 'dishonest member')
-  const offlineMembers = offline === 0 ? 'no offline member' : formatCount(offline, 'offline member')
-  const tolerated =
-    dishonest === 0 ? `${offlineMembers} and ${dishonestMembers}` : `${offlineMembers} or ${dishonestMembers}`
-  const offlineForDays = memberCount - getRequiredDaySignatures(memberCount, quorum)
-  const days = offlineForDays < offline ? ` Days are signed only while ${memberCount - offlineForDays} are online.` : ''
-  return `A quorum of ${quorum} out of ${memberCount} tolerates ${tolerated}.${days}`
+  const offlineMembers = formatMemberCount(offline, 'offline')
+  const dishonestMembers = formatMemberCount(dishonest, 'dishonest')
+  const conjunction = dishonest === 0 ? 'and' : 'or'
+  const summary = `A quorum of ${quorum} out of ${memberCount} tolerates ${offlineMembers} ${conjunction} ${dishonestMembers}.`
+
+  // Signing a day can require more members than signing a price.
+  const neededForDays = getRequiredDaySignatures(memberCount, quorum)
+  if (memberCount - neededForDays >= offline) return summary
+  return `${summary} Days are signed only while ${neededForDays} are online.`
 }
 
-/** How to get a network that tolerates a dishonest member, as a sentence; undefined if it already does. */
+function formatMemberCount(count: number, kind: 'offline' | 'dishonest'): string {
+  return count === 0 ? `no ${kind} member` : formatCount(count, `${kind} member`)
+}
+
+/** Advises operators how to make a network tolerate a dishonest member. Returns undefined if it already does. */
 export function recommendQuorum(memberCount: number, quorum: number): string | undefined {
   if (getFaultTolerance(memberCount, quorum).dishonest > 0) return undefined
+
   const smallest = SMALLEST_TOLERANT_NETWORK
   if (memberCount < smallest.members) {
     const missing = formatCount(smallest.members - memberCount, 'more member')
-    return `To tolerate a dishonest member, a network needs at least ${smallest.members} members: add ${missing} and use a quorum of ${smallest.quorum}.`
+    return (
+      `To tolerate a dishonest member, a network needs at least ${smallest.members} members: ` +
+      `add ${missing} and use a quorum of ${smallest.quorum}.`
+    )
   }
-  const better = getMinSafeQuorum(memberCount)
-  return `To tolerate a dishonest member, use a quorum of ${better} (--minimum ${better}).`
+
+  const safeQuorum = getMinSafeQuorum(memberCount)
+  return `To tolerate a dishonest member, use a quorum of ${safeQuorum} (--minimum ${safeQuorum}).`
 }
 
-/** What the founder's quorum will tolerate, for the time before the first members are named. */
+/** Describes what a quorum will tolerate, for a founder who has not added the first members yet. */
 export function formatPlannedFaultTolerance(quorum: number): string {
   const smallest = SMALLEST_TOLERANT_NETWORK
   if (quorum < smallest.quorum) {
-    return `A quorum of ${quorum} tolerates no dishonest member, and ${quorum + 1} members are needed for one to be offline. To tolerate a dishonest member, use at least ${smallest.members} members and a quorum of ${smallest.quorum} (--minimum ${smallest.quorum}).`
+    return (
+      `A quorum of ${quorum} tolerates no dishonest member, and ${quorum + 1} members are needed for one to be offline. ` +
+      `To tolerate a dishonest member, use at least ${smallest.members} members and a quorum of ${smallest.quorum} ` +
+      `(--minimum ${smallest.quorum}).`
+    )
   }
-  const tooMany = 2 * quorum - 1
-  return `${formatFaultTolerance(quorum + 1, quorum)} With fewer members it tolerates neither, and ${tooMany} or more members need a larger quorum.`
+
+  // From this size on, two quorums may overlap in only one member.
+  const tooManyMembers = 2 * quorum - 1
+  return (
+    `${formatFaultTolerance(quorum + 1, quorum)} ` +
+    `With fewer members it tolerates neither, and ${tooManyMembers} or more members need a larger quorum.`
+  )
 }

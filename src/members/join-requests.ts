@@ -3,36 +3,37 @@ import { type DataToSign, Struct } from '../protocol/eip712.ts'
 import type { NetworkVersion } from '../protocol/members/network-version.ts'
 import type { VerifiedSignature } from '../protocol/statement.ts'
 
-/** Anybody with an invitation can send requests. */
-const LIMIT = 64
+/** A limit is needed because anybody with an invitation can send requests. */
+const MAX_REQUESTS = 64
 
-/** A signer asks the members to become one. */
+/** A signer's request to be added to a network. */
 export interface JoinRequest {
   readonly signer: Address
-  /** Text that the signer chose; it may be empty. */
+  /** The name that the signer chose for itself. It is untrusted text, and may be empty. */
   readonly name: string
-  /** Milliseconds since the Unix epoch. */
+  /** Unix time in milliseconds. */
   readonly requestedAt: number
 }
 
 export type SignedJoinRequest = JoinRequest & VerifiedSignature
 
+/** For each signer, the time of the last request that the operator dismissed. Only later requests are accepted. */
 export type DismissedRequests = readonly (readonly [signer: Address, requestedAt: number])[]
 
 const JOIN_REQUEST = /* @__PURE__ */ new Struct('JoinRequest', {
   JoinRequest: 'string name, uint64 requestedAt',
 })
 
+/** Returns the EIP-712 data that a signer signs for a join request. */
 export function getJoinRequestData(network: string, request: Pick<JoinRequest, 'name' | 'requestedAt'>): DataToSign {
   return JOIN_REQUEST.getDataToSign(network, request)
 }
 
-/** The requests to join a network, the last one of each signer. */
+/** Holds the latest join request of each signer. */
 export class JoinRequests {
   readonly #bySigner = new Map<Address, SignedJoinRequest>()
   readonly #dismissed: Map<Address, number>
 
-  /** @param dismissed - signers, and when they made the last request that does not count */
   constructor(dismissed: DismissedRequests = []) {
     this.#dismissed = new Map(dismissed)
   }
@@ -45,6 +46,7 @@ export class JoinRequests {
     return [...this.#dismissed]
   }
 
+  /** Removes a signer's request, and keeps peers from sending it back. The signer can still send a new one. */
   dismiss(signer: Address): void {
     const request = this.#bySigner.get(signer)
     if (request === undefined) return
@@ -53,38 +55,42 @@ export class JoinRequests {
   }
 
   /**
-   * @param newest - the newest version: requests that it has answered are forgotten, and leave room for others
-   * @param online - signers whose nodes are connected: when there is no room, their requests replace those of others
-   * @returns whether it is new
+   * @param newest - the newest network version. Requests that it has granted are removed to make room
+   * @param online - the signers whose nodes are connected. If the list is full, their requests replace those of other signers
+   * @returns whether the request was added
    */
   add(request: SignedJoinRequest, newest: NetworkVersion | undefined, online: readonly Address[] = []): boolean {
-    for (const each of this.all) if (isAnswered(each, newest)) this.#bySigner.delete(each.signer)
+    for (const existing of this.all) {
+      if (isGranted(existing, newest)) this.#bySigner.delete(existing.signer)
+    }
+
     const { signer, requestedAt } = request
-    if (isAnswered(request, newest) || requestedAt <= (this.#dismissed.get(signer) ?? -1)) return false
-    const known = this.#bySigner.get(signer)
-    if (known !== undefined && known.requestedAt >= requestedAt) return false
-    if (known === undefined && this.#bySigner.size >= LIMIT) {
-      // One peer can invent any number of signers, but is connected as one of them.
-      const absent = this.all.find((each) => !online.includes(each.signer))
-      if (absent === undefined || !online.includes(signer)) return false
-      this.#bySigner.delete(absent.signer)
+    const isDismissed = requestedAt <= (this.#dismissed.get(signer) ?? -1)
+    if (isDismissed || isGranted(request, newest)) return false
+    const previous = this.#bySigner.get(signer)
+    if (previous !== undefined && previous.requestedAt >= requestedAt) return false
+
+    if (previous === undefined && this.#bySigner.size >= MAX_REQUESTS) {
+      // A peer can invent any number of signers, but it is connected as only one of them.
+      const offlineRequest = this.all.find((existing) => !online.includes(existing.signer))
+      if (offlineRequest === undefined || !online.includes(signer)) return false
+      this.#bySigner.delete(offlineRequest.signer)
     }
     this.#bySigner.set(signer, request)
     return true
   }
 
-  /** Those of signers that are no members. */
+  /** Returns the requests that have not been granted, without their signatures. */
   getPending(newest: NetworkVersion | undefined): readonly JoinRequest[] {
     return this.all
-      .filter((request) => !isAnswered(request, newest))
+      .filter((request) => !isGranted(request, newest))
       .map(({ signer, name, requestedAt }) => ({ signer, name, requestedAt }))
   }
 }
 
-/** Whether the signer is a member. Who has left since a request has to ask again. */
-function isAnswered({ signer, requestedAt }: JoinRequest, newest: NetworkVersion | undefined): boolean {
-  const { members = [], interval = 0 } = newest ?? {}
-  return members.some(
-    (member) => member.signer === signer && (member.toRound === 0 || requestedAt < member.toRound * interval),
-  )
+/** Whether the signer is a member, or has been one since the request. A signer that was removed has to send a new request. */
+function isGranted({ signer, requestedAt }: JoinRequest, newest: NetworkVersion | undefined): boolean {
+  if (newest === undefined) return false
+  const periods = newest.members.filter((member) => member.signer === signer)
+  return periods.some(({ toRound }) => toRound === 0 || requestedAt < toRound * newest.interval)
 }

@@ -1,75 +1,98 @@
 import { isLoopback, isPublic } from '../p2p/addresses.ts'
 import type { PeerManager } from '../p2p/peer-manager.ts'
 
-/** Addresses are forgotten when nobody has answered there for so long, milliseconds… */
-export const DEAD_ADDRESS_AFTER_MS = 3_600_000
-/** …and so many other nodes were reached elsewhere: a member behind NAT may know a single address. */
-const REPLACEMENTS = 2
-/** Of several invitations. */
-const ADDRESSES_LIMIT = 16
-/** Members whose addresses an invitation has, beside those of the inviter. */
-const INVITED_MEMBERS = 3
+// Maintains the multiaddrs that a node dials to reach its network, and selects those that it puts into invitations.
 
-/** The addresses that a node dials to join its network. */
+/** How long an address must be unreachable before it is replaced. */
+export const DEAD_ADDRESS_AFTER_MS = 3_600_000
+/** An address is replaced only if this many other nodes are reachable, because it may be the only way in for a member behind NAT. */
+const MIN_REPLACEMENTS = 2
+/** The number of addresses that a node keeps, from all of its invitations together. */
+const MAX_KNOWN_ADDRESSES = 16
+/** The number of other members whose addresses go into an invitation. */
+const MAX_OTHER_MEMBERS_IN_INVITATION = 3
+
+/** The part of the peer manager that dials these addresses. */
 export type BootstrapDialer = Pick<
   PeerManager,
   'getUnreachableAddresses' | 'getReachedAddresses' | 'removeBootstrapAddress'
 >
 
-/** Adds addresses. The newest come first, since a node tries them in this order. */
+interface Outages {
+  /** When each unreachable address first failed, on the monotonic clock. {@link replaceDeadAddresses} updates this map. */
+  readonly sinceMs: Map<string, number>
+  /** The current time on the monotonic clock. */
+  readonly monoMs: number
+}
+
+interface NodeAddresses {
+  /** The addresses of this node. */
+  readonly own: readonly string[]
+  /** The addresses of each connected member. */
+  readonly members: readonly (readonly string[])[]
+}
+
+/** Puts the added addresses first, because a node tries the addresses in order and newer ones are more likely to work. */
 export function addAddresses(known: readonly string[], added: readonly string[]): readonly string[] {
-  return [...new Set([...added, ...known])].slice(0, ADDRESSES_LIMIT)
+  return [...new Set([...added, ...known])].slice(0, MAX_KNOWN_ADDRESSES)
 }
 
 /**
- * Finds out which addresses of old invitations are of no more use. To be called regularly.
+ * Replaces addresses that have been unreachable for a long time with those of connected peers, and stops dialing them. Call this
+ * regularly.
  *
- * @param outages - `sinceMs`: since when each address is unreachable, which this updates
- * @returns the addresses to know from now on: `known` itself while none is dead
+ * @returns the new list of addresses, or `known` itself if none is dead
  */
 export function replaceDeadAddresses(
   known: readonly string[],
-  dialled: BootstrapDialer,
-  { sinceMs, monoMs }: { readonly sinceMs: Map<string, number>; readonly monoMs: number },
+  dialer: BootstrapDialer,
+  { sinceMs, monoMs }: Outages,
 ): readonly string[] {
-  const unreachable = dialled.getUnreachableAddresses()
+  const unreachable = dialer.getUnreachableAddresses()
   for (const address of known) {
     if (!unreachable.includes(address)) sinceMs.delete(address)
     else if (!sinceMs.has(address)) sinceMs.set(address, monoMs)
   }
-  const reached = dialled.getReachedAddresses()
+
+  const reached = dialer.getReachedAddresses()
   const dead = known.filter((address) => {
-    const others = reached.filter((other) => isPublic(other) || !isPublic(address))
-    return others.length >= REPLACEMENTS && monoMs - (sinceMs.get(address) ?? monoMs) >= DEAD_ADDRESS_AFTER_MS
+    const outageMs = monoMs - (sinceMs.get(address) ?? monoMs)
+    // A private address can't replace a public one.
+    const replacements = isPublic(address) ? reached.filter(isPublic) : reached
+    return outageMs >= DEAD_ADDRESS_AFTER_MS && replacements.length >= MIN_REPLACEMENTS
   })
   if (dead.length === 0) return known
+
   for (const address of dead) {
     sinceMs.delete(address)
-    dialled.removeBootstrapAddress(address)
+    dialer.removeBootstrapAddress(address)
   }
   const alive = known.filter((address) => !dead.includes(address))
   return addAddresses(reached, alive)
 }
 
 /**
- * Multiaddrs of several nodes, best first, since an invitation has few addresses, and any node can disappear.
+ * Selects the addresses for an invitation, best first. An invitation has room for only a few, and any node can disappear, so the
+ * list starts with one address each of several nodes.
  *
- * @param nodes - those of this node, and of each member that is connected
- * @param invitedBy - those of the invitation to this node, and then those of them at which nobody answers
+ * @param known - the addresses through which this node joined the network
+ * @param unreachable - the known addresses that this node currently can't reach
  */
 export function selectInvitationAddresses(
-  { own, members }: { readonly own: readonly string[]; readonly members: readonly (readonly string[])[] },
-  invitedBy: readonly string[],
+  { own, members }: NodeAddresses,
+  known: readonly string[],
   unreachable: readonly string[],
 ): readonly string[] {
-  const alive = invitedBy.filter((address) => !unreachable.includes(address))
-  const [best = [], ...others] = [own, ...members].map((addresses) => publicFirst(addresses).slice(0, 1))
-  const known = publicFirst([...best, ...others.flat().slice(0, INVITED_MEMBERS), ...alive, ...own])
-  // For others, the loopback address is their own. On one machine there may be no other.
-  const reachable = known.filter((address) => !isLoopback(address))
-  return reachable.length === 0 ? known : reachable
+  const takeBest = (addresses: readonly string[]): readonly string[] => sortPublicFirst(addresses).slice(0, 1)
+  const memberAddresses = members.flatMap(takeBest).slice(0, MAX_OTHER_MEMBERS_IN_INVITATION)
+  const alive = known.filter((address) => !unreachable.includes(address))
+  const candidates = sortPublicFirst([...takeBest(own), ...memberAddresses, ...alive, ...own])
+
+  // A loopback address would lead the invited node to its own machine. It is used only if there is no other address.
+  const external = candidates.filter((address) => !isLoopback(address))
+  return external.length > 0 ? external : candidates
 }
 
-function publicFirst(addresses: readonly string[]): readonly string[] {
+function sortPublicFirst(addresses: readonly string[]): readonly string[] {
   return addresses.toSorted((a, b) => Number(isPublic(b)) - Number(isPublic(a)))
 }

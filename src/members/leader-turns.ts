@@ -1,53 +1,54 @@
 import type { Address } from '../protocol/address.ts'
 import type { NextVersion } from './next-version.ts'
 
-/** The length of a turn. It is independent of the length of a round, which can be hours. */
+/** Members take turns at leading attempts to change the network. A turn doesn't depend on the round length, which can be hours. */
 export const TURN_MS = 30_000
 
 /**
- * How long a node waits before it retries a failed attempt. The delay is random so that members don't all start an attempt at
- * once, and short enough for two attempts in every turn.
+ * The range of the delay before a node retries a failed attempt. The delay is random so that members don't all start an attempt at
+ * the same time, and it is short enough for two attempts in every turn.
  */
 export const RETRY_MS = { from: 5_000, to: 10_000 }
 
-/** Releases up to 0.5 join attempts this far above the numbers that they know. */
+/** Releases up to 0.5 join attempts whose numbers are up to this far above the numbers that they know. */
 const NUMBER_HEADROOM = 1_000_000
-/** How far the limit for attempt numbers rises with each turn. */
+/** How much the limit for attempt numbers rises with each turn. */
 const NUMBERS_PER_TURN = 30
 
 type Electorate = Pick<NextVersion, 'electors' | 'parent'>
 
-/** The elector whose turn it is to lead attempts. */
+/** Returns the elector whose turn it is to lead attempts. */
 export function getLeaderOnTurn({ electors }: Electorate, nowMs: number): Address | undefined {
   return electors[getTurn(nowMs) % electors.length]
 }
 
 /**
- * The highest attempt number that members join, unless it is the turn of the attempt's leader.
+ * Returns the highest attempt number that members will join, unless it is the turn of the attempt's leader.
  *
- * The limit is the same on all nodes, so a dishonest leader can't draw one of them to numbers that the others refuse. It keeps
+ * The limit is the same on all nodes, so a dishonest leader can't lure one node to a number that the others refuse. It keeps
  * rising, so the numbers can't be used up.
  */
 export function getNumberLimit({ parent }: Electorate, nowMs: number): number {
   return (parent?.number ?? 0) + NUMBER_HEADROOM + getTurn(nowMs) * NUMBERS_PER_TURN
 }
 
-/** The same for one leader. In its turn, a leader gets extra room to outbid every earlier attempt. */
+/** Returns the limit for the attempts of one leader. During its turn, a leader gets extra room to outbid every earlier attempt. */
 export function getLeaderNumberLimit(leader: Address, electorate: Electorate, nowMs: number): number {
+  const limit = getNumberLimit(electorate, nowMs)
   const isOnTurn = getLeaderOnTurn(electorate, nowMs) === leader
-  return getNumberLimit(electorate, nowMs) + (isOnTurn ? NUMBERS_PER_TURN : 0)
+  return isOnTurn ? limit + NUMBERS_PER_TURN : limit
 }
 
 /**
- * Decides whose attempts this node may join.
+ * Decides which leaders this node may follow, that is, whose attempts it may join.
  *
  * Joining an attempt abandons all attempts with lower numbers, so a member that could always lead could also prevent every
- * change. Each member is therefore followed once at any time, which is all that honest members usually need, and after that
- * only in its turn.
+ * change. Each member may therefore lead once outside its turn, which is usually all that an honest member needs. After that, it is
+ * followed only during its turn.
  */
 export class LeaderTurns {
   readonly #followedLeaders = new Set<Address>()
-  /** The last turn in which this node followed the leader of that turn. Nobody else is followed for the rest of it. */
+  /** The last turn in which this node followed the leader on turn. It follows nobody else for the rest of that turn. */
   #committedTurn: number | undefined
 
   mayFollow(leader: Address, electorate: Electorate, nowMs: number): boolean {

@@ -1,9 +1,11 @@
+import * as v from 'valibot'
 import type { VerificationBudget } from '../core/gossip/signature-verifier.ts'
+import { InvalidDataError } from '../lib/errors.ts'
+import { type JsonObject, decodeJsonObject, parseObjectArray } from '../lib/json.ts'
 import { unwrap } from '../lib/result.ts'
-import { type JsonObject, decodeJsonObject, isObject, parseObjectArray } from '../lib/json.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
 import { isHash, toHex } from '../protocol/hex.ts'
-import { type NetworkChange, type VersionId, isMemberName, getVersionId } from '../protocol/members/network-version.ts'
+import { type VersionId, getVersionId, isMemberName } from '../protocol/members/network-version.ts'
 import type { Curve } from '../protocol/signature.ts'
 import { isNonNegativeInteger } from '../protocol/statement.ts'
 import {
@@ -34,32 +36,47 @@ import { type ProposedVersion, NextVersion } from './next-version.ts'
 
 export const MEMBERS_PROTOCOL = {
   name: '/gossip-price/members/1',
-  requestLimit: 1_048_576,
-  responseLimit: 16_777_216,
+  requestLimit: 1024 * 1024,
+  responseLimit: 16 * 1024 * 1024,
 } as const
 
-/** What two nodes tell each other of the members of their network. */
+/** The message with which two nodes synchronize their network versions, pending changes and join requests. */
 export interface MembersMessage {
   readonly network: string
-  /** The signer that the sender claims to be, or null if it has none. Release 0.2 doesn't send this field. */
+  /** The signer that the sender claims to be, or null if it has no key. Release 0.2 doesn't send this field. */
   readonly sender?: Address | null | undefined
-  /** The newest version that the sender has. */
+  /** The id of the sender's newest version, or null if it has none. */
   readonly newest: VersionId | null
-  /** Versions that the receiver may lack, oldest first. */
+  /** The versions that the receiver may be missing, oldest first. */
   readonly versions: VersionChain
   readonly pending: PendingVersion
   readonly requests: readonly SignedJoinRequest[]
 }
 
-/** JSON, since it is rare, and other implementations and the HTTP API have versions as JSON, too. */
-export function encodeMembersMessage({
-  network,
-  sender,
-  newest,
-  versions,
-  pending,
-  requests,
-}: MembersMessage): Uint8Array {
+/** The state of the receiving node, which determines what the decoder verifies and what it skips. */
+export interface MembersMessageContext {
+  readonly network: string
+  readonly root: TrustRoot
+  readonly chain: VersionChain
+  readonly next: NextVersion
+  /** Version ids from a trusted source, such as an invitation. These versions and their ancestors are proven by their hashes. */
+  readonly pins: readonly VersionId[]
+  /** Limits the time spent on verifying join requests, which anybody can sign. */
+  readonly budget: VerificationBudget
+}
+
+const NewestSchema = v.nullable(v.custom<VersionId>(isHash))
+const SenderSchema = v.nullish(v.custom<Address>(isAddress))
+/** Just enough of a signed version to read `version.parent`, and decide whether the rest is worth parsing. */
+const VersionOutlineSchema = v.object({ version: v.object({}) })
+const JoinRequestSchema = v.object({
+  name: v.pipe(v.string(), v.check(isMemberName)),
+  requestedAt: v.custom<number>(isNonNegativeInteger),
+})
+
+/** Encodes a message as JSON. These messages are rare, and the HTTP API and other implementations also use JSON for versions. */
+export function encodeMembersMessage(message: MembersMessage): Uint8Array {
+  const { network, sender, newest, versions, pending, requests } = message
   const json = {
     network,
     sender,
@@ -69,158 +86,174 @@ export function encodeMembersMessage({
     approvals: pending.approvals.map(toApprovalJson),
     proposed: pending.proposed.map(toProposedVersionJson),
     certificates: pending.certificates?.map(toCertificateJson),
-    requests: requests.map(({ signer, signature, ...request }) => ({
-      ...request,
-      signer,
-      signature: toHex(signature),
-    })),
+    requests: requests.map(toJoinRequestJson),
   }
   return new TextEncoder().encode(JSON.stringify(json))
 }
 
-/** What a node can use of the messages of its peers. */
-export interface MembersMessageContext {
-  readonly network: string
-  readonly root: TrustRoot
-  readonly chain: VersionChain
-  readonly next: NextVersion
-  /** Versions that somebody trusted has named: those that lead to one are trusted by their hashes. */
-  readonly pins: readonly VersionId[]
-  /** For requests to join: anybody can sign them. */
-  readonly budget: VerificationBudget
-}
-
 /**
- * Reads a message, and verifies what this node can use of it. Anybody can make any number of valid signatures, so only those of
- * members are verified, and requests to join while there is time.
+ * Decodes a message, and verifies the items that this node can use. Anybody can create any number of valid signatures, so only the
+ * signatures of members are verified, and join requests only as long as the time budget lasts.
  *
- * @throws when anything that is read is malformed or invalid
+ * @throws if an item that isn't skipped is malformed or has an invalid signature
  */
-export function decodeMembersMessage(curve: Curve, bytes: Uint8Array, wanted: MembersMessageContext): MembersMessage {
-  const { network, budget } = wanted
-  const json = parse(bytes, network)
-  const newest = json['newest'] as VersionId | null
-  if (newest !== null && !isHash(newest)) throw new Error('newest is no hash')
-  const sender = json['sender'] as Address | null | undefined
-  if (sender !== undefined && sender !== null && !isAddress(sender)) throw new Error('sender is no address')
-  const { versions, next } = readOfferedVersions(curve, versionsIn(json), wanted)
-  const electorate = { network, electors: next.electors, parentId: next.parentId }
-  return {
-    network,
-    sender,
-    newest,
-    versions,
-    pending: {
-      changes: parseObjectArray(json['changes'], MAX_LIST_ITEMS).map((change): NetworkChange =>
-        unwrap(parseNetworkChange(change)),
-      ),
-      approvals: parseApprovals(curve, json['approvals'], electorate),
-      proposed: parseObjectArray(json['proposed'], MAX_LIST_ITEMS)
-        .filter(isVersion)
-        .filter(({ version }) => version.parent === next.parentId)
-        .map((proposed): ProposedVersion => {
-          const { id, version, signatures } = readDecidedVersion(curve, proposed, next)
-          if (signatures.size === 0) throw new Error('nobody who decides has signed a proposed version')
-          return { id, version, signatures, approvals: parseApprovals(curve, proposed['approvals'], electorate) }
-        }),
-      certificates: parseCertificates(curve, json['certificates'] ?? [], electorate),
-    },
-    requests: parseObjectArray(json['requests'], MAX_LIST_ITEMS).flatMap((request) =>
-      budget.hasTime() ? [budget.spend(() => readJoinRequest(curve, request, network))] : [],
-    ),
-  }
+export function decodeMembersMessage(curve: Curve, bytes: Uint8Array, context: MembersMessageContext): MembersMessage {
+  const { network } = context
+  const json = decodeEnvelope(bytes, network)
+  const { newest, sender } = json
+  if (!v.is(NewestSchema, newest)) throw new InvalidDataError('newest is not a hash')
+  if (!v.is(SenderSchema, sender)) throw new InvalidDataError('sender is not an address')
+
+  const { versions, next } = parseOfferedVersions(curve, getUnverifiedVersions(json), context)
+  const pending = parsePending(curve, json, network, next)
+  const requests = parseJoinRequests(curve, json['requests'], context)
+  return { network, sender, newest, versions, pending, requests }
 }
 
 /**
- * The versions in a message, of which nothing is verified.
+ * Returns the versions in a message without verifying or fully parsing them.
  *
- * @throws when it is malformed, or about another network
+ * @throws if the message is malformed or is for a different network
  */
 export function decodeUnverifiedVersions(bytes: Uint8Array, network: string): readonly SignedVersionJson[] {
-  return versionsIn(parse(bytes, network))
+  return getUnverifiedVersions(decodeEnvelope(bytes, network))
 }
 
-function versionsIn({ versions }: JsonObject): readonly SignedVersionJson[] {
-  if (!Array.isArray(versions) || !versions.every(isVersion)) throw new Error('versions are malformed')
-  return versions
+function toJoinRequestJson({ name, requestedAt, signer, signature }: SignedJoinRequest): JsonObject {
+  return { name, requestedAt, signer, signature: toHex(signature) }
 }
 
-function isVersion(item: Partial<SignedVersionJson> | null): item is JsonObject & SignedVersionJson {
-  return isObject(item?.version)
-}
-
-function parse(bytes: Uint8Array, network: string): JsonObject {
+function decodeEnvelope(bytes: Uint8Array, network: string): JsonObject {
   const json = decodeJsonObject(bytes)
-  // Before anything is verified, since signatures of another network are about something else.
-  if (json['network'] !== network) throw new Error('it is about another network')
+  // Check this first, because signatures for a different network would just look invalid.
+  if (json['network'] !== network) throw new InvalidDataError('the message is for a different network')
   return json
 }
 
-function readJoinRequest(curve: Curve, json: JsonObject, network: string): SignedJoinRequest {
-  const { name, requestedAt } = json as unknown as SignedJoinRequest
-  if (typeof name !== 'string' || !isMemberName(name) || !isNonNegativeInteger(requestedAt)) {
-    throw new Error('a request to join is malformed')
+function getUnverifiedVersions({ versions }: JsonObject): readonly SignedVersionJson[] {
+  if (Array.isArray(versions) && versions.every(hasVersionOutline)) return versions
+  throw new InvalidDataError('versions are malformed')
+}
+
+/** The narrowed type is optimistic. Its fields may be compared, but must be parsed before any other use. */
+function hasVersionOutline(item: unknown): item is JsonObject & SignedVersionJson {
+  return v.is(VersionOutlineSchema, item)
+}
+
+/** Parses the items that concern the version after `next.parent`, and skips those for other positions in the chain. */
+function parsePending(curve: Curve, json: JsonObject, network: string, next: NextVersion): PendingVersion {
+  const electorate = { network, electors: next.electors, parentId: next.parentId }
+  const changes = parseObjectArray(json['changes'], MAX_LIST_ITEMS).map((item) => unwrap(parseNetworkChange(item)))
+  const approvals = parseApprovals(curve, json['approvals'], electorate)
+
+  const proposed: ProposedVersion[] = []
+  for (const item of parseObjectArray(json['proposed'], MAX_LIST_ITEMS)) {
+    if (!hasVersionOutline(item) || item.version.parent !== next.parentId) continue
+    const { id, version, signatures } = parseWithRequiredSignatures(curve, item, next)
+    if (signatures.size === 0) throw new InvalidDataError('a proposed version is not signed by any elector')
+    proposed.push({ id, version, signatures, approvals: parseApprovals(curve, item['approvals'], electorate) })
   }
-  const request = { name, requestedAt }
-  return { ...request, ...unwrap(parseAndVerifySignature(curve, getJoinRequestData(network, request).digest, json)) }
+
+  const certificates = parseCertificates(curve, json['certificates'] ?? [], electorate)
+  return { changes, approvals, proposed, certificates }
+}
+
+function parseJoinRequests(
+  curve: Curve,
+  json: unknown,
+  { network, budget }: MembersMessageContext,
+): readonly SignedJoinRequest[] {
+  const requests: SignedJoinRequest[] = []
+  for (const item of parseObjectArray(json, MAX_LIST_ITEMS)) {
+    if (budget.hasTime()) requests.push(budget.spend(() => parseJoinRequest(curve, item, network)))
+  }
+  return requests
+}
+
+function parseJoinRequest(curve: Curve, json: JsonObject, network: string): SignedJoinRequest {
+  const request = v.safeParse(JoinRequestSchema, json)
+  if (!request.success) throw new InvalidDataError('a join request is malformed')
+  const { digest } = getJoinRequestData(network, request.output)
+  return { ...request.output, ...unwrap(parseAndVerifySignature(curve, digest, json)) }
 }
 
 /**
- * Reads the versions that a peer has sent. Anybody can make versions with members of their own, so this ends with the first one
- * that those who decide on it have not signed: neither its members nor what follows it is worth any time.
+ * Parses the versions that a peer has sent. Anybody can create versions that list their own keys as members, so parsing stops after
+ * the first version that has too few signatures from its electors. Neither its members nor its successors are worth verifying.
  *
- * @returns `next`: the rules for what follows the last one that counts
+ * @returns the parsed versions, and in `next` the rules for the version after the last sufficiently signed one
  */
-function readOfferedVersions(
+function parseOfferedVersions(
   curve: Curve,
-  json: readonly SignedVersionJson[],
-  { root, chain, next: own, pins }: MembersMessageContext,
+  items: readonly SignedVersionJson[],
+  context: MembersMessageContext,
 ): { readonly versions: VersionChain; readonly next: NextVersion } {
-  const trusted = idsLeadingTo([...pins, ...chain.map(({ id }) => id)], json)
+  const { root, chain, pins } = context
+  const trustedIds = addAncestorIds([...pins, ...chain.map(({ id }) => id)], items)
   const versions: SignedVersion[] = []
-  let next = own
-  for (const item of json) {
-    const last = versions.at(-1)
-    if (last !== undefined && item.version.parent !== last.id) throw new Error('versions do not follow each other')
-    const parent = chain.findIndex(({ id }) => id === item.version.parent)
-    const rules = last === undefined ? new NextVersion({ root }, chain.slice(0, parent + 1)) : next
-    const read = readDecidedVersion(curve, item, rules)
-    const isTrusted = trusted.has(read.id)
-    // Other nodes may need all signatures that it has.
-    const signers = read.version.members.map(({ signer }) => signer)
-    versions.push(isTrusted ? unwrap(parseSignedVersion(curve, item, signers)) : read)
-    if (!isTrusted && !isDecided(read, rules)) break
+  let { next } = context
+
+  for (const item of items) {
+    const previous = versions.at(-1)
+    let rules = next
+    if (previous === undefined) {
+      // The first offered version can branch off anywhere in the local chain.
+      const parentIndex = chain.findIndex(({ id }) => id === item.version.parent)
+      rules = new NextVersion({ root }, chain.slice(0, parentIndex + 1))
+    } else if (item.version.parent !== previous.id) {
+      throw new InvalidDataError('versions do not follow each other')
+    }
+
+    const signed = parseWithRequiredSignatures(curve, item, rules)
+    if (trustedIds.has(signed.id)) {
+      // Keep the signatures of all members, because other nodes may need them when this node passes the version on.
+      const members = signed.version.members.map(({ signer }) => signer)
+      versions.push(unwrap(parseSignedVersion(curve, item, members)))
+    } else {
+      versions.push(signed)
+      if (!hasRequiredSignatures(signed, rules)) break
+    }
     next = new NextVersion({ root }, versions)
   }
   return { versions, next }
 }
 
-/** Reads a version with the signatures of those who decide on it: once the founder has signed the first one, all its members. */
-function readDecidedVersion(
+/**
+ * Parses a version, and verifies only the signatures that it needs. Those are normally the electors'. A first version needs the
+ * signatures of all its members, but these are verified only if the founder has signed it.
+ */
+function parseWithRequiredSignatures(
   curve: Curve,
   json: SignedVersionJson,
-  { founder, electors }: Pick<NextVersion, 'founder' | 'electors'>,
+  { founder, electors }: NextVersion,
 ): SignedVersion {
   const signed = unwrap(parseSignedVersion(curve, json, electors))
-  const isFounded = founder !== undefined && signed.signatures.has(founder)
-  return isFounded ? unwrap(parseSignedVersion(curve, json, getElectors(signed.version))) : signed
+  const isSignedByFounder = founder !== undefined && signed.signatures.has(founder)
+  if (!isSignedByFounder) return signed
+  return unwrap(parseSignedVersion(curve, json, getElectors(signed.version)))
 }
 
-function isDecided({ version, signatures }: SignedVersion, { founder, approvalsNeeded: needed }: NextVersion): boolean {
-  return founder === undefined
-    ? signatures.size >= needed
-    : getElectors(version).every((signer) => signatures.has(signer))
+function hasRequiredSignatures({ version, signatures }: SignedVersion, rules: NextVersion): boolean {
+  if (rules.founder === undefined) return signatures.size >= rules.approvalsNeeded
+  return getElectors(version).every((member) => signatures.has(member))
 }
 
-/** The ids of these versions, and of all before them. Hashing takes time, so only what the next one names is hashed. */
-function idsLeadingTo(ids: readonly VersionId[], json: readonly SignedVersionJson[]): ReadonlySet<VersionId> {
-  const known = new Set(ids)
-  for (const [index, { version }] of [...json.entries()].toReversed()) {
-    const next = json[index + 1]?.version.parent
-    if (next !== undefined && !known.has(next)) continue
-    const id = getVersionId(unwrap(parseNetworkVersion(version)))
-    if (next === undefined ? known.has(id) : next === id) known.add(version.parent)
-    else if (next !== undefined) break
+/**
+ * Extends a list of trusted version ids with the ids of their ancestors among `items`. Hashing is slow, so apart from the last item,
+ * a version is hashed only if its successor names a trusted id as its parent.
+ */
+function addAncestorIds(ids: readonly VersionId[], items: readonly SignedVersionJson[]): ReadonlySet<VersionId> {
+  const trustedIds = new Set(ids)
+  const computeId = (json: unknown): VersionId => getVersionId(unwrap(parseNetworkVersion(json)))
+
+  for (const [index, { version }] of [...items.entries()].toReversed()) {
+    const claimedId = items[index + 1]?.version.parent
+    if (claimedId === undefined) {
+      if (trustedIds.has(computeId(version))) trustedIds.add(version.parent)
+    } else if (trustedIds.has(claimedId)) {
+      if (computeId(version) !== claimedId) break
+      trustedIds.add(version.parent)
+    }
   }
-  return known
+  return trustedIds
 }

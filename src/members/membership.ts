@@ -1,6 +1,6 @@
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
-import { formatInvitation } from '../protocol/members/invitation.ts'
+import { type Invitation, formatInvitation } from '../protocol/members/invitation.ts'
 import {
   type Member,
   type NetworkChange,
@@ -10,6 +10,7 @@ import {
   getVersionChangeId,
   getVersionChange,
 } from '../protocol/members/network-version.ts'
+import { type TrustRoot, type VersionChain, findVersionAt } from '../protocol/members/version-chain.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { JoinRequest } from './join-requests.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
@@ -17,125 +18,164 @@ import { isChainBlocked } from './next-version.ts'
 import type { SavedNetwork } from './saved-network.ts'
 import { getSignatureClaims } from './signature-claims.ts'
 
-/** The members of a network and what they decide on, as one node knows it. Names are text that others chose. */
+/**
+ * A network's members and pending changes, as one node sees them. The node sends this object through its control socket, so the
+ * property names can't change, and optional properties may be missing from older releases. All member names are untrusted text.
+ */
 export interface Membership {
   readonly network: string
   /**
-   * `founding`: there is no version yet; `configured`: the constants are in variables, and there is none either; `agreed`:
-   * a signed version has them.
+   * - `founding`: the network is being created, and has no version yet
+   * - `configured`: the network is statically configured, and has no version
+   * - `agreed`: the network has a signed version
    */
   readonly state: 'founding' | 'configured' | 'agreed'
-  /** The newest version; undefined while there is none. */
+  /** The newest version, if there is one. */
   readonly version: { readonly id: VersionId; readonly number: number; readonly firstRound: Round } | undefined
-  /** Length of a round, milliseconds; undefined where it is not known yet. */
+  /** The length of a round in milliseconds, if it is known yet. */
   readonly interval?: number | undefined
-  /** What counts until the newest version begins; undefined once it has. */
+  /** The settings and members that apply until the newest version begins. Undefined once it has begun. */
   readonly before?: NetworkChange | undefined
-  /** Whether no change can take effect any more. */
+  /** Whether the newest version begins so late that no further change can take effect. */
   readonly isBlocked?: boolean
   /** The signer of this node. */
   readonly own: Address
-  /** The constants and members that a change starts from; undefined on nodes that wait for the founder. */
+  /** The settings and members on which a new change is based. Undefined on a node that is waiting for the founder. */
   readonly current: NetworkChange | undefined
-  /** Former members, too. */
+  /** All members, including former ones. */
   readonly members: readonly Member[]
-  /** Signers whose nodes are online; before the first version, those that are connected with this node. */
+  /** The signers whose nodes are online. Before the first version, only those that are connected to this node are known. */
   readonly online: readonly Address[]
-  /** Who asks to become a member. */
+  /** The open join requests of other signers. */
   readonly requests: readonly JoinRequest[]
   readonly pending: readonly PendingChange[]
-  /** Who decides on a change, and how many of them must approve it. */
+  /** The members that decide on a change. */
   readonly electors: readonly Address[]
+  /** How many electors must approve a change. */
   readonly needed: number
-  /** For others to join by. It contains the key of a private network. */
+  /** An invitation to this network. For a private network, it contains the secret key. */
   readonly invitation: string
 }
 
-/** A change that is not made yet. */
+/** A change that has been proposed, but is not part of a complete version yet. */
 export interface PendingChange {
   readonly id: Hex
   readonly change: NetworkChange
   /** In the order of {@link Membership.electors}. */
   readonly approvedBy: readonly Address[]
-  /** Whether it may be complete without this node knowing, so that other changes may have to wait until it is made. */
+  /** Whether the change may already be complete without this node knowing, in which case other changes may have to wait for it. */
   readonly comesFirst: boolean
-  /** The members that report having signed it. Without `comesFirst`, that is only their word. Missing up to release 0.5. */
+  /** The members that report having signed the change. Without `comesFirst`, this is unproven. Releases up to 0.5 omit it. */
   readonly claimedBy?: readonly Address[]
-  /** Who has signed the version that makes it, in the latest attempt. */
+  /** The members that have signed the version of the latest attempt at this change. */
   readonly signedBy?: readonly Address[]
 }
 
-/** What the operator of a node can do about its network. */
+/** The operations with which a node's operator manages the network. */
 export interface MembershipControl {
   getMembership(): Promise<Membership>
   /**
-   * Approves a change, which need not be known yet. Once enough members have approved it, their nodes make it.
+   * Approves a change, which also proposes it if it is new. Once enough members have approved it, their nodes sign a new version.
    *
-   * @throws when it is not possible
+   * @throws if the change is invalid or already in effect, or this node is not a member
    */
   approve(change: NetworkChange): Promise<void>
-  /** Forgets requests to join, on this node. Their signers can ask again. */
+  /** Dismisses join requests on this node only. Their signers can send new ones. */
   dismiss(signers: readonly Address[]): Promise<void>
 }
 
-interface Surroundings extends Pick<Membership, 'online' | 'requests'> {
+interface MembershipContext extends Pick<Membership, 'online' | 'requests'> {
   readonly saved: SavedNetwork
+  /** The current round. */
   readonly round: Round
-  /** Multiaddrs by which others can join. */
+  /** The multiaddrs for the invitation. */
   readonly addresses: readonly string[]
 }
 
-export function describeMembership(
-  agreement: NetworkAgreement,
-  { saved, online, requests, addresses, round }: Surroundings,
-): Membership {
-  const { localSigner: own, chain, next, decisions } = agreement
-  const { parent, founder, electors, approvalsNeeded: needed } = next
-  const { root } = saved
+export function describeMembership(agreement: NetworkAgreement, context: MembershipContext): Membership {
+  const { saved, online, requests, addresses, round } = context
+  const { localSigner, chain, next } = agreement
   const newest = chain.at(-1)
-  const configured = root.kind === 'configured' ? root.version : undefined
-  const valid = chain.findLast(({ version }) => version.firstRound <= round)?.version ?? configured
-  const first = parent && { ...getVersionChange(parent), members: [{ signer: own, name: saved.name }] }
-  const id = newest?.id ?? NO_VERSION
-  const pin = newest === undefined && root.kind !== 'configured' ? root : ({ kind: 'version', id } as const)
+  const pin = getInvitationPin(saved.root, chain)
   return {
     network: saved.network,
-    state: newest !== undefined ? 'agreed' : founder !== undefined ? 'founding' : 'configured',
+    state: getState(agreement),
     version: newest && { id: newest.id, number: newest.version.number, firstRound: newest.version.firstRound },
-    interval: parent?.interval,
-    before: valid && valid !== parent ? getVersionChange(valid) : undefined,
+    interval: next.parent?.interval,
+    before: findOutgoingSettings(agreement, saved.root, round),
     isBlocked: isChainBlocked(chain, round),
-    own,
-    current: founder !== undefined ? (decisions.change ?? first) : parent && getVersionChange(parent),
-    members: parent?.members ?? [],
+    own: localSigner,
+    current: getBaseForChanges(agreement, saved.name),
+    members: next.parent?.members ?? [],
     online,
-    requests: requests.filter(({ signer }) => signer !== own),
+    requests: requests.filter(({ signer }) => signer !== localSigner),
     pending: getPendingChanges(agreement),
-    electors,
-    needed,
-    invitation: formatInvitation({ ...saved, pin, addresses }),
+    electors: next.electors,
+    needed: next.approvalsNeeded,
+    invitation: formatInvitation({ network: saved.network, networkKey: saved.networkKey, pin, addresses }),
   }
 }
 
-/** What members have proposed. */
+/** Lists the changes that members have proposed and still support. */
 export function getPendingChanges(agreement: NetworkAgreement): readonly PendingChange[] {
   const { pending, next, decisions } = agreement
   const latestFirst = pending.proposed.toSorted((a, b) => b.version.number - a.version.number)
-  // The founder may have named other members before.
-  const [latest] = latestFirst.map(({ version }) => getVersionChange(version))
-  const named = next.founder === undefined ? undefined : (decisions.change ?? latest)
-  return pending.changes.flatMap((change) => {
+
+  const toPendingChange = (change: NetworkChange): PendingChange => {
     const id = getChangeId(change)
-    if (named !== undefined && getChangeId(named) !== id) return []
-    // The founder can change constants before it names enough members.
-    if (next.founder !== undefined && change.members.length < change.minimum) return []
     const approvals = pending.approvals.filter(({ approval }) => approval.change === id)
     const approvedBy = next.electors.filter((elector) => approvals.some(({ signer }) => signer === elector))
-    const proposed = latestFirst.find(({ version }) => getVersionChangeId(version) === id)
-    const signedBy = [...(proposed?.signatures.keys() ?? [])]
+    const latestAttempt = latestFirst.find(({ version }) => getVersionChangeId(version) === id)
+    const signedBy = [...(latestAttempt?.signatures.keys() ?? [])]
     const { comesFirst, claimedBy } = getSignatureClaims(agreement, id)
-    const isAbandoned = approvedBy.length === 0 && claimedBy.length === 0 && change !== decisions.change
-    if (isAbandoned && next.founder === undefined) return []
     return { id, change, approvedBy, comesFirst, claimedBy, signedBy }
-  })
+  }
+
+  if (next.founder === undefined) {
+    const isSupported = ({ change, approvedBy, claimedBy = [] }: PendingChange): boolean =>
+      approvedBy.length > 0 || claimedBy.length > 0 || change === decisions.change
+    return pending.changes.map(toPendingChange).filter(isSupported)
+  }
+
+  // While a network is being created, only the founder's latest change matters. It may have listed other members before.
+  const [latest] = latestFirst
+  const founderChange = decisions.change ?? (latest && getVersionChange(latest.version))
+  const isLatest = (change: NetworkChange): boolean =>
+    founderChange === undefined || getChangeId(change) === getChangeId(founderChange)
+  // The founder can change settings before it has added enough members for a quorum. Such a change isn't pending yet.
+  const hasEnoughMembers = ({ members, minimum }: NetworkChange): boolean => members.length >= minimum
+  return pending.changes.filter((change) => isLatest(change) && hasEnoughMembers(change)).map(toPendingChange)
+}
+
+function getState({ chain, next }: NetworkAgreement): Membership['state'] {
+  if (chain.length > 0) return 'agreed'
+  return next.founder === undefined ? 'configured' : 'founding'
+}
+
+/** If the newest version has not begun yet, returns the settings and members that still apply in `round`. */
+function findOutgoingSettings(
+  { chain, next }: NetworkAgreement,
+  root: TrustRoot,
+  round: Round,
+): NetworkChange | undefined {
+  const configured = root.kind === 'configured' ? root.version : undefined
+  const active = findVersionAt(chain, round) ?? configured
+  if (active === undefined || active === next.parent) return undefined
+  return getVersionChange(active)
+}
+
+/** A founder builds on its own last change, and starts out with itself as the only member. Others build on the newest version. */
+function getBaseForChanges(agreement: NetworkAgreement, localName: string): NetworkChange | undefined {
+  const { localSigner, next, decisions } = agreement
+  const parentSettings = next.parent && getVersionChange(next.parent)
+  if (next.founder === undefined) return parentSettings
+  if (decisions.change !== undefined) return decisions.change
+  return parentSettings && { ...parentSettings, members: [{ signer: localSigner, name: localName }] }
+}
+
+/** An invitation pins the newest version. Until there is one, it passes on the pin that this node started with. */
+function getInvitationPin(root: TrustRoot, chain: VersionChain): Invitation['pin'] {
+  const newest = chain.at(-1)
+  if (newest !== undefined) return { kind: 'version', id: newest.id }
+  return root.kind === 'configured' ? { kind: 'version', id: NO_VERSION } : root
 }

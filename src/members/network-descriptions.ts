@@ -12,87 +12,116 @@ import type { Member, NetworkChange, NetworkVersion } from '../protocol/members/
 import { isDisputePossible } from '../protocol/signer-set.ts'
 import { getApprovalsNeeded } from '../protocol/members/version-chain.ts'
 
-/** A member, or who asks to become one. */
+// Descriptions of members and network changes for operators. Both the node's log and the commands use them.
+
+/** A member, or a signer that has requested to join. */
 export type NamedSigner = Pick<Member, 'signer' | 'name'>
 
-/** The name and the address. Others chose the name. */
-export function formatMember({ signer, name }: NamedSigner): string {
-  return name === '' ? toChecksumAddress(signer) : `${escapeUnprintable(name)} ${toChecksumAddress(signer)}`
+interface Setting {
+  readonly label: string
+  readonly format: (change: NetworkChange) => string
 }
 
-/** The same with whether its node is connected with this one. */
+const SETTINGS: readonly Setting[] = [
+  { label: 'members', format: ({ members }) => String(members.length) },
+  { label: 'quorum, the signatures that a price needs', format: ({ minimum }) => String(minimum) },
+  { label: 'approvals that a change needs', format: (change) => String(getApprovalsNeeded(change)) },
+  { label: 'pairs', format: ({ pairs }) => pairs.toSorted().join(', ') },
+  { label: 'source', format: ({ source }) => formatSource(source) },
+  { label: 'quiet period', format: ({ quietPeriod }) => `${formatDecimal(BigInt(quietPeriod), 3)} s` },
+  // The deviation is stored in billionths, so as a percentage it has 7 decimal places.
+  { label: 'deviation', format: ({ deviation }) => `${formatDecimal(BigInt(deviation), 7)}%` },
+]
+
+/** The explanation for a network whose newest version begins too far in the future. */
+export const BLOCKED_NETWORK_MESSAGE =
+  'A member has postponed the last change so far that this network can never change again. It keeps running with its current ' +
+  'members and settings. To change them, create a new network with a different name, and keep an archive of this one.'
+
+/** Formats a member's name and address. The name is escaped, because it is untrusted text. */
+export function formatMember({ signer, name }: NamedSigner): string {
+  const address = toChecksumAddress(signer)
+  return name === '' ? address : `${escapeUnprintable(name)} ${address}`
+}
+
+/** Like {@link formatMember}, followed by whether the member's node is connected to this node. */
 export function formatMemberWithStatus(
   member: NamedSigner,
   { own, online }: Pick<Membership, 'own' | 'online'>,
 ): string {
-  const { signer } = member
-  const state = signer === own ? 'this node' : online.includes(signer) ? 'connected' : 'not connected'
-  return `${formatMember(member)} (${state})`
+  if (member.signer === own) return `${formatMember(member)} (this node)`
+  const status = online.includes(member.signer) ? 'connected' : 'not connected'
+  return `${formatMember(member)} (${status})`
 }
 
-/** From where an invitation cannot be used, since whoever cannot reach its addresses would only see that no node answers. */
+/** Warns if an invitation has no public address. The invited operator would otherwise see only that no node responds. */
 export function getInvitationReachWarning({ addresses }: Pick<Invitation, 'addresses'>): string | undefined {
   if (addresses.some(isPublic)) return undefined
   const where = addresses.every(isLoopback) ? 'on this machine' : 'in this local network'
-  return `this invitation only works ${where}, since it has no public address. For others, start the node with GP_ANNOUNCEADDR, such as /dns4/node.example.com/tcp/8000`
+  return (
+    `this invitation only works ${where}, because it has no public address. ` +
+    'To invite nodes elsewhere, start this node with GP_ANNOUNCEADDR, for example /dns4/node.example.com/tcp/8000'
+  )
 }
 
 /**
- * Adds those who ask to join. It has addresses only: they chose the names, and a shell may take them for commands. NAME is in
- * the place of names that are missing, or taken.
+ * Formats the command that adds the signers who have requested to join. It identifies them by address only, because they chose their
+ * own names, which a shell might execute. The placeholder NAME follows each signer whose name is empty or already taken.
  */
-export function formatAddCommand({ members }: Pick<NetworkChange, 'members'>, asking: readonly NamedSigner[]): string {
-  const names = new Set(['', ...members.map(({ name }) => name.toLowerCase())])
-  const who = asking.map(({ signer, name }) => {
-    const key = name.toLowerCase()
-    const needsName = names.has(key)
-    names.add(key)
-    return `${shortenId(signer)}${needsName ? ' NAME' : ''}`
-  })
-  return `gossip-price members add ${who.join(' ')}`
+export function formatAddCommand(
+  { members }: Pick<NetworkChange, 'members'>,
+  applicants: readonly NamedSigner[],
+): string {
+  const unusableNames = new Set(['', ...members.map(({ name }) => name.toLowerCase())])
+  const args: string[] = []
+  for (const { signer, name } of applicants) {
+    args.push(shortenId(signer))
+    if (unusableNames.has(name.toLowerCase())) args.push('NAME')
+    unusableNames.add(name.toLowerCase())
+  }
+  return `gossip-price members add ${args.join(' ')}`
 }
 
 /**
- * What a change does, a line each: who joins and leaves, and every value before and after.
+ * Describes a change, with one line for each member that is added, removed or renamed, and for each setting that changes.
  *
- * @param before - undefined to describe all of `after`
+ * @param before - pass undefined to describe all members and settings of `after`
  */
 export function describeChange(before: NetworkChange | undefined, after: NetworkChange): readonly string[] {
-  const [was, is] = [before?.members ?? [], after.members]
-  const renamed = is.filter((member) => (find(was, member) ?? member).name !== member.name)
+  const oldMembers = before?.members ?? []
+  const added = after.members.filter(({ signer }) => findMember(oldMembers, signer) === undefined)
+  const removed = oldMembers.filter(({ signer }) => findMember(after.members, signer) === undefined)
+  const renamed = after.members.filter(({ signer, name }) => {
+    const oldMember = findMember(oldMembers, signer)
+    return oldMember !== undefined && oldMember.name !== name
+  })
   return [
-    ...is.filter((member) => !find(was, member)).map((member) => `+ ${formatMember(member)}`),
-    ...was.filter((member) => !find(is, member)).map((member) => `- ${formatMember(member)}`),
+    ...added.map((member) => `+ ${formatMember(member)}`),
+    ...removed.map((member) => `- ${formatMember(member)}`),
     ...renamed.map((member) => `new name: ${formatMember(member)}`),
     ...describeSettingChanges(before, after),
   ]
 }
 
-/** The same without members. */
+/** Like {@link describeChange}, but without the lines for individual members. */
 export function describeSettingChanges(before: NetworkChange | undefined, after: NetworkChange): readonly string[] {
-  return VALUES.flatMap(([label, textOf]) => {
-    const [from, to] = [before && textOf(before), textOf(after)]
-    return from === to ? [] : `${label}: ${from === undefined ? '' : `${from} → `}${to}`
-  })
+  const lines: string[] = []
+  for (const { label, format } of SETTINGS) {
+    const oldValue = before && format(before)
+    const newValue = format(after)
+    if (oldValue === undefined) lines.push(`${label}: ${newValue}`)
+    else if (oldValue !== newValue) lines.push(`${label}: ${oldValue} → ${newValue}`)
+  }
+  return lines
 }
 
-function find(members: readonly NamedSigner[], { signer }: NamedSigner): NamedSigner | undefined {
+function findMember(members: readonly NamedSigner[], signer: Address): NamedSigner | undefined {
   return members.find((member) => member.signer === signer)
 }
 
-const VALUES: readonly (readonly [label: string, textOf: (change: NetworkChange) => string])[] = [
-  ['members', ({ members }) => String(members.length)],
-  ['quorum, the signatures that a price needs', ({ minimum }) => String(minimum)],
-  ['approvals that a change needs', (change) => String(getApprovalsNeeded(change))],
-  ['pairs', ({ pairs }) => pairs.toSorted().join(', ')],
-  ['source', ({ source }) => formatSource(source)],
-  ['quiet period', ({ quietPeriod }) => `${formatDecimal(BigInt(quietPeriod), 3)} s`],
-  ['deviation', ({ deviation }) => `${formatDecimal(BigInt(deviation), 7)} %`],
-]
-
 /**
- * The fault tolerance after a change, with a recommendation if no dishonest member is tolerated. It is empty when the
- * number of members and the quorum stay the same.
+ * Describes the fault tolerance after a change, with a recommendation if no dishonest member is tolerated. The result is empty if
+ * the number of members and the quorum stay the same.
  */
 export function describeFaultTolerance(before: NetworkChange | undefined, after: NetworkChange): readonly string[] {
   if (!changesFaultTolerance(before, after)) return []
@@ -102,59 +131,74 @@ export function describeFaultTolerance(before: NetworkChange | undefined, after:
 }
 
 export function changesFaultTolerance(before: NetworkChange | undefined, after: NetworkChange): boolean {
-  return before?.minimum !== after.minimum || before.members.length !== after.members.length
+  if (before === undefined) return true
+  return before.minimum !== after.minimum || before.members.length !== after.members.length
 }
 
-/** What operators have to know of a network whose newest version begins too late. */
-export const BLOCKED_NETWORK_MESSAGE =
-  'A member has postponed the last change so far that this network can never change again. It goes on with its present ' +
-  'members and settings. To change them, found a new network with another name, and keep an archive of this one.'
-
-/** Dangers of a network with such constants, a sentence each. @param before - the present ones, if they are changed */
+/**
+ * Lists the risks of running a network with the given settings and members.
+ *
+ * @param before - the current settings, if `change` replaces them
+ */
 export function getChangeWarnings(change: NetworkChange, before: NetworkChange = change): readonly string[] {
-  const { minimum, members } = change
-  const size = members.length
+  return [...getQuorumWarnings(change), ...getSourceWarnings(change, before)]
+}
+
+function getQuorumWarnings(change: NetworkChange): readonly string[] {
+  const quorum = change.minimum
+  const size = change.members.length
   const warnings: string[] = []
-  if (size > 1 && minimum === size) {
-    warnings.push(`No key may be lost with this quorum, and no node be offline: a price needs all ${size} members.`)
+  if (size > 1 && quorum === size) {
+    warnings.push(`With this quorum, one lost key or offline node stops all prices: a price needs all ${size} members.`)
   }
   if (size > 1 && getApprovalsNeeded(change) === size) {
     warnings.push(`If a key is lost or stolen, the others can never remove it: a change needs all ${size} approvals.`)
   }
-  if (size > 1 && isDisputePossible(minimum, size)) {
-    warnings.push(`The quorum is unsafe: with ${minimum} of ${size}, a dishonest signer can get two prices signed.`)
+  if (size > 1 && isDisputePossible(quorum, size)) {
+    warnings.push(`The quorum is unsafe: with ${quorum} of ${size}, a dishonest signer can get two prices signed.`)
   }
-  // A founder can change settings before naming enough members.
-  const recommendation = size >= minimum ? recommendQuorum(size, minimum) : undefined
+
+  // A founder can change settings before adding enough members, and it is too early for a recommendation then.
+  const recommendation = size >= quorum ? recommendQuorum(size, quorum) : undefined
   if (recommendation !== undefined) warnings.push(recommendation)
-  if (change.source === UNISWAP.source && change.deviation > 0) {
-    warnings.push(`Honest nodes get the same price of ${change.source}: with a deviation of 0, no signer can shift it.`)
+  return warnings
+}
+
+function getSourceWarnings({ source, deviation }: NetworkChange, before: NetworkChange): readonly string[] {
+  const isOnChain = source === UNISWAP.source
+  const isNewSource = source !== before.source
+  const warnings: string[] = []
+  if (isOnChain && deviation > 0) {
+    warnings.push(`Honest nodes all get the same price from ${source}. With a deviation of 0, no signer can shift it.`)
   }
-  if (change.source === UNISWAP.source && before.source !== change.source) {
-    warnings.push('Every member has to update its node and set GP_RPC first: without that, it signs no more prices.')
+  if (isOnChain && isNewSource) {
+    warnings.push('Every member has to update its node and set GP_RPC first, or that node will stop signing prices.')
   }
-  if (before.source !== change.source) {
+  if (isNewSource) {
     warnings.push(
-      'Price feeds on blockchains have one source for ever, and get no prices after this change: deploy others beside them first (docs/contracts.md).',
+      'Price feeds on blockchains are tied to one source, and will get no prices after this change. ' +
+        'Deploy new feeds first (docs/contracts.md).',
     )
   }
   return warnings
 }
 
-/** Warns if the records of days would be too large with these members and pairs. */
+/** Warns if the record of a day would be too large with these members and pairs. */
 export function getRecordSizeWarnings(
   { network, interval }: Pick<Membership, 'network' | 'interval'>,
   { pairs, members }: NetworkChange,
 ): readonly string[] {
-  // Nodes of earlier versions don't report the length of a round.
+  // Nodes of earlier releases don't report the length of a round.
   if (interval === undefined) return []
   const warning = getRecordSizeWarning({ network, intervalMs: interval, pairs, signerCount: members.length })
   return warning === undefined ? [] : [warning]
 }
 
-/** What the operator of a node should ask the members for, if it is none of them: a sentence, or nothing. */
-export function getNonMemberWarnings(newest: NetworkVersion | undefined, own: Address): readonly string[] {
-  const isMember = newest?.members.some(({ signer, toRound }) => signer === own && toRound === 0) ?? true
-  const text = 'This node is not a member, so it signs no prices. A member adds it with gossip-price members add'
-  return isMember ? [] : [`${text} ${toChecksumAddress(own)}.`]
+/** If the local signer is not a member of the newest version, returns a warning that explains how it can be added. */
+export function getNonMemberWarnings(newest: NetworkVersion | undefined, localSigner: Address): readonly string[] {
+  if (newest === undefined) return []
+  const isMember = newest.members.some(({ signer, toRound }) => signer === localSigner && toRound === 0)
+  if (isMember) return []
+  const command = `gossip-price members add ${toChecksumAddress(localSigner)}`
+  return [`This node is not a member, so it does not sign prices. A member can add it with ${command}.`]
 }

@@ -17,17 +17,35 @@ import { type FindNetworkOptions, type SavedNetwork, isAwaitingFirstVersion, fin
 
 type NetworkConfig = Pick<Config, 'constants' | 'dialAddresses' | 'networkKey'>
 
-/** What a node works with. */
+/** The settings that a node actually runs with. In a network with signed versions, they override the GP_* variables. */
 export interface NetworkSettings<C> {
   readonly constants: ConstantsByRound
-  /** The configuration, with what the invitation and the versions of the network say. */
+  /** The configuration, with the values from the invitation and from the current network version applied. */
   readonly config: C
 }
 
+interface SettingsSources<C> {
+  readonly config: C
+  /** Returns the current chain. It may be empty only if the network is statically configured. */
+  readonly chain: () => VersionChain
+  readonly nowMs: number
+}
+
+const USE_CHANGE_COMMAND = 'change it with gossip-price network change'
+/** How to change each setting once the network has versions. Settings that aren't listed can never change. */
+const ADVICE_BY_VARIABLE: Readonly<Record<string, string>> = {
+  GP_SIGNERS: 'add, remove or replace signers with gossip-price members',
+  GP_MINIMUMSIGNERCOUNT: USE_CHANGE_COMMAND,
+  GP_PAIRS: USE_CHANGE_COMMAND,
+  GP_SOURCE: USE_CHANGE_COMMAND,
+  GP_QUIETPERIOD: USE_CHANGE_COMMAND,
+  GP_MAXDEVIATION: USE_CHANGE_COMMAND,
+}
+
 /**
- * The settings that a node used last, for commands that run in its place.
+ * Reads the settings that a node last ran with, for commands that work on its data directory.
  *
- * @returns undefined when its network has no version yet
+ * @returns undefined if the node is still waiting for its network's first version
  */
 export async function readLastSettings<C extends NetworkConfig & FindNetworkOptions['config']>(
   { curve, clock }: { readonly curve: Secp256k1; readonly clock: Clock },
@@ -39,19 +57,21 @@ export async function readLastSettings<C extends NetworkConfig & FindNetworkOpti
   return getNetworkSettings(saved, { config, chain: () => saved.chain, nowMs: clock.now().wallMs })
 }
 
-/** @param options - `chain`: the versions at any time; there is one, unless variables configure the network */
+/** Combines a node's configuration with its saved network. */
 export function getNetworkSettings<C extends NetworkConfig>(
   saved: SavedNetwork,
-  { config, chain, nowMs }: { readonly config: C; readonly chain: () => VersionChain; readonly nowMs: number },
+  { config, chain, nowMs }: SettingsSources<C>,
 ): NetworkSettings<C> {
-  const { root } = saved
-  // Without a version, as they are written in the variables.
-  const variables =
-    root.kind === 'configured' && chain().length > 0 ? getVersionConstants(root.version) : config.constants
-  const constants = createConstantsByRound({ chain, configured: root.kind === 'configured' ? variables : undefined })
+  let configured: NetworkConstants | undefined
+  if (saved.root.kind === 'configured') {
+    // The variables apply as they are written until there is a version. After that, the values saved in the root apply to the past.
+    configured = chain().length === 0 ? config.constants : getVersionConstants(saved.root.version)
+  }
+  const constants = createConstantsByRound({ chain, configured })
   return { constants, config: { ...applyInvitation(config, saved), constants: getConstantsAtTime(constants, nowMs) } }
 }
 
+/** Adds the addresses and the network key that a node saved from its invitation. A configured key takes precedence. */
 export function applyInvitation<C extends NetworkConfig>(config: C, { addresses, networkKey }: SavedNetwork): C {
   return {
     ...config,
@@ -60,35 +80,25 @@ export function applyInvitation<C extends NetworkConfig>(config: C, { addresses,
   }
 }
 
-/** Variables are needed no more once there is a version; those that are left from before may say something else. */
+/** Warns about each GP_* variable that is still set, but disagrees with the current network version and is therefore ignored. */
 export function warnAboutIgnoredVariables(
   logger: Logger,
   { configured, current }: { readonly configured: NetworkConstants; readonly current: NetworkConstants },
 ): void {
-  const ours = toAgreedConstants(configured)
-  const isSet = new Set(
-    describeConstantDifferences(ours, toAgreedConstants(requireConfig({}).constants)).map(variableOf),
-  )
-  for (const phrase of describeConstantDifferences(ours, toAgreedConstants(current))) {
-    const variable = variableOf(phrase)
-    if (!isSet.has(variable)) continue
+  const defaults = requireConfig({}).constants
+  const setVariables = new Set(listDifferingVariables(configured, defaults))
+  for (const variable of listDifferingVariables(configured, current)) {
+    if (!setVariables.has(variable)) continue
+    const advice = ADVICE_BY_VARIABLE[variable] ?? 'only a new network can have a different value'
     logger.warn(
-      `${variable} has no effect, since the members of the network have agreed on something else: ${CHANGED_BY[variable] ?? 'only a new network can have another value'}. Remove the variable`,
+      `${variable} has no effect, because the members of the network have agreed on a different value: ${advice}. ` +
+        'Remove the variable',
     )
   }
 }
 
-const BY_COMMAND = 'change it with gossip-price network change'
-const CHANGED_BY: Readonly<Record<string, string>> = {
-  GP_SIGNERS: 'add, remove or replace signers with gossip-price members',
-  GP_MINIMUMSIGNERCOUNT: BY_COMMAND,
-  GP_PAIRS: BY_COMMAND,
-  GP_SOURCE: BY_COMMAND,
-  GP_QUIETPERIOD: BY_COMMAND,
-  GP_MAXDEVIATION: BY_COMMAND,
-}
-
-/** The variable that a phrase of {@link describeConstantDifferences} begins with. */
-function variableOf(phrase: string): string {
-  return phrase.split(' ')[0] ?? ''
+function listDifferingVariables(a: NetworkConstants, b: NetworkConstants): readonly string[] {
+  const differences = describeConstantDifferences(toAgreedConstants(a), toAgreedConstants(b))
+  // Each description starts with the name of its variable.
+  return differences.map((description) => description.split(' ')[0] ?? '')
 }

@@ -9,78 +9,91 @@ import { type PendingChange, getPendingChanges } from './membership.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
 import { describeChange, describeFaultTolerance, formatMember, getRecordSizeWarnings } from './network-descriptions.ts'
 
-/** What the operator of a member has not decided yet. */
+/** The join requests and proposed changes that are waiting for a decision from a member's operator. */
 export interface OpenDecisions {
   readonly requests: readonly JoinRequest[]
   readonly changes: readonly PendingChange[]
 }
 
+/** Logs those open decisions that it hasn't logged yet. Changes are described relative to the `current` version. */
+export type DecisionLogger = (decisions: OpenDecisions, current: NetworkVersion | undefined) => void
+
 export const NO_OPEN_DECISIONS: OpenDecisions = { requests: [], changes: [] }
 
 export function getOpenDecisions(agreement: NetworkAgreement, requests: readonly JoinRequest[]): OpenDecisions {
-  const { localSigner: own } = agreement
-  if (!agreement.next.electors.includes(own)) return NO_OPEN_DECISIONS
+  const { localSigner, next } = agreement
+  if (!next.electors.includes(localSigner)) return NO_OPEN_DECISIONS
+
   const proposed = getPendingChanges(agreement).filter(({ approvedBy }) => approvedBy.length > 0)
-  const named = new Set(proposed.flatMap(({ change }) => change.members.map(({ signer }) => signer)))
+  // If a proposed change already adds a signer, deciding on that change also decides on the signer's request.
+  const proposedMembers = new Set(proposed.flatMap(({ change }) => change.members.map(({ signer }) => signer)))
   return {
-    // Whether those join whom a change names is decided with it.
-    requests: requests.filter(({ signer }) => signer !== own && !named.has(signer)),
-    changes: proposed.filter(({ approvedBy }) => !approvedBy.includes(own)),
+    requests: requests.filter(({ signer }) => signer !== localSigner && !proposedMembers.has(signer)),
+    changes: proposed.filter(({ approvedBy }) => !approvedBy.includes(localSigner)),
   }
 }
 
-export function registerDecisionMetrics(gauges: Gauges, decisions: () => OpenDecisions): void {
+export function registerDecisionMetrics(gauges: Gauges, getDecisions: () => OpenDecisions): void {
   gauges.watch('gp_open_decisions', () => [
-    { value: decisions().requests.length, labels: { kind: 'request' } },
-    { value: decisions().changes.length, labels: { kind: 'change' } },
+    { value: getDecisions().requests.length, labels: { kind: 'request' } },
+    { value: getDecisions().changes.length, labels: { kind: 'change' } },
   ])
 }
 
-/** The same for people, a sentence each. */
+/** Summarizes the open decisions for the operator, with one line for each kind. */
 export function describeOpenDecisions({ requests, changes }: OpenDecisions): readonly string[] {
-  return [
-    ...(requests.length === 0 ? [] : [`${formatCount(requests.length, 'request')} to join: see gossip-price members.`]),
-    ...(changes.length === 0
-      ? []
-      : [`${formatCount(changes.length, 'proposed change')} without your approval: see gossip-price members.`]),
-  ]
+  const lines: string[] = []
+  if (requests.length > 0) lines.push(`${formatCount(requests.length, 'request')} to join: see gossip-price members.`)
+  if (changes.length > 0) {
+    lines.push(`${formatCount(changes.length, 'proposed change')} without your approval: see gossip-price members.`)
+  }
+  return lines
 }
 
-/** @returns to be called with all open decisions whenever there may be new ones; each is logged once */
-export function createDecisionLogger(
-  logger: Logger,
-): (decisions: OpenDecisions, current: NetworkVersion | undefined) => void {
+export function createDecisionLogger(logger: Logger): DecisionLogger {
+  /** The signers of the requests and the ids of the changes that were open at the previous call. */
   let logged: ReadonlySet<string> = new Set()
+
   return ({ requests, changes }, current) => {
-    const logOnce = (key: string, message: string): void => {
-      if (!logged.has(key)) logger.info(`${message}. See gossip-price members`)
+    for (const request of requests) {
+      if (logged.has(request.signer)) continue
+      logger.info(`${formatMember(request)} asks to join the network. See gossip-price members`)
     }
-    for (const request of requests) logOnce(request.signer, `${formatMember(request)} asks to join the network`)
     for (const { id, change } of changes) {
-      const lines = describeChange(current && getVersionChange(current), change).join('; ')
-      logOnce(id, `a change of the network was proposed, and you have not approved it: ${lines}`)
+      if (logged.has(id)) continue
+      const summary = describeChange(current && getVersionChange(current), change).join('; ')
+      logger.info(`a proposed network change is waiting for your approval: ${summary}. See gossip-price members`)
     }
     logged = new Set([...requests.map(({ signer }) => signer), ...changes.map(({ id }) => id)])
   }
 }
 
-/** Tells the operator of the signer `own` how the network changes. `before` is undefined for the first version. */
+/**
+ * Logs how a newly completed version changes the network, and warns if it removes this node.
+ *
+ * @param options.previous - the version that this node had before, or undefined if it had none
+ */
 export function logNewVersion(
   logger: Logger,
   { id, version }: SignedVersion,
-  { before, own }: { readonly before: NetworkVersion | undefined; readonly own: Address },
+  { previous, localSigner }: { readonly previous: NetworkVersion | undefined; readonly localSigner: Address },
 ): void {
+  const before = previous && getVersionChange(previous)
   const after = getVersionChange(version)
-  const begins = formatUtcTime(version.firstRound * version.interval)
-  const lines = before === undefined ? [] : describeChange(getVersionChange(before), after)
-  const text =
-    lines.length === 0
-      ? `the network has ${formatCount(after.members.length, 'member')} and a quorum of ${after.minimum}, from ${begins} on`
-      : `the network changes at ${begins}: ${lines.join('; ')}`
-  logger.info(text, { version: id })
-  for (const line of describeFaultTolerance(before && getVersionChange(before), after)) logger.info(line)
+  const startTime = formatUtcTime(version.firstRound * version.interval)
+
+  const changes = before === undefined ? [] : describeChange(before, after)
+  if (changes.length > 0) {
+    logger.info(`the network changes at ${startTime}: ${changes.join('; ')}`, { version: id })
+  } else {
+    const members = formatCount(after.members.length, 'member')
+    logger.info(`the network has ${members} and a quorum of ${after.minimum}, from ${startTime} on`, { version: id })
+  }
+  for (const line of describeFaultTolerance(before, after)) logger.info(line)
   for (const warning of getRecordSizeWarnings(version, after)) logger.warn(warning)
-  if (before !== undefined && getElectors(before).includes(own) && !getElectors(version).includes(own)) {
-    logger.warn(`the members have removed this node, ${own}: it signs no prices from ${begins} on`)
+
+  const wasMember = previous !== undefined && getElectors(previous).includes(localSigner)
+  if (wasMember && !getElectors(version).includes(localSigner)) {
+    logger.warn(`the members have removed this node, ${localSigner}: it stops signing prices at ${startTime}`)
   }
 }

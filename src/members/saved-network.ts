@@ -1,4 +1,5 @@
 import { readFile, rm } from 'node:fs/promises'
+import * as v from 'valibot'
 import { getErrorMessage } from '../lib/errors.ts'
 import { type Config, getNetworkFilePath } from '../config/config.ts'
 import { ConfigError } from '../config/problem.ts'
@@ -19,167 +20,200 @@ import { addAddresses } from './known-addresses.ts'
 import { type LocalDecisions, NO_DECISIONS } from './network-agreement.ts'
 import { type NetworkOrigin, NextVersion } from './next-version.ts'
 
-/** What a node knows of a network that is described by signed versions. */
+/**
+ * The contents of network.json, which describes the network that a node belongs to. The properties are written to the file under
+ * these names, except that `chain` is called `versions` there. Renaming one would break existing data directories.
+ */
 export interface SavedNetwork extends NetworkOrigin {
   readonly network: string
-  /** What its operator calls this node; it may be empty. */
+  /** The name that the operator chose for this node. It may be empty. */
   readonly name: string
-  /** Nodes to join by, from the invitation. */
+  /** The multiaddrs to dial, which initially come from the invitation. */
   readonly addresses: readonly string[]
-  /** The key of a private network. */
+  /** The shared key of a private network. */
   readonly networkKey: Uint8Array | undefined
   readonly chain: VersionChain
   readonly decisions: LocalDecisions
-  /** Requests to join that its operator has dismissed. */
+  /** The join requests that the operator has dismissed. */
   readonly dismissed?: DismissedRequests
 }
 
-/** Whether a node has to wait until its network is founded, since neither a version nor variables describe it. */
-export function isAwaitingFirstVersion({ root, chain }: Pick<SavedNetwork, 'root' | 'chain'>): boolean {
-  return root.kind !== 'configured' && chain.length === 0
+/** The form of {@link SavedNetwork} in the file. */
+interface SavedNetworkJson extends Omit<SavedNetwork, 'chain' | 'decisions' | 'networkKey'> {
+  readonly versions: unknown
+  readonly decisions: Omit<LocalDecisions, 'certificates'> & { readonly certificates?: unknown }
+  readonly networkKey?: string
 }
 
-/** Whether variables describe a network, since it has no version yet. */
-export function isStaticallyConfigured({ root, chain }: Pick<SavedNetwork, 'root' | 'chain'>): boolean {
-  return root.kind === 'configured' && chain.length === 0
-}
-
-/**
- * @returns undefined when the node has none
- * @throws {ConfigError} when the file is damaged
- */
-export async function readNetwork(curve: Secp256k1, dataDir: string): Promise<SavedNetwork | undefined> {
-  const file = getNetworkFilePath(dataDir)
-  const text = await readFile(file, 'utf8').catch(ignoreMissingFile)
-  if (text === undefined) return undefined
-  try {
-    // What this node wrote itself; signatures are verified again, since others may have written to the disk.
-    const { versions, networkKey, ...saved } = JSON.parse(text)
-    const chain = unwrap(parseVersionChain(curve, versions))
-    const { electors } = new NextVersion(saved, chain)
-    const { certificates } = saved.decisions
-    const decisions = {
-      ...saved.decisions,
-      ...(certificates && {
-        certificates: parseCertificates(curve, certificates, { network: saved.network, electors }),
-      }),
-    }
-    return { ...saved, chain, decisions, networkKey: networkKey === undefined ? undefined : fromHex(networkKey) }
-  } catch (error) {
-    const place = `${file} is damaged (${getErrorMessage(error)})`
-    const expected = 'no such file: remove it, and join the network again by an invitation'
-    throw new ConfigError([{ variable: 'GP_DATADIR', place, expected }])
-  }
-}
-
-/** Whole or not at all, and on the disk when this resolves. Only the owner can read it: it may have the network key. */
-export async function writeNetwork(dataDir: string, { chain, networkKey, ...rest }: SavedNetwork): Promise<void> {
-  const decisions = { ...rest.decisions, certificates: rest.decisions.certificates?.map(toCertificateJson) }
-  const json = {
-    ...rest,
-    decisions,
-    networkKey: networkKey && toHex(networkKey),
-    versions: chain.map(toSignedVersionJson),
-  }
-  await writeFileAtomically(getNetworkFilePath(dataDir), `${JSON.stringify(json, undefined, 2)}\n`, { mode: 0o600 })
-}
-
-/** Removes what an invitation has left, unless the node has been in the network: it knows no version then. */
-export async function forgetInvitation(dataDir: string): Promise<void> {
-  const file = getNetworkFilePath(dataDir)
-  const text = await readFile(file, 'utf8').catch(ignoreMissingFile)
-  if (text !== undefined && JSON.parse(text).versions.length === 0) await rm(file)
-}
-
-/** How a node enters a network that it does not know yet. */
+/** Options from the `join` and `network create` commands, for a node that has no network yet. */
 export interface EntryOptions {
-  /** What the members call this node; it may be empty. */
+  /** The name under which this node asks to join. It may be empty. */
   readonly name: string
-  /** Whether it founds the network, with the configured constants. */
+  /** Whether this node creates the network, using the configured constants. */
   readonly createsNetwork: boolean
-  /** Receives the invitation for others when the node listens, and there is no version yet. */
+  /** Called with an invitation for other nodes once this node is listening, if the network has no version yet. */
   readonly onInvitation?: (invitation: string) => void
 }
 
 export interface FindNetworkOptions {
   readonly config: Pick<Config, 'dataDir' | 'constants' | 'join' | 'networkKey'>
   readonly curve: Secp256k1
-  /** The signer of this node; undefined where nothing is signed. */
+  /** Undefined for a bootstrap node or a command that doesn't sign. */
   readonly localSigner: Address | undefined
   readonly entry?: EntryOptions | undefined
 }
 
+/** The node writes the file itself, so only its outline is checked here. All signed contents are verified separately. */
+const OutlineSchema = v.looseObject({ versions: v.array(v.unknown()), decisions: v.nonNullish(v.unknown()) })
+
+const INITIAL_STATE = { addresses: [], networkKey: undefined, draft: undefined, chain: [], decisions: NO_DECISIONS }
+
+/** Whether a node has to wait for its network's first version, because it has no static configuration to run with. */
+export function isAwaitingFirstVersion({ root, chain }: Pick<SavedNetwork, 'root' | 'chain'>): boolean {
+  return root.kind !== 'configured' && chain.length === 0
+}
+
+/** Whether the network's settings still come from GP_* variables, because no version has been signed. */
+export function isStaticallyConfigured({ root, chain }: Pick<SavedNetwork, 'root' | 'chain'>): boolean {
+  return root.kind === 'configured' && chain.length === 0
+}
+
 /**
- * The network that a node belongs to: the one in its data directory or, where there is none, the one that it founds, is
- * invited to, or has in its variables.
+ * Reads network.json. Its signatures are verified again, because somebody may have modified the file.
+ *
+ * @returns undefined if the file doesn't exist
+ * @throws {ConfigError} if the file is corrupt
+ */
+export async function readNetwork(curve: Secp256k1, dataDir: string): Promise<SavedNetwork | undefined> {
+  const file = getNetworkFilePath(dataDir)
+  const text = await readFile(file, 'utf8').catch(ignoreMissingFile)
+  if (text === undefined) return undefined
+  try {
+    return parseSavedNetwork(curve, JSON.parse(text))
+  } catch (error) {
+    const place = `${file} is corrupt (${getErrorMessage(error)})`
+    const expected = 'a valid file or none: delete it, and join the network again with an invitation'
+    throw new ConfigError([{ variable: 'GP_DATADIR', place, expected }])
+  }
+}
+
+function parseSavedNetwork(curve: Secp256k1, json: unknown): SavedNetwork {
+  if (!v.is(OutlineSchema, json)) throw new Error('versions or decisions are missing')
+  const { versions, networkKey, ...fields } = json as unknown as SavedNetworkJson
+  const chain = unwrap(parseVersionChain(curve, versions))
+  const electorate = { network: fields.network, electors: new NextVersion(fields, chain).electors }
+
+  const { certificates, ...otherDecisions } = fields.decisions
+  let decisions: LocalDecisions = otherDecisions
+  if (certificates) decisions = { ...decisions, certificates: parseCertificates(curve, certificates, electorate) }
+
+  return { ...fields, chain, decisions, networkKey: networkKey === undefined ? undefined : fromHex(networkKey) }
+}
+
+/** Writes network.json atomically, and flushes it to disk. Only the owner can read it, because it may contain the network key. */
+export async function writeNetwork(dataDir: string, { chain, networkKey, ...fields }: SavedNetwork): Promise<void> {
+  const json = {
+    ...fields,
+    decisions: { ...fields.decisions, certificates: fields.decisions.certificates?.map(toCertificateJson) },
+    networkKey: networkKey && toHex(networkKey),
+    versions: chain.map(toSignedVersionJson),
+  }
+  await writeFileAtomically(getNetworkFilePath(dataDir), `${JSON.stringify(json, undefined, 2)}\n`, { mode: 0o600 })
+}
+
+/** Deletes network.json if it contains no version, which means that the node was invited but never reached the network. */
+export async function forgetInvitation(dataDir: string): Promise<void> {
+  const file = getNetworkFilePath(dataDir)
+  const text = await readFile(file, 'utf8').catch(ignoreMissingFile)
+  if (text === undefined) return
+  const { versions } = JSON.parse(text)
+  if (versions.length === 0) await rm(file)
+}
+
+/**
+ * Determines the network that a node belongs to. In order of precedence, that is the network saved in its data directory, the one
+ * that it creates, the one that it is invited to, or the one in its GP_* variables.
  *
  * @returns undefined for an open network, which has no members
- * @throws {ConfigError} when the directory belongs to another network
+ * @throws {ConfigError} if the data directory belongs to a different network
  */
-export async function findNetwork({
-  config,
-  curve,
-  localSigner: own,
-  entry,
-}: FindNetworkOptions): Promise<SavedNetwork | undefined> {
+export async function findNetwork(options: FindNetworkOptions): Promise<SavedNetwork | undefined> {
+  const { config, curve, localSigner, entry } = options
   const { dataDir, constants } = config
   const invitation = config.join?.reveal()
-  const saved = await readNetwork(curve, dataDir)
   const name = entry?.name ?? ''
+
+  const saved = await readNetwork(curve, dataDir)
   if (saved !== undefined && !isStaticallyConfigured(saved)) {
-    const isWanted =
-      entry?.createsNetwork === true
-        ? saved.network === constants.network && saved.root.kind === 'founder' && saved.root.founder === own
-        : invitation === undefined || canBeSame(saved, invitation)
-    if (!isWanted) throw createOtherNetworkError(dataDir, saved)
-    return invitation === undefined ? saved : inviteAgain(saved, invitation, name)
+    if (!isRequestedNetwork(saved, options)) throw createOtherNetworkError(dataDir, saved)
+    return invitation === undefined ? saved : mergeInvitation(saved, invitation, name)
   }
+
   const networkKey = config.networkKey?.reveal()
-  if (entry?.createsNetwork === true && own !== undefined)
-    return createFounderNetwork(constants, { founder: own, name, networkKey })
+  if (entry?.createsNetwork === true && localSigner !== undefined) {
+    return createFounderNetwork(constants, { founder: localSigner, name, networkKey })
+  }
   if (invitation !== undefined) return acceptInvitation(invitation, name)
   if (constants.signers.open) return undefined
-  // Until there is a version, the variables can change; what was signed remains.
-  const network = createConfiguredNetwork(constants, networkKey)
-  if (saved === undefined) return network
-  // Certificates contain signatures for the old name, which would not verify under the new one.
-  const isRenamed = saved.network !== network.network
-  return { ...network, decisions: isRenamed ? { ...saved.decisions, certificates: undefined } : saved.decisions }
+
+  // The variables may change as long as there is no version, but the node must still remember what it has signed.
+  const configured = createConfiguredNetwork(constants, networkKey)
+  if (saved === undefined) return configured
+  if (saved.network === configured.network) return { ...configured, decisions: saved.decisions }
+  // The network was renamed. Certificates contain signatures for the old name, which would not verify under the new one.
+  return { ...configured, decisions: { ...saved.decisions, certificates: undefined } }
 }
 
-/** Whether an invitation can be to this network. Of a version that is not known here, only peers can tell. */
-function canBeSame({ network, root, chain }: SavedNetwork, { network: name, pin }: Invitation): boolean {
-  if (network !== name) return false
+/** Whether the saved network can be the one that the operator wants to create or join. */
+function isRequestedNetwork(saved: SavedNetwork, { config, localSigner, entry }: FindNetworkOptions): boolean {
+  const { network, root, chain } = saved
+  if (entry?.createsNetwork === true) {
+    return network === config.constants.network && root.kind === 'founder' && root.founder === localSigner
+  }
+
+  const invitation = config.join?.reveal()
+  if (invitation === undefined) return true
+  if (invitation.network !== network) return false
+
+  // A pinned version may be newer than the saved chain, so only peers can show whether it belongs to this network.
+  const { pin } = invitation
   if (pin.kind === 'version') return true
-  return root.kind === 'founder' ? root.founder === pin.founder : validateChain(chain, pin) === undefined
+  if (root.kind === 'founder') return root.founder === pin.founder
+  return validateChain(chain, pin) === undefined
 }
 
 /**
- * Whether an invitation is to another network than that of `chain`, of the same name.
+ * Whether an invitation turns out to be for a different network with the same name.
  *
- * @param chains - `other`: versions of a peer that contradict `chain`
+ * @param chains.chain - the local chain
+ * @param chains.other - a peer's chain, which contradicts the local chain
  */
 export function isInvitedElsewhere(
   { pin }: Invitation,
   { chain, other }: { readonly chain: VersionChain; readonly other: VersionChain },
 ): boolean {
-  return pin.kind === 'version' && chain.every(({ id }) => id !== pin.id) && validateChain(other, pin) === undefined
+  if (pin.kind !== 'version' || chain.some(({ id }) => id === pin.id)) return false
+  return validateChain(other, pin) === undefined
 }
 
-/** For a data directory that belongs to another network than the one to join or to create. */
-export function createOtherNetworkError(dataDir: string, { network, root, chain }: SavedNetwork): ConfigError {
-  const [first] = chain
-  const origin =
-    root.kind === 'founder'
-      ? ` that ${toChecksumAddress(root.founder)} founded`
-      : first === undefined
-        ? ''
-        : `, whose first version is ${first.id}`
-  const expected = `another directory, since this one belongs to a node of the network ${network}${origin}. To leave that network, let its members remove this node, and join the other one with a new directory`
+/** Creates the error for a data directory that belongs to a different network than the one to join or create. */
+export function createOtherNetworkError(dataDir: string, saved: SavedNetwork): ConfigError {
+  const expected =
+    `a different directory, because this one belongs to a node of ${describeNetwork(saved)}. ` +
+    'To leave that network, ask its members to remove this node, and use a new directory for the other network'
   return new ConfigError([{ variable: 'GP_DATADIR', value: dataDir, expected }])
 }
 
-function inviteAgain(saved: SavedNetwork, { addresses, networkKey }: Invitation, name: string): SavedNetwork {
+/** Names alone don't identify a network, so this adds its founder or first version. */
+function describeNetwork({ network, root, chain }: SavedNetwork): string {
+  if (root.kind === 'founder') return `the network ${network} that ${toChecksumAddress(root.founder)} created`
+  const [first] = chain
+  if (first === undefined) return `the network ${network}`
+  return `the network ${network}, whose first version is ${first.id}`
+}
+
+/** Updates a saved network with another invitation to the same network. */
+function mergeInvitation(saved: SavedNetwork, { addresses, networkKey }: Invitation, name: string): SavedNetwork {
   return {
     ...saved,
     name: name === '' ? saved.name : name,
@@ -188,25 +222,23 @@ function inviteAgain(saved: SavedNetwork, { addresses, networkKey }: Invitation,
   }
 }
 
-/** What a founder begins with. Signers in `constants` are ignored: members join by invitation. */
+/** Returns the initial state of a node that creates a network. Signers in `constants` are ignored, because members join by invitation. */
 export function createFounderNetwork(
   constants: NetworkConstants,
   { founder, name, networkKey }: Pick<SavedNetwork, 'name' | 'networkKey'> & { readonly founder: Address },
 ): SavedNetwork {
   const draft = createConfiguredVersion({ ...constants, signers: createSignerSet([]) })
   const root = { kind: 'founder', founder } as const
-  return { ...NOTHING_YET, network: constants.network, root, name, networkKey, draft }
+  return { ...INITIAL_STATE, network: constants.network, root, name, networkKey, draft }
 }
 
-/** What a node begins with that was invited. */
+/** Returns the initial state of an invited node. */
 export function acceptInvitation({ pin, ...invitation }: Invitation, name: string): SavedNetwork {
-  return { ...NOTHING_YET, ...invitation, root: pin, name }
+  return { ...INITIAL_STATE, ...invitation, root: pin, name }
 }
 
-/** What a node of a network that is configured by variables begins with. */
+/** Returns the initial state of a node in a statically configured network. */
 export function createConfiguredNetwork(constants: NetworkConstants, networkKey: Uint8Array | undefined): SavedNetwork {
   const root = { kind: 'configured', version: createConfiguredVersion(constants) } as const
-  return { ...NOTHING_YET, network: constants.network, root, name: '', networkKey }
+  return { ...INITIAL_STATE, network: constants.network, root, name: '', networkKey }
 }
-
-const NOTHING_YET = { addresses: [], networkKey: undefined, draft: undefined, chain: [], decisions: NO_DECISIONS }

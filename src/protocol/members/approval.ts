@@ -5,22 +5,22 @@ import type { VersionId } from './network-version.ts'
 import type { VerifiedSignature } from '../statement.ts'
 
 /**
- * What a member says when its operator approves a change: the first phase of the agreement on a version. Who approves an
- * attempt signs no version of an earlier attempt afterwards.
+ * A member's vote for a change, which its node signs once the operator has approved that change. Approvals are the first phase of
+ * the agreement on a network version. By approving an attempt, a member promises not to sign the version of any earlier attempt.
  */
 export interface Approval {
   readonly network: string
-  /** The version to follow; zeros before the first one. */
+  /** The version that the new one will follow. It is all zeros for the first version. */
   readonly parent: VersionId
-  /** The number of the attempt, which its version gets. */
+  /** The number of the attempt, which becomes the number of the new version. */
   readonly number: number
-  /** The member that started the attempt, and creates its version. */
+  /** The member that started the attempt, and that will create the version. */
   readonly leader: Address
-  /** The `getChangeId` of what is approved. */
+  /** The id of the approved change, from `getChangeId`. */
   readonly change: Hex
-  /** The last version that the member has signed in this place; 0 when there is none. */
+  /** The number of the last version that the member signed for this position in the chain, or 0 if there is none. */
   readonly signedNumber: number
-  /** The change that led to that version; zeros when there is none. */
+  /** The id of the change in that signed version, or all zeros if there is none. */
   readonly signedChange: Hex
 }
 
@@ -32,6 +32,7 @@ const APPROVAL = /* @__PURE__ */ new Struct('Approval', {
   Approval: 'bytes32 parent, uint64 number, address leader, bytes32 change, uint64 signedNumber, bytes32 signedChange',
 })
 
+/** Returns the EIP-712 data that a member signs for an approval. */
 export function getApprovalData(approval: Approval): DataToSign {
   return APPROVAL.getDataToSign(approval.network, approval)
 }

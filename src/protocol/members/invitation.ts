@@ -1,7 +1,7 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { bech32m } from '@scure/base'
 import { InvalidDataError } from '../../lib/errors.ts'
-import { type Result } from '../../lib/result.ts'
+import type { Result } from '../../lib/result.ts'
 import { ADDRESS_BYTES, bytesToAddress } from '../address.ts'
 import { encodeUtf8 } from '../../lib/text.ts'
 import { fromHex, toHex } from '../hex.ts'
@@ -9,108 +9,127 @@ import type { VersionId } from './network-version.ts'
 import type { TrustRoot } from './version-chain.ts'
 import { isValidName } from '../statement.ts'
 
-/** What a node needs to join a network. With a `networkKey`, it is secret. */
+/** Everything that a node needs to join a network. An invitation with a `networkKey` is a secret. */
 export interface Invitation {
   readonly network: string
-  /** What the versions of the network are trusted by: who founds it, or one of them. */
+  /** The basis for trusting the network's versions: the id of one version, or the founder's address if there is no version yet. */
   readonly pin: Exclude<TrustRoot, { readonly kind: 'configured' }>
-  /** Multiaddrs of nodes of the network. */
+  /** The multiaddrs of some of the network's nodes. */
   readonly addresses: readonly string[]
-  /** The key of a private network. */
+  /** The shared key of a private network. */
   readonly networkKey: Uint8Array | undefined
 }
 
-const PREFIX = 'gp'
-const START = `${PREFIX}1`
-const ALPHABET = 'qpzry9x8gf2tvdw0s3jn54khce6mua7l'
-/** Up to this length the checksum tells which character is wrong. */
-const LONGEST = 1_023
+const BECH32_PREFIX = 'gp'
+/** Bech32 separates the prefix from the data with a 1. */
+const INVITATION_START = `${BECH32_PREFIX}1`
+const BECH32_ALPHABET = 'qpzry9x8gf2tvdw0s3jn54khce6mua7l'
+/** Up to this length, the checksum can locate a single wrong character. */
+const MAX_LENGTH = 1_023
 
-/** More would make the QR code too large for a terminal. */
-const ADDRESSES_LIMIT = 6
+/** With more addresses, the invitation's QR code would be too large for a terminal. */
+const MAX_ADDRESSES = 6
 const VERSION_ID_BYTES = 32
 const NETWORK_KEY_BYTES = 32
 
-// The first byte. Its other bits are 0, and are left for other kinds of invitations.
-const PINS_VERSION = 1
-const HAS_NETWORK_KEY = 2
+// The flags in the first byte. Its other bits must be 0, and are reserved for future kinds of invitations.
+const FLAG_PINS_VERSION = 1
+const FLAG_HAS_NETWORK_KEY = 2
+const ALL_FLAGS = FLAG_PINS_VERSION | FLAG_HAS_NETWORK_KEY
 
 /**
- * An invitation in one line, in bech32m: a byte of flags, the length of the name and the name, the pin, the network key,
- * and the length and bytes of each address. Peer ids at the end of addresses are left out: nodes can be dialled without.
+ * Encodes an invitation as one line of bech32m. The payload consists of a byte of flags, the network's name, the pin, the network
+ * key if there is one, and the addresses. The name and each address are preceded by their length in one byte.
  */
 export function formatInvitation({ network, pin, addresses, networkKey }: Invitation): string {
-  const flags = (pin.kind === 'version' ? PINS_VERSION : 0) | (networkKey === undefined ? 0 : HAS_NETWORK_KEY)
-  const name = encodeUtf8(network)
-  const pinned = fromHex(pin.kind === 'version' ? pin.id : pin.founder)
-  const dialled = [...new Set(addresses.map(invitedAddress))].slice(0, ADDRESSES_LIMIT)
-  const hosts = dialled.map((address) => multiaddr(address).bytes)
-  const bytes = [flags, name.length, ...name, ...pinned, ...(networkKey ?? [])]
-  for (const host of hosts) bytes.push(host.length, ...host)
-  return bech32m.encode(PREFIX, bech32m.toWords(Uint8Array.from(bytes)), LONGEST)
+  let flags = 0
+  if (pin.kind === 'version') flags |= FLAG_PINS_VERSION
+  if (networkKey !== undefined) flags |= FLAG_HAS_NETWORK_KEY
+
+  const nameBytes = encodeUtf8(network)
+  const pinBytes = fromHex(pin.kind === 'version' ? pin.id : pin.founder)
+  const payload = [flags, nameBytes.length, ...nameBytes, ...pinBytes, ...(networkKey ?? [])]
+
+  const shortAddresses = [...new Set(addresses.map(shortenAddress))].slice(0, MAX_ADDRESSES)
+  for (const address of shortAddresses) {
+    const { bytes } = multiaddr(address)
+    payload.push(bytes.length, ...bytes)
+  }
+  return bech32m.encode(BECH32_PREFIX, bech32m.toWords(Uint8Array.from(payload)), MAX_LENGTH)
 }
 
-/** An address without the peer id at its end, unless it leads through a relay, which needs the id. */
-function invitedAddress(address: string): string {
-  return address.includes('/p2p-circuit') ? address : address.replace(/\/p2p\/[^/]+$/, '')
+/** Removes the peer id from the end of an address. Dialing only needs it if the address goes through a relay. */
+function shortenAddress(address: string): string {
+  if (address.includes('/p2p-circuit')) return address
+  return address.replace(/\/p2p\/[^/]+$/, '')
 }
 
-/**
- * Reads an invitation as people paste it: in capitals, with line breaks, quotes, or `GP_JOIN=` before it.
- *
- * @returns what is wrong with it, when it cannot be used
- */
+/** Parses an invitation. It tolerates what pasting tends to add: upper case, line breaks, quotes and a leading `GP_JOIN=`. */
 export function parseInvitation(text: string): Result<Invitation> {
   const characters = text.toLowerCase().replace(/[^a-z0-9]/g, '')
-  // The other characters of an invitation are never a 1.
-  const line = characters.slice(characters.lastIndexOf(START))
-  if (!line.startsWith(START)) return { error: `an invitation begins with ${START}` }
-  if (line.length > LONGEST) return { error: 'this is too long for an invitation: paste the invitation alone' }
-  const stray = Array.from(line).findIndex((each, index) => index >= START.length && !ALPHABET.includes(each))
-  if (stray >= 0) return { error: `${describePlace(line, stray)} is mistyped: no invitation contains it` }
-  const words = bech32m.decodeUnsafe(line, LONGEST)?.words
-  if (words === undefined) return { error: checksumFault(line) }
-  const bytes = bech32m.fromWordsUnsafe(words)
-  return (bytes && decode(bytes)) ?? { error: 'this version of gossip-price cannot read it: update gossip-price' }
+  // The bech32 alphabet has no 1, so this can't match in the middle of an invitation.
+  const encoded = characters.slice(characters.lastIndexOf(INVITATION_START))
+  if (!encoded.startsWith(INVITATION_START)) return { error: `an invitation begins with ${INVITATION_START}` }
+  if (encoded.length > MAX_LENGTH) return { error: 'this is too long for an invitation: paste only the invitation' }
+
+  for (let index = INVITATION_START.length; index < encoded.length; index++) {
+    if (BECH32_ALPHABET.includes(encoded.charAt(index))) continue
+    return { error: `${describeCharacter(encoded, index)} is mistyped: invitations never contain this character` }
+  }
+
+  const words = bech32m.decodeUnsafe(encoded, MAX_LENGTH)?.words
+  if (words === undefined) return { error: explainChecksumError(encoded) }
+
+  const payload = bech32m.fromWordsUnsafe(words)
+  const invitation = payload && decodePayload(payload)
+  return invitation ?? { error: 'this version of gossip-price cannot read the invitation: update gossip-price' }
 }
 
-function describePlace(line: string, index: number): string {
-  return `"${line.charAt(index)}" after "${line.slice(Math.max(0, index - 4), index)}"`
+/** Quotes a character together with those before it, so that the user can find it. */
+function describeCharacter(encoded: string, index: number): string {
+  const preceding = encoded.slice(Math.max(0, index - 4), index)
+  return `"${encoded.charAt(index)}" after "${preceding}"`
 }
 
-/** Names the wrong character, if there is only one. */
-function checksumFault(line: string): string {
-  for (let index = START.length; index < line.length; index++) {
-    for (const character of ALPHABET) {
-      const corrected = `${line.slice(0, index)}${character}${line.slice(index + 1)}`
-      if (bech32m.decodeUnsafe(corrected, LONGEST) === undefined) continue
-      return `${describePlace(line, index)} is mistyped: compare it with the original`
+/** Tries every single-character correction, in order to tell the user which character is wrong. */
+function explainChecksumError(encoded: string): string {
+  for (let index = INVITATION_START.length; index < encoded.length; index++) {
+    for (const character of BECH32_ALPHABET) {
+      const corrected = `${encoded.slice(0, index)}${character}${encoded.slice(index + 1)}`
+      if (bech32m.decodeUnsafe(corrected, MAX_LENGTH) === undefined) continue
+      return `${describeCharacter(encoded, index)} is mistyped: compare it with the original`
     }
   }
   return 'its end is missing, or several characters are wrong: copy the whole invitation again'
 }
 
-/** @returns undefined when `bytes` are no invitation */
-function decode(bytes: Uint8Array): Invitation | undefined {
+/** @returns undefined if the payload is malformed, or uses flags that this release doesn't know */
+function decodePayload(payload: Uint8Array): Invitation | undefined {
   let offset = 0
-  const take = (length: number): Uint8Array => {
-    if (offset + length > bytes.length) throw new InvalidDataError('the invitation is too short')
+  const readBytes = (length: number): Uint8Array => {
+    if (offset + length > payload.length) throw new InvalidDataError('the invitation is too short')
+    const bytes = payload.subarray(offset, offset + length)
     offset += length
-    return bytes.subarray(offset - length, offset)
+    return bytes
   }
-  const takeText = (): Uint8Array => take(take(1)[0] ?? 0)
+  const readByte = (): number => readBytes(1)[0] ?? 0
+  const readLengthPrefixed = (): Uint8Array => readBytes(readByte())
+  const readPin = (isVersion: boolean): Invitation['pin'] => {
+    if (isVersion) return { kind: 'version', id: toHex(readBytes(VERSION_ID_BYTES)) as VersionId }
+    return { kind: 'founder', founder: bytesToAddress(readBytes(ADDRESS_BYTES)) }
+  }
+
   try {
-    const [flags = 0] = take(1)
-    const network = new TextDecoder().decode(takeText())
-    const pin: Invitation['pin'] =
-      (flags & PINS_VERSION) === 0
-        ? { kind: 'founder', founder: bytesToAddress(take(ADDRESS_BYTES)) }
-        : { kind: 'version', id: toHex(take(VERSION_ID_BYTES)) as VersionId }
-    const networkKey = (flags & HAS_NETWORK_KEY) === 0 ? undefined : take(NETWORK_KEY_BYTES).slice()
+    const flags = readByte()
+    const network = new TextDecoder().decode(readLengthPrefixed())
+    if (flags > ALL_FLAGS || !isValidName(network)) return undefined
+
+    const pin = readPin((flags & FLAG_PINS_VERSION) !== 0)
+    const hasNetworkKey = (flags & FLAG_HAS_NETWORK_KEY) !== 0
+    const networkKey = hasNetworkKey ? readBytes(NETWORK_KEY_BYTES).slice() : undefined
     const addresses: string[] = []
-    while (offset < bytes.length) addresses.push(multiaddr(takeText()).toString())
-    const isKnown = flags <= (PINS_VERSION | HAS_NETWORK_KEY) && isValidName(network)
-    return isKnown ? { network, pin, addresses, networkKey } : undefined
+    while (offset < payload.length) addresses.push(multiaddr(readLengthPrefixed()).toString())
+    return { network, pin, addresses, networkKey }
   } catch {
     return undefined
   }

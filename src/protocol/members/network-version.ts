@@ -6,43 +6,52 @@ import type { NetworkConstants } from '../network.ts'
 import { type SignerEntry, createSignerSet } from '../signer-set.ts'
 import type { Round } from '../statement.ts'
 
-/** The EIP-712 digest of a {@link NetworkVersion}: its members sign it, and others pin it. */
+/** The EIP-712 digest of a {@link NetworkVersion}. Members sign it, and users pin it as the network's fingerprint. */
 export type VersionId = Hex & { readonly __brand: 'VersionId' }
 
-/** What the first version of a network names as its parent. */
+/** The `parent` of a network's first version. */
 export const NO_VERSION = ZERO_HASH as VersionId
 
-/** A signer of a network. A signer that left and came back has two entries. */
+const MAX_NAME_LENGTH = 40
+
+/** One period of membership in a network. A signer that left and came back has two entries. */
 export interface Member {
   readonly signer: Address
-  /** Text that others chose; it may be empty. */
+  /** Untrusted text, which may be empty. */
   readonly name: string
-  /** The first round in which it may sign; 0: since ever. */
+  /** The first round in which the member may sign, or 0 if it could sign from the beginning. */
   readonly fromRound: Round
-  /** The last round in which it may sign; 0: there is none yet. */
+  /** The last round in which the member may sign, or 0 if it is still a member. */
   readonly toRound: Round
 }
 
 /**
- * The constants and members of a network from one round on, signed by members of the version before. It is written in JSON
- * exactly as it is signed, so that any Ethereum library can verify it. Times are in milliseconds.
+ * The settings and members of a network from a certain round on. The members of the previous version sign it. Its JSON has exactly
+ * the fields that are signed, so that any Ethereum library can verify it.
  */
 export interface NetworkVersion {
   readonly network: string
-  /** Grows from version to version, not always by one. */
+  /** Increases with each version, but not always by one, because failed attempts use up numbers. */
   readonly number: number
   readonly parent: VersionId
   readonly firstRound: Round
-  /** In ascending order, like {@link members}. */
+  /** Sorted in ascending order. */
   readonly pairs: readonly string[]
   readonly source: string
+  /** The length of a round in milliseconds. */
   readonly interval: number
+  /** The quiet period in milliseconds. */
   readonly quietPeriod: number
+  /** The quorum. */
   readonly minimum: number
+  /** The largest number of signatures that a statement collects. */
   readonly maximum: number
-  /** In parts of DEVIATION_SCALE. */
+  /** The largest price difference at which a signer co-signs, as a fraction multiplied by `DEVIATION_SCALE`. */
   readonly deviation: number
-  /** Former members, too: the newest version says who may sign in any round. */
+  /**
+   * Sorted by {@link compareMembers}. The list includes former members, so the newest version alone shows who could sign in any
+   * round.
+   */
   readonly members: readonly Member[]
 }
 
@@ -52,31 +61,30 @@ export const NETWORK_VERSION = /* @__PURE__ */ new Struct('NetworkVersion', {
   Member: 'address signer, string name, uint64 fromRound, uint64 toRound',
 })
 
-/** Hashing a long list of members takes milliseconds. */
+/** Returns the id of a version. The result is cached, because hashing a long list of members takes milliseconds. */
 export const getVersionId: (version: NetworkVersion) => VersionId = memoize(
   (version) => NETWORK_VERSION.computeDigest(version.network, version) as VersionId,
 )
 
-/** What members decide on: all of a version that can change, without its number and first round. */
+/** What members vote on: the complete new values of all settings that can change. It is not a diff. */
 export interface NetworkChange extends Pick<
   NetworkVersion,
   'pairs' | 'source' | 'quietPeriod' | 'minimum' | 'deviation'
 > {
-  /** Those who may sign from then on. */
+  /** The members after the change, without former members. */
   readonly members: readonly Pick<Member, 'signer' | 'name'>[]
 }
 
 /**
- * The pairs of a network, of which the first one is meant where none is named: that of its first version, whatever was added.
- *
- * @param first - version; undefined if there is none
+ * Moves the default pair to the front. The default pair is used when a request doesn't specify one. It is the first pair of the
+ * network's first version, so that adding pairs doesn't change it.
  */
 export function sortDefaultPairFirst(
   pairs: readonly string[],
-  first: Pick<NetworkVersion, 'pairs'> | undefined,
+  firstVersion: Pick<NetworkVersion, 'pairs'> | undefined,
 ): readonly string[] {
-  const orderOf = (pair: string): number => (pair === first?.pairs[0] ? 0 : 1)
-  return pairs.toSorted((a, b) => orderOf(a) - orderOf(b))
+  const defaultPair = firstVersion?.pairs[0]
+  return pairs.toSorted((a, b) => Number(b === defaultPair) - Number(a === defaultPair))
 }
 
 const CHANGE = /* @__PURE__ */ new Struct('Change', {
@@ -84,56 +92,73 @@ const CHANGE = /* @__PURE__ */ new Struct('Change', {
   Member: 'address signer, string name',
 })
 
-/** Equal for equal changes. */
+/** Returns a hash that identifies a change, regardless of the order of its pairs and members. */
 export const getChangeId: (change: NetworkChange) => Hex = memoize((change) => {
   const members = change.members.toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
   return toHex(CHANGE.hash({ ...change, pairs: change.pairs.toSorted(), members }))
 })
 
-/** The change that leads to a version, whatever was before. */
+/** Returns the change that a version implements, which consists of its changeable settings and its current members. */
 export const getVersionChange: (version: NetworkVersion) => NetworkChange = memoize((version) => {
-  const { pairs, source, quietPeriod, minimum, deviation, members } = version
-  const current = members.filter(({ toRound }) => toRound === 0).map(({ signer, name }) => ({ signer, name }))
-  return { pairs, source, quietPeriod, minimum, deviation, members: current }
+  const { pairs, source, quietPeriod, minimum, deviation } = version
+  const members = version.members.filter(isCurrentMember).map(({ signer, name }) => ({ signer, name }))
+  return { pairs, source, quietPeriod, minimum, deviation, members }
 })
 
 export function getVersionChangeId(version: NetworkVersion): Hex {
   return getChangeId(getVersionChange(version))
 }
 
-/** The version that follows `parent` by a change. Who could sign in earlier rounds stays as it was. */
+/** Creates the version that results from applying a change to `parent`. It never alters who could sign in earlier rounds. */
 export function applyChange(
   parent: NetworkVersion,
   change: NetworkChange,
   { number, firstRound }: Pick<NetworkVersion, 'number' | 'firstRound'>,
 ): NetworkVersion {
-  const names = new Map(change.members.map(({ signer, name }) => [signer, name]))
-  const kept = parent.members.flatMap((member): Member | readonly Member[] => {
-    const name = names.get(member.signer) ?? member.name
-    if (member.toRound !== 0 || names.has(member.signer)) return { ...member, name }
-    return member.fromRound >= firstRound ? [] : { ...member, toRound: (firstRound - 1) as Round }
-  })
-  const joined = change.members
-    .filter(({ signer }) => !kept.some((member) => member.signer === signer && member.toRound === 0))
-    .map(({ signer, name }): Member => {
-      const left = kept.filter((member) => member.signer === signer).map(({ toRound }) => toRound + 1)
-      // The founder's network has no earlier rounds.
-      const fromRound = parent.members.length === 0 ? 0 : Math.max(firstRound, ...left)
-      return { signer, name, fromRound: fromRound as Round, toRound: 0 as Round }
-    })
-  const { members: _members, pairs, ...rest } = change
+  const existing = updateExistingMembers(parent, change, firstRound)
+  const added: Member[] = []
+  for (const { signer, name } of change.members) {
+    const periods = existing.filter((member) => member.signer === signer)
+    if (periods.some(isCurrentMember)) continue
+
+    // The first members of a new network have no lower limit. A returning member starts after its earlier periods have ended.
+    const isNewNetwork = parent.members.length === 0
+    const fromRound = isNewNetwork ? 0 : Math.max(firstRound, ...periods.map(({ toRound }) => toRound + 1))
+    added.push({ signer, name, fromRound: fromRound as Round, toRound: 0 as Round })
+  }
+
   return {
     ...parent,
-    ...rest,
-    pairs: pairs.toSorted(),
+    ...change,
+    pairs: change.pairs.toSorted(),
     parent: parent.number === 0 ? NO_VERSION : getVersionId(parent),
     number,
     firstRound,
-    members: [...kept, ...joined].toSorted(compareMembers),
+    members: [...existing, ...added].toSorted(compareMembers),
   }
 }
 
-/** What a network that is configured by variables has in place of a version before its first one. */
+/** Returns the parent's member entries with their new names, and ends the membership of those that the change removes. */
+function updateExistingMembers(parent: NetworkVersion, change: NetworkChange, firstRound: Round): readonly Member[] {
+  const newNames = new Map(change.members.map(({ signer, name }) => [signer, name]))
+  const members: Member[] = []
+  for (const member of parent.members) {
+    const isBeingRemoved = isCurrentMember(member) && !newNames.has(member.signer)
+    if (!isBeingRemoved) {
+      members.push({ ...member, name: newNames.get(member.signer) ?? member.name })
+      continue
+    }
+    // A member that is removed before its first round leaves no entry behind.
+    if (member.fromRound < firstRound) members.push({ ...member, toRound: (firstRound - 1) as Round })
+  }
+  return members
+}
+
+function isCurrentMember({ toRound }: Member): boolean {
+  return toRound === 0
+}
+
+/** Creates the unsigned version 0 that stands for a static configuration, so that a first real version can follow from it. */
 export function createConfiguredVersion(constants: NetworkConstants): NetworkVersion {
   return {
     network: constants.network,
@@ -147,11 +172,11 @@ export function createConfiguredVersion(constants: NetworkConstants): NetworkVer
     minimum: constants.minimumSigners,
     maximum: constants.maximumSigners,
     deviation: Number(constants.maxDeviation),
-    members: constants.signers.entries.map(memberOf).toSorted(compareMembers),
+    members: constants.signers.entries.map(toMember).toSorted(compareMembers),
   }
 }
 
-/** The constants that a version gives to its rounds. */
+/** Returns the network constants for the rounds in which a version applies. */
 export const getVersionConstants: (version: NetworkVersion) => NetworkConstants = memoize((version) => {
   return {
     network: version.network,
@@ -166,12 +191,12 @@ export const getVersionConstants: (version: NetworkVersion) => NetworkConstants 
   }
 })
 
-/** What a version calls a signer; undefined when it has no name. */
+/** Returns the name that a version gives to a signer, or undefined if the signer is unknown or its name is empty. */
 export function findMemberName(version: NetworkVersion | undefined, signer: Address): string | undefined {
   return version?.members.findLast((member) => member.signer === signer)?.name || undefined
 }
 
-/** The members as GP_SIGNERS has them. */
+/** Converts members to the form of the entries in GP_SIGNERS. */
 export function toSignerEntries({ members }: Pick<NetworkVersion, 'members'>): readonly SignerEntry[] {
   return members.map(({ signer, fromRound, toRound }) => ({
     address: signer,
@@ -180,19 +205,20 @@ export function toSignerEntries({ members }: Pick<NetworkVersion, 'members'>): r
   }))
 }
 
-function memberOf({ address, fromRound, toRound }: SignerEntry): Member {
+function toMember({ address, fromRound, toRound }: SignerEntry): Member {
   return { signer: address, name: '', fromRound: fromRound ?? (0 as Round), toRound: toRound ?? (0 as Round) }
 }
 
-/** The order of the members in a version. */
+/** Defines the order of the members in a version: by address, and then by first round. */
 export function compareMembers(a: Member, b: Member): number {
-  return a.signer === b.signer ? a.fromRound - b.fromRound : a.signer < b.signer ? -1 : 1
+  if (a.signer === b.signer) return a.fromRound - b.fromRound
+  return a.signer < b.signer ? -1 : 1
 }
 
 /**
- * Whether a text can be the name of a member: at most 40 characters, none of which is invisible, ends a line or changes
- * the direction of text, and no space at either end.
+ * Whether a string is a valid member name. It must have at most 40 characters and no leading or trailing whitespace, and none of
+ * its characters may be invisible, break the line or change the direction of text.
  */
 export function isMemberName(text: string): boolean {
-  return text === text.trim() && text.length <= 40 && !/[\p{C}\p{Zl}\p{Zp}]/u.test(text)
+  return text === text.trim() && text.length <= MAX_NAME_LENGTH && !/[\p{C}\p{Zl}\p{Zp}]/u.test(text)
 }

@@ -1,3 +1,4 @@
+import { isObject } from '../../lib/json.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import { isErr } from '../../lib/result.ts'
 import type { Address } from '../address.ts'
@@ -19,42 +20,46 @@ import {
   selectPreferredChain,
   validateSuccessor,
 } from './version-chain.ts'
-import { type SignedVersionJson, parseSignedVersion, parseNetworkVersion, toSignedVersionJson } from './version-json.ts'
+import { parseNetworkVersion, parseSignedVersion, toSignedVersionJson } from './version-json.ts'
 
-/** Why no versions are trusted. */
+/** The reason why no trusted chain can be built. */
 export interface ChainError {
-  /** What is wrong, and what to do. */
+  /** What is wrong, and what the user can do. */
   readonly error: string
-  /** Two versions that follow the same one, and contradict each other. */
+  /** If the cause is a contradiction, the two conflicting versions. They have the same parent. */
   readonly rivals?: readonly Rival[]
 }
 
 interface Rival {
   readonly id: VersionId
-  /** The members that have signed it, with their names. */
+  /** The members that signed the version, formatted for display. */
   readonly signedBy: string
 }
 
-const ADVICE =
-  'former members can sign a second one. Pin a newer version, whose hash you get from somebody whom you trust'
-
-/** A version as its suppliers have it: some copies may lack signatures. */
-interface Supplied {
+/** A version from untrusted sources. */
+interface SuppliedVersion {
   readonly version: NetworkVersion
+  /** The unverified JSON from each source. Some copies may be missing signatures. */
   readonly copies: unknown[]
 }
 
+type SuppliedVersions = ReadonlyMap<VersionId, SuppliedVersion>
+
+const CONTRADICTION_ADVICE =
+  'former members can sign a conflicting version. Get the fingerprint of a newer version from somebody you trust, and pin that'
+
 /**
- * The versions of a network that are trusted because one of them is pinned. Whoever supplies them can add others, which are
- * ignored, and leave out newer ones, but cannot change what the members decided.
+ * Builds the chain of versions that can be trusted, given the id of one trusted (pinned) version. The source of the versions
+ * doesn't have to be trusted. It can add forged versions, which are ignored, and withhold newer ones, but it can't alter what the
+ * members decided.
  *
- * Former members can sign a second version in the place of one, and nothing in it says which is true. Then none is trusted,
- * unless `known` decides.
+ * Former members keep their keys, so they can sign a second version for a position in the chain. Nothing in the two versions shows
+ * which is genuine, so this is an error unless `known` rules one of them out.
  *
  * @param items - signed versions as JSON, in any order
- * @param known - what this function returned earlier for the same pin: versions that contradict it are ignored
- * @returns why there is none, when the pinned version or one before it is missing, or when versions contradict each other;
- *   otherwise a chain without the signatures of versions up to the pinned one
+ * @param known - an earlier result of this function for the same pin. Versions that contradict it are ignored
+ * @returns the chain, in which the pinned version and its ancestors have no signatures. It is an error if one of those versions is
+ *   missing, or if later versions contradict each other
  */
 export function buildPinnedChain(
   curve: Curve,
@@ -62,20 +67,15 @@ export function buildPinnedChain(
   pin: VersionId,
   known: VersionChain = [],
 ): VersionChain | ChainError {
-  const supplied = byId([...known.map(toSignedVersionJson), ...items])
-  // Earlier versions follow from the pinned one by their hashes: their signatures, each of which takes a millisecond or
-  // two in a browser, make no difference.
-  const start: SignedVersion[] = []
-  for (let id = pin, next = supplied.get(id); next !== undefined; id = next.version.parent, next = supplied.get(id)) {
-    start.unshift({ id, version: next.version, signatures: new Map() })
-  }
+  const supplied = groupById([...known.map(toSignedVersionJson), ...items])
+  const start = traceAncestors(supplied, pin)
   const [first] = start
-  if (first === undefined) return { error: 'the pinned version is not among them' }
+  if (first === undefined) return { error: 'the pinned version is missing' }
   if (first.version.parent !== NO_VERSION) return { error: 'a version before the pinned one is missing' }
-  return longestChain(curve, supplied, { start, known })
+  return extendChain(curve, supplied, { start, known })
 }
 
-/** The same for a network that variables configured at first: its versions that follow from these constants. */
+/** Like {@link buildPinnedChain}, but for a network that started out statically configured. Trust is based on its constants. */
 export function buildConfiguredChain(
   curve: Curve,
   items: readonly unknown[],
@@ -83,66 +83,97 @@ export function buildConfiguredChain(
   known: VersionChain = [],
 ): VersionChain | ChainError {
   const root = { id: NO_VERSION, version: createConfiguredVersion(constants), signatures: new Map() }
-  const supplied = byId([...known.map(toSignedVersionJson), ...items])
-  const chain = longestChain(curve, supplied, { start: [root], known: [root, ...known] })
+  const supplied = groupById([...known.map(toSignedVersionJson), ...items])
+  const chain = extendChain(curve, supplied, { start: [root], known: [root, ...known] })
   return isErr(chain) ? chain : chain.slice(1)
 }
 
-function byId(items: readonly unknown[]): ReadonlyMap<VersionId, Supplied> {
-  const supplied = new Map<VersionId, Supplied>()
+/**
+ * Explains how one source is involved in a contradiction that was found among the versions of all sources.
+ *
+ * @param items - the versions from that source
+ * @returns undefined if the source supplied neither of the conflicting versions
+ */
+export function describeDissent(items: readonly unknown[], { error, rivals = [] }: ChainError): string | undefined {
+  const supplied = groupById(items)
+  const [rival, ...otherRivals] = rivals.filter(({ id }) => supplied.has(id))
+  if (rival === undefined) return undefined
+  if (otherRivals.length > 0) return error
+  return `it has version ${rival.id} of the network, signed by ${rival.signedBy}, and other nodes contradict it: ${CONTRADICTION_ADVICE}`
+}
+
+/** Groups the copies of each version, and skips items that aren't valid versions. Signatures are not verified here. */
+function groupById(items: readonly unknown[]): SuppliedVersions {
+  const supplied = new Map<VersionId, SuppliedVersion>()
   for (const json of items) {
-    const version = parseNetworkVersion((json as Partial<SignedVersionJson> | null)?.version)
+    if (!isObject(json)) continue
+    const version = parseNetworkVersion(json['version'])
     if (isErr(version)) continue
     getOrInsert(supplied, getVersionId(version), () => ({ version, copies: [] })).copies.push(json)
   }
   return supplied
 }
 
-function longestChain(
+/**
+ * Returns the pinned version and its ancestors, oldest first, as far as they were supplied. Their hashes prove them, so their
+ * signatures are skipped. Each signature would take a millisecond or two to verify in a browser.
+ */
+function traceAncestors(supplied: SuppliedVersions, pin: VersionId): VersionChain {
+  const chain: SignedVersion[] = []
+  let id = pin
+  for (;;) {
+    const version = supplied.get(id)?.version
+    if (version === undefined) return chain
+    chain.unshift({ id, version, signatures: new Map() })
+    id = version.parent
+  }
+}
+
+/** Returns the best valid continuation of the trusted chain `start`. */
+function extendChain(
   curve: Curve,
-  supplied: ReadonlyMap<VersionId, Supplied>,
+  supplied: SuppliedVersions,
   { start, known }: { readonly start: VersionChain; readonly known: VersionChain },
 ): VersionChain | ChainError {
-  const followerOf = (parent: SignedVersion, { copies }: Supplied): SignedVersion | undefined => {
-    for (const json of copies) {
-      const next = parseSignedVersion(curve, json, getElectors(parent.version))
-      if (!isErr(next) && validateSuccessor(parent.version, next) === undefined) return next
-    }
-    return undefined
-  }
-  const chainsFrom = (chain: VersionChain): readonly VersionChain[] => {
-    const last = chain.at(-1) as SignedVersion
-    const followers = [...supplied.values()]
-      .filter(({ version }) => version.parent === last.id)
-      .flatMap((next) => followerOf(last, next) ?? [])
-    return followers.length === 0 ? [chain] : followers.flatMap((next) => chainsFrom([...chain, next]))
-  }
   let best = start
-  for (const chain of chainsFrom(start)) {
+  for (const chain of listBranches(curve, supplied, start)) {
     if (findContradiction(known, chain) !== undefined) continue
-    const place = findContradiction(best, chain)
-    if (place !== undefined) return contradiction(best, chain, place)
+    const index = findContradiction(best, chain)
+    if (index !== undefined) return createContradictionError(best, chain, index)
     best = selectPreferredChain(best, chain) ?? best
   }
   return best
 }
 
-/** @param place - of the first versions that contradict each other */
-function contradiction(one: VersionChain, other: VersionChain, place: number): ChainError {
-  const [parent, ...versions] = [one[place - 1], one[place], other[place]] as [SignedVersion, ...SignedVersion[]]
-  const nameOf = (signer: Address): string | undefined => findMemberName(parent.version, signer)
-  const rivals = versions.map(({ id, signatures }) => {
-    const signers = getElectors(parent.version).filter((elector) => signatures.has(elector))
-    return { id, signedBy: signers.map((signer) => formatSignerLabel({ getSignerName: nameOf }, signer)).join(', ') }
-  })
-  const described = rivals.map(({ id, signedBy }) => `${id}, signed by ${signedBy}`)
-  return { error: `two versions of the network contradict each other: ${described.join('; and ')}: ${ADVICE}`, rivals }
+/** Returns every valid chain that begins with the non-empty `chain` and can't be extended further. */
+function listBranches(curve: Curve, supplied: SuppliedVersions, chain: VersionChain): readonly VersionChain[] {
+  const last = chain.at(-1) as SignedVersion
+  const successors = [...supplied.values()]
+    .filter(({ version }) => version.parent === last.id)
+    .flatMap(({ copies }) => findValidCopy(curve, last.version, copies) ?? [])
+  if (successors.length === 0) return [chain]
+  return successors.flatMap((successor) => listBranches(curve, supplied, [...chain, successor]))
 }
 
-/** What is wrong with the versions of one supplier, if those of all contradict each other; undefined if nothing is. */
-export function describeDissent(items: readonly unknown[], { error, rivals = [] }: ChainError): string | undefined {
-  const supplied = byId(items)
-  const [own, ...others] = rivals.filter(({ id }) => supplied.has(id))
-  if (own === undefined || others.length > 0) return own && error
-  return `it has version ${own.id} of the network, signed by ${own.signedBy}, and other nodes contradict it: ${ADVICE}`
+/** Returns the first copy of a version that is a valid and sufficiently signed successor of `parent`. */
+function findValidCopy(curve: Curve, parent: NetworkVersion, copies: readonly unknown[]): SignedVersion | undefined {
+  for (const json of copies) {
+    const signed = parseSignedVersion(curve, json, getElectors(parent))
+    if (!isErr(signed) && validateSuccessor(parent, signed) === undefined) return signed
+  }
+  return undefined
+}
+
+/** @param index - the first position at which the two chains contradict each other */
+function createContradictionError(chain: VersionChain, otherChain: VersionChain, index: number): ChainError {
+  const parent = (chain[index - 1] as SignedVersion).version
+  const names = { getSignerName: (signer: Address) => findMemberName(parent, signer) }
+  const conflicting = [chain[index], otherChain[index]] as SignedVersion[]
+  const rivals = conflicting.map(({ id, signatures }) => {
+    const signers = getElectors(parent).filter((elector) => signatures.has(elector))
+    return { id, signedBy: signers.map((signer) => formatSignerLabel(names, signer)).join(', ') }
+  })
+
+  const versions = rivals.map(({ id, signedBy }) => `${id}, signed by ${signedBy}`).join('; and ')
+  return { error: `two versions of the network contradict each other: ${versions}: ${CONTRADICTION_ADVICE}`, rivals }
 }

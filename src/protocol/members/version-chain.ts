@@ -1,5 +1,5 @@
 import { DAY_MS } from '../../lib/time.ts'
-import { type Err } from '../../lib/result.ts'
+import type { Err } from '../../lib/result.ts'
 import type { Address } from '../address.ts'
 import type { ConstantsByRound, NetworkConstants } from '../network.ts'
 import {
@@ -17,65 +17,78 @@ import {
 import type { PriceRules } from '../price-rules.ts'
 import type { Round, SignatureSet } from '../statement.ts'
 
-/** A version with signatures over it, each of them checked. */
+/** A network version with signatures that have all been verified. */
 export interface SignedVersion {
   readonly id: VersionId
   readonly version: NetworkVersion
   readonly signatures: SignatureSet
 }
 
-/** What the first version of a chain is trusted by. */
+/** The basis on which a chain of versions is trusted. */
 export type TrustRoot =
-  /** Its id, or that of a later one: earlier versions follow from it by their hashes. */
+  /** The id of any version in the chain. It also proves all earlier versions, because each contains the hash of its parent. */
   | { readonly kind: 'version'; readonly id: VersionId }
-  /** Who founds the network. All members of the first version sign it, the founder among them. */
+  /** The member that created the network. The first version must be signed by all of its members, including the founder. */
   | { readonly kind: 'founder'; readonly founder: Address }
-  /** The variables of a network that had no versions before. */
+  /** The static configuration that the network had before its first version. */
   | { readonly kind: 'configured'; readonly version: NetworkVersion }
 
-/** Versions of a network without gaps, from the first to the newest. */
+/** The versions of a network from the first to the newest, without gaps. */
 export type VersionChain = readonly SignedVersion[]
 
-/** Who decides on the version that follows `parent`: its members, without former ones. */
+/**
+ * How long after a version begins its change may be repeated in another version. Without a limit, the members that a change removed
+ * could postpone it by signing it again.
+ */
+const REPEAT_WINDOW_MS = 7 * DAY_MS
+
+/** Returns the *electors*, who decide on the version that follows `parent`. They are its current members. */
 export function getElectors(parent: NetworkVersion): readonly Address[] {
   return getVersionChange(parent).members.map(({ signer }) => signer)
 }
 
-/** How many members of a network must approve a change of it: more than half of them, and at least the quorum. */
+/** Returns how many members must approve a change to a network: a majority, and at least the quorum. */
 export function getApprovalsNeeded({ minimum, members }: Pick<NetworkChange, 'minimum' | 'members'>): number {
-  return Math.max(minimum, Math.floor(members.length / 2) + 1)
+  const majority = Math.floor(members.length / 2) + 1
+  return Math.max(minimum, majority)
 }
 
-/** Why `next` cannot follow `parent`; undefined when it can. */
+/** Checks that `next` may follow `parent`, and that enough of the parent's members have signed it. */
 export function validateSuccessor(parent: NetworkVersion, next: SignedVersion): Err | undefined {
-  const { version, id } = next
-  if (version.number <= parent.number) return { error: 'its number is not above that of its parent' }
-  if (version.firstRound <= parent.firstRound) return { error: 'its first round is not after that of its parent' }
-  // Also compares all that must not change: name, interval, maximum and the signers of earlier rounds.
-  if (getVersionId(applyChange(parent, getVersionChange(version), version)) !== id)
-    return { error: 'it changes what cannot change' }
-  const signed = getElectors(parent).filter((elector) => next.signatures.has(elector)).length
+  const { version, id, signatures } = next
+  if (version.number <= parent.number) return { error: "its number is not higher than its parent's" }
+  if (version.firstRound <= parent.firstRound) return { error: "its first round is not later than its parent's" }
+
+  // Rebuilding the version checks all immutable fields at once: the name, interval, maximum and the signers of earlier rounds.
+  const rebuilt = applyChange(parent, getVersionChange(version), version)
+  if (getVersionId(rebuilt) !== id) return { error: 'it modifies a field that cannot change' }
+
+  const signatureCount = getElectors(parent).filter((elector) => signatures.has(elector)).length
   const needed = getApprovalsNeeded(getVersionChange(parent))
-  return signed < needed ? { error: `${signed} of its ${needed} signatures are there` } : undefined
+  if (signatureCount < needed) return { error: `it has only ${signatureCount} of the ${needed} required signatures` }
+  return undefined
 }
 
-/** Why a chain is not to be trusted; undefined when it is. */
+/** Checks that a chain has no gaps, and that each of its versions can be trusted on the basis of `root`. */
 export function validateChain(chain: VersionChain, root: TrustRoot): Err | undefined {
   const [first] = chain
   if (first === undefined) return { error: 'there is no version' }
-  const start = root.kind === 'version' ? chain.findIndex(({ id }) => id === root.id) : 0
-  if (start < 0) return { error: 'the pinned version is not among them' }
+  const pinnedIndex = root.kind === 'version' ? chain.findIndex(({ id }) => id === root.id) : 0
+  if (pinnedIndex < 0) return { error: 'the pinned version is missing' }
   if (first.version.parent !== NO_VERSION) return { error: 'the first version is missing' }
-  const faultOf = (next: SignedVersion, index: number): Err | undefined => {
+
+  const validateVersion = (signed: SignedVersion, index: number): Err | undefined => {
     const parent = chain[index - 1]
-    if (parent === undefined) return validateFirstVersion(next, root)
-    if (next.version.parent !== parent.id) return { error: 'it does not follow the version before' }
-    // What the pinned version builds on is trusted with it.
-    return index > start ? validateSuccessor(parent.version, next) : undefined
+    if (parent === undefined) return validateFirstVersion(signed, root)
+    if (signed.version.parent !== parent.id) return { error: 'it does not follow the previous version' }
+    // The pinned version and its ancestors are proven by their hashes.
+    if (index <= pinnedIndex) return undefined
+    return validateSuccessor(parent.version, signed)
   }
-  for (const [index, next] of chain.entries()) {
-    const fault = faultOf(next, index)
-    if (fault !== undefined) return { error: `version ${next.version.number}: ${fault.error}` }
+
+  for (const [index, signed] of chain.entries()) {
+    const invalid = validateVersion(signed, index)
+    if (invalid !== undefined) return { error: `version ${signed.version.number}: ${invalid.error}` }
   }
   return undefined
 }
@@ -83,101 +96,120 @@ export function validateChain(chain: VersionChain, root: TrustRoot): Err | undef
 function validateFirstVersion(first: SignedVersion, root: TrustRoot): Err | undefined {
   if (root.kind === 'version') return undefined
   if (root.kind === 'configured') return validateSuccessor(root.version, first)
+
   const members = getElectors(first.version)
   if (!members.includes(root.founder)) return { error: 'the founder is not a member' }
-  if (members.length < first.version.minimum) return { error: 'it names fewer members than a quorum takes' }
-  const missing = members.filter((signer) => !first.signatures.has(signer)).length
-  return missing > 0 ? { error: `${missing} of its ${members.length} members have not signed it` } : undefined
+  if (members.length < first.version.minimum) return { error: 'it has fewer members than its quorum' }
+  const missingCount = members.filter((signer) => !first.signatures.has(signer)).length
+  if (missingCount > 0) return { error: `${missingCount} of its ${members.length} members have not signed it` }
+  return undefined
 }
 
-/** A change can be repeated for so long, milliseconds: later, members that it excluded could postpone it. */
-const REPEAT_MS = 7 * DAY_MS
-
 /**
- * The chain to use of two trusted ones. Members decide on one change after every version, but an attempt that seemed to
- * have failed may have succeeded: then two versions with the same change exist, which differ in number and first round.
- * The longer chain counts, and of equally long ones that with the higher last number.
+ * Chooses between two valid chains. The longer chain wins, and of two equally long chains, the one whose last version has the
+ * higher number.
  *
- * @returns undefined when they contradict each other, which takes dishonest members: then the known chain stays
+ * Members agree on only one change for each position in the chain. But an attempt that seemed to fail may have succeeded, so there
+ * can be two versions with the same change that differ in number and first round. The later of them is called a *repeat*.
+ *
+ * @returns undefined if the chains contradict each other, which requires dishonest members. The caller then keeps the known chain
  */
 export function selectPreferredChain(known: VersionChain, other: VersionChain): VersionChain | undefined {
   if (findContradiction(known, other) !== undefined) return undefined
   if (other.length !== known.length) return other.length > known.length ? other : known
-  return (other.at(-1)?.version.number ?? 0) > (known.at(-1)?.version.number ?? 0) ? other : known
+  return getLastVersionNumber(other) > getLastVersionNumber(known) ? other : known
 }
 
-/** Whether the last change of a chain is so old that it cannot be repeated. */
+/** Returns the number of a chain's newest version, or 0 if there is none. */
+export function getLastVersionNumber(chain: VersionChain | undefined): number {
+  return chain?.at(-1)?.version.number ?? 0
+}
+
+/** Whether the last change of a chain is too old to be repeated. */
 export function isSettled(chain: VersionChain, round: Round): boolean {
   const last = chain.at(-1)?.version
-  return last !== undefined && (round - last.firstRound) * last.interval > REPEAT_MS
+  if (last === undefined) return false
+  const ageMs = (round - last.firstRound) * last.interval
+  return ageMs > REPEAT_WINDOW_MS
 }
 
-/** The first place in which two trusted chains have versions that honest members cannot both have signed. */
-export function findContradiction(one: VersionChain, other: VersionChain): number | undefined {
-  const place = one.findIndex(({ id, version }, index) => {
-    const rival = other[index]
-    if (rival === undefined || rival.id === id) return false
-    const laterMs = Math.abs(rival.version.firstRound - version.firstRound) * version.interval
-    return getVersionChangeId(rival.version) !== getVersionChangeId(version) || laterMs > REPEAT_MS
-  })
-  return place < 0 ? undefined : place
+/** Finds the first index at which two valid chains have versions that honest members can't both have signed. */
+export function findContradiction(chain: VersionChain, otherChain: VersionChain): number | undefined {
+  for (const [index, { id, version }] of chain.entries()) {
+    const rival = otherChain[index]
+    if (rival === undefined || rival.id === id) continue
+
+    const isSameChange = getVersionChangeId(rival.version) === getVersionChangeId(version)
+    const distanceMs = Math.abs(rival.version.firstRound - version.firstRound) * version.interval
+    if (!isSameChange || distanceMs > REPEAT_WINDOW_MS) return index
+  }
+  return undefined
+}
+
+interface ConstantsSources {
+  /** Returns the current chain. It may be empty only if `configured` is set. */
+  readonly chain: () => VersionChain
+  /** The static configuration that applied before the first version. */
+  readonly configured?: NetworkConstants | undefined
 }
 
 /**
- * The constants of a network by round, from its versions. The first version also counts for earlier rounds, unless they had
- * constants of their own.
- *
- * @param options - `chain`: the versions at any time, of which there must be one; `configured`: the constants before them
+ * Creates a view of a network's constants by round, which follows the chain as it grows. Rounds before the first version use the
+ * static configuration if there was one, and otherwise the first version.
  */
-export function createConstantsByRound({
-  chain,
-  configured,
-}: {
-  readonly chain: () => VersionChain
-  readonly configured?: NetworkConstants | undefined
-}): ConstantsByRound {
-  const newest = (): NetworkConstants => {
-    const last = chain().at(-1)
-    const constants = last === undefined ? configured : getVersionConstants(last.version)
-    if (constants === undefined) throw new Error('a network without a version has no constants')
-    return constants
+export function createConstantsByRound({ chain: getChain, configured }: ConstantsSources): ConstantsByRound {
+  const getNewestConstants = (): NetworkConstants => {
+    const last = getChain().at(-1)
+    if (last !== undefined) return getVersionConstants(last.version)
+    if (configured === undefined) throw new Error('a network without a version has no constants')
+    return configured
   }
-  const { network, intervalMs, maximumSigners } = newest()
+
+  const { network, intervalMs, maximumSigners } = getNewestConstants()
   return {
     network,
     intervalMs,
     maximumSigners,
-    // The newest version also says who could sign before it.
+    // The newest version also lists former members, so it covers all rounds.
     signers: {
       get open() {
-        return newest().signers.open
+        return getNewestConstants().signers.open
       },
       get entries() {
-        return newest().signers.entries
+        return getNewestConstants().signers.entries
       },
-      allows: (signer, round) => newest().signers.allows(signer, round),
-      getSizeAt: (round) => newest().signers.getSizeAt(round),
-      getSignersAt: (round) => newest().signers.getSignersAt(round),
+      allows: (signer, round) => getNewestConstants().signers.allows(signer, round),
+      getSizeAt: (round) => getNewestConstants().signers.getSizeAt(round),
+      getSignersAt: (round) => getNewestConstants().signers.getSignersAt(round),
     },
     at(round) {
-      const version = chain().findLast(({ version: { firstRound } }) => firstRound <= round)?.version
+      const version = findVersionAt(getChain(), round)
       if (version !== undefined) return getVersionConstants(version)
-      return configured ?? getVersionConstants((chain()[0] as SignedVersion).version)
+      return configured ?? getVersionConstants(getFirstVersion(getChain()))
     },
-    getSignerName: (signer) => findMemberName(chain().at(-1)?.version, signer),
+    getSignerName: (signer) => findMemberName(getChain().at(-1)?.version, signer),
   }
 }
 
-/** The rules of each round for whoever verifies prices by the versions of their network, of which there must be one. */
+/** Creates a function that returns the rules for verifying the prices of a round. The chain must not be empty. */
 export function createRulesByRound(
   chain: VersionChain,
 ): (round: Round) => PriceRules & { readonly minimumSigners: number } {
   return (round) => {
-    const valid = chain.findLast(({ version }) => version.firstRound <= round)
-    const { version } = (valid ?? chain[0]) as SignedVersion
-    const constants = getVersionConstants(version)
+    const version = findVersionAt(chain, round)
+    const constants = getVersionConstants(version ?? getFirstVersion(chain))
     const { intervalMs, signers, minimumSigners } = constants
-    // What the network had before its first version, nobody has signed.
-    return { intervalMs, signers, minimumSigners, feed: valid && constants }
+    // Nobody has signed which pairs and source the network used before its first version, so they aren't checked for those rounds.
+    const feed = version === undefined ? undefined : constants
+    return { intervalMs, signers, minimumSigners, feed }
   }
+}
+
+/** Returns the version that applies in a round, or undefined if the round is before the first version. */
+export function findVersionAt(chain: VersionChain, round: Round): NetworkVersion | undefined {
+  return chain.findLast(({ version }) => version.firstRound <= round)?.version
+}
+
+function getFirstVersion(chain: VersionChain): NetworkVersion {
+  return (chain[0] as SignedVersion).version
 }

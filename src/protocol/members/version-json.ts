@@ -1,58 +1,180 @@
+import * as v from 'valibot'
+import { type JsonObject, isObject } from '../../lib/json.ts'
 import { isAscending } from '../../lib/lists.ts'
 import { type Result, isErr } from '../../lib/result.ts'
 import { type Address, isAddress } from '../address.ts'
 import { type Hex, fromHex, isHash } from '../hex.ts'
 import { MAX_PAIRS, MAX_SIGNATURES } from '../network.ts'
-import {
-  type Member,
-  type NetworkChange,
-  type NetworkVersion,
-  NETWORK_VERSION,
-  NO_VERSION,
-  getVersionChange,
-  compareMembers,
-  isMemberName,
-  getVersionId,
-} from './network-version.ts'
 import { type Curve, recoverSigner } from '../signature.ts'
 import {
   type ListedSignature,
+  type Round,
   type Signature,
   type SignatureSet,
   type VerifiedSignature,
   isNonNegativeInteger,
-  isValidName,
   isPair,
+  isValidName,
   listSignatures,
 } from '../statement.ts'
+import {
+  type Member,
+  NO_VERSION,
+  type NetworkChange,
+  type NetworkVersion,
+  type VersionId,
+  compareMembers,
+  getVersionChange,
+  getVersionId,
+  isMemberName,
+} from './network-version.ts'
 import type { SignedVersion, VersionChain } from './version-chain.ts'
 
-/** More members than this, former ones included, are not accepted. */
+/** The largest number of members in a version, including former members. */
 const MAX_MEMBERS = 1_024
+const SIGNATURE_HEX = /^0x[0-9a-f]{130}$/
 
-/** A signed version as nodes send and store it, and as the HTTP API has it. */
+/** A signed network version in the form in which nodes send it, store it and serve it from the HTTP API. */
 export interface SignedVersionJson {
   readonly version: NetworkVersion
   readonly signatures: readonly ListedSignature[]
 }
 
+/** The scalar fields of a version. */
+const SettingsSchema = v.pipe(
+  v.object(
+    {
+      number: wholeNumber('number'),
+      firstRound: wholeNumber<Round>('firstRound'),
+      interval: wholeNumber('interval'),
+      quietPeriod: wholeNumber('quietPeriod'),
+      minimum: wholeNumber('minimum'),
+      maximum: wholeNumber('maximum'),
+      deviation: wholeNumber('deviation'),
+      network: v.custom<string>(isValidName, 'network is not a valid name'),
+      source: v.custom<string>(isValidName, 'source is not a valid name'),
+      parent: v.custom<VersionId>(isHash, 'parent is not a hash'),
+    },
+    describeObjectIssue('a network version'),
+  ),
+  v.check(({ number }) => number !== 0, 'number must not be 0'),
+  v.check(({ interval }) => interval >= 1_000 && interval % 1_000 === 0, 'interval is not in whole seconds'),
+  v.check(
+    ({ minimum, maximum }) => minimum >= 1 && minimum <= maximum && maximum <= MAX_SIGNATURES,
+    'minimum or maximum is out of range',
+  ),
+)
+
+const PairsSchema = v.pipe(
+  v.array(v.unknown(), 'pairs must be an array'),
+  v.check((pairs) => pairs.length > 0 && pairs.length <= MAX_PAIRS, `there must be 1 to ${MAX_PAIRS} pairs`),
+  v.array(v.custom<string>(isPair, 'a pair is not in the form BASE-QUOTE')),
+  v.check((pairs) => isAscending(pairs), 'pairs are not in ascending order'),
+)
+
+const MemberSchema = v.pipe(
+  v.object(
+    {
+      signer: v.custom<Address>(isAddress, "a member's signer is not a lower-case address"),
+      name: v.custom<string>(
+        (name) => typeof name === 'string' && isMemberName(name),
+        "a member's name is too long, or contains characters that are not allowed",
+      ),
+      fromRound: wholeNumber<Round>('fromRound'),
+      toRound: wholeNumber<Round>('toRound'),
+    },
+    describeObjectIssue('a member'),
+  ),
+  v.check(
+    ({ fromRound, toRound }) => toRound === 0 || fromRound <= toRound,
+    ({ input }) => `the first round of ${input.signer} is after its last round`,
+  ),
+)
+
+const MembersSchema = v.pipe(
+  v.array(v.unknown(), 'members must be an array'),
+  v.check((members) => members.length <= MAX_MEMBERS, `there are more than ${MAX_MEMBERS} members`),
+  v.array(MemberSchema),
+  v.check((members) => isAscending(members, (a, b) => compareMembers(a, b) < 0), 'members are not in ascending order'),
+  v.check((members) => !hasOverlappingPeriods(members), 'a member has periods of membership that overlap'),
+)
+
+const ListsSchema = v.object({ pairs: PairsSchema, members: MembersSchema }, describeObjectIssue('a network version'))
+
 export function toSignedVersionJson({ version, signatures }: SignedVersion): SignedVersionJson {
   return { version, signatures: listSignatures(signatures) }
 }
 
-/** Reads a signed version, and verifies its signatures: all, or those of `signers`. */
-export function parseSignedVersion(curve: Curve, json: unknown, signers?: readonly Address[]): Result<SignedVersion> {
-  const { version: text, signatures: listed } = (json ?? {}) as Partial<SignedVersionJson>
-  const version = parseNetworkVersion(text)
-  if (isErr(version)) return version
-  const id = getVersionId(version)
-  const signatures = parseAndVerifySignatures(curve, id, listed, signers)
-  return isErr(signatures) ? signatures : { id, version, signatures }
+/** Parses a network version, and drops any unknown fields. */
+export function parseNetworkVersion(json: unknown): Result<NetworkVersion> {
+  const settings = v.safeParse(SettingsSchema, json, { abortEarly: true })
+  if (!settings.success) return { error: settings.issues[0].message }
+  const lists = v.safeParse(ListsSchema, json, { abortEarly: true })
+  if (!lists.success) return { error: lists.issues[0].message }
+
+  // Versions are written to files and responses as they are, so keep the fields in the order of the signed struct.
+  const { network, number, parent, firstRound, source, interval, quietPeriod, minimum, maximum, deviation } =
+    settings.output
+  const { pairs, members } = lists.output
+  return {
+    network,
+    number,
+    parent,
+    firstRound,
+    pairs,
+    source,
+    interval,
+    quietPeriod,
+    minimum,
+    maximum,
+    deviation,
+    members,
+  }
 }
 
-/** Reads versions, oldest first, and verifies their signatures. It does not check whether they follow each other. */
+/** Parses a change, whose pairs and members may be in any order. A change is valid if a network's first version could contain it. */
+export function parseNetworkChange(json: unknown): Result<NetworkChange> {
+  const { members, pairs, ...settings } = getFields(json)
+  if (!Array.isArray(members) || !Array.isArray(pairs)) return { error: 'members or pairs are missing' }
+
+  // Wrap the change in a placeholder version, so that the same rules validate both.
+  const uncheckedMembers = members.map((member) => {
+    const { signer, name } = getFields(member)
+    return { signer, name, fromRound: 0, toRound: 0 } as Member
+  })
+  const version = parseNetworkVersion({
+    ...settings,
+    pairs: pairs.map(String).toSorted(),
+    members: uncheckedMembers.toSorted(compareMembers),
+    network: 'any',
+    number: 1,
+    parent: NO_VERSION,
+    firstRound: 0,
+    interval: 1_000,
+    maximum: MAX_SIGNATURES,
+  })
+  return isErr(version) ? version : getVersionChange(version)
+}
+
+/**
+ * Parses a signed version and verifies its signatures.
+ *
+ * @param signers - if given, the signatures of all other signers are skipped
+ */
+export function parseSignedVersion(curve: Curve, json: unknown, signers?: readonly Address[]): Result<SignedVersion> {
+  const fields = getFields(json)
+  const version = parseNetworkVersion(fields['version'])
+  if (isErr(version)) return version
+
+  const id = getVersionId(version)
+  const signatures = parseAndVerifySignatures(curve, id, fields['signatures'], signers)
+  if (isErr(signatures)) return signatures
+  return { id, version, signatures }
+}
+
+/** Parses a list of signed versions and verifies their signatures. Use `validateChain` to check that they form a trusted chain. */
 export function parseVersionChain(curve: Curve, json: unknown): Result<VersionChain> {
-  if (!Array.isArray(json)) return { error: 'the versions of a network are an array' }
+  if (!Array.isArray(json)) return { error: 'the versions of a network must be an array' }
   const chain: SignedVersion[] = []
   for (const item of json) {
     const signed = parseSignedVersion(curve, item)
@@ -63,31 +185,32 @@ export function parseVersionChain(curve: Curve, json: unknown): Result<VersionCh
 }
 
 /**
- * Reads signatures over a digest, and verifies them.
+ * Parses a list of signatures of a digest, and fails if any of them is invalid.
  *
- * @param signers - whose signatures to read, in this order: anybody can make any number of others. @default all
+ * @param signers - if given, only their signatures are verified and returned, in this order. That limits the work, because anybody
+ *   can create any number of valid signatures with other keys
  */
 export function parseAndVerifySignatures(
   curve: Curve,
-  id: Hex,
+  digest: Hex,
   json: unknown,
   signers?: readonly Address[],
 ): Result<SignatureSet> {
-  if (!Array.isArray(json)) return { error: 'signatures are an array' }
-  const bySigner = new Map(json.map((item: Partial<ListedSignature> | null) => [item?.signer, item]))
-  const set = new Map<Address, Signature>()
-  for (const item of signers?.flatMap((signer) => bySigner.get(signer) ?? []) ?? json) {
-    const signed = parseAndVerifySignature(curve, id, item)
-    if (isErr(signed)) return signed
-    set.set(signed.signer, signed.signature)
+  if (!Array.isArray(json)) return { error: 'signatures must be an array' }
+  const items = signers === undefined ? json : selectBySigner(json, signers)
+  const signatures = new Map<Address, Signature>()
+  for (const item of items) {
+    const verified = parseAndVerifySignature(curve, digest, item)
+    if (isErr(verified)) return verified
+    signatures.set(verified.signer, verified.signature)
   }
-  return set
+  return signatures
 }
 
 /**
- * The valid signatures in a list. All others are ignored: a damaged one does no harm beside enough valid ones.
+ * Returns the valid signatures in a list. Invalid ones are ignored, because they do no harm if enough others are valid.
  *
- * @param areEnough - ends it when these have signed. @default all signatures are read
+ * @param areEnough - stops the verification early by returning true. By default, all signatures are verified
  */
 export function collectValidSignatures(
   curve: Curve,
@@ -95,98 +218,58 @@ export function collectValidSignatures(
   json: unknown,
   areEnough: (signers: Iterable<Address>) => boolean = () => false,
 ): SignatureSet {
-  const set = new Map<Address, Signature>()
-  // Whoever made the list could otherwise keep its readers busy with invalid ones.
-  for (const item of Array.isArray(json) ? json.slice(0, MAX_MEMBERS) : []) {
-    const signed = parseAndVerifySignature(curve, digest, item)
-    if (isErr(signed)) continue
-    set.set(signed.signer, signed.signature)
-    if (areEnough(set.keys())) break
+  const signatures = new Map<Address, Signature>()
+  if (!Array.isArray(json)) return signatures
+
+  // Without a limit, the author of the list could keep the verifier busy with invalid signatures.
+  for (const item of json.slice(0, MAX_MEMBERS)) {
+    const verified = parseAndVerifySignature(curve, digest, item)
+    if (isErr(verified)) continue
+    signatures.set(verified.signer, verified.signature)
+    if (areEnough(signatures.keys())) break
   }
-  return set
+  return signatures
 }
 
-/** Reads a signature over a digest, and verifies that it is by the signer that it names. */
+/** Parses an object with the fields `signer` and `signature`, and verifies that this signer has signed the digest. */
 export function parseAndVerifySignature(curve: Curve, digest: Hex, json: unknown): Result<VerifiedSignature> {
-  const { signer, signature: text } = (json ?? {}) as Partial<ListedSignature>
-  if (typeof text !== 'string' || !/^0x[0-9a-f]{130}$/.test(text)) return { error: 'a signature is not 65 bytes' }
-  const signature = fromHex(text)
+  const { signer, signature: hex } = getFields(json)
+  if (typeof hex !== 'string' || !SIGNATURE_HEX.test(hex)) return { error: 'a signature is not 65 bytes' }
+
+  const signature = fromHex(hex)
   const recovered = recoverSigner(curve, { id: digest, signature })
   if (isErr(recovered)) return { error: `a signature is invalid: ${recovered.error}` }
-  if (recovered.signer !== signer)
-    return { error: `a signature is by ${recovered.signer}, not by the signer that it names` }
-  return { signer, signature }
+  if (recovered.signer !== signer) return { error: `a signature is by ${recovered.signer}, not by its stated signer` }
+  return { signer: recovered.signer, signature }
 }
 
-/** Reads a version from JSON. @returns what is wrong with it, when it is none */
-export function parseNetworkVersion(json: unknown): Result<NetworkVersion> {
-  const value = json as NetworkVersion
-  const fault = versionFault(value)
-  if (fault !== undefined) return { error: fault }
-  // Without what else is in the JSON.
-  const names = NETWORK_VERSION.types.NetworkVersion.map(({ name }) => [name, value[name]])
-  const members = value.members.map(({ signer, name, fromRound, toRound }) => ({ signer, name, fromRound, toRound }))
-  return { ...Object.fromEntries(names), members } as NetworkVersion
+/** Returns the last unverified signature of each of `signers` that has one. */
+function selectBySigner(items: readonly unknown[], signers: readonly Address[]): readonly unknown[] {
+  const bySigner = new Map(items.map((item) => [getFields(item)['signer'], item]))
+  return signers.filter((signer) => bySigner.has(signer)).map((signer) => bySigner.get(signer))
 }
 
-function versionFault(value: NetworkVersion): string | undefined {
-  if (typeof value !== 'object' || value === null) return 'a version of a network is an object'
-  for (const { name, type } of NETWORK_VERSION.types.NetworkVersion) {
-    if (type.startsWith('uint') && !isNonNegativeInteger(value[name])) return `${name} is not a whole number`
+/** Whether a signer has two entries that share a round. The members must be sorted. */
+function hasOverlappingPeriods(members: readonly Member[]): boolean {
+  return members.some(({ signer, fromRound }, index) => {
+    const previous = members[index - 1]
+    return previous?.signer === signer && (previous.toRound === 0 || previous.toRound >= fromRound)
+  })
+}
+
+/** Treats anything but an object as an object without fields. */
+function getFields(json: unknown): JsonObject {
+  return isObject(json) ? json : {}
+}
+
+function wholeNumber<T extends number = number>(field: string): v.GenericSchema<T> {
+  return v.custom<T>(isNonNegativeInteger, `${field} is not a whole number`)
+}
+
+/** An object schema uses one message both for a value that isn't an object and for a missing field. */
+function describeObjectIssue(subject: string): (issue: v.ObjectIssue) => string {
+  return ({ path }) => {
+    const missingField = path?.[0].key
+    return typeof missingField === 'string' ? `${missingField} is missing` : `${subject} must be an object`
   }
-  const { network, pairs, source, interval, minimum, maximum, members, number, parent } = value
-  if (!isValidName(network)) return 'network is no valid name'
-  if (!isValidName(source)) return 'source is no valid name'
-  if (number === 0) return 'number is 0'
-  if (!isHash(parent)) return 'parent is no hash'
-  if (interval < 1_000 || interval % 1_000 !== 0) return 'interval is not in whole seconds'
-  if (minimum < 1 || minimum > maximum || maximum > MAX_SIGNATURES) return 'minimum or maximum is out of range'
-  if (!Array.isArray(pairs) || pairs.length === 0 || pairs.length > MAX_PAIRS) return 'pairs are too few or too many'
-  if (!pairs.every(isPair)) return 'a pair is not BASE-QUOTE'
-  if (!isAscending(pairs)) return 'pairs are not in ascending order'
-  if (!Array.isArray(members) || members.length > MAX_MEMBERS) return 'members are missing or too many'
-  return membersFault(members)
-}
-
-function membersFault(members: readonly Member[]): string | undefined {
-  for (const member of members) {
-    if (typeof member !== 'object' || member === null) return 'a member is an object'
-    const { signer, name, fromRound, toRound } = member
-    if (!isAddress(signer)) return 'a member has no address in lower case'
-    if (typeof name !== 'string' || !isMemberName(name))
-      return `the name of ${signer} has characters that are not allowed`
-    if (!isNonNegativeInteger(fromRound) || !isNonNegativeInteger(toRound))
-      return `the rounds of ${signer} are not whole numbers`
-    if (toRound !== 0 && fromRound > toRound) return `the first round of ${signer} is after its last`
-  }
-  if (!isAscending(members, (a, b) => compareMembers(a, b) < 0)) return 'members are not in ascending order'
-  const overlaps = members.some(({ signer, fromRound }, index) => {
-    const before = members[index - 1]
-    return before?.signer === signer && (before.toRound === 0 || before.toRound >= fromRound)
-  })
-  return overlaps ? 'a member has rounds that overlap' : undefined
-}
-
-/**
- * Reads a change from JSON, in whatever order its pairs and members are. It is one if it could lead to the first version of a
- * network.
- */
-export function parseNetworkChange(json: unknown): Result<NetworkChange> {
-  const { members, pairs, ...rest } = (json ?? {}) as Partial<NetworkChange>
-  if (!Array.isArray(members) || !Array.isArray(pairs)) return { error: 'members or pairs are missing' }
-  const entries = members.map((member: Member | null) => {
-    return { signer: member?.signer, name: member?.name, fromRound: 0, toRound: 0 } as Member
-  })
-  const version = parseNetworkVersion({
-    ...rest,
-    pairs: pairs.map(String).toSorted(),
-    network: 'any',
-    number: 1,
-    parent: NO_VERSION,
-    firstRound: 0,
-    interval: 1_000,
-    maximum: MAX_SIGNATURES,
-    members: entries.toSorted(compareMembers),
-  })
-  return isErr(version) ? version : getVersionChange(version)
 }
