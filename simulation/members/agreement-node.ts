@@ -126,7 +126,7 @@ export function deliverMessage(
   nowMs: number,
 ): { readonly isNew: boolean; readonly fault: string | undefined } {
   const before = agreement.chain
-  const fault = chain.length === 0 ? undefined : agreement.receiveChain(chain, nowMs, pending.approvals)
+  const fault = chain.length === 0 ? undefined : agreement.receiveChain(chain, nowMs, pending.approvals)?.error
   return { isNew: agreement.receivePending(pending) || agreement.chain !== before, fault }
 }
 

@@ -1,28 +1,37 @@
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { NO_LOCK } from '../../src/members/certificates.ts'
+import { NO_LOCK, toLock } from '../../src/members/certificates.ts'
 import type { AgreementOptions, SigningTask } from '../../src/members/network-agreement.ts'
-import { getVersionChangeId } from '../../src/protocol/members/network-version.ts'
-import { isSettled } from '../../src/protocol/members/version-chain.ts'
+import type { Address } from '../../src/protocol/address.ts'
+import { type VersionChain, isSettled } from '../../src/protocol/members/version-chain.ts'
 import { type Round, getRoundAt } from '../../src/protocol/statement.ts'
 import { type Agreement, type AgreementFactory, DRAFT_VERSION } from './agreement-node.ts'
 
-/** The agreement of release 0.5, which is told the round instead of the time. */
-interface ReleasedAgreement extends Omit<Agreement, 'lock' | 'retry' | 'getNextTask'> {
+/** The agreement of release 0.5, with the names that it has in that release. It takes the round instead of the time. */
+interface ReleasedAgreement extends Pick<Agreement, 'chain' | 'pending' | 'decisions' | 'approve'> {
+  readonly own: Address
+  readonly next: Agreement['next'] & { readonly needed: number }
+  /** Returns why the chain is invalid, or undefined if it is valid. */
+  takeChain(chain: VersionChain, nowMs: number): string | undefined
+  takePending: Agreement['receivePending']
   retry(round: Round): void
   nextTask(round: Round): SigningTask | undefined
+  complete: Agreement['completeTask']
 }
+
+type ReleasedOptions = AgreementOptions & { readonly own: Address }
 
 /** Loads the agreement from a checkout of release 0.5 whose dependencies are installed. */
 export async function loadReleasedAgreement(directory: string): Promise<AgreementFactory> {
   const file = pathToFileURL(resolve(directory, 'src/members/network-agreement.ts'))
-  const release: { NetworkAgreement: new (options: AgreementOptions) => ReleasedAgreement } = await import(file.href)
-  return (options) => adapt(new release.NetworkAgreement(options))
+  const release: { NetworkAgreement: new (options: ReleasedOptions) => ReleasedAgreement } = await import(file.href)
+  return (options) => adapt(new release.NetworkAgreement({ ...options, own: options.localSigner }))
 }
 
+/** Wraps the agreement of release 0.5 in the current interface. */
 function adapt(released: ReleasedAgreement): Agreement {
   return {
-    localSigner: released.localSigner,
+    localSigner: released.own,
     get chain() {
       return released.chain
     },
@@ -33,24 +42,26 @@ function adapt(released: ReleasedAgreement): Agreement {
       return released.decisions
     },
     get next() {
-      return released.next
+      return Object.assign(released.next, { approvalsNeeded: released.next.needed })
     },
     get lock() {
       const { signed, approval = NO_LOCK } = released.decisions
       const hasSignedSince = signed !== undefined && signed.number > approval.signedNumber
-      return hasSignedSince ? { signedNumber: signed.number, signedChange: getVersionChangeId(signed) } : approval
+      return hasSignedSince ? toLock(signed) : approval
     },
     receiveChain(chain, nowMs) {
-      // In the release, the ledger makes this check.
+      // In release 0.5, the ledger makes this check instead of the agreement.
       const isRepeat = chain.length === released.chain.length && chain.at(-1)?.id !== released.chain.at(-1)?.id
-      if (isRepeat && isSettled(released.chain, getRoundAt(nowMs, DRAFT_VERSION.interval)))
-        return 'it repeats an old change'
-      return released.receiveChain(chain, nowMs)
+      if (isRepeat && isSettled(released.chain, getRoundAt(nowMs, DRAFT_VERSION.interval))) {
+        return { error: 'it repeats an old change' }
+      }
+      const error = released.takeChain(chain, nowMs)
+      return error === undefined ? undefined : { error }
     },
-    receivePending: (pending) => released.receivePending(pending),
+    receivePending: (pending) => released.takePending(pending),
     approve: (change) => released.approve(change),
     retry: (nowMs) => released.retry(getRoundAt(nowMs, DRAFT_VERSION.interval)),
     getNextTask: (nowMs) => released.nextTask(getRoundAt(nowMs, DRAFT_VERSION.interval)),
-    completeTask: (task, signature, nowMs) => released.completeTask(task, signature, nowMs),
+    completeTask: (task, signature, nowMs) => released.complete(task, signature, nowMs),
   }
 }
