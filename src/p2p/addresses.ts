@@ -3,104 +3,126 @@ import { networkInterfaces } from 'node:os'
 import { isPrivateIp } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
 
-/** Addresses of one peer that are stored and dialled. */
+/** The number of addresses that are stored and dialed for one peer. */
 export const MAX_ADDRESSES_PER_PEER = 8
-/** `networkInterfaces` can take one or two milliseconds, and addresses arrive by the hundred: its result is reused. */
-const NETWORKS_TTL_MS = 10_000
+/** `networkInterfaces` takes a millisecond or two, and addresses arrive by the hundred, so its result is cached. */
+const LOCAL_NETWORKS_TTL_MS = 10_000
 
-/**
- * The addresses at which the peer at the other end of a connection can be dialled. The dialled address comes first, then
- * those on the host from which the peer is connected, then the others by reachability.
- *
- * The loopback address of another machine is left out, since it is our own, and so is text that is no host name: it
- * would reach terminals. A relayed connection does not show where the peer is, nor does an incoming WebSocket, which may
- * come from a proxy on this machine.
- *
- * @param connection - `remote`: the address at the other end; `announced`: where the peer says that it listens
- * @returns multiaddrs without `/p2p/…`, at most {@link MAX_ADDRESSES_PER_PEER}
- */
-export function getDialableAddresses({
-  direction,
-  remote,
-  announced,
-}: {
+const PRINTABLE_ASCII = /^[!-~]+$/
+const TRAILING_PEER_ID = /\/p2p\/(?<peerId>[^/]+)$/
+const IPV4_LOOPBACK = /^127\.\d+\.\d+\.\d+$/
+
+/** The order in which addresses are dialed. */
+const DIAL_RANK = {
+  /** Host names, public addresses, and addresses in a network that this machine is connected to. */
+  reachable: 0,
+  /** Packets to a private address in some other network are usually dropped. */
+  foreignPrivate: 1,
+  /** A loopback address may lead to this node's own machine instead of the peer's. */
+  loopback: 2,
+} as const
+
+interface ConnectionAddresses {
   readonly direction: 'inbound' | 'outbound'
+  /** The multiaddr at the other end of the connection. */
   readonly remote: string
+  /** The multiaddrs on which the peer says that it listens. */
   readonly announced: readonly string[]
-}): string[] {
-  const showsHost = !isRelayed(remote) && (direction === 'outbound' || !remote.includes('/ws'))
-  const host = showsHost ? hostOf(remote) : undefined
-  const usable = sortByReachability(announced.map(stripPeerId)).filter((address) => {
-    if (!/^[!-~]+$/.test(address) || !address.includes('/tcp/') || isRelayed(address)) return false
-    return !isLoopback(address) || hostOf(address) === host
-  })
-  const dialled = showsHost && direction === 'outbound' ? [stripPeerId(remote)] : []
-  const sameHost = usable.filter((address) => hostOf(address) === host)
-  return [...new Set([...dialled, ...sameHost, ...usable])].slice(0, MAX_ADDRESSES_PER_PEER)
 }
 
 /**
- * Names, public addresses and those of this machine's networks first; then private addresses of other networks, where
- * packets are usually dropped; then loopback addresses, which may be our own. What cannot be dialled is left out.
+ * Returns the addresses at which a connected peer can be dialed in the future. The address that this node dialed comes first, then
+ * announced addresses on the host that the peer is connected from, and then the others in order of reachability.
+ *
+ * @returns up to {@link MAX_ADDRESSES_PER_PEER} multiaddrs, without `/p2p/…`
  */
-export function sortByReachability(addresses: readonly string[]): string[] {
-  const networks = ownNetworks()
-  const rank = (address: string): number => {
-    if (isLoopback(address)) return 2
-    const host = hostOf(address)
-    const isPrivate = isIP(host) !== 0 && isPrivateIp(host) === true
-    return isPrivate && !networks.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4') ? 1 : 0
-  }
-  const usable = addresses.filter((address) => hostOf(address) !== '')
-  const ranked = usable.map((address) => ({ address, rank: rank(address) }))
-  return ranked.toSorted((a, b) => a.rank - b.rank).map(({ address }) => address)
+export function getDialableAddresses({ direction, remote, announced }: ConnectionAddresses): string[] {
+  // A relayed connection doesn't reveal the peer's host. Neither does an inbound WebSocket, which may come from a local proxy.
+  const mayBeProxied = direction === 'inbound' && remote.includes('/ws')
+  const revealsHost = !isRelayed(remote) && !mayBeProxied
+  const peerHost = revealsHost ? getHost(remote) : undefined
+
+  const usable = sortByReachability(announced.map(stripPeerId)).filter((address) => {
+    // Addresses are printed in terminals, so a host name must not contain control characters.
+    if (!PRINTABLE_ASCII.test(address)) return false
+    if (!address.includes('/tcp/') || isRelayed(address)) return false
+    // The loopback address of a peer on another machine would lead to this machine.
+    return !isLoopback(address) || getHost(address) === peerHost
+  })
+  const dialed = revealsHost && direction === 'outbound' ? [stripPeerId(remote)] : []
+  const onPeerHost = usable.filter((address) => getHost(address) === peerHost)
+  return [...new Set([...dialed, ...onPeerHost, ...usable])].slice(0, MAX_ADDRESSES_PER_PEER)
 }
 
-let cached: { readonly networks: BlockList; readonly atMs: number } | undefined
+/** Sorts addresses by {@link DIAL_RANK}, and drops those that can't be parsed. */
+export function sortByReachability(addresses: readonly string[]): string[] {
+  const localNetworks = getLocalNetworks()
+  return addresses
+    .filter((address) => getHost(address) !== '')
+    .map((address) => ({ address, rank: getDialRank(address, localNetworks) }))
+    .toSorted((a, b) => a.rank - b.rank)
+    .map(({ address }) => address)
+}
 
-/** The networks to which this machine is connected. */
-function ownNetworks(): BlockList {
+function getDialRank(address: string, localNetworks: BlockList): number {
+  if (isLoopback(address)) return DIAL_RANK.loopback
+  const host = getHost(address)
+  const ipVersion = isIP(host)
+  if (ipVersion === 0 || isPrivateIp(host) !== true) return DIAL_RANK.reachable
+  const isInLocalNetwork = localNetworks.check(host, ipVersion === 6 ? 'ipv6' : 'ipv4')
+  return isInLocalNetwork ? DIAL_RANK.reachable : DIAL_RANK.foreignPrivate
+}
+
+let cache: { readonly networks: BlockList; readonly atMs: number } | undefined
+
+/** Returns the subnets that this machine is connected to. The `BlockList` serves only as a set of subnets, and blocks nothing. */
+function getLocalNetworks(): BlockList {
   const nowMs = performance.now()
-  if (cached !== undefined && nowMs - cached.atMs < NETWORKS_TTL_MS) return cached.networks
+  if (cache !== undefined && nowMs - cache.atMs < LOCAL_NETWORKS_TTL_MS) return cache.networks
+
   const networks = new BlockList()
-  for (const { cidr, family } of Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])) {
-    const [network, prefix] = cidr?.split('/') ?? []
-    if (network !== undefined) networks.addSubnet(network, Number(prefix), family === 'IPv6' ? 'ipv6' : 'ipv4')
+  const interfaceAddresses = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])
+  for (const { cidr, family } of interfaceAddresses) {
+    const [network, prefixLength] = cidr?.split('/') ?? []
+    if (network !== undefined) networks.addSubnet(network, Number(prefixLength), family === 'IPv6' ? 'ipv6' : 'ipv4')
   }
-  cached = { networks, atMs: nowMs }
+  cache = { networks, atMs: nowMs }
   return networks
 }
 
-/** Whether an address leads through a relay. */
+/** Whether an address goes through a circuit relay. */
 export function isRelayed(address: string): boolean {
   return address.includes('/p2p-circuit')
 }
 
 export function stripPeerId(address: string): string {
-  return address.replace(/\/p2p\/[^/]+$/, '')
+  return address.replace(TRAILING_PEER_ID, '')
 }
 
-/** The peer id at the end of an address, if there is one. */
+/** Returns the peer id at the end of an address, if there is one. */
 export function findPeerId(address: string): string | undefined {
-  return /\/p2p\/([^/]+)$/.exec(address)?.[1]
+  return TRAILING_PEER_ID.exec(address)?.groups?.['peerId']
 }
 
 export function isLoopback(address: string): boolean {
-  const host = hostOf(address)
-  return host === '::1' || host === 'localhost' || /^127\.\d+\.\d+\.\d+$/.test(host)
+  const host = getHost(address)
+  return host === '::1' || host === 'localhost' || IPV4_LOOPBACK.test(host)
 }
 
-/** Whether an address may be reached from anywhere: a name, or a public IP address. */
+/** Whether an address may be reachable from anywhere, because it has a host name or a public IP address. */
 export function isPublic(address: string): boolean {
-  const host = hostOf(address)
-  return isIP(host) === 0 ? !isLoopback(address) : isPrivateIp(host) !== true
+  const host = getHost(address)
+  const isHostName = isIP(host) === 0
+  if (isHostName) return !isLoopback(address)
+  return isPrivateIp(host) !== true
 }
 
-/** Empty when there is none, or the text cannot be parsed: peers can announce a host name with slashes in it. */
-function hostOf(address: string): string {
+/** Returns the IP address or host name in a multiaddr, or an empty string if there is none. */
+function getHost(address: string): string {
   try {
     return multiaddr(address).getComponents()[0]?.value ?? ''
   } catch {
+    // Peers can announce a host name that contains slashes, and the text form of such an address can't be parsed.
     return ''
   }
 }

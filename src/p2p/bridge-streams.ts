@@ -2,51 +2,58 @@ import type { Stream } from '@libp2p/interface'
 import type { Clock } from '../lib/clock.ts'
 import type { TokenBucket } from '../lib/token-bucket.ts'
 
-/** When one side has ended, the other one must read what is left and end as well within this time, milliseconds. */
-const CLOSE_MS = 30_000
+/** Once one side has ended, the other side has this long to read the remaining data and end as well. */
+const CLOSE_TIMEOUT_MS = 30_000
 
 /**
- * Forwards what arrives on one stream to the other, in both directions. A stream is not read faster than the other one
- * can be written, so only the windows of both streams are held in memory; the relay server of `@libp2p/circuit-relay-v2`
- * does not wait.
+ * Forwards data between two streams in both directions, and resolves when both have ended.
  *
- * @param limit - called for every message: the bytes that both directions together may carry, or undefined for no limit
- * @returns when both streams have ended
+ * Unlike the relay server in `@libp2p/circuit-relay-v2`, this applies backpressure. A stream is read no faster than the other can be
+ * written, so only the windows of the two streams are held in memory.
+ *
+ * @param getRateLimit - called for every chunk. It returns the byte budget for both directions together, or undefined for no limit
  */
 export async function bridgeStreams(
   clock: Clock,
-  [one, other]: readonly [Stream, Stream],
-  limit: () => TokenBucket | undefined,
+  [first, second]: readonly [Stream, Stream],
+  getRateLimit: () => TokenBucket | undefined,
 ): Promise<void> {
-  const ended = new AbortController()
-  const abort = (error: Error): void => {
-    ended.abort()
-    one.abort(error)
-    other.abort(error)
+  const aborted = new AbortController()
+  let cancelCloseTimeout: (() => void) | undefined
+
+  function abortBoth(error: Error): void {
+    aborted.abort()
+    first.abort(error)
+    second.abort(error)
   }
-  let cancelTimeout: (() => void) | undefined
-  const forward = async (from: Stream, to: Stream): Promise<void> => {
+
+  async function forward(from: Stream, to: Stream): Promise<void> {
     for await (const data of from) {
       const canSendMore = to.send(data)
       const { monoMs } = clock.now()
-      const bucket = limit()
-      bucket?.charge(data.byteLength, monoMs)
-      const delayMs = bucket?.getDebtMs(monoMs) ?? 0
+      const rateLimit = getRateLimit()
+      rateLimit?.charge(data.byteLength, monoMs)
+      const delayMs = rateLimit?.getDebtMs(monoMs) ?? 0
       if (canSendMore && delayMs === 0) continue
-      // What arrived before the end of the stream may still have to wait.
+
+      // The stream may have ended while its last chunks are still being forwarded. An ended stream can't be paused.
       if (from.readStatus === 'readable') from.pause()
       if (!canSendMore) await to.onDrain()
-      if (delayMs > 0) await clock.sleep(delayMs, ended.signal)
+      if (delayMs > 0) await clock.sleep(delayMs, aborted.signal)
       if (from.readStatus === 'paused') from.resume()
     }
-    cancelTimeout ??= clock.after(CLOSE_MS, () => abort(new Error('one side of the relayed connection does not end')))
+
+    cancelCloseTimeout ??= clock.after(CLOSE_TIMEOUT_MS, () =>
+      abortBoth(new Error('timed out waiting for the other side of a relayed connection to close')),
+    )
     await to.close()
   }
+
   try {
-    await Promise.all([forward(one, other), forward(other, one)])
+    await Promise.all([forward(first, second), forward(second, first)])
   } catch (error) {
-    abort(error as Error)
+    abortBoth(error as Error)
   } finally {
-    cancelTimeout?.()
+    cancelCloseTimeout?.()
   }
 }

@@ -2,34 +2,35 @@ import type { IdentifyPushComponents } from '@libp2p/identify'
 import type { Connection, IdentifyResult, PeerId } from '@libp2p/interface'
 import { getDialableAddresses } from './addresses.ts'
 
-/** Whether a peer is connected directly, or through a relay. */
+/** Whether a peer is connected directly or through a relay. */
 export type PeerConnection = 'direct' | 'relayed'
 
 export interface ConnectedPeer {
   readonly peerId: string
-  /** Name and version of its software, in printable ASCII; undefined until the peer has been identified. */
+  /** The name and version of the peer's software, in printable ASCII. Undefined until the peer has been identified. */
   readonly agent: string | undefined
-  /** Multiaddrs at which it can be dialled, as far as is known. */
+  /** The known multiaddrs at which the peer can be dialed. */
   readonly addresses: readonly string[]
-  /** Milliseconds since the Unix epoch. */
+  /** The Unix time at which the oldest open connection was established. */
   readonly connectedAtMs: number
   readonly direction: 'inbound' | 'outbound'
   readonly connection: PeerConnection
 }
 
-/** The peers to which this node is connected. */
+/** A read-only view of {@link ConnectedPeers}. */
 export type PeerList = Pick<ConnectedPeers, 'peerId' | 'addresses' | 'peers' | 'connections' | 'watch'>
 
 type Components = Pick<IdentifyPushComponents, 'peerId' | 'addressManager' | 'connectionManager' | 'events'>
 
-/** As long as the agent in a status may be. */
-const AGENT_LENGTH = 64
+/** The same limit applies to the agent in a status. */
+const MAX_AGENT_LENGTH = 64
 
 /**
- * The connected peers and what the identify protocol tells about them; libp2p's own peer store drops that after some
- * hours. It is a libp2p service, so that it listens before the node starts.
+ * Tracks the connected peers and their results from the identify protocol, which libp2p's own peer store drops after a few hours.
+ * This class is registered as a libp2p service, so that it is already listening when the node starts.
  */
 export class ConnectedPeers {
+  /** The peer id of this node. */
   readonly peerId: string
   readonly #components: Components
   readonly #identified = new Map<string, IdentifyResult>()
@@ -39,7 +40,7 @@ export class ConnectedPeers {
     this.peerId = components.peerId.toString()
     const { events } = components
     events.addEventListener('peer:identify', ({ detail }: CustomEvent<IdentifyResult>) => {
-      // The peer may have disconnected while its message was read.
+      // The peer may have disconnected while its identify message was being read.
       if (detail.connection.status === 'open') this.#identified.set(detail.peerId.toString(), detail)
     })
     events.addEventListener('peer:disconnect', ({ detail }: CustomEvent<PeerId>) => {
@@ -47,81 +48,85 @@ export class ConnectedPeers {
     })
   }
 
-  /** Multiaddrs at which this node listens, with its peer id. */
+  /** Returns the multiaddrs on which this node listens, including its peer id. */
   addresses(): readonly string[] {
     return this.#components.addressManager.getAddresses().map(String)
   }
 
-  /** In order of peer ids. */
+  /** Returns the connected peers, sorted by peer id. */
   peers(): readonly ConnectedPeer[] {
-    const byPeer = Map.groupBy(this.#connections(), ({ remotePeer }) => remotePeer.toString())
-    const peers = [...byPeer].map(([peerId, connections]): ConnectedPeer => {
-      const byAge = connections.toSorted((a, b) => a.timeline.open - b.timeline.open)
-      const [oldest] = byAge as [Connection]
-      // While a relayed connection is replaced there are two: the direct one is used.
-      const { direction, direct, remoteAddr } = byAge.find((connection) => connection.direct) ?? oldest
-      const { agentVersion, listenAddrs = [] } = this.#identified.get(peerId) ?? {}
-      return {
-        peerId,
-        // Any text can be sent, and this one reaches terminals and web pages.
-        agent: agentVersion?.slice(0, AGENT_LENGTH).replaceAll(/[^ -~]/g, '?'),
-        addresses: getDialableAddresses({ direction, remote: String(remoteAddr), announced: listenAddrs.map(String) }),
-        connectedAtMs: oldest.timeline.open,
-        direction,
-        connection: direct ? 'direct' : 'relayed',
-      }
-    })
+    const connectionsByPeer = Map.groupBy(this.#getConnections(), ({ remotePeer }) => remotePeer.toString())
+    const peers = Array.from(connectionsByPeer, ([peerId, connections]) => this.#describePeer(peerId, connections))
     return peers.toSorted((a, b) => (a.peerId < b.peerId ? -1 : 1))
   }
 
-  /** How each peer is connected, by peer id. */
+  /** Returns how each peer is connected, by peer id. */
   connections(): ReadonlyMap<string, PeerConnection> {
-    const found = new Map<string, PeerConnection>()
-    for (const { direct, remotePeer } of this.#connections()) {
+    const kinds = new Map<string, PeerConnection>()
+    for (const { direct, remotePeer } of this.#getConnections()) {
       const peerId = remotePeer.toString()
-      if (found.get(peerId) !== 'direct') found.set(peerId, direct ? 'direct' : 'relayed')
+      if (direct) kinds.set(peerId, 'direct')
+      else if (!kinds.has(peerId)) kinds.set(peerId, 'relayed')
     }
-    return found
+    return kinds
   }
 
-  /** Calls `listener` when a peer connects or disconnects, until the returned function is called. */
-  watch(listener: (peerId: string, up: boolean) => void): () => void {
+  /** Calls `listener` whenever a peer connects or disconnects, until the returned function is called. */
+  watch(listener: (peerId: string, isConnected: boolean) => void): () => void {
     const { events } = this.#components
-    const watching = new AbortController()
-    const { signal } = watching
+    const controller = new AbortController()
+    const { signal } = controller
     events.addEventListener('peer:connect', ({ detail }) => listener(detail.toString(), true), { signal })
     events.addEventListener('peer:disconnect', ({ detail }) => listener(detail.toString(), false), { signal })
-    return () => watching.abort()
+    return () => controller.abort()
   }
 
-  /** What a peer said about itself; undefined when it has not yet, or is not connected. */
+  /** Returns what a peer has reported about itself, or undefined if it isn't connected or hasn't been identified yet. */
   getIdentifyResult(peerId: string): IdentifyResult | undefined {
     return this.#identified.get(peerId)
   }
 
-  /** The same for a peer that has just connected; undefined when `signal` aborts first. */
+  /** Like {@link getIdentifyResult}, but waits for a peer that has just connected. Returns undefined if `signal` aborts first. */
   async waitUntilIdentified(peerId: string, signal: AbortSignal): Promise<IdentifyResult | undefined> {
-    if (!this.#identified.has(peerId) && !signal.aborted) {
-      const { promise, resolve } = Promise.withResolvers<void>()
-      const onIdentify = ({ detail }: CustomEvent<IdentifyResult>): void => {
-        if (detail.peerId.toString() === peerId) resolve()
-      }
-      this.#components.events.addEventListener('peer:identify', onIdentify)
-      signal.addEventListener('abort', () => resolve(), { once: true })
-      await promise
-      this.#components.events.removeEventListener('peer:identify', onIdentify)
+    if (this.#identified.has(peerId) || signal.aborted) return this.#identified.get(peerId)
+
+    const { events } = this.#components
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const onIdentify = ({ detail }: CustomEvent<IdentifyResult>): void => {
+      if (detail.peerId.toString() === peerId) resolve()
     }
+    events.addEventListener('peer:identify', onIdentify)
+    signal.addEventListener('abort', () => resolve(), { once: true })
+    await promise
+    events.removeEventListener('peer:identify', onIdentify)
     return this.#identified.get(peerId)
   }
 
-  /** Closes all connections to a peer, in the background. */
+  /** Closes all connections to a peer in the background. */
   disconnect(peerId: string): void {
-    const peer = this.#connections().find(({ remotePeer }) => remotePeer.toString() === peerId)
-    // It never rejects: what does not close in time is aborted.
-    if (peer !== undefined) void this.#components.connectionManager.closeConnections(peer.remotePeer)
+    const connection = this.#getConnections().find(({ remotePeer }) => remotePeer.toString() === peerId)
+    // `closeConnections` never rejects, because it aborts any connection that doesn't close in time.
+    if (connection !== undefined) void this.#components.connectionManager.closeConnections(connection.remotePeer)
   }
 
-  #connections(): Connection[] {
+  #describePeer(peerId: string, connections: readonly Connection[]): ConnectedPeer {
+    const oldestFirst = connections.toSorted((a, b) => a.timeline.open - b.timeline.open)
+    const oldest = oldestFirst[0] as Connection
+    // A peer briefly has two connections while a direct one replaces a relayed one. Report the direct one.
+    const { direction, direct, remoteAddr } = oldestFirst.find((connection) => connection.direct) ?? oldest
+    const { agentVersion, listenAddrs = [] } = this.#identified.get(peerId) ?? {}
+    return {
+      peerId,
+      // The peer can send any text, and it is shown in terminals and on web pages.
+      agent: agentVersion?.slice(0, MAX_AGENT_LENGTH).replaceAll(/[^ -~]/g, '?'),
+      addresses: getDialableAddresses({ direction, remote: String(remoteAddr), announced: listenAddrs.map(String) }),
+      connectedAtMs: oldest.timeline.open,
+      direction,
+      connection: direct ? 'direct' : 'relayed',
+    }
+  }
+
+  #getConnections(): Connection[] {
     return this.#components.connectionManager.getConnections()
   }
 }

@@ -1,31 +1,36 @@
 import type { ConnectionGater } from '@libp2p/interface'
 
-/** Who may be connected, beyond what is configured. */
+/** Decides at runtime how peers are treated, based on their behavior and on whether they belong to a signer. */
 export interface AccessPolicy {
   isBanned(peerId: string): boolean
-  /** Asked once for every incoming connection. @default all that are not banned */
+  /** Called once for every inbound connection. By default, all peers that aren't banned are admitted. */
   admitsConnection?(peerId: string): boolean
-  /** Whether the peer belongs to a known signer. @default for none */
+  /** Whether the peer belongs to a known signer. By default, none does. */
   isSignerPeer?(peerId: string): boolean
-  /** What this node adds to gossipsub's own score of a peer. @default 0 */
+  /** Returns what this node adds to gossipsub's own score for the peer. The default is 0. */
   getScore?(peerId: string): number
 }
 
-/** @param allowPeers - peer ids; if there are any, nobody else is connected */
+/**
+ * Creates the libp2p connection gater that enforces GP_ALLOWPEERS and the access policy.
+ *
+ * @param allowPeers - the only peer ids that may connect. If the list is empty, any peer may
+ */
 export function createConnectionGater(allowPeers: readonly string[], access?: AccessPolicy): ConnectionGater {
   const allowed = new Set(allowPeers)
   const isDenied = (peerId: { toString(): string }): boolean => {
     const id = peerId.toString()
-    return (allowed.size > 0 && !allowed.has(id)) || access?.isBanned(id) === true
+    if (allowed.size > 0 && !allowed.has(id)) return true
+    return access?.isBanned(id) === true
   }
   return {
-    // In browsers, libp2p's default leaves out private addresses and WebSockets without TLS.
+    // In browsers, libp2p would otherwise refuse to dial private addresses and WebSockets without TLS.
     denyDialMultiaddr: () => false,
     denyDialPeer: isDenied,
     denyOutboundEncryptedConnection: isDenied,
-    // A relayed peer is checked twice: by the id that the relay gives, then as any other.
+    // A relayed peer is checked twice: here with the id that the relay reports, and below like any other inbound peer.
     denyInboundRelayedConnection: (_relay, peerId) => isDenied(peerId),
-    // The first check after the handshake has proved the peer's id.
+    // This is the first hook that runs after the handshake has proven the peer's id.
     denyInboundEncryptedConnection: (peerId) =>
       isDenied(peerId) || access?.admitsConnection?.(peerId.toString()) === false,
   }

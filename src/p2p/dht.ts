@@ -3,12 +3,12 @@ import { type KadDHT, type QueryEvent, kadDHT, passthroughMapper } from '@libp2p
 
 export const DHT_PROTOCOL = '/gossip-price/kad/1'
 
-/** How often the DHT maintains its routing table. The defaults are 5 minutes, and 5 s for the closest peers. */
+/** How often the DHT maintains its routing table. The library's defaults are 5 minutes, and 5 seconds for the closest peers. */
 const DHT_REFRESH_MS = 1_800_000
 /** A search ends after this many responses. Each lists up to 20 peers, and storing their addresses is expensive. */
 const RESPONSES_PER_SEARCH = 2
 
-/** Members of the DHT that its types hide. */
+/** Private properties of the DHT, which its type declarations don't expose. */
 interface DhtInternals {
   readonly routingTable: {
     readonly closestPeerTagger: { refreshInterval: number }
@@ -24,11 +24,12 @@ export function createDht({ clientMode }: { readonly clientMode: boolean }): Ret
   const create = kadDHT({
     protocol: DHT_PROTOCOL,
     clientMode,
-    // The default drops private addresses, and with them every local cluster and container network.
+    // The default mapper drops private addresses, which would break every local cluster and container network.
     peerInfoMapper: passthroughMapper,
     // The first query starts as soon as there is a peer to send it to.
     initialQuerySelfInterval: 100,
     querySelfInterval: DHT_REFRESH_MS,
+    // Query one peer at a time.
     alpha: 1,
   })
   return (components) => {
@@ -39,8 +40,8 @@ export function createDht({ clientMode }: { readonly clientMode: boolean }): Ret
     routingTable.closestPeerTagger.refreshInterval = DHT_REFRESH_MS
     routingTableRefresh.refreshTable = () => undefined
 
-    // By default the DHT dials every peer that it hears of, to ping or query it. In a network that starts together, those
-    // handshakes all time out. Dialing is left to the peer manager, which paces it.
+    // By default, the DHT dials every peer that it hears of in order to ping or query it. When a whole network starts at once, those
+    // handshakes all time out. Dialing is therefore left to the peer manager, which paces it.
     const isConnected = (peerId: PeerId): boolean => components.connectionManager.getConnections(peerId).length > 0
     routingTable.pingContact = ({ peerId }) => Promise.resolve(isConnected(peerId))
     const sendRequest = network.sendRequest.bind(network)

@@ -1,6 +1,6 @@
-/** Dials and searches that may be in progress at the same time on a node that is not busy. */
+/** The number of dials and searches that may run at the same time on a node that is not busy. */
 const CONCURRENCY = 2
-/** After this time, an operation no longer holds up others: its peer is probably unreachable, and waiting costs nothing. */
+/** After this time, an operation no longer holds up others. Its peer is probably unreachable, and waiting for it uses no CPU. */
 const STALLED_AFTER_MS = 1_000
 /** A busy node runs one operation at a time, and pauses for this long after each. */
 const BUSY_PAUSE_MS = 1_000
@@ -13,9 +13,12 @@ export class DialPacer {
   readonly #inProgress = new Set<{ readonly startedAtMs: number }>()
   #lastEndedAtMs = Number.NEGATIVE_INFINITY
 
-  /** How many operations may start now. */
+  /** Returns how many operations may start now. */
   countFreeSlots(nowMs: number, { isBusy }: { readonly isBusy: boolean }): number {
-    if (isBusy) return this.#inProgress.size === 0 && nowMs - this.#lastEndedAtMs >= BUSY_PAUSE_MS ? 1 : 0
+    if (isBusy) {
+      const hasPaused = this.#inProgress.size === 0 && nowMs - this.#lastEndedAtMs >= BUSY_PAUSE_MS
+      return hasPaused ? 1 : 0
+    }
     const active = [...this.#inProgress].filter(({ startedAtMs }) => nowMs - startedAtMs < STALLED_AFTER_MS)
     return Math.max(0, CONCURRENCY - active.length)
   }

@@ -1,23 +1,25 @@
 import { type SubscriptionChangeData, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub'
-import type { HostComponents } from './host.ts'
 import type { Topic } from '../core/gossip/topics.ts'
 import { isFromAuthor, wasDroppedUnvalidated } from '../core/gossip/validation-result.ts'
+import type { HostComponents } from './host-types.ts'
 
-const RESULTS = {
+const GOSSIPSUB_RESULTS = {
   accept: TopicValidatorResult.Accept,
   ignore: TopicValidatorResult.Ignore,
   reject: TopicValidatorResult.Reject,
 } as const
 
 interface TopicComponents extends HostComponents<'counters' | 'logger'> {
-  /** Whether a peer is known to receive the messages that `author` publishes. By default none is. */
+  /** Whether a peer is known to receive messages directly from `author`, so that they needn't be forwarded to it. By default, no. */
   readonly receivesFrom?: ((peerId: string, author: string) => boolean) | undefined
 }
 
+/** Implements the core's {@link Topic} interface with a gossipsub topic. */
 export function createTopic({ host, logger, counters, receivesFrom }: TopicComponents, name: string): Topic {
   const { pubsub } = host.services
   const hasReceived = (peerId: string, author: string): boolean =>
     peerId === author || receivesFrom?.(peerId, author) === true
+
   return {
     start(validate) {
       pubsub.topicValidators.set(name, async (peerId, { data }) => {
@@ -26,17 +28,14 @@ export function createTopic({ host, logger, counters, receivesFrom }: TopicCompo
           const result = await validate(data, from)
           if (wasDroppedUnvalidated(result)) pubsub.forget(data)
           if (isFromAuthor(result)) {
-            const skipped = pubsub.getMeshPeers(name).filter((meshPeer) => hasReceived(meshPeer, from))
-            pubsub.skipWhenForwarding(data, skipped)
+            const alreadyReached = pubsub.getMeshPeers(name).filter((meshPeer) => hasReceived(meshPeer, from))
+            pubsub.skipWhenForwarding(data, alreadyReached)
           }
-          return RESULTS[result.kind]
+          return GOSSIPSUB_RESULTS[result.kind]
         } catch (error) {
-          // Gossipsub would hold it against the peer.
+          // This is a bug in the validator. If the error reached gossipsub, it would penalize the peer for it.
           counters.add('gp_topic_faults_total')
-          logger.error('the validation of a message failed; please report this. The message is ignored', {
-            error,
-            from,
-          })
+          logger.error('ignoring a message because its validation crashed; please report this', { error, from })
           return TopicValidatorResult.Ignore
         }
       })
@@ -44,7 +43,7 @@ export function createTopic({ host, logger, counters, receivesFrom }: TopicCompo
     },
 
     stop() {
-      // Unsubscribing would prune this node: peers then keep it out of their mesh for a minute, also after a restart.
+      // Don't unsubscribe. Peers would prune this node and keep it out of their mesh for a minute, even across a restart.
       if (pubsub.getTopics().includes(name)) pubsub.topicValidators.set(name, () => TopicValidatorResult.Ignore)
     },
 

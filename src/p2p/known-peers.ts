@@ -2,17 +2,17 @@ import type { Components } from '../lib/components.ts'
 import { RetrySchedule, type BackoffOptions } from '../lib/backoff.ts'
 
 export const PEER_RETRY: BackoffOptions = { firstMs: 500, capMs: 60_000 }
-/** Known peers; anybody can invent more. */
+/** A limit is needed because anybody can create any number of peer ids. */
 export const MAX_KNOWN_PEERS = 512
 
-/** A peer and where it was reached before. */
+/** A peer, and the addresses at which it was reached before. */
 export interface PeerAddresses {
   readonly peerId: string
   /** Multiaddrs without `/p2p/…`, best first. */
   readonly addresses: readonly string[]
 }
 
-/** Peers that were connected, kept on disk so that a node which restarts does not depend on bootstrap nodes. */
+/** Stores previously connected peers on disk, so that a restarted node doesn't depend on bootstrap nodes. */
 export interface SavedPeers {
   load(): readonly PeerAddresses[]
   save(peer: PeerAddresses): void
@@ -21,7 +21,7 @@ export interface SavedPeers {
 
 export interface KnownPeer extends PeerAddresses {
   readonly dials: RetrySchedule
-  /** Otherwise others told of it, and libp2p's peer store has its addresses. */
+  /** False for a peer that was only discovered through the DHT. The addresses of such a peer are in libp2p's peer store. */
   readonly wasConnected: boolean
 }
 
@@ -30,14 +30,14 @@ interface KnownPeersComponents extends Pick<Components, 'random' | 'logger'> {
   readonly isConnected: (peerId: string) => boolean
 }
 
-/** The peers that can be dialled, at most {@link MAX_KNOWN_PEERS}. */
+/** The address book of the peer manager. It holds up to {@link MAX_KNOWN_PEERS} peers that can be dialed. */
 export class KnownPeers {
   readonly #components: KnownPeersComponents
   readonly #peers = new Map<string, KnownPeer>()
 
   constructor(components: KnownPeersComponents) {
     this.#components = components
-    this.#useSaved((saved) => {
+    this.#withSavedPeers((saved) => {
       for (const peer of saved.load()) this.#set({ ...peer, wasConnected: true })
     })
   }
@@ -50,45 +50,52 @@ export class KnownPeers {
     return [...this.#peers.values()]
   }
 
-  /** @returns whether the peer is new, and there is room for it */
+  /** @returns whether the peer was added, which requires that it is new and that there is room for it */
   addDiscovered(peerId: string): boolean {
     if (this.#peers.has(peerId) || this.#peers.size >= MAX_KNOWN_PEERS) return false
     this.#set({ peerId, addresses: [], wasConnected: false })
     return true
   }
 
-  /** Saves a connected peer; one that was never connected, or that cannot be reached, makes room for it. */
+  /** Adds or updates a connected peer, and saves it to disk. If the list is full, it replaces a less promising peer. */
   addConnected({ peerId, addresses }: PeerAddresses): void {
     const known = this.#peers.get(peerId)
-    if (known?.wasConnected === true && known.addresses.join() === addresses.join()) return
+    const isUnchanged = known?.wasConnected === true && known.addresses.join() === addresses.join()
+    if (isUnchanged) return
+
     if (known === undefined && this.#peers.size >= MAX_KNOWN_PEERS) {
-      const worst = this.getAll().find(({ wasConnected, dials, peerId: id }) => {
-        return !dials.isRunning && !this.#components.isConnected(id) && (!wasConnected || dials.consecutiveFailures > 0)
-      })
-      if (worst === undefined) return
-      this.forget(worst.peerId)
+      const evicted = this.getAll().find((peer) => this.#isEvictable(peer))
+      if (evicted === undefined) return
+      this.forget(evicted.peerId)
     }
     this.#set({ peerId, addresses, wasConnected: true })
-    this.#useSaved((saved) => saved.save({ peerId, addresses }))
+    this.#withSavedPeers((saved) => saved.save({ peerId, addresses }))
   }
 
   forget(peerId: string): void {
     this.#peers.delete(peerId)
-    this.#useSaved((saved) => saved.delete(peerId))
+    this.#withSavedPeers((saved) => saved.delete(peerId))
   }
 
+  #isEvictable({ peerId, wasConnected, dials }: KnownPeer): boolean {
+    if (dials.isRunning || this.#components.isConnected(peerId)) return false
+    return !wasConnected || dials.consecutiveFailures > 0
+  }
+
+  /** Keeps the peer's existing retry schedule, if it has one. */
   #set(peer: Omit<KnownPeer, 'dials'>): void {
     const dials = this.#peers.get(peer.peerId)?.dials ?? new RetrySchedule(this.#components.random, PEER_RETRY)
     this.#peers.set(peer.peerId, { ...peer, dials })
   }
 
-  /** A node also works without its disk. */
-  #useSaved(task: (saved: SavedPeers) => void): void {
+  /** Disk errors are only logged, because the node also works without saved peers. */
+  #withSavedPeers(operation: (saved: SavedPeers) => void): void {
     const { savedPeers, logger } = this.#components
+    if (savedPeers === undefined) return
     try {
-      if (savedPeers !== undefined) task(savedPeers)
+      operation(savedPeers)
     } catch (error) {
-      logger.warn('the addresses of peers cannot be kept; see that GP_DATADIR is on a disk that works', { error })
+      logger.warn('failed to load or save peer addresses; check the disk that holds GP_DATADIR', { error })
     }
   }
 }

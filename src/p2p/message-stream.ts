@@ -2,23 +2,29 @@ import { BinaryReader } from '@bufbuild/protobuf/wire'
 import type { Stream } from '@libp2p/interface'
 import { InvalidDataLengthLengthError, type LengthPrefixedStream, lpStream } from '@libp2p/utils'
 
-/** A length takes no more bytes than this: 2^28 is far beyond every limit. */
-const LENGTH_BYTES_LIMIT = 4
-/** What may arrive together with the end of a message, bytes. */
-const MORE_BYTES = 65_536
+/** A varint of 4 bytes can express lengths up to 2^28, which is far above every message limit. */
+const MAX_LENGTH_PREFIX_BYTES = 4
+/** Extra buffer space for data that arrives in the same chunk as the end of a message. */
+const BUFFER_HEADROOM_BYTES = 65_536
 
-/**
- * Reads and writes messages with their length before them, as an unsigned varint.
- *
- * @param limit - the longest message that is read, bytes
- */
-export function createMessageStream(stream: Stream, limit: number): LengthPrefixedStream<Stream> {
-  return lpStream(stream, { maxDataLength: limit, maxBufferSize: limit + MORE_BYTES, lengthDecoder: readLength })
+/** Wraps a stream to read and write messages that are prefixed with their length as an unsigned varint. */
+export function createMessageStream(stream: Stream, maxMessageBytes: number): LengthPrefixedStream<Stream> {
+  return lpStream(stream, {
+    maxDataLength: maxMessageBytes,
+    maxBufferSize: maxMessageBytes + BUFFER_HEADROOM_BYTES,
+    lengthDecoder: decodeLength,
+  })
 }
 
-/** By default `lpStream` reads a length without end for as long as a peer sends it. @throws {RangeError} when there are more bytes to come */
-function readLength(received: { subarray(): Uint8Array }): number {
+/**
+ * Replaces the default decoder of `lpStream`, which keeps reading a length prefix for as long as the peer continues it.
+ *
+ * @throws {RangeError} if the prefix is incomplete, which tells `lpStream` to read another byte
+ */
+function decodeLength(received: { subarray(): Uint8Array }): number {
   const prefix = received.subarray()
-  if (prefix.length > LENGTH_BYTES_LIMIT) throw new InvalidDataLengthLengthError('the length of a message is too long')
+  if (prefix.length > MAX_LENGTH_PREFIX_BYTES) {
+    throw new InvalidDataLengthLengthError('the length prefix of a message is too long')
+  }
   return new BinaryReader(prefix).uint32()
 }

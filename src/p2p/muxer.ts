@@ -3,25 +3,28 @@ import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
 import { withTimeout } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
 
-/**
- * A peer that has sent nothing for so long is pinged, and disconnected when it does not answer in time, milliseconds.
- * Statuses come more often, so that most connections need no pings.
- */
-const SILENCE_MS = 20_000
+/** A peer that has sent nothing for this long is pinged. Statuses arrive more often, so most connections never need a ping. */
+const PING_AFTER_SILENCE_MS = 20_000
+/** A peer that doesn't respond to a ping within this time is disconnected. */
 const PING_TIMEOUT_MS = 5_000
 
-/** Members of yamux's streams that its types hide. */
+/** Private members of a yamux stream, which its type declarations don't expose. */
 interface YamuxStream {
+  /** The size of the receive window. */
   readonly recvWindow: number
+  /** How much of the window the peer may still use. */
   readonly recvWindowCapacity: number
   sendWindowUpdate(): void
 }
 
-type YamuxMuxer = ReturnType<ReturnType<ReturnType<typeof yamux>>['createStreamMuxer']>
+type YamuxFactory = ReturnType<ReturnType<typeof yamux>>
+type YamuxMuxer = ReturnType<YamuxFactory['createStreamMuxer']>
 
 /**
- * yamux with fewer frames. It allows a peer to send more when half of a window is used, and not after every frame. And a
- * silent peer is found by pings of the muxer, which take one frame: libp2p's connection monitor opens a stream for each.
+ * Creates the yamux stream multiplexer, with two changes that reduce the number of frames:
+ *
+ * - It sends a window update only when half of the window is used, instead of after every frame.
+ * - It detects dead peers with yamux pings, which take one frame each. libp2p's connection monitor opens a stream for every ping.
  */
 export function createMuxer({ clock }: { readonly clock: Clock }, options: YamuxMuxerInit): () => StreamMuxerFactory {
   const create = yamux({ ...options, enableKeepAlive: false })
@@ -31,46 +34,52 @@ export function createMuxer({ clock }: { readonly clock: Clock }, options: Yamux
     return Object.assign(factory, {
       createStreamMuxer(connection: MessageStream): YamuxMuxer {
         const muxer = createStreamMuxer(connection)
-        updateWindowsLess(muxer)
-        void disconnectWhenSilent(muxer, connection, clock)
+        throttleWindowUpdates(muxer)
+        void disconnectWhenUnresponsive(muxer, connection, clock)
         return muxer
       },
     })
   }
 }
 
-function updateWindowsLess(muxer: YamuxMuxer): void {
+function throttleWindowUpdates(muxer: YamuxMuxer): void {
   const internals = muxer as unknown as { _newStream(...options: readonly unknown[]): YamuxStream }
   const newStream = internals._newStream.bind(muxer)
   internals._newStream = (...options) => {
     const stream = newStream(...options)
     const sendWindowUpdate = stream.sendWindowUpdate.bind(stream)
-    // The first update opens the stream.
-    let isOpen = false
+    // The first update must always be sent, because it is what opens the stream.
+    let isFirstUpdate = true
     stream.sendWindowUpdate = () => {
-      if (!isOpen || stream.recvWindowCapacity <= stream.recvWindow / 2) sendWindowUpdate()
-      isOpen = true
+      const isHalfUsed = stream.recvWindowCapacity <= stream.recvWindow / 2
+      if (isFirstUpdate || isHalfUsed) sendWindowUpdate()
+      isFirstUpdate = false
     }
     return stream
   }
 }
 
-async function disconnectWhenSilent(muxer: YamuxMuxer, connection: MessageStream, clock: Clock): Promise<void> {
+/** Runs until the connection closes. */
+async function disconnectWhenUnresponsive(muxer: YamuxMuxer, connection: MessageStream, clock: Clock): Promise<void> {
   const closed = new AbortController()
   let lastReceivedMs = clock.now().monoMs
-  connection.addEventListener('message', () => (lastReceivedMs = clock.now().monoMs))
+  // The response to a ping also triggers this event.
+  connection.addEventListener('message', () => {
+    lastReceivedMs = clock.now().monoMs
+  })
   connection.addEventListener('close', () => closed.abort())
-  const limit = {
+
+  const pingTimeout = {
     clock,
     ms: PING_TIMEOUT_MS,
     signal: closed.signal,
-    reason: () => new Error('the peer does not answer'),
+    reason: () => new Error('the peer did not respond to a ping'),
   }
   try {
     for (;;) {
-      const leftMs = lastReceivedMs + SILENCE_MS - clock.now().monoMs
-      // The answer is a message, too.
-      await (leftMs > 0 ? clock.sleep(leftMs, closed.signal) : withTimeout(limit, (signal) => muxer.ping({ signal })))
+      const untilPingMs = lastReceivedMs + PING_AFTER_SILENCE_MS - clock.now().monoMs
+      if (untilPingMs > 0) await clock.sleep(untilPingMs, closed.signal)
+      else await withTimeout(pingTimeout, (signal) => muxer.ping({ signal }))
     }
   } catch (error) {
     if (!closed.signal.aborted) connection.abort(error as Error)

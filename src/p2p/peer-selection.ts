@@ -2,8 +2,9 @@
 
 import type { Random } from '../lib/clock.ts'
 import { MAX_REPORTED_PEERS } from '../protocol/status.ts'
+import type { KnownPeer } from './known-peers.ts'
 
-/** The fewest connections that a signing node aims for. Gossipsub's mesh uses 4 to 12 of them. */
+/** A signing node aims for at least this many connections. Gossipsub's mesh uses 4 to 12 of them. */
 export const MIN_TARGET_PEERS = 12
 
 /**
@@ -21,7 +22,7 @@ export interface PeerGoal {
 }
 
 /**
- * The goal of a signing node. If all signers are connected to each other, every message reaches them directly and nobody
+ * Returns the goal of a signing node. If all signers are connected to each other, every message reaches them directly and nobody
  * has to forward it, which saves most of the traffic.
  *
  * @param signerCount - the size of the signer set, which is Infinity in an open network
@@ -32,30 +33,35 @@ export function getSignerPeerGoal(signerCount: number, signerPeers: readonly str
   return { targetPeers: Math.max(MIN_TARGET_PEERS, signerCount - 1), requiredPeers: signerPeers }
 }
 
-/** A peer that is not connected, and may be dialed now. */
-export interface DialCandidate {
-  readonly peerId: string
-  readonly consecutiveFailures: number
-  readonly wasConnected: boolean
+/** The properties of a known peer that the selection depends on. */
+interface DialCandidate extends Pick<KnownPeer, 'peerId' | 'wasConnected'> {
+  readonly dials: Pick<KnownPeer['dials'], 'consecutiveFailures'>
+}
+
+interface DialNeeds {
+  /** How many more connections are needed to reach the target, assuming that the dials in progress succeed. */
+  readonly missingPeers: number
+  /** The required peers that are not connected. */
+  readonly requiredPeers: readonly string[]
 }
 
 /**
- * Returns the candidates to dial, in order. Peers with the fewest failures come first, then required peers, then peers
- * that were connected before. Ties are broken at random, so that nodes don't all dial the same peer.
+ * Selects which peers to dial, in order. Peers with the fewest failures come first, then required peers, then peers that were
+ * connected before. Ties are broken at random, so that nodes don't all dial the same peer.
  *
- * @param needs - `missingPeers`: how many connections are needed to reach the target, after the dials in progress
+ * @param candidates - the peers that are not connected and may be dialed now
  */
 export function selectPeersToDial<Candidate extends DialCandidate>(
   candidates: readonly Candidate[],
-  { missingPeers, requiredPeers }: { readonly missingPeers: number; readonly requiredPeers: readonly string[] },
+  { missingPeers, requiredPeers }: DialNeeds,
   random: Random,
 ): Candidate[] {
   const required = new Set(requiredPeers)
-  const computeRank = ({ peerId, consecutiveFailures, wasConnected }: DialCandidate): number =>
-    4 * consecutiveFailures + (required.has(peerId) ? 0 : 2) + (wasConnected ? 0 : 1) + random()
-  return candidates
-    .map((candidate) => ({ candidate, rank: computeRank(candidate) }))
-    .toSorted((a, b) => a.rank - b.rank)
-    .map(({ candidate }) => candidate)
-    .filter(({ peerId }, index) => index < missingPeers || required.has(peerId))
+  // Each weight exceeds the sum of all later terms, so a criterion only matters if the earlier ones are tied.
+  const computeRank = ({ peerId, dials, wasConnected }: DialCandidate): number =>
+    4 * dials.consecutiveFailures + (required.has(peerId) ? 0 : 2) + (wasConnected ? 0 : 1) + random()
+
+  const ranked = candidates.map((candidate) => ({ candidate, rank: computeRank(candidate) }))
+  const bestFirst = ranked.toSorted((a, b) => a.rank - b.rank).map(({ candidate }) => candidate)
+  return bestFirst.filter(({ peerId }, index) => index < missingPeers || required.has(peerId))
 }

@@ -5,22 +5,26 @@ import { MAX_KNOWN_PEERS } from './known-peers.ts'
 /**
  * Limits how many disconnected peers stay in libp2p's peer store, by deleting those that were updated longest ago.
  *
- * libp2p deletes an expired entry only when it is read, which never happens for a peer that is gone. Each entry holds
- * about 8 kB, and every visit to the browser peer's page comes with a new peer id.
+ * libp2p deletes an expired entry only when it is read, which never happens for a peer that is gone. Each entry takes about 8 kB, and
+ * every visit to the page that joins the network from a browser creates a new peer id.
  */
 export function limitPeerStore(host: Libp2p, logger: Logger): void {
-  /** Oldest first. */
+  /** The disconnected peers in the store, least recently updated first. */
   const disconnected = new Map<string, PeerId>()
 
-  const track = (peerId: PeerId): void => {
+  function track(peerId: PeerId): void {
     disconnected.delete(peerId.toString())
     if (peerId.equals(host.peerId) || host.getConnections(peerId).length > 0) return
     disconnected.set(peerId.toString(), peerId)
+    if (disconnected.size > MAX_KNOWN_PEERS) evictOldest()
+  }
+
+  function evictOldest(): void {
     const [oldest] = disconnected.values()
-    if (oldest === undefined || disconnected.size <= MAX_KNOWN_PEERS) return
+    if (oldest === undefined) return
     disconnected.delete(oldest.toString())
     host.peerStore.delete(oldest).catch((error: unknown) => {
-      logger.debug('cannot delete a peer from the peer store', { peer: oldest.toString(), error })
+      logger.debug('failed to delete a peer from the peer store', { peer: oldest.toString(), error })
     })
   }
 

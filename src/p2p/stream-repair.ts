@@ -1,56 +1,65 @@
 import type { PeerId } from '@libp2p/interface'
-import type { HostComponents } from './host.ts'
+import type { HostComponents } from './host-types.ts'
 
-const GOSSIP_PROTOCOLS = '/meshsub/'
+const GOSSIPSUB_PROTOCOL_PREFIX = '/meshsub/'
 
-/** Heartbeats, of 2 s, without a stream to a peer after which it is identified again. */
-const IDENTIFY_AFTER: ReadonlySet<number> = new Set([2, 4, 7])
-/** The same, until it is disconnected. */
-const DISCONNECT_AFTER = 10
-/** The same for a peer that gossipsub has dropped. */
-const DISCONNECT_DROPPED_AFTER = 2
+// These constants count consecutive gossipsub heartbeats, of 2 seconds each, in which there was no stream to a peer.
+const IDENTIFY_AT_HEARTBEATS: ReadonlySet<number> = new Set([2, 4, 7])
+const DISCONNECT_AT_HEARTBEAT = 10
+const DISCONNECT_DROPPED_PEER_AT_HEARTBEAT = 2
 
 /**
- * Ensures that every connected peer receives this node's topics, for as long as the node runs. Without a stream to a peer,
- * gossipsub sends it nothing, and logs nothing.
+ * Makes sure that gossipsub has a stream to every connected peer, for as long as the node runs. Without a stream, gossipsub silently
+ * sends the peer nothing. There are two ways in which that happens:
  *
- * - Gossipsub opens a stream when a peer has been identified. That can fail; and of two nodes that dial each other at the
- *   same time, the connection with the stream may be the one that closes. Then the peer is identified again.
- * - Gossipsub drops a peer whose stream fails, by an oversized message for example, while its connection stays open. Only
- *   a new connection helps here, which the peer manager makes.
+ * - Gossipsub opens a stream when a peer has been identified. That can fail, or two nodes can dial each other at the same time and
+ *   then close the connection that has the stream. Identifying the peer again makes gossipsub retry.
+ * - Gossipsub drops a peer whose stream fails, for example because of an oversized message, but the connection stays open. Only a
+ *   new connection helps, so the peer is disconnected, and the peer manager dials it again.
  */
 export function repairTopicStreams({ host, logger }: HostComponents<'logger'>): void {
   const { pubsub, identify, connectedPeers } = host.services
-  let heartbeatsWithout: ReadonlyMap<string, number> = new Map()
+  /** For each peer without a stream, the number of heartbeats for which that has been the case. */
+  let missedHeartbeats: ReadonlyMap<string, number> = new Map()
 
-  const identifyAgain = (peerId: PeerId): void => {
+  function identifyAgain(peerId: PeerId): void {
     const connection = host.getConnections(peerId).find(({ status }) => status === 'open')
     if (connection === undefined) return
     identify.identify(connection).catch((error: unknown) => {
-      logger.debug('a peer that receives nothing could not be identified', { peer: String(peerId), error })
+      logger.debug('failed to identify a peer that has no gossipsub stream', { peer: String(peerId), error })
     })
   }
 
-  // A direct connection replaces a relayed one all the time: no message should be lost by that.
-  host.addEventListener('connection:close', ({ detail }) => identifyAgain(detail.remotePeer))
-
-  pubsub.addEventListener('gossipsub:heartbeat', () => {
+  function checkStreams(): void {
     const gossipPeers = new Set(pubsub.getPeers().map(String))
-    const without = new Map<string, number>()
+    const newCounts = new Map<string, number>()
     for (const { remotePeer } of host.getConnections()) {
       const peer = String(remotePeer)
-      const { protocols } = connectedPeers.getIdentifyResult(peer) ?? {}
-      const hasTopics = protocols?.some((protocol) => protocol.startsWith(GOSSIP_PROTOCOLS))
-      const isReached = gossipPeers.has(peer) && pubsub.streamsOutbound.has(peer)
-      if (hasTopics === false || isReached || without.has(peer)) continue
-      const heartbeats = (heartbeatsWithout.get(peer) ?? 0) + 1
-      without.set(peer, heartbeats)
-      const isDropped = hasTopics === true && !gossipPeers.has(peer)
-      if (heartbeats === (isDropped ? DISCONNECT_DROPPED_AFTER : DISCONNECT_AFTER)) {
-        logger.debug('the topics do not reach a peer; it is disconnected', { peer })
+      const hasStream = gossipPeers.has(peer) && pubsub.streamsOutbound.has(peer)
+      // A peer with several connections is counted once.
+      if (hasStream || newCounts.has(peer)) continue
+
+      // This is undefined if the peer has not been identified.
+      const supportsGossipsub = connectedPeers
+        .getIdentifyResult(peer)
+        ?.protocols.some((protocol) => protocol.startsWith(GOSSIPSUB_PROTOCOL_PREFIX))
+      if (supportsGossipsub === false) continue
+
+      const count = (missedHeartbeats.get(peer) ?? 0) + 1
+      newCounts.set(peer, count)
+      const wasDropped = supportsGossipsub === true && !gossipPeers.has(peer)
+      const disconnectAt = wasDropped ? DISCONNECT_DROPPED_PEER_AT_HEARTBEAT : DISCONNECT_AT_HEARTBEAT
+      if (count === disconnectAt) {
+        logger.debug('disconnecting a peer that has no gossipsub stream', { peer })
         connectedPeers.disconnect(peer)
-      } else if (IDENTIFY_AFTER.has(heartbeats)) identifyAgain(remotePeer)
+      } else if (IDENTIFY_AT_HEARTBEATS.has(count)) {
+        identifyAgain(remotePeer)
+      }
     }
-    heartbeatsWithout = without
-  })
+    missedHeartbeats = newCounts
+  }
+
+  // Direct connections regularly replace relayed ones. React immediately, so that no messages are lost in between.
+  host.addEventListener('connection:close', ({ detail }) => identifyAgain(detail.remotePeer))
+  pubsub.addEventListener('gossipsub:heartbeat', checkStreams)
 }

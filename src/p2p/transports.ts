@@ -8,19 +8,20 @@ import { getErrorCode } from '../lib/errors.ts'
 import { MAX_RELAY_STREAMS } from './relay-server.ts'
 
 /**
- * TCP and WebSocket, and connections through relays.
+ * Creates a node's transports: TCP, WebSocket and circuit relay.
  *
- * @param onListenError - called with an error that tells what to do, for each address that fails. libp2p itself joins
- *   the errors of all addresses to one text, and reports none when IPv6 fails and IPv4 does not
+ * @param onListenError - called with an actionable error for each address that the node can't listen on. libp2p itself merges these
+ *   errors into one string, and reports none at all if only IPv6 fails
  */
 export function createTransports(onListenError: (error: Error) => void): NonNullable<Libp2pOptions['transports']> {
   return [
-    reportListenErrors(tcpWithJoinedWrites, onListenError),
+    reportListenErrors(createBatchingTcpTransport, onListenError),
     reportListenErrors(webSockets(), onListenError),
     createRelayTransport(),
   ]
 }
 
+/** Wraps a transport factory so that its listeners pass their errors to `onListenError`. */
 function reportListenErrors<Components>(
   create: (components: Components) => Transport,
   onListenError: (error: Error) => void,
@@ -45,7 +46,7 @@ function reportListenErrors<Components>(
   }
 }
 
-/** Members of libp2p's TCP connections that their type hides. */
+/** Private members of libp2p's TCP connections, which their type declarations don't expose. */
 interface TcpConnection {
   readonly socket?: Socket
   sendData(data: unknown): unknown
@@ -53,53 +54,59 @@ interface TcpConnection {
 
 type Upgrade = (connection: TcpConnection, ...options: readonly unknown[]) => Promise<unknown>
 
-/** Sends what is written in one turn of the event loop together. libp2p writes length and content of each frame by itself. */
-function tcpWithJoinedWrites(components: Parameters<ReturnType<typeof tcp>>[0]): Transport {
-  const { upgrader } = components as unknown as Record<
-    'upgrader',
-    Record<'upgradeInbound' | 'upgradeOutbound', Upgrade>
-  >
-  for (const name of ['upgradeInbound', 'upgradeOutbound'] as const) {
-    const upgrade = upgrader[name].bind(upgrader)
-    upgrader[name] = (connection, ...options) => {
-      const { socket } = connection
-      // WebSockets and relayed connections have none.
-      if (socket instanceof Socket) {
-        const sendData = connection.sendData.bind(connection)
-        connection.sendData = (data) => {
-          if (socket.writableCorked === 0) {
-            socket.cork()
-            setImmediate(() => socket.uncork())
-          }
-          return sendData(data)
-        }
-      }
+interface UpgraderComponents {
+  readonly upgrader: { upgradeInbound: Upgrade; upgradeOutbound: Upgrade }
+}
+
+/** Creates the TCP transport, and hooks into libp2p's upgrader to apply {@link batchWrites} to every new connection. */
+function createBatchingTcpTransport(components: Parameters<ReturnType<typeof tcp>>[0]): Transport {
+  const { upgrader } = components as unknown as UpgraderComponents
+  for (const method of ['upgradeInbound', 'upgradeOutbound'] as const) {
+    const upgrade = upgrader[method].bind(upgrader)
+    upgrader[method] = (connection, ...options) => {
+      batchWrites(connection)
       return upgrade(connection, ...options)
     }
   }
   return tcp()(components)
 }
 
+/** Sends all writes of one event loop turn together. Otherwise libp2p sends each frame's length and content in separate packets. */
+function batchWrites(connection: TcpConnection): void {
+  const { socket } = connection
+  // WebSockets and relayed connections don't have a TCP socket here.
+  if (!(socket instanceof Socket)) return
+
+  const sendData = connection.sendData.bind(connection)
+  connection.sendData = (data) => {
+    if (socket.writableCorked === 0) {
+      socket.cork()
+      setImmediate(() => socket.uncork())
+    }
+    return sendData(data)
+  }
+}
+
 function describeListenError(address: string, error: unknown): string {
-  const another = 'set GP_CONNECTIONADDR to another address'
+  const advice = 'set GP_CONNECTIONADDR to another address'
   switch (getErrorCode(error)) {
     case 'EADDRINUSE':
-      return `${address} is in use: stop the process that listens there, or ${another}`
+      return `${address} is in use: stop the process that listens there, or ${advice}`
     case 'EADDRNOTAVAIL':
     case 'EAFNOSUPPORT':
     case 'ENOTFOUND':
-      return `${address} is no address of this machine: ${another}`
+      return `${address} is not an address of this machine: ${advice}`
     case 'EACCES':
     case 'EPERM':
-      return `this user may not listen on ${address}: ${another}, with a port from 1024 up`
+      return `permission denied to listen on ${address}: ${advice}, with a port of 1024 or higher`
     default:
-      return `${address} cannot be listened on (${String(error)}): ${another}`
+      return `cannot listen on ${address} (${String(error)}): ${advice}`
   }
 }
 
 /**
- * Relays of this software connect all peers that are connected to them, so this node needs no reservation. libp2p would
- * reserve a slot at every relay through which it is dialled, announce addresses there, and renew both for ever.
+ * Creates the circuit relay transport, without reservations. Our relays connect any of their peers, so none is needed. By default,
+ * libp2p would reserve a slot at every relay through which it is dialed, announce addresses there, and renew both forever.
  */
 export function createRelayTransport(): ReturnType<typeof circuitRelayTransport> {
   const create = circuitRelayTransport({

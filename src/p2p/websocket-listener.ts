@@ -4,12 +4,13 @@ import type { Duplex } from 'node:stream'
 import type { Listener, Transport, Upgrader } from '@libp2p/interface'
 import { getThinWaistAddresses } from '@libp2p/utils'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import type { GossipHost } from './host.ts'
+import type { GossipHost } from './host-types.ts'
 
+/** A handler for the `upgrade` event of an HTTP server. */
 export type AcceptWebSocket = (request: IncomingMessage, socket: Duplex, head: Buffer) => void
 
-/** Members of libp2p that its types hide. */
-interface Components {
+/** Private components of libp2p, which its type declarations don't expose. */
+interface Libp2pInternals {
   readonly upgrader: Upgrader
   readonly events: { safeDispatchEvent(name: 'transport:listening', event: { readonly detail: Listener }): void }
   readonly transportManager: {
@@ -24,39 +25,51 @@ interface WebSocketListener extends Listener {
   readonly onUpgrade: AcceptWebSocket
 }
 
-/** Peers send at most 64 KiB at once. The default is 100 MiB, which are held before the peer is known. */
-const MESSAGE_BYTES_LIMIT = 2 ** 20
-const WEB_SOCKETS = '@libp2p/websockets'
+/** Peers send at most 64 KiB at a time. The default limit is 100 MiB, which would be buffered before the peer is even known. */
+const MAX_WEBSOCKET_MESSAGE_BYTES = 1024 * 1024
+const WEBSOCKET_TRANSPORT = '@libp2p/websockets'
 
 /**
- * Announces the address of an HTTP server that this node has for other purposes, too. Browsers can connect to nothing else,
- * and one reverse proxy serves all.
+ * Lets peers connect to libp2p over WebSockets on the node's existing HTTP server, and announces that server's address. Browsers can
+ * only use WebSockets, and sharing the server means that one reverse proxy covers both the API and the peers.
  *
- * @param url - `http://HOST:PORT`
- * @returns takes the WebSockets that peers open there
+ * @param url - the HTTP server's address, as `http://HOST:PORT`
+ * @returns the handler to which the HTTP server must pass its WebSocket upgrades
  */
 export function acceptWebSockets(host: GossipHost, url: string): AcceptWebSocket {
-  const { upgrader, events, transportManager } = (host as unknown as { readonly components: Components }).components
-  const transport = transportManager.getTransports().find((each) => each[Symbol.toStringTag] === WEB_SOCKETS)
+  const { components } = host as unknown as { readonly components: Libp2pInternals }
+  const { upgrader, events, transportManager } = components
+  const transport = transportManager
+    .getTransports()
+    .find((candidate) => candidate[Symbol.toStringTag] === WEBSOCKET_TRANSPORT)
   if (transport === undefined) throw new Error('this node has no WebSocket transport')
+
+  const { hostname, port: portText } = new URL(url)
+  // A URL encloses an IPv6 address in brackets.
+  const address = hostname.replace(/^\[(?<ipv6>.*)\]$/, '$<ipv6>')
+  const port = Number(portText)
+
+  // The listener's own server never listens, so replace everything that depends on it.
   const listener = transport.createListener({ upgrader }) as WebSocketListener
-  const { hostname, port } = new URL(url)
-  const address = hostname.replace(/^\[(.*)\]$/, '$1')
-  // It asks for the address of its own server, which never listens.
-  listener.server = { address: () => ({ address, port: Number(port) }) }
-  listener.wsServer.options.maxPayload = MESSAGE_BYTES_LIMIT
-  listener.getAddrs = () => announcedAddresses(address, Number(port))
+  listener.server = { address: () => ({ address, port }) }
+  listener.getAddrs = () => getAnnouncedAddresses(address, port)
   listener.close = async () => undefined
-  transportManager.listeners.get(WEB_SOCKETS)?.push(listener)
+  listener.wsServer.options.maxPayload = MAX_WEBSOCKET_MESSAGE_BYTES
+
+  transportManager.listeners.get(WEBSOCKET_TRANSPORT)?.push(listener)
   events.safeDispatchEvent('transport:listening', { detail: listener })
   return (request, socket, head) => listener.onUpgrade(request, socket, head)
 }
 
-/** Of all network interfaces, when the server listens on all; with `::`, Node.js listens on those of IPv4, too. */
-function announcedAddresses(name: string, port: number): Multiaddr[] {
-  const kind = { 0: 'dns4', 4: 'ip4', 6: 'ip6' }[isIP(name)]
-  const listening = [`/${kind}/${name}/tcp/${port}`, ...(name === '::' ? [`/ip4/0.0.0.0/tcp/${port}`] : [])]
-  return listening.flatMap((address) =>
-    getThinWaistAddresses(multiaddr(address)).map((each) => each.encapsulate('/ws')),
-  )
+/** Returns the WebSocket multiaddrs of a server. A wildcard address expands to the addresses of all network interfaces. */
+function getAnnouncedAddresses(host: string, port: number): Multiaddr[] {
+  const ipVersion = isIP(host)
+  const protocol = ipVersion === 0 ? 'dns4' : `ip${ipVersion}`
+  const listenAddresses = [`/${protocol}/${host}/tcp/${port}`]
+  // On `::`, Node.js also listens on all IPv4 interfaces.
+  if (host === '::') listenAddresses.push(`/ip4/0.0.0.0/tcp/${port}`)
+
+  return listenAddresses
+    .flatMap((address) => getThinWaistAddresses(multiaddr(address)))
+    .map((address) => address.encapsulate('/ws'))
 }

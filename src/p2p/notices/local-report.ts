@@ -8,64 +8,64 @@ import type { Attestation } from '../../protocol/statement.ts'
 import { type NodeReport, MAX_REPORTED_PEERS, MAX_REPORTED_SIGNERS, type ReceivedCount } from '../../protocol/status.ts'
 import type { NodeEvents } from '../../core/events.ts'
 
-/** In an open network keys cost nothing: the signers that sent something last are counted. */
-const COUNTED_SIGNERS_LIMIT = 1_024
+/** In an open network, anybody can create new keys, so only the most recently active signers are counted. */
+const MAX_COUNTED_SIGNERS = 1_024
 
 interface LocalReportOptions {
   readonly events: NodeEvents
   readonly clock: Clock
-  /** The signer of this node. */
   readonly localSigner: Address
   /** The peer id of this node. */
   readonly peerId: string
   readonly connectedPeers: () => readonly string[]
   readonly scores: Pick<PeerScores, 'isSignerPeer'>
-  /** How far the clocks of the others are ahead of this one, milliseconds. */
+  /** Returns how far the clocks of the other nodes are ahead of this node's clock, if that is known. */
   readonly clockOffsetMs: () => number | undefined
-  /** Rows that wait for the table. */
+  /** Returns the number of rows that are waiting to be written to the table. */
   readonly pendingRows: () => number
   readonly history: Pick<PriceHistory, 'newestObservedMs'> | undefined
   readonly historyRoot: () => Hex | undefined
 }
 
-/** @returns gives what this node reports of itself in its statuses */
+/** Starts collecting statistics from the node's events, and returns a function that creates the diagnostic report for a status. */
 export function createReporter(options: LocalReportOptions): () => NodeReport {
-  const { events, clock, localSigner: own, clockOffsetMs, pendingRows, history, historyRoot } = options
+  const { events, clock, localSigner, clockOffsetMs, pendingRows, history, historyRoot } = options
   const startedAtMs = clock.now().monoMs
-  /** What was received of each signer from others. */
-  const received = new RecentMap<Address, ReceivedCount>({ limit: COUNTED_SIGNERS_LIMIT })
-  /** When the newest row was observed that was committed while this node ran, milliseconds since the Unix epoch. */
-  let committedAtMs: number | undefined
+  /** How many statements and signatures of each other signer this node has received. */
+  const received = new RecentMap<Address, ReceivedCount>({ limit: MAX_COUNTED_SIGNERS })
+  /** The observation time of the newest row that was committed while this node was running. */
+  let newestCommittedMs: number | undefined
 
-  /** @param attestation - with those signatures only that were not held before */
-  const count = ({ statement, signatures }: Attestation): void => {
+  /** @param attestation - contains only the signatures that are new to this node */
+  function countReceived({ statement, signatures }: Attestation): void {
     for (const signer of signatures.keys()) {
-      if (signer === own) continue
-      const { statements, signatures: before } = received.get(signer) ?? { statements: 0, signatures: 0 }
-      // The proposer's signature comes with its statement, so a new one is a new statement.
-      const isProposer = signer === statement.proposer
-      received.set(signer, { signer, statements: statements + (isProposer ? 1 : 0), signatures: before + 1 })
+      if (signer === localSigner) continue
+      const count = received.get(signer) ?? { statements: 0, signatures: 0 }
+      // A statement always arrives with its proposer's signature, so a new signature from the proposer means a new statement.
+      const newStatements = signer === statement.proposer ? 1 : 0
+      received.set(signer, { signer, statements: count.statements + newStatements, signatures: count.signatures + 1 })
     }
   }
+
   events.subscribe((activity) => {
-    if (activity.kind === 'engine' && activity.event.kind === 'received') count(activity.event.attestation)
-    const rows = activity.kind === 'table' && activity.event.kind === 'committed' ? activity.event.rows : []
-    for (const { attestation } of rows) committedAtMs = newest(committedAtMs, attestation?.statement.observedAt)
+    if (activity.kind === 'engine' && activity.event.kind === 'received') countReceived(activity.event.attestation)
+    if (activity.kind === 'table' && activity.event.kind === 'committed') {
+      for (const { attestation } of activity.event.rows) {
+        newestCommittedMs = getLaterTime(newestCommittedMs, attestation?.statement.observedAt)
+      }
+    }
   })
 
   return () => {
     const offsetMs = clockOffsetMs()
     return {
       uptimeMs: Math.floor(clock.now().monoMs - startedAtMs),
-      peers: reportedPeers(options),
-      // + 0 turns −0 into 0: that is what is signed.
+      peers: selectReportedPeers(options),
+      // Adding 0 turns -0 into 0, which is the value that gets signed.
       clockOffsetMs: offsetMs === undefined ? undefined : Math.round(offsetMs) + 0,
-      received: [...received.values()]
-        .toSorted((a, b) => b.statements + b.signatures - (a.statements + a.signatures))
-        .slice(0, MAX_REPORTED_SIGNERS)
-        .toSorted((a, b) => (a.signer < b.signer ? -1 : 1)),
+      received: selectMostActiveSigners([...received.values()]),
       outbox: pendingRows(),
-      lastCommittedAtMs: newest(committedAtMs, history?.newestObservedMs),
+      lastCommittedAtMs: getLaterTime(newestCommittedMs, history?.newestObservedMs),
       historyRoot: historyRoot(),
     }
   }
@@ -74,16 +74,26 @@ export function createReporter(options: LocalReportOptions): () => NodeReport {
 /**
  * Selects the peers to list. The peers of signers come first, because anybody can create other peer ids.
  *
- * If there are too many, the list continues from this node's own id in sorted order, wrapping around. Every connection is
- * then listed by at least one of its ends, in networks of up to twice the limit.
+ * If there are too many, the selection starts after this node's own id in sorted order, and wraps around. In networks of up to twice
+ * the limit, every connection is then listed by at least one of its two ends.
  */
-function reportedPeers({ peerId, connectedPeers, scores }: LocalReportOptions): readonly string[] {
+function selectReportedPeers({ peerId, connectedPeers, scores }: LocalReportOptions): readonly string[] {
   const sorted = [...new Set(connectedPeers())].toSorted()
-  const connected = [...sorted.filter((peer) => peer > peerId), ...sorted.filter((peer) => peer <= peerId)]
-  const signerPeers = connected.filter((peer) => scores.isSignerPeer(peer))
-  return [...new Set([...signerPeers, ...connected])].slice(0, MAX_REPORTED_PEERS).toSorted()
+  const rotated = [...sorted.filter((peer) => peer > peerId), ...sorted.filter((peer) => peer <= peerId)]
+  const signerPeers = rotated.filter((peer) => scores.isSignerPeer(peer))
+  return [...new Set([...signerPeers, ...rotated])].slice(0, MAX_REPORTED_PEERS).toSorted()
 }
 
-function newest(a: number | undefined, b: number | undefined): number | undefined {
-  return a === undefined || (b !== undefined && b > a) ? b : a
+/** Returns as many of the highest counts as fit into a report, sorted by signer as the protocol requires. */
+function selectMostActiveSigners(counts: readonly ReceivedCount[]): readonly ReceivedCount[] {
+  const getTotal = ({ statements, signatures }: ReceivedCount): number => statements + signatures
+  return counts
+    .toSorted((a, b) => getTotal(b) - getTotal(a))
+    .slice(0, MAX_REPORTED_SIGNERS)
+    .toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
+}
+
+function getLaterTime(a: number | undefined, b: number | undefined): number | undefined {
+  if (a === undefined || b === undefined) return a ?? b
+  return Math.max(a, b)
 }

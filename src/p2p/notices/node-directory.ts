@@ -1,4 +1,5 @@
 import type { Clock } from '../../lib/clock.ts'
+import { getOrInsert } from '../../lib/memoize.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
 import { equalBytes } from '../../protocol/hex.ts'
@@ -11,112 +12,115 @@ import {
 import { isGossipPriceAgent } from '../../version.ts'
 import type { IgnoreCode } from '../../core/gossip/validation-result.ts'
 
-/** Without a status for so many intervals a node counts as gone. */
-const INTERVALS_UNTIL_GONE = 3
-/** Signers whose statuses are kept in an open network, where anybody can create any number. */
-const OPEN_LIMIT = 64
-/** Connected peers whose status is kept although their signer is not allowed. */
-const UNLISTED_LIMIT = 64
-/** The same without a signer set, where only connected peers are known: more than can be connected. */
-const CONNECTED_LIMIT = 256
-/** Peer ids remembered of one signer after it has gone, and signers of whom any are. */
-const REMEMBERED_OF_ONE = 4
-const REMEMBERED_LIMIT = 1_024
+/** A node counts as offline after this many status intervals without a status. */
+const INTERVALS_UNTIL_OFFLINE = 3
+/** The limit for signers in an open network, where anybody can create any number of them. */
+const MAX_OPEN_NETWORK_NODES = 64
+/** The limit for connected peers whose signer is not in the signer set. */
+const MAX_UNLISTED_NODES = 64
+/** The limit on a node without a signer set, for which all nodes are unlisted. It is enough for all connected peers. */
+const MAX_CONNECTED_NODES = 256
+// The recent peer ids of signers are remembered even after they go offline.
+const MAX_REMEMBERED_PEERS_PER_SIGNER = 4
+const MAX_REMEMBERED_SIGNERS = 1_024
 
-/** A node as its statuses show it. */
+/** Another node, as described by its latest status. */
 export interface KnownNode extends SignedStatus {
-  /** Whether its signer is in the signer set. */
+  /** Whether the node's signer is in the signer set. */
   readonly listed: boolean
-  /** When its status was received, on the monotonic clock. */
+  /** When the status was received, on the monotonic clock. */
   readonly receivedAtMs: number
 }
 
 export interface NodeDirectoryOptions {
-  /** Whether anybody may sign. */
+  /** Whether this is an open network, in which anybody may sign. */
   readonly open: boolean
   /**
-   * Only without a signer set: whether a peer is connected. The status of every connected peer is then kept, in place of
-   * those that have disconnected, and their number is the size of the network.
+   * Set this only on a node that has no signer set, such as a plain bootstrap node. The directory then keeps the status of every
+   * connected peer, evicting disconnected peers if necessary, and takes their number as the size of the network.
    */
   readonly isConnected?: ((peerId: string) => boolean) | undefined
 }
 
 /**
- * The latest status of every signer, until it is too old. The peer that an allowed signer's status names belongs to that
- * signer, one at a time: peer ids cost nothing, signers are limited.
+ * Stores the latest status of every signer until it expires, and thereby tracks which peer id belongs to which signer.
+ *
+ * A signer *claims* a peer id by putting it into its status. Each signer can claim only one peer id at a time, because peer ids cost
+ * nothing while the number of signers is limited.
  */
 export class NodeDirectory {
   readonly #clock: Clock
   readonly #options: NodeDirectoryOptions
-  /** In the order in which they were received. */
+  /** The entries are in the order in which their statuses were received. */
   readonly #nodes = new Map<Address, KnownNode>()
-  #listed = 0
-  /** Which signers name a peer id. */
+  #listedCount = 0
+  /** The listed signers that claim each peer id, in the order in which they began to claim it. */
   readonly #signersByPeer = new Map<string, Set<Address>>()
-  readonly #remembered = new RecentMap<Address, readonly string[]>({ limit: REMEMBERED_LIMIT })
+  readonly #recentPeersBySigner = new RecentMap<Address, readonly string[]>({ limit: MAX_REMEMBERED_SIGNERS })
 
   constructor({ clock }: { readonly clock: Clock }, options: NodeDirectoryOptions) {
     this.#clock = clock
     this.#options = options
   }
 
-  /** Whether this very status is held; asked before its signer is known. */
+  /** Whether exactly this status is already stored. The check doesn't need the signer, so it can precede signature recovery. */
   hasStatus({ status, signature }: Pick<SignedStatus, 'status' | 'signature'>): boolean {
-    return [...(this.#signersByPeer.get(status.peerId) ?? [])].some((signer) => {
+    for (const signer of this.#signersByPeer.get(status.peerId) ?? []) {
       const known = this.#nodes.get(signer)
-      return known?.status.sequence === status.sequence && equalBytes(known.signature, signature)
-    })
+      if (known?.status.sequence === status.sequence && equalBytes(known.signature, signature)) return true
+    }
+    return false
   }
 
-  /** Takes a status, or says why not. */
+  /** @returns the reason why the status is ignored, or undefined if it was stored */
   add(signed: SignedStatus, { listed }: { readonly listed: boolean }): IgnoreCode | undefined {
-    this.#expire()
+    this.#removeExpired()
     const { signer, status } = signed
     const { monoMs } = this.#clock.now()
-    // Keys cost nothing: an unlisted peer has one place, whatever it signs with.
-    const isReplaced = (node: KnownNode): boolean => !node.listed && node.status.peerId === status.peerId
-    const known = this.#nodes.get(signer) ?? (listed ? undefined : [...this.#nodes.values()].find(isReplaced))
-    if (known === undefined) {
-      if (!this.#makeRoom(listed)) return 'overload'
+
+    const previous = this.#findEntryToReplace(signed, listed)
+    if (previous === undefined) {
+      const hasRoom = this.#makeRoom(listed)
+      if (!hasRoom) return 'overload'
     } else {
-      const ahead = known.status.sequence - status.sequence
-      // Numbers of another key, as an unlisted peer may have used before, mean nothing.
-      if (known.signer === signer && ahead >= 0) return ahead === 0 ? 'known' : 'old-status'
-      if (monoMs - known.receivedAtMs < this.getStatusIntervalMs() / 2) return 'too-soon'
-      this.#forget(known, { keepsPeer: listed && known.status.peerId === status.peerId })
+      // An unlisted peer may have changed its key, and sequence numbers of different keys can't be compared.
+      if (previous.signer === signer && status.sequence === previous.status.sequence) return 'known'
+      if (previous.signer === signer && status.sequence < previous.status.sequence) return 'old-status'
+      if (monoMs - previous.receivedAtMs < this.getStatusIntervalMs() / 2) return 'too-soon'
+      this.#remove(previous, { keepClaim: listed && previous.status.peerId === status.peerId })
     }
+
     this.#nodes.set(signer, { ...signed, listed, receivedAtMs: monoMs })
-    if (!listed) return undefined
-    this.#listed += 1
-    this.#signersByPeer.set(status.peerId, (this.#signersByPeer.get(status.peerId) ?? new Set<Address>()).add(signer))
-    const peers = new Set([status.peerId, ...(this.#remembered.get(signer) ?? [])])
-    this.#remembered.set(signer, [...peers].slice(0, REMEMBERED_OF_ONE))
+    if (listed) {
+      this.#listedCount += 1
+      this.#recordClaim(signer, status.peerId)
+    }
     return undefined
   }
 
-  /** The allowed signer whose fresh status names this peer id; of several the one that has done so for longest. */
+  /** Returns the listed signer that claims a peer id. If several do, it returns the one that has claimed it the longest. */
   findSigner(peerId: string): Address | undefined {
     return this.getSigners(peerId)[0]
   }
 
-  /** All allowed signers whose fresh status names this peer id: any signer may name the peer of another. */
+  /** Returns all listed signers that claim a peer id. There can be several, because nothing stops a signer from making a false claim. */
   getSigners(peerId: string): readonly Address[] {
-    this.#expire()
+    this.#removeExpired()
     return [...(this.#signersByPeer.get(peerId) ?? [])]
   }
 
-  /** The peer ids that the fresh statuses of allowed signers name. */
+  /** Returns the peer ids that listed signers currently claim. */
   getSignerPeers(): readonly string[] {
-    this.#expire()
+    this.#removeExpired()
     return [...this.#signersByPeer.keys()]
   }
 
   /**
-   * Whether a peer receives the messages that `author` publishes: the author runs this software, which publishes to all of
-   * its peers, and the status of either one lists the other.
+   * Whether a peer receives the messages that the peer `author` publishes. That is the case if the author runs this software, which
+   * publishes to all of its peers, and the status of either one lists the other.
    *
-   * Any signer can claim another signer's peer id, so all signers that claim a peer must agree. A signer that lies about
-   * its connections therefore only keeps its own messages from others, or their messages from itself.
+   * Any signer can claim another signer's peer id, so all signers that claim a peer must agree. A signer that lies about its
+   * connections can therefore only keep its own messages from others, or their messages from itself.
    */
   receivesFrom(peerId: string, author: string): boolean {
     if (!this.#allStatusesMatch(author, ({ agent }) => isGossipPriceAgent(agent))) return false
@@ -126,64 +130,96 @@ export class NodeDirectory {
     )
   }
 
-  /** Whether at least one allowed signer claims a peer id, and the statuses of all that do pass the test. */
+  /** Whether a peer id is among the last few that some signer has claimed since this node started. */
+  wasSignerPeer(peerId: string): boolean {
+    for (const peers of this.#recentPeersBySigner.values()) {
+      if (peers.includes(peerId)) return true
+    }
+    return false
+  }
+
+  /** Returns all nodes whose status has not expired. */
+  getNodes(): readonly KnownNode[] {
+    this.#removeExpired()
+    return [...this.#nodes.values()]
+  }
+
+  /** Returns how often each node sends its status. The interval grows with the number of online signers, which all nodes know. */
+  getStatusIntervalMs(): number {
+    const networkSize = this.#hasSignerSet ? this.#listedCount : this.#unlistedCount
+    return Math.max(STATUS_INTERVAL_MS, STATUS_INTERVAL_PER_NODE_MS * networkSize)
+  }
+
+  /** Returns how long it takes until a node that sends no status counts as offline. */
+  getOfflineAfterMs(): number {
+    return INTERVALS_UNTIL_OFFLINE * this.getStatusIntervalMs()
+  }
+
+  get #hasSignerSet(): boolean {
+    return this.#options.isConnected === undefined
+  }
+
+  get #unlistedCount(): number {
+    return this.#nodes.size - this.#listedCount
+  }
+
+  /** Whether at least one listed signer claims a peer id, and the statuses of all that do pass the test. */
   #allStatusesMatch(peerId: string, test: (status: NodeStatus) => boolean): boolean {
     const statuses = this.getSigners(peerId).flatMap((signer) => this.#nodes.get(signer)?.status ?? [])
     return statuses.length > 0 && statuses.every(test)
   }
 
-  /** Whether a signer named this peer id since this node started, and not many others since. */
-  wasSignerPeer(peerId: string): boolean {
-    for (const peers of this.#remembered.values()) if (peers.includes(peerId)) return true
-    return false
+  #findEntryToReplace({ signer, status }: SignedStatus, listed: boolean): KnownNode | undefined {
+    const sameSigner = this.#nodes.get(signer)
+    if (sameSigner !== undefined || listed) return sameSigner
+    // Keys cost nothing, so an unlisted peer gets only one entry, no matter which keys it signs with.
+    return [...this.#nodes.values()].find((node) => !node.listed && node.status.peerId === status.peerId)
   }
 
-  /** All nodes whose status is fresh. */
-  getNodes(): readonly KnownNode[] {
-    this.#expire()
-    return [...this.#nodes.values()]
-  }
-
-  /** How often a node of this network sends its status, milliseconds: by the number of signers online, which all know. */
-  getStatusIntervalMs(): number {
-    const nodes = this.#options.isConnected === undefined ? this.#listed : this.#nodes.size - this.#listed
-    return Math.max(STATUS_INTERVAL_MS, STATUS_INTERVAL_PER_NODE_MS * nodes)
-  }
-
-  /** Without a status for so long a node counts as gone, milliseconds. */
-  getOfflineAfterMs(): number {
-    return INTERVALS_UNTIL_GONE * this.getStatusIntervalMs()
+  #recordClaim(signer: Address, peerId: string): void {
+    getOrInsert(this.#signersByPeer, peerId, () => new Set()).add(signer)
+    const recentPeers = new Set([peerId, ...(this.#recentPeersBySigner.get(signer) ?? [])])
+    this.#recentPeersBySigner.set(signer, [...recentPeers].slice(0, MAX_REMEMBERED_PEERS_PER_SIGNER))
   }
 
   /**
-   * Whether there is room for another node. Where only connected peers are kept, one that has disconnected is removed for
-   * it. Otherwise known signers keep their place: in an open network new ones cost nothing.
+   * If the directory is full, a node without a signer set evicts a disconnected peer. Other nodes never evict an entry, because in
+   * an open network an attacker could otherwise push out the known signers with new keys.
+   *
+   * @returns whether there is room for another entry
    */
   #makeRoom(listed: boolean): boolean {
-    const { open, isConnected } = this.#options
-    const unlistedLimit = isConnected === undefined ? UNLISTED_LIMIT : CONNECTED_LIMIT
-    const isFull = listed ? open && this.#listed >= OPEN_LIMIT : this.#nodes.size - this.#listed >= unlistedLimit
-    if (!isFull) return true
-    const left = [...this.#nodes.values()].find(({ status }) => isConnected?.(status.peerId) === false)
-    if (left !== undefined) this.#forget(left)
-    return left !== undefined
+    if (!this.#isFull(listed)) return true
+    const { isConnected } = this.#options
+    if (isConnected === undefined) return false
+
+    const disconnected = [...this.#nodes.values()].find(({ status }) => !isConnected(status.peerId))
+    if (disconnected === undefined) return false
+    this.#remove(disconnected)
+    return true
   }
 
-  /** @param options - `keepsPeer`: whether its signer still names the same peer, and stays ahead of those that named it later */
-  #forget({ signer, listed, status: { peerId } }: KnownNode, { keepsPeer } = { keepsPeer: false }): void {
+  #isFull(listed: boolean): boolean {
+    if (listed) return this.#options.open && this.#listedCount >= MAX_OPEN_NETWORK_NODES
+    return this.#unlistedCount >= (this.#hasSignerSet ? MAX_UNLISTED_NODES : MAX_CONNECTED_NODES)
+  }
+
+  /** @param options.keepClaim - set this if the signer renews its claim, so that it stays ahead of later claims to the same peer */
+  #remove({ signer, listed, status }: KnownNode, { keepClaim } = { keepClaim: false }): void {
     this.#nodes.delete(signer)
-    if (listed) this.#listed -= 1
-    if (keepsPeer) return
-    const signers = this.#signersByPeer.get(peerId)
+    if (listed) this.#listedCount -= 1
+    if (keepClaim) return
+
+    const signers = this.#signersByPeer.get(status.peerId)
     signers?.delete(signer)
-    if (signers?.size === 0) this.#signersByPeer.delete(peerId)
+    if (signers?.size === 0) this.#signersByPeer.delete(status.peerId)
   }
 
-  #expire(): void {
-    const oldestMs = this.#clock.now().monoMs - this.getOfflineAfterMs()
+  #removeExpired(): void {
+    const cutoffMs = this.#clock.now().monoMs - this.getOfflineAfterMs()
     for (const node of this.#nodes.values()) {
-      if (node.receivedAtMs >= oldestMs) return
-      this.#forget(node)
+      if (node.receivedAtMs >= cutoffMs) return
+      this.#remove(node)
     }
   }
 }

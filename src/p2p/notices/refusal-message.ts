@@ -1,4 +1,6 @@
-import { type Err } from '../../lib/result.ts'
+// The wire format of refusals, the signed messages in which a signer explains why it didn't co-sign a proposal.
+
+import type { Err } from '../../lib/result.ts'
 import { equalBytes, fromHex, toHex } from '../../protocol/hex.ts'
 import { type SignedRefusal, isRefusalReason } from '../../protocol/refusal.ts'
 import { validateSignatureFormat } from '../../protocol/signature.ts'
@@ -8,15 +10,14 @@ import { HEADER, WIRE_VERSION } from '../../core/gossip/header.ts'
 import { priceFromBytes, priceToBytes } from '../../core/gossip/price-message.ts'
 import { bytes, field, message, repeated, sparse, string, uint32, uint64 } from '../../lib/protobuf.ts'
 
-/** A message on the topic of refusals is at most this long, bytes. */
 export const MAX_REFUSAL_MESSAGE_BYTES = 16_384
-/** So many always fit: the longest refusal takes 160 bytes. */
+/** This many refusals always fit into a message, because the largest refusal takes 160 bytes. */
 export const MAX_REFUSALS_PER_MESSAGE = 64
 
 const ID_BYTES = 32
-const REASON = /^[a-z-]{1,32}$/
+const REASON_PATTERN = /^[a-z-]{1,32}$/
 
-const OneRefusal = message({
+const RefusalEntry = message({
   statement: field(1, bytes),
   reason: field(2, string),
   ownPrice: sparse(3, bytes),
@@ -28,17 +29,20 @@ const OneRefusal = message({
 export const RefusalMessage = message({
   ...HEADER,
   attempt: sparse(3, uint32),
-  refusals: repeated(4, OneRefusal, MAX_REFUSALS_PER_MESSAGE),
+  refusals: repeated(4, RefusalEntry, MAX_REFUSALS_PER_MESSAGE),
 })
 
-/** A refusal as it is encoded: nothing in it has been checked. */
-export type WireRefusal = Readonly<typeof OneRefusal.absent>
+/** A refusal as it is decoded from the wire, before any validation. */
+export type WireRefusal = Readonly<typeof RefusalEntry.absent>
 export type WireRefusalMessage = Readonly<typeof RefusalMessage.absent>
 
-/** A refusal whose fields are in range and whose signature is well formed; it is not verified yet. */
+/** A refusal with valid fields and a well-formed signature. The signature has not been verified yet. */
 export type ParsedRefusal = Omit<SignedRefusal, 'signer'>
 
-/** @param refusals - of the network, 1 to {@link MAX_REFUSALS_PER_MESSAGE}, or no node accepts the message */
+/**
+ * @param refusals - 1 to {@link MAX_REFUSALS_PER_MESSAGE} refusals, all for `network`. Other nodes reject any other message
+ * @param options.attempt - makes a repeated message differ from the original, so that gossipsub doesn't drop it as a duplicate
+ */
 export function encodeRefusalMessage(
   refusals: readonly SignedRefusal[],
   { network, attempt = 0 }: { readonly network: string; readonly attempt?: number },
@@ -55,10 +59,11 @@ export function encodeRefusalMessage(
 }
 
 /**
- * Checks the fields of a refusal and converts them. A reason that only later versions know is no fault: such a refusal is
- * `unknown`, and so is what its price and its reference may be.
+ * Validates the fields of a refusal and converts them.
  *
- * @param rules - the network that the message was found to name
+ * @param context.network - the network in the message's header
+ * @returns `{ unknown: 'reason' }` for a reason that only later releases know. That is not an error, and the price and statement
+ *   reference aren't validated, because their meaning depends on the reason
  */
 export function parseRefusal(
   wire: WireRefusal,
@@ -66,21 +71,32 @@ export function parseRefusal(
 ): ParsedRefusal | Err<RejectCode> | { readonly unknown: 'reason' } {
   const { reason, signature } = wire
   if (wire.statement.length !== ID_BYTES) return { error: 'bad-statement' }
-  if (!REASON.test(reason)) return { error: 'bad-reason' }
+  if (!REASON_PATTERN.test(reason)) return { error: 'bad-reason' }
   if (wire.refusedAt > BigInt(Number.MAX_SAFE_INTEGER)) return { error: 'bad-time' }
   const formatError = validateSignatureFormat(signature)
   if (formatError !== undefined) return formatError
   if (!isRefusalReason(reason)) return { unknown: 'reason' }
 
-  // The price belongs to the reason `deviation`, the other statement to `slot-signed`.
-  const ownPrice = reason === 'deviation' ? priceFromBytes(wire.ownPrice) : undefined
-  if (reason === 'deviation' ? ownPrice === undefined : wire.ownPrice.length > 0) return { error: 'bad-price' }
-  const isReference = wire.signedInstead.length === ID_BYTES && !equalBytes(wire.signedInstead, wire.statement)
-  if (reason === 'slot-signed' ? !isReference : wire.signedInstead.length > 0) return { error: 'bad-reference' }
-  const signedInstead = isReference ? (toHex(wire.signedInstead) as StatementId) : undefined
-  const statement = toHex(wire.statement) as StatementId
-  return {
-    refusal: { network, statement, reason, ownPrice, signedInstead, refusedAt: Number(wire.refusedAt) },
-    signature,
+  // The reason `deviation` requires the signer's own price, and all other reasons forbid it.
+  let ownPrice: bigint | undefined
+  if (reason === 'deviation') {
+    ownPrice = priceFromBytes(wire.ownPrice)
+    if (ownPrice === undefined) return { error: 'bad-price' }
+  } else if (wire.ownPrice.length > 0) {
+    return { error: 'bad-price' }
   }
+
+  // Likewise, only `slot-signed` has the id of the other statement that the signer signed for the slot.
+  let signedInstead: StatementId | undefined
+  if (reason === 'slot-signed') {
+    const isOtherStatement = wire.signedInstead.length === ID_BYTES && !equalBytes(wire.signedInstead, wire.statement)
+    if (!isOtherStatement) return { error: 'bad-reference' }
+    signedInstead = toHex(wire.signedInstead) as StatementId
+  } else if (wire.signedInstead.length > 0) {
+    return { error: 'bad-reference' }
+  }
+
+  const statement = toHex(wire.statement) as StatementId
+  const refusedAt = Number(wire.refusedAt)
+  return { refusal: { network, statement, reason, ownPrice, signedInstead, refusedAt }, signature }
 }

@@ -11,28 +11,28 @@ import type { SignedRefusal } from '../../protocol/refusal.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import { MAX_REFUSALS_PER_MESSAGE, encodeRefusalMessage } from './refusal-message.ts'
 
-/** Refusals wait until other nodes hold their statement, and so that several can share a message. */
+/** Refusals are delayed so that other nodes have received the statement by then, and so that several can share a message. */
 const REFUSAL_DELAY_MS = 1_000
-/** In short rounds they wait only for this fraction of a round, because they must arrive before the collect window ends. */
-const LONGEST_DELAY_IN_ROUNDS = 0.25
-/** Refusals are repeated once while the statement has no quorum, for nodes that received it later. */
+/** With short rounds, the delay is capped at this fraction of a round, because refusals must arrive before the collect window ends. */
+const MAX_DELAY_IN_ROUNDS = 0.25
+/** If the statement still has no quorum after this time, its refusals are repeated once for nodes that received it late. */
 const REFUSAL_REPEAT_MS = 20_000
 
 interface RefusalPublisherComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly noticeSigner: Pick<NoticeSigner, 'signRefusal'>
   readonly topic: Pick<Topic, 'publish'>
   readonly pool: Pick<PoolView, 'get'>
-  /** Passes an event to the engine. */
+  /** Passes an event to the consensus engine. */
   readonly handle: (event: EngineEvent) => void
 }
 
-/** Tells the network why this node does not co-sign statements. */
+/** Signs and publishes refusals, which tell other operators why this node didn't co-sign a statement. */
 export class RefusalPublisher {
   readonly #components: RefusalPublisherComponents
   readonly #network: string
   readonly #delayMs: number
   readonly #stopping = new AbortController()
-  readonly #gathered: SignedRefusal[] = []
+  readonly #queue: SignedRefusal[] = []
 
   constructor(
     components: RefusalPublisherComponents,
@@ -40,52 +40,57 @@ export class RefusalPublisher {
   ) {
     this.#components = components
     this.#network = network
-    this.#delayMs = Math.min(REFUSAL_DELAY_MS, intervalMs * LONGEST_DELAY_IN_ROUNDS)
+    this.#delayMs = Math.min(REFUSAL_DELAY_MS, intervalMs * MAX_DELAY_IN_ROUNDS)
   }
 
-  /** Signs a refusal, and publishes it if its statement has room for another one. */
+  /** Signs a refusal of a statement, and publishes it unless the statement already has the maximum number of refusals. */
   async refuse(objection: Objection, id: StatementId): Promise<void> {
     const { noticeSigner, pool, handle, clock } = this.#components
     const refusal = toRefusal(objection, { network: this.#network, statement: id, refusedAt: clock.now().wallMs })
     if (refusal === undefined) return
+
     const signed = await noticeSigner.signRefusal(refusal).catch((error: unknown) => {
-      // The remote signer has logged it.
-      if (!(error instanceof SigningError)) throw error
-      return undefined
+      // The remote signer logs its own failures.
+      if (error instanceof SigningError) return undefined
+      throw error
     })
     if (signed === undefined) return
+
     handle({ kind: 'refused', refusal: signed })
-    if (pool.get(id)?.refusals.get(signed.signer) === signed) this.publish(signed)
+    const wasStored = pool.get(id)?.refusals.get(signed.signer) === signed
+    if (wasStored) this.publish(signed)
   }
 
+  /** Queues a refusal for the next message. */
   publish(refusal: SignedRefusal): void {
-    this.#gathered.push(refusal)
-    // It fails when it is stopped, and else never.
-    if (this.#gathered.length === 1) this.#publishGathered().catch(() => undefined)
+    this.#queue.push(refusal)
+    // The promise rejects only if the publisher is stopped.
+    if (this.#queue.length === 1) this.#flushAfterDelay().catch(() => undefined)
   }
 
-  /** What is not sent yet is dropped. */
+  /** Drops the refusals that have not been sent yet. */
   stop(): void {
     this.#stopping.abort()
   }
 
-  async #publishGathered(): Promise<void> {
+  async #flushAfterDelay(): Promise<void> {
     const { clock, pool } = this.#components
     await clock.sleep(this.#delayMs, this.#stopping.signal)
-    const refusals = this.#gathered.splice(0)
-    this.#send(refusals, 0)
+    const refusals = this.#queue.splice(0)
+    this.#send(refusals, { attempt: 0 })
+
     await clock.sleep(REFUSAL_REPEAT_MS, this.#stopping.signal)
-    const open = refusals.filter(({ refusal }) => pool.get(refusal.statement)?.phase === 'collecting')
-    this.#send(open, 1)
+    const withoutQuorum = refusals.filter(({ refusal }) => pool.get(refusal.statement)?.phase === 'collecting')
+    this.#send(withoutQuorum, { attempt: 1 })
   }
 
-  #send(refusals: readonly SignedRefusal[], attempt: number): void {
+  #send(refusals: readonly SignedRefusal[], { attempt }: { readonly attempt: number }): void {
     const { topic, counters, logger } = this.#components
     for (const batch of splitIntoChunks(refusals, MAX_REFUSALS_PER_MESSAGE)) {
       counters.add('gp_refusals_published_total', {}, batch.length)
       topic
         .publish(encodeRefusalMessage(batch, { network: this.#network, attempt }))
-        .catch((error: unknown) => logger.warn('refusals could not be published', { error }))
+        .catch((error: unknown) => logger.warn('failed to publish refusals', { error }))
     }
   }
 }

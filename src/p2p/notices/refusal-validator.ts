@@ -2,9 +2,11 @@ import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import { getCollectWindowEndMs } from '../../core/consensus/timing.ts'
 import type { MessageRules } from '../../core/gossip/price-validator.ts'
 import type { Clock } from '../../lib/clock.ts'
-import { isErr } from '../../lib/result.ts'
+import { type Result, isErr } from '../../lib/result.ts'
+import type { Address } from '../../protocol/address.ts'
 import { equalBytes } from '../../protocol/hex.ts'
 import type { SignedRefusal } from '../../protocol/refusal.ts'
+import type { Round, StatementId } from '../../protocol/statement.ts'
 import { getRefusalDataToSign } from '../../protocol/typed-data.ts'
 import type { Validator } from '../../core/gossip/inbox.ts'
 import type { Sender } from '../../core/gossip/peer-scores.ts'
@@ -25,10 +27,14 @@ export interface RefusalValidatorComponents {
   readonly pool: Pick<PoolView, 'get' | 'acceptsSigner'>
   readonly verifier: SignatureVerifier
   readonly clock: Clock
+  /** Receives the new and valid refusals in a message. */
   readonly deliver: (refusals: readonly SignedRefusal[]) => void
 }
 
-/** Validates messages of refusals: one of each allowed signer, over statements that are held. */
+/**
+ * Creates the validator for the refusal topic. A refusal is accepted if this node holds its statement, its signer is allowed, and
+ * that signer has neither signed nor refused the statement before.
+ */
 export function createRefusalValidator(components: RefusalValidatorComponents, rules: RefusalRules): Validator {
   const { pool, verifier, clock, deliver } = components
 
@@ -36,55 +42,75 @@ export function createRefusalValidator(components: RefusalValidatorComponents, r
     const message = RefusalMessage.decode(data)
     if (message.network !== rules.network) return reject('wrong-network')
     if (message.refusals.length === 0) return reject('empty')
+
+    // Parse all refusals before verifying any, because parsing is cheap and one malformed refusal rejects the whole message.
     const refusals: ParsedRefusal[] = []
-    const left: IgnoreCode[] = []
+    const ignoreCodes: IgnoreCode[] = []
     for (const wire of message.refusals) {
-      const shaped = parseRefusal(wire, rules)
-      if (isErr(shaped)) return reject(shaped.error)
-      if ('unknown' in shaped) left.push('unknown-reason')
-      else refusals.push(shaped)
+      const parsed = parseRefusal(wire, rules)
+      if (isErr(parsed)) return reject(parsed.error)
+      if ('unknown' in parsed) ignoreCodes.push('unknown-reason')
+      else refusals.push(parsed)
     }
 
-    const valid: SignedRefusal[] = []
-    for (const each of refusals) {
-      const found = await check(each, sender, valid)
-      if (typeof found !== 'string') valid.push(found)
-      else if (isRejectCode(found)) return reject(found)
-      else left.push(found)
+    const accepted: SignedRefusal[] = []
+    for (const refusal of refusals) {
+      const result = await verifyRefusal(refusal, sender, accepted)
+      if (!isErr(result)) accepted.push(result)
+      else if (isRejectCode(result.error)) return reject(result.error)
+      else ignoreCodes.push(result.error)
     }
-    if (valid.length > 0) deliver(valid)
-    return combineItemResults({ isNew: valid.length > 0, left })
+
+    if (accepted.length > 0) deliver(accepted)
+    return combineItemResults({ isNew: accepted.length > 0, left: ignoreCodes })
   }
 
-  /** @param before - what was found valid in the message so far */
-  async function check(
+  /** @param accepted - the refusals from the same message that have been accepted so far */
+  async function verifyRefusal(
     { refusal, signature }: ParsedRefusal,
     sender: Sender,
-    before: readonly SignedRefusal[],
-  ): Promise<SignedRefusal | IgnoreCode | RejectCode> {
+    accepted: readonly SignedRefusal[],
+  ): Promise<Result<SignedRefusal, IgnoreCode | RejectCode>> {
     const id = refusal.statement
-    const held = pool.get(id)
-    if (held === undefined) return 'unknown-statement'
-    const { round } = held.statement
-    if (getCollectWindowEndMs(round, rules.intervalMs) <= clock.now().wallMs) return 'stale'
-    if ([...held.refusals.values()].some((other) => equalBytes(other.signature, signature))) return 'known'
-    const sameStatement = before.filter((other) => other.refusal.statement === id)
-    if (sameStatement.length >= held.roomForRefusals) return 'refusals-full'
+    const state = pool.get(id)
+    if (state === undefined) return { error: 'unknown-statement' }
+    const { round } = state.statement
+    if (getCollectWindowEndMs(round, rules.intervalMs) <= clock.now().wallMs) return { error: 'stale' }
+    const isKnown = [...state.refusals.values()].some((other) => equalBytes(other.signature, signature))
+    if (isKnown) return { error: 'known' }
+    const acceptedForStatement = accepted.filter((other) => other.refusal.statement === id)
+    if (acceptedForStatement.length >= state.roomForRefusals) return { error: 'refusals-full' }
 
-    const signed = { id: getRefusalDataToSign(refusal).digest, signature }
-    const recovered = await verifier.recover(signed, sender.budget)
-    if (isErr(recovered)) return recovered.error
+    const signedDigest = { id: getRefusalDataToSign(refusal).digest, signature }
+    const recovered = await verifier.recover(signedDigest, sender.budget)
+    if (isErr(recovered)) return recovered
+
     const { signer } = recovered
-    // The statement may have got more signatures and refusals in the meantime.
-    const now = pool.get(id)
-    const hasAnswered = now?.refusals.has(signer) === true || now?.findSignedBy(signer) !== undefined
-    const notCounted = (code: IgnoreCode): IgnoreCode => {
-      if (verifier.remember(signed, signer)) sender.recordWastedSignature()
-      return code
-    }
-    if (!rules.signers.allows(signer, round)) return notCounted('signer-not-allowed')
-    if (hasAnswered || sameStatement.some((other) => other.signer === signer)) return notCounted('second-refusal')
-    return pool.acceptsSigner(round, signer) ? { refusal, signer, signature } : notCounted('round-full')
+    const ignoreCode = findReasonToIgnore(id, round, signer, acceptedForStatement)
+    if (ignoreCode === undefined) return { refusal, signer, signature }
+
+    // Cache the signer so that copies aren't verified again. The sender is charged for the wasted work only the first time.
+    const isFirstCopy = verifier.remember(signedDigest, signer)
+    if (isFirstCopy) sender.recordWastedSignature()
+    return { error: ignoreCode }
+  }
+
+  /** Runs the checks that need the recovered signer. */
+  function findReasonToIgnore(
+    id: StatementId,
+    round: Round,
+    signer: Address,
+    acceptedForStatement: readonly SignedRefusal[],
+  ): IgnoreCode | undefined {
+    if (!rules.signers.allows(signer, round)) return 'signer-not-allowed'
+
+    // Look the statement up again, because it may have received more signatures and refusals during the recovery.
+    const state = pool.get(id)
+    const hasResponded = state !== undefined && (state.refusals.has(signer) || state.findSignedBy(signer) !== undefined)
+    if (hasResponded || acceptedForStatement.some((other) => other.signer === signer)) return 'second-refusal'
+
+    if (!pool.acceptsSigner(round, signer)) return 'round-full'
+    return undefined
   }
 
   return { maxBytes: MAX_REFUSAL_MESSAGE_BYTES, encoding: RefusalMessage, validate }

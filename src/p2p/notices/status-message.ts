@@ -1,4 +1,6 @@
-import { type Err, isErr } from '../../lib/result.ts'
+// The wire format of statuses, the signed messages in which each node regularly describes itself. See docs/protocol.md.
+
+import { type Result, isErr } from '../../lib/result.ts'
 import { type Address, isAddress } from '../../protocol/address.ts'
 import { ZERO_HASH, fromHex, isHash, toHex } from '../../protocol/hex.ts'
 import { DEVIATION_SCALE, OPEN_SIGNERS_HASH, MAX_PAIRS, MAX_SIGNATURES } from '../../protocol/network.ts'
@@ -10,7 +12,6 @@ import { HEADER, WIRE_VERSION } from '../../core/gossip/header.ts'
 import { isAscending } from '../../lib/lists.ts'
 import * as pb from '../../lib/protobuf.ts'
 
-/** A message on the topic of status is at most this long, bytes. */
 export const MAX_STATUS_BYTES = 8_192
 
 const hex = pb.converted(pb.bytes, { absent: '0x', read: toHex, write: fromHex })
@@ -33,7 +34,7 @@ const Received = pb.message({
   signatures: pb.field(3, pb.uint64Number),
 })
 
-/** What a node does not know is 0 or empty. */
+/** An unknown value is encoded as 0 or empty. The clock offset can really be 0, so it has the separate flag `clockKnown`. */
 const Report = pb.message({
   uptimeMs: pb.field(1, pb.uint64Number),
   peers: pb.repeated(2, pb.string, MAX_REPORTED_PEERS),
@@ -45,7 +46,6 @@ const Report = pb.message({
   historyRoot: pb.field(8, hex),
 })
 
-/** Its schema is in docs/protocol.md. */
 export const StatusMessage = pb.message({
   ...HEADER,
   peerId: pb.field(3, pb.string),
@@ -58,12 +58,12 @@ export const StatusMessage = pb.message({
   report: pb.field(10, Report),
 })
 
-/** A status as it is encoded: nothing in it has been checked. */
+/** A status as it is decoded from the wire, before any validation. */
 export type WireStatus = Readonly<typeof StatusMessage.absent>
 export type WireConstants = Readonly<typeof Constants.absent>
 export type WireReport = Readonly<typeof Report.absent>
 
-/** The bytes of a status; no node accepts more pairs, peers or signers in it than their limits. */
+/** The caller must keep the numbers of pairs, peers and signers within their limits, or other nodes will reject the status. */
 export function encodeStatusMessage({ status, signature }: SignedStatus): Uint8Array {
   const { clockOffsetMs = 0, lastCommittedAtMs = 0, historyRoot = '0x' } = status.report
   const clockKnown = status.report.clockOffsetMs !== undefined
@@ -72,65 +72,78 @@ export function encodeStatusMessage({ status, signature }: SignedStatus): Uint8A
   return StatusMessage.encode({ ...status, version: WIRE_VERSION, network, signature, report })
 }
 
-const PEER_ID = /^[A-Za-z0-9]{1,128}$/
-/** Shorter than a node's own id may be: there are many of them. */
-const LISTED_PEER_ID = /^[A-Za-z0-9]{1,64}$/
-const INSTANCE = /^0x[0-9a-f]{32}$/
-const AGENT = /^[\u0020-\u007e]{1,64}$/
-/** As many as a `uint16` of the typed data counts. */
-const SIGNER_COUNT_LIMIT = 65_535
+const PEER_ID_PATTERN = /^[A-Za-z0-9]{1,128}$/
+/** The peer ids in a report have a lower length limit than the sender's own, because there are many of them. */
+const REPORTED_PEER_ID_PATTERN = /^[A-Za-z0-9]{1,64}$/
+const INSTANCE_PATTERN = /^0x[0-9a-f]{32}$/
+/** Printable ASCII. */
+const AGENT_PATTERN = /^[\u0020-\u007e]{1,64}$/
+/** The count is signed as a `uint16`. */
+const MAX_SIGNER_COUNT = 65_535
 
-/** Checks that the fields of a status are in range and safe to print. Its signature is not verified yet. */
-export function parseStatus(wire: WireStatus): Omit<SignedStatus, 'signer'> | Err<RejectCode> {
+/** Checks that the fields of a status are in range and safe to print. It doesn't verify the signature. */
+export function parseStatus(wire: WireStatus): Result<Omit<SignedStatus, 'signer'>, RejectCode> {
   const { network, peerId, instance, sequence, sentAt, agent, signature } = wire
-  if (!PEER_ID.test(peerId)) return { error: 'bad-peer-id' }
-  if (!INSTANCE.test(instance)) return { error: 'bad-instance' }
+  if (!PEER_ID_PATTERN.test(peerId)) return { error: 'bad-peer-id' }
+  if (!INSTANCE_PATTERN.test(instance)) return { error: 'bad-instance' }
   if (!isNonNegativeInteger(sequence)) return { error: 'bad-sequence' }
   if (!isNonNegativeInteger(sentAt)) return { error: 'bad-time' }
-  if (!AGENT.test(agent)) return { error: 'bad-agent' }
-  if (!arePossible(wire.constants)) return { error: 'bad-constants' }
-  const report = shapeReport(wire.report)
+  if (!AGENT_PATTERN.test(agent)) return { error: 'bad-agent' }
+  if (!areValidConstants(wire.constants)) return { error: 'bad-constants' }
+
+  const report = parseReport(wire.report)
   if (isErr(report)) return report
   const formatError = validateSignatureFormat(signature)
   if (formatError !== undefined) return formatError
+
   const constants = { network, ...wire.constants }
   return { status: { peerId, instance, sequence, sentAt, agent, constants, report }, signature }
 }
 
-/** Whether any configuration can have these constants. */
-function arePossible(constants: WireConstants): boolean {
-  const { pairs, source, intervalMs, quietPeriodMs, minimumSigners, maximumSigners, signerCount, signersHash } =
-    constants
-  if (pairs.length === 0 || !pairs.every(isPair) || !isAscending(pairs) || !isValidName(source)) return false
-  if (![intervalMs, quietPeriodMs].every((ms) => ms > 0 && isNonNegativeInteger(ms))) return false
+/** Whether some valid configuration could have these constants. They don't have to match this node's constants. */
+function areValidConstants(constants: WireConstants): boolean {
+  const { pairs, source, intervalMs, quietPeriodMs, maxDeviation } = constants
+  if (pairs.length === 0 || !pairs.every(isPair) || !isAscending(pairs)) return false
+  if (!isValidName(source) || maxDeviation > DEVIATION_SCALE) return false
+  if (!isPositiveInteger(intervalMs) || !isPositiveInteger(quietPeriodMs)) return false
+
+  const { minimumSigners, maximumSigners, signerCount, signersHash } = constants
   if (minimumSigners === 0 || maximumSigners < minimumSigners || maximumSigners > MAX_SIGNATURES) return false
-  if (constants.maxDeviation > DEVIATION_SCALE || signerCount > SIGNER_COUNT_LIMIT) return false
-  return isHash(signersHash) && (signerCount === 0) === (signersHash === OPEN_SIGNERS_HASH)
+  if (signerCount > MAX_SIGNER_COUNT || !isHash(signersHash)) return false
+  const isOpenNetwork = signersHash === OPEN_SIGNERS_HASH
+  return isOpenNetwork ? signerCount === 0 : signerCount > 0
 }
 
-function shapeReport({ clockKnown, ...report }: WireReport): NodeReport | Err<RejectCode> {
+function parseReport({ clockKnown, ...report }: WireReport): Result<NodeReport, RejectCode> {
   const { uptimeMs, peers, clockOffsetMs, received, outbox, lastCommittedAtMs, historyRoot } = report
   if (!isNonNegativeInteger(uptimeMs)) return { error: 'bad-uptime' }
-  if (!peers.every((peer) => LISTED_PEER_ID.test(peer)) || !isAscending(peers)) return { error: 'bad-peers' }
-  if (!Number.isSafeInteger(clockOffsetMs) || (!clockKnown && clockOffsetMs !== 0)) return { error: 'bad-clock-offset' }
-  const isReceivedValid = received.every(({ signer, statements, signatures }) => {
-    return (
-      isAddress(signer) &&
-      isNonNegativeInteger(statements) &&
-      isNonNegativeInteger(signatures) &&
-      statements + signatures > 0
-    )
-  })
-  if (!isReceivedValid || !isAscending(received.map(({ signer }) => signer))) return { error: 'bad-received' }
+  if (!peers.every((peer) => REPORTED_PEER_ID_PATTERN.test(peer)) || !isAscending(peers)) return { error: 'bad-peers' }
+
+  const isOffsetValid = clockKnown ? Number.isSafeInteger(clockOffsetMs) : clockOffsetMs === 0
+  if (!isOffsetValid) return { error: 'bad-clock-offset' }
+
+  const isReceivedValid = received.every(isValidCount) && isAscending(received.map(({ signer }) => signer))
+  if (!isReceivedValid) return { error: 'bad-received' }
   if (!isNonNegativeInteger(outbox)) return { error: 'bad-outbox' }
   if (!isNonNegativeInteger(lastCommittedAtMs)) return { error: 'bad-last-committed' }
-  // Zeros are what is hashed where there is no root, so they cannot be one.
-  const isRoot = isHash(historyRoot) && historyRoot !== ZERO_HASH
-  if (historyRoot !== '0x' && !isRoot) return { error: 'bad-history-root' }
+
+  // The signed data uses all zeros for a missing root, so all zeros can't be a real root.
+  const hasRoot = isHash(historyRoot) && historyRoot !== ZERO_HASH
+  if (historyRoot !== '0x' && !hasRoot) return { error: 'bad-history-root' }
+
   return {
     ...report,
     clockOffsetMs: clockKnown ? clockOffsetMs : undefined,
     lastCommittedAtMs: lastCommittedAtMs === 0 ? undefined : lastCommittedAtMs,
-    historyRoot: isRoot ? historyRoot : undefined,
+    historyRoot: hasRoot ? historyRoot : undefined,
   }
+}
+
+function isValidCount({ signer, statements, signatures }: WireReport['received'][number]): boolean {
+  if (!isAddress(signer) || !isNonNegativeInteger(statements) || !isNonNegativeInteger(signatures)) return false
+  return statements + signatures > 0
+}
+
+function isPositiveInteger(value: number): boolean {
+  return isNonNegativeInteger(value) && value > 0
 }

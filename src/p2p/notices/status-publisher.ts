@@ -7,39 +7,43 @@ import type { NodeReport, NodeStatus } from '../../protocol/status.ts'
 import type { Topic } from '../../core/gossip/topics.ts'
 import { encodeStatusMessage } from './status-message.ts'
 
-/** Intervals vary by up to this part, so that nodes which started together do not publish together for ever. */
+/** Each interval varies by up to this fraction, so that nodes that started together don't keep publishing at the same time. */
 const JITTER = 0.1
-/** How soon a status is repeated that reached no peer, and how often a node looks for the first one, milliseconds. */
-const RETRY_MS = 1_000
-/** A new peer is sent a status after this part of the interval; others take no second status within half of it. */
-const EARLIEST_PART = 0.6
+/** The delay before another attempt if there was no peer to receive the status. */
+const RETRY_DELAY_MS = 1_000
+/**
+ * A new peer triggers an early status, but only once this fraction of the interval has passed. Other nodes ignore a status that
+ * follows the previous one within half an interval.
+ */
+const MIN_INTERVAL_FRACTION = 0.6
 
 interface StatusPublisherComponents extends Pick<Components, 'random' | 'clock' | 'counters' | 'logger'> {
   readonly topic: Pick<Topic, 'publish' | 'countPeers' | 'onPeer'>
   readonly noticeSigner: Pick<NoticeSigner, 'signStatus'>
-  /** The time between two statuses now, milliseconds. */
+  /** Returns the current time between statuses, which depends on the size of the network. */
   readonly intervalMs: () => number
   readonly report: () => NodeReport
 }
 
-/** What all statuses of a node have in common. */
-interface OwnStatus extends Pick<NodeStatus, 'peerId' | 'instance' | 'agent'> {
+/** The information that all statuses of a node are based on. */
+interface NodeIdentity extends Pick<NodeStatus, 'peerId' | 'instance' | 'agent'> {
   readonly constants: ConstantsByRound
 }
 
-/** Publishes the status of this node at intervals, and soon when a new peer subscribes. */
+/** Publishes this node's status at regular intervals, and early when a new peer subscribes to the topic. */
 export class StatusPublisher {
   readonly #components: StatusPublisherComponents
-  readonly #own: OwnStatus
+  readonly #identity: NodeIdentity
+  readonly #publishTask: ScheduledTask
   #sequence = 0
   #lastSentMs = Number.NEGATIVE_INFINITY
-  readonly #sending: ScheduledTask
+  /** Undefined while the publisher is stopped. */
   #unsubscribe: (() => void) | undefined
 
-  constructor(components: StatusPublisherComponents, own: OwnStatus) {
+  constructor(components: StatusPublisherComponents, identity: NodeIdentity) {
     this.#components = components
-    this.#own = own
-    this.#sending = new ScheduledTask(components, () => void this.#send())
+    this.#identity = identity
+    this.#publishTask = new ScheduledTask(components, () => void this.#publish())
   }
 
   start(): void {
@@ -50,45 +54,56 @@ export class StatusPublisher {
   stop(): void {
     this.#unsubscribe?.()
     this.#unsubscribe = undefined
-    this.#sending.cancel()
+    this.#publishTask.cancel()
   }
 
   #publishSoon(): void {
-    this.#schedule(this.#lastSentMs + this.#components.intervalMs() * EARLIEST_PART)
+    this.#scheduleAt(this.#lastSentMs + this.#components.intervalMs() * MIN_INTERVAL_FRACTION)
   }
 
-  #schedule(atMs: number): void {
-    this.#sending.runWithin(atMs - this.#components.clock.now().monoMs)
+  #scheduleAt(monoMs: number): void {
+    this.#publishTask.runWithin(monoMs - this.#components.clock.now().monoMs)
   }
 
-  async #send(): Promise<void> {
-    const { topic, noticeSigner, clock, random, counters, logger, intervalMs, report } = this.#components
+  async #publish(): Promise<void> {
+    const { topic, noticeSigner, clock, counters, logger } = this.#components
     const { wallMs, monoMs } = clock.now()
-    // A remote signer may charge for every signature.
+    // Don't sign a status that nobody would receive, because a remote signer may charge for every signature.
     if (topic.countPeers() === 0) {
-      this.#schedule(monoMs + RETRY_MS)
+      this.#scheduleAt(monoMs + RETRY_DELAY_MS)
       return
     }
-    const sentAt = Math.floor(wallMs)
-    // Grows over restarts too, as long as the clock does.
-    this.#sequence = Math.max(this.#sequence + 1, sentAt)
-    const before = this.#lastSentMs
-    // Set before it is sent, or a peer that subscribes meanwhile would be sent two.
+
+    // Set this before sending, or a peer that subscribes in the meantime would trigger a second status.
+    const previousSentMs = this.#lastSentMs
     this.#lastSentMs = monoMs
-    let recipients = 0
+    let recipientCount = 0
     try {
-      const constants = toAgreedConstants(getConstantsAtTime(this.#own.constants, sentAt))
-      const status = { ...this.#own, constants, sequence: this.#sequence, sentAt, report: report() }
-      recipients = await topic.publish(encodeStatusMessage(await noticeSigner.signStatus(status)))
+      const signed = await noticeSigner.signStatus(this.#createStatus(wallMs))
+      recipientCount = await topic.publish(encodeStatusMessage(signed))
       counters.add('gp_statuses_published_total')
     } catch (error) {
-      // A remote signer logs its failures itself.
-      if (!(error instanceof SigningError)) {
-        logger.warn('a status could not be published; the next one follows', { error })
-      }
+      // The remote signer logs its own failures.
+      if (!(error instanceof SigningError)) logger.warn('failed to publish a status; will retry', { error })
     }
-    if (recipients === 0) this.#lastSentMs = before
-    if (this.#unsubscribe === undefined) return
-    this.#schedule(monoMs + (recipients > 0 ? intervalMs() * (1 + JITTER * (2 * random() - 1)) : RETRY_MS))
+
+    const wasReceived = recipientCount > 0
+    if (!wasReceived) this.#lastSentMs = previousSentMs
+    const isStopped = this.#unsubscribe === undefined
+    if (isStopped) return
+    this.#scheduleAt(monoMs + (wasReceived ? this.#drawIntervalMs() : RETRY_DELAY_MS))
+  }
+
+  #createStatus(wallMs: number): NodeStatus {
+    const sentAt = Math.floor(wallMs)
+    // Basing the sequence number on the time keeps it increasing across restarts, unless the clock is set back.
+    this.#sequence = Math.max(this.#sequence + 1, sentAt)
+    const constants = toAgreedConstants(getConstantsAtTime(this.#identity.constants, sentAt))
+    return { ...this.#identity, constants, sequence: this.#sequence, sentAt, report: this.#components.report() }
+  }
+
+  #drawIntervalMs(): number {
+    const { intervalMs, random } = this.#components
+    return intervalMs() * (1 + JITTER * (2 * random() - 1))
   }
 }

@@ -9,47 +9,51 @@ import { type Components, withChildLogger } from '../../lib/components.ts'
 import { Emitter } from '../../lib/emitter.ts'
 import { isErr } from '../../lib/result.ts'
 import { TokenBuckets } from '../../lib/token-bucket.ts'
+import type { Address } from '../../protocol/address.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
 import { type Round, getRoundAt } from '../../protocol/statement.ts'
+import type { SignedStatus } from '../../protocol/status.ts'
 import { getStatusDataToSign } from '../../protocol/typed-data.ts'
 import type { NodeDirectory } from './node-directory.ts'
 import { MAX_STATUS_BYTES, StatusMessage, parseStatus } from './status-message.ts'
-import { type LocalIdentity, createStatusWarnings } from './status-warnings.ts'
+import { type LocalIdentity, type StatusChecker, createStatusWarnings } from './status-warnings.ts'
 
-/** A status that is older than this, or this far ahead, is not taken, milliseconds. */
+// A status is ignored if its time is further in the past or in the future than this.
 export const MAX_STATUS_AGE_MS = 600_000
 export const MAX_STATUS_AHEAD_MS = 600_000
 /**
- * Own statuses of an unknown peer that are verified whatever other unknown peers do: by one of these it becomes known. As
- * often as a status is taken of it, and once more.
+ * A peer becomes known by sending a status about itself, so these *introductions* are verified even if other unknown peers have used
+ * up their shared time budget. The rate allows one status per half interval, which is all that the directory accepts, plus one.
  */
-const OWN_STATUSES = { capacity: 2, refillPerSecond: 1 / 7.5, limit: 4_096 }
+const INTRODUCTION_RATE = { capacity: 2, refillPerSecond: 1 / 7.5, limit: 4_096 }
 
 interface StatusReceiverComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly constants: ConstantsByRound
   readonly directory: NodeDirectory
   readonly verifier: SignatureVerifier
-  /** Undefined for a node without a key. */
+  /** The identity of this node. Undefined if it has no signing key. */
   readonly own?: LocalIdentity | undefined
 }
 
 export type ReceivedStatus = Extract<NodeActivity, { readonly kind: 'status' }>
 
 /**
- * Validates statuses, and forwards those of signers. A node with neither a key nor a signer set cannot tell signers from
- * invented ones: each peer is believed about itself only, and nothing is forwarded.
+ * Validates the messages on the status topic, stores them in the directory, and lets gossipsub forward those from listed signers.
+ *
+ * A node that has neither a key nor a signer set can't tell real signers from invented ones. It only accepts a status from the peer
+ * that the status describes, and forwards nothing.
  */
 export class StatusReceiver implements Validator {
   readonly maxBytes = MAX_STATUS_BYTES
   readonly encoding = StatusMessage
-  /** Statuses that the directory has taken. */
+  /** Emits each status that the directory has accepted. */
   readonly events: Emitter<ReceivedStatus>
-  /** Compares the clock of this machine with those of others. It warns only in a node with a key. */
+  /** Compares this machine's clock with those of the other nodes. It logs warnings only on a node that has a key. */
   readonly clockMonitor: ClockMonitor
   readonly #components: StatusReceiverComponents
-  readonly #warn: ReturnType<typeof createStatusWarnings>
+  readonly #warnAboutStatus: StatusChecker
   readonly #knowsSigners: boolean
-  readonly #ownStatuses = new TokenBuckets<string>(OWN_STATUSES)
+  readonly #introductions = new TokenBuckets<string>(INTRODUCTION_RATE)
 
   constructor(components: StatusReceiverComponents) {
     const { constants, directory, own, logger } = components
@@ -60,7 +64,7 @@ export class StatusReceiver implements Validator {
       localSigner: own?.signer,
       lifetimeMs: () => directory.getOfflineAfterMs(),
     })
-    this.#warn = createStatusWarnings(withChildLogger(components, 'network'), constants, own)
+    this.#warnAboutStatus = createStatusWarnings(withChildLogger(components, 'network'), constants, own)
     this.events = new Emitter(logger)
   }
 
@@ -68,48 +72,69 @@ export class StatusReceiver implements Validator {
     const { constants, directory, verifier, clock, own } = this.#components
     const wire = StatusMessage.decode(data)
     if (wire.network !== constants.network) return reject('wrong-network')
-    const shaped = parseStatus(wire)
-    if (isErr(shaped)) return reject(shaped.error)
+    const parsed = parseStatus(wire)
+    if (isErr(parsed)) return reject(parsed.error)
 
-    const at = clock.now()
-    const { status, signature } = shaped
-    const distance = distanceOf(status.sentAt, at.wallMs)
-    if (status.instance === own?.instance || directory.hasStatus(shaped)) return ignore(distance ?? 'known')
-    const isOfSender = status.peerId === sender.peerId
-    // As not validated: the peer's own copy is, when it comes.
-    if (!isOfSender && !this.#knowsSigners) return ignore(distance ?? 'budget')
+    const now = clock.now()
+    const { status, signature } = parsed
+    const timeProblem = findTimeProblem(status.sentAt, now.wallMs)
+    const isFromThisProcess = status.instance === own?.instance
+    if (isFromThisProcess || directory.hasStatus(parsed)) return ignore(timeProblem ?? 'known')
 
-    const isIntroduction = isOfSender && this.#ownStatuses.take(sender.peerId, 1, at.monoMs)
-    const signed = { id: getStatusDataToSign(status).digest, signature }
-    const recovered = await verifier.recover(signed, isIntroduction ? undefined : sender.budget)
+    // The code `budget` marks the message as not validated, so it is validated again when the described peer sends its own copy.
+    const isAboutSender = status.peerId === sender.peerId
+    if (!isAboutSender && !this.#knowsSigners) return ignore(timeProblem ?? 'budget')
+
+    const isIntroduction = isAboutSender && this.#introductions.take(sender.peerId, 1, now.monoMs)
+    const signedDigest = { id: getStatusDataToSign(status).digest, signature }
+    const recovered = await verifier.recover(signedDigest, isIntroduction ? undefined : sender.budget)
     if (isErr(recovered)) {
-      if (distance !== undefined) return ignore(distance)
+      if (timeProblem !== undefined) return ignore(timeProblem)
       return recovered.error === 'budget' ? ignore('budget') : reject(recovered.error)
     }
+
     const { signer } = recovered
-    const checked = { status, signer, signature }
-    // Signers come and go with the rounds, and clocks differ.
-    const round = getRoundAt(at.wallMs, constants.intervalMs)
-    const near = [round - 1, round, round + 1] as Round[]
-    const listed = this.#knowsSigners && near.some((each) => constants.signers.allows(signer, each))
-    // The clock of this node may be wrong, so that of a status counts even when it is far away.
-    if (listed) this.clockMonitor.update(checked, receivedAt)
-    if (distance !== undefined || (!listed && !isOfSender)) {
-      // Not held against the sender: while a signer is added, some nodes allow it before others.
-      verifier.remember(signed, signer)
-      return ignore(distance ?? 'signer-not-allowed')
+    const verified = { status, signer, signature }
+    const listed = this.#isListed(signer, now.wallMs)
+    // Even a stale or early status is a valid clock sample, because this node's own clock may be the one that is wrong.
+    if (listed) this.clockMonitor.update(verified, receivedAt)
+
+    if (timeProblem !== undefined || (!listed && !isAboutSender)) {
+      // Don't penalize the sender. While a signer is being added, some nodes allow it earlier than others.
+      verifier.remember(signedDigest, signer)
+      return ignore(timeProblem ?? 'signer-not-allowed')
     }
-    // Otherwise this node knows no constants that others could differ from.
-    if (this.#knowsSigners) this.#warn(checked, listed)
-    const notTaken = directory.add(checked, { listed })
-    if (notTaken !== undefined) return ignore(notTaken)
-    this.events.emit({ kind: 'status', signed: checked, listed })
+    return this.#store(verified, { listed, isAboutSender })
+  }
+
+  /** The previous and next rounds count too, because the signer set can change between rounds and clocks differ. */
+  #isListed(signer: Address, wallMs: number): boolean {
+    if (!this.#knowsSigners) return false
+    const { signers, intervalMs } = this.#components.constants
+    const round = getRoundAt(wallMs, intervalMs)
+    const nearbyRounds = [round - 1, round, round + 1] as Round[]
+    return nearbyRounds.some((nearbyRound) => signers.allows(signer, nearbyRound))
+  }
+
+  #store(
+    signed: SignedStatus,
+    { listed, isAboutSender }: { readonly listed: boolean; readonly isAboutSender: boolean },
+  ): ValidationResult {
+    // A node that doesn't know the signers has no constants to compare with either.
+    if (this.#knowsSigners) this.#warnAboutStatus(signed, listed)
+
+    const ignoreCode = this.#components.directory.add(signed, { listed })
+    if (ignoreCode !== undefined) return ignore(ignoreCode)
+    this.events.emit({ kind: 'status', signed, listed })
+
+    // The status of an unlisted peer is stored for display, but it isn't forwarded.
     if (!listed) return ignore('signer-not-allowed')
-    return isOfSender ? acceptFromAuthor : accept
+    return isAboutSender ? acceptFromAuthor : accept
   }
 }
 
-function distanceOf(sentAt: number, wallMs: number): 'stale' | 'early' | undefined {
+function findTimeProblem(sentAt: number, wallMs: number): 'stale' | 'early' | undefined {
   if (sentAt < wallMs - MAX_STATUS_AGE_MS) return 'stale'
-  return sentAt > wallMs + MAX_STATUS_AHEAD_MS ? 'early' : undefined
+  if (sentAt > wallMs + MAX_STATUS_AHEAD_MS) return 'early'
+  return undefined
 }

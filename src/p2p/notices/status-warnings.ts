@@ -10,55 +10,81 @@ import {
 import type { NodeStatus, SignedStatus } from '../../protocol/status.ts'
 import { computeConstantsDigest } from '../../protocol/typed-data.ts'
 
-/** Each warning is logged once, and so many of a kind: peers with any number of keys could fill the log. */
-const LIMITS = { key: 64, listed: 256, unlisted: 64 } as const
+/** Each distinct warning is logged only once. There is also a limit per kind, because peers with many keys could flood the log. */
+const MAX_WARNINGS = { sharedKey: 64, listedSigner: 256, unlistedSigner: 64 } as const
 
+type WarningKind = keyof typeof MAX_WARNINGS
+
+/** Identifies this node's own statuses. */
 export interface LocalIdentity {
   readonly signer: Address
+  /** The random id of this process. */
   readonly instance: string
-  /** Called with every status that another process has signed with the key of this node. */
+  /** Called with every status that another process has signed with this node's key. */
   readonly onSharedKey: (status: NodeStatus) => void
 }
 
 /**
- * Warns about statuses that show a shared key or other constants.
+ * Checks a verified status, which must come from a listed signer or from a directly connected peer.
  *
- * @returns takes a valid status of an allowed signer (`listed`) or of a direct peer
+ * @param listed - whether the status's signer is in the signer set
  */
+export type StatusChecker = (signed: SignedStatus, listed: boolean) => void
+
+/** Creates a function that warns if a status shows that another process uses this node's key, or that a node has different constants. */
 export function createStatusWarnings(
   { clock, counters, logger }: Pick<Components, 'clock' | 'counters' | 'logger'>,
   constants: ConstantsByRound,
-  own: LocalIdentity | undefined,
-): (signed: SignedStatus, listed: boolean) => void {
+  local: LocalIdentity | undefined,
+): StatusChecker {
   const startedAtMs = clock.now().wallMs
-  const logged = { key: new Set<string>(), listed: new Set<string>(), unlisted: new Set<string>() }
-  const isFirst = (kind: keyof typeof LIMITS, what: string): boolean => {
-    if (logged[kind].has(what) || logged[kind].size >= LIMITS[kind]) return false
-    logged[kind].add(what)
+  const logged: Record<WarningKind, Set<string>> = {
+    sharedKey: new Set(),
+    listedSigner: new Set(),
+    unlistedSigner: new Set(),
+  }
+
+  /** @returns whether the warning is new and within the limit, and should therefore be logged */
+  function recordWarning(kind: WarningKind, key: string): boolean {
+    if (logged[kind].has(key) || logged[kind].size >= MAX_WARNINGS[kind]) return false
+    logged[kind].add(key)
     return true
   }
 
-  return ({ signer, status }, listed) => {
-    // An earlier status may be this node's own, from before its restart.
-    const isShared = signer === own?.signer && status.instance !== own.instance && status.sentAt > startedAtMs
-    if (isShared) own.onSharedKey(status)
-    if (isShared && isFirst('key', status.instance)) {
-      counters.add('gp_shared_key_total')
-      logger.error(
-        `another process signs with this node's key ${signer}: stop one of the two, or give it a key of its own. If you started no other, the key is stolen: have it removed with gossip-price members replace, or from GP_SIGNERS everywhere`,
-        { peer: status.peerId },
-      )
-    }
+  function checkForSharedKey({ signer, status }: SignedStatus): void {
+    if (signer !== local?.signer || status.instance === local.instance) return
+    // An older status may be this node's own, from before it was restarted.
+    if (status.sentAt <= startedAtMs) return
 
-    // Its sender went by its own clock.
-    const ours = toAgreedConstants(getConstantsAtTime(constants, status.sentAt))
+    local.onSharedKey(status)
+    const shouldLog = recordWarning('sharedKey', status.instance)
+    if (!shouldLog) return
+    counters.add('gp_shared_key_total')
+    logger.error(
+      `another process signs with this node's key ${signer}: stop one of the two, or give it its own key. If you did not start ` +
+        'another process, the key is stolen: replace it with gossip-price members replace, or remove it from GP_SIGNERS on all nodes',
+      { peer: status.peerId },
+    )
+  }
+
+  function checkConstants({ signer, status }: SignedStatus, listed: boolean): void {
+    // Constants can change over time, and the sender chose them according to its own clock.
+    const localConstants = toAgreedConstants(getConstantsAtTime(constants, status.sentAt))
     const digest = computeConstantsDigest(status.constants)
-    if (digest === computeConstantsDigest(ours) || !isFirst(listed ? 'listed' : 'unlisted', `${signer} ${digest}`))
-      return
+    if (digest === computeConstantsDigest(localConstants)) return
+
+    const shouldLog = recordWarning(listed ? 'listedSigner' : 'unlistedSigner', `${signer} ${digest}`)
+    if (!shouldLog) return
     counters.add('gp_other_constants_total')
+    const differences = describeConstantDifferences(localConstants, status.constants).join('; ')
     logger.warn(
-      `${formatSignerLabel(constants, signer)} runs this network with other constants; all nodes must have the same: ${describeConstantDifferences(ours, status.constants).join('; ')}`,
+      `${formatSignerLabel(constants, signer)} uses different network settings, which must be the same on all nodes: ${differences}`,
       { peer: status.peerId, agent: status.agent },
     )
+  }
+
+  return (signed, listed) => {
+    checkForSharedKey(signed)
+    checkConstants(signed, listed)
   }
 }

@@ -3,51 +3,54 @@ import { RecentMap } from '../../lib/recent-map.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import type { DatabaseIdentity } from './history-session.ts'
 
-/** During a failover, some nodes still name the former server, milliseconds. */
+/** During a failover, some nodes briefly keep reporting the former server. A difference is logged only if it lasts this long. */
 export const FAILOVER_GRACE_MS = 120_000
-/** Pairs of servers that are remembered. */
-const SERVERS_LIMIT = 256
-/** Copies of a database have this part of the name in common: 0x and 16 hexadecimal digits. */
-const DATABASE_NAME_LENGTH = 18
+const MAX_TRACKED_SERVER_PAIRS = 256
+/** A server id starts with `0x` and 16 hexadecimal digits that identify the database. All copies of the database share them. */
+const DATABASE_ID_LENGTH = 18
 
 interface DatabaseCopiesComponents extends Pick<Components, 'clock' | 'logger'> {
-  /** The server that this node writes to; undefined while it does not answer. */
+  /** Identifies the server that this node writes to. */
   readonly table: DatabaseIdentity
-  /** The database of this node, for people. */
+  /** A description of this node's database, for the log. */
   readonly database: string
-  /** The signer of a peer, for people. */
+  /** Returns a description of a peer's signer, for the log. */
   readonly formatPeer: (peerId: string) => string
 }
 
 /**
- * Reports peers that write to another copy of this node's database. After a failover, a former primary server can accept
- * writes again, and the nodes whose connection string leads there use it.
+ * Detects a split brain, in which a peer writes to a different copy of this node's database. That can happen after a failover, when
+ * the former primary accepts writes again and some nodes' connection strings still lead to it.
  *
- * @returns takes the server that a peer names now
+ * @returns a function to call whenever a peer reports the id of its database server
  */
-export function watchDatabaseCopies({
-  clock,
-  logger,
-  table,
-  database,
-  formatPeer: nameOf,
-}: DatabaseCopiesComponents): (peerId: string, theirs: Hex | undefined) => void {
-  /** Since when two servers are in use, on the monotonic clock; undefined once that was reported. */
-  const since = new RecentMap<string, number | undefined>({ limit: SERVERS_LIMIT })
-  return (peerId, theirs) => {
-    const own = table.server
-    if (own === undefined || theirs === undefined || own === theirs) return
-    if (own.slice(0, DATABASE_NAME_LENGTH) !== theirs.slice(0, DATABASE_NAME_LENGTH)) return
-    const servers = `${own} ${theirs}`
+export function watchDatabaseCopies(
+  components: DatabaseCopiesComponents,
+): (peerId: string, peerServer: Hex | undefined) => void {
+  const { clock, logger, table, database, formatPeer } = components
+  /** When each pair of servers was first seen in use, on the monotonic clock, or 'reported' once the error has been logged. */
+  const firstSeenMs = new RecentMap<string, number | 'reported'>({ limit: MAX_TRACKED_SERVER_PAIRS })
+
+  return (peerId, peerServer) => {
+    const localServer = table.server
+    if (localServer === undefined || peerServer === undefined || localServer === peerServer) return
+    const isSameDatabase = localServer.slice(0, DATABASE_ID_LENGTH) === peerServer.slice(0, DATABASE_ID_LENGTH)
+    if (!isSameDatabase) return
+
+    const key = `${localServer} ${peerServer}`
     const { monoMs } = clock.now()
-    if (!since.has(servers)) since.set(servers, monoMs)
-    const sinceMs = since.get(servers)
-    if (sinceMs === undefined || monoMs - sinceMs < FAILOVER_GRACE_MS) return
-    since.set(servers, undefined)
+    const sinceMs = firstSeenMs.get(key)
+    if (sinceMs === undefined) {
+      firstSeenMs.set(key, monoMs)
+      return
+    }
+    if (sinceMs === 'reported' || monoMs - sinceMs < FAILOVER_GRACE_MS) return
+
+    firstSeenMs.set(key, 'reported')
     logger.error(
-      `this node writes to ${database}, and the node of ${nameOf(peerId)} to another copy of this database, as when a former ` +
-        'primary server returns after a failover. Stop the former one, let it follow as a standby, and correct the ' +
-        'GP_DATABASEURL that leads there',
+      `this node writes to ${database}, but the node of ${formatPeer(peerId)} writes to a different copy of this database. ` +
+        'This happens when a former primary server returns after a failover. Stop the former primary, make it a standby, and ' +
+        'correct the GP_DATABASEURL that points to it',
     )
   }
 }

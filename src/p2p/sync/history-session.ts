@@ -16,25 +16,23 @@ import {
 } from '../../protocol/history.ts'
 import { type ConstantsByRound, MAX_SIGNATURES } from '../../protocol/network.ts'
 import { findPriceProblems } from '../../protocol/price-rules.ts'
-import type { Attestation, Signature, StatementId } from '../../protocol/statement.ts'
+import type { Attestation, Signature, SignatureSet, StatementId } from '../../protocol/statement.ts'
 import { computeStatementId } from '../../protocol/typed-data.ts'
 import { SyncError } from './sync-error.ts'
 import { MAX_IDS_PER_REQUEST, MAX_LEAVES_PER_PAGE } from './sync-messages.ts'
 import type { RequestOfKind, ResponseTo, SyncPeer } from './sync-peer.ts'
 
-/**
- * Time between two requests about history in the long run, milliseconds, and how many a session sends at first without a
- * pause: a server accepts some more of both.
- */
-const REQUEST_PAUSE_MS = 80
+// A session may send an initial burst of requests, and after that one per interval. Both are a little below a server's rate limit.
 export const INITIAL_REQUEST_BURST = 50
-/** How long to wait when a server has no time, and when the time for verifying is used up, milliseconds. */
-const REFUSED_PAUSE_MS = 2_000
+const REQUEST_INTERVAL_MS = 80
+/** The pause after a server has refused a request because it is busy. */
+const SERVER_BUSY_PAUSE_MS = 2_000
+/** The pause when the time budget for verifying signatures is used up. */
 const BUDGET_PAUSE_MS = 100
 
-/** The database of a node. Nodes with the same one have nothing to synchronise. */
+/** Identifies the database that a node writes to. Nodes with the same database don't need to sync their history. */
 export interface DatabaseIdentity {
-  /** 0x and 32 hexadecimal digits, the same for all nodes that use the database; undefined while it is not known. */
+  /** `0x` and 32 hexadecimal digits, which are the same on all nodes that use the database server. Undefined while it is unknown. */
   readonly server?: Hex | undefined
 }
 
@@ -45,20 +43,41 @@ export interface HistorySyncComponents extends Pick<Components, 'clock' | 'count
     write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteOutcome>>
   }
   readonly verifier: Pick<SignatureVerifier, 'recover'>
-  /** Time for verifying history; undefined when there is nothing else to do. */
+  /** Limits the time spent on verifying history. Pass undefined if the process has nothing else to do. */
   readonly budget: VerificationBudget | undefined
 }
 
-/** Takes over days of one peer: its hashes of them, their leaves, and the statements that are missing here. */
+/** What happened to the rows that a session downloaded. */
+export interface RowCounts {
+  /** Newly written to the table. */
+  written: number
+  /** Already in the table by the time they were written. */
+  present: number
+  /** Stored as disputed, because another statement has the same slot. */
+  disputed: number
+  /** Rejected by the database, for example by a user's trigger. */
+  refused: number
+  /** Skipped, because the signers that this node allows don't make up a quorum. */
+  leftOut: number
+}
+
+interface FetchedAttestations {
+  readonly valid: readonly Attestation[]
+  /** Whether the peer sent every requested statement. */
+  readonly isComplete: boolean
+}
+
+/**
+ * Downloads missing history from one peer. It requests the peer's hash of each day, then the *leaves* of a differing day, which are
+ * the ids of its statements, and finally the statements that are missing locally.
+ *
+ * The methods throw a `SyncError` if the peer fails or misbehaves, and the abort reason if the session is aborted.
+ */
 export class HistorySession {
-  /**
-   * What became of the rows that it brought. Of those `disputed`, another statement holds the slot; those `refused` are
-   * refused by the database; those `leftOut` have no quorum of the signers that are allowed here.
-   */
-  readonly rowCounts = { written: 0, present: 0, disputed: 0, refused: 0, leftOut: 0 }
+  readonly rowCounts: RowCounts = { written: 0, present: 0, disputed: 0, refused: 0, leftOut: 0 }
   readonly #components: HistorySyncComponents
   readonly #peer: SyncPeer
-  /** When the next request may be sent. */
+  /** The earliest time for the next request, on the monotonic clock. */
   #nextRequestMs = Number.NEGATIVE_INFINITY
 
   constructor(components: HistorySyncComponents, peer: SyncPeer) {
@@ -66,97 +85,105 @@ export class HistorySession {
     this.#peer = peer
   }
 
-  /** Rows that it brought and the table has now. */
+  /** The number of downloaded rows that are now in the database. */
   get storedRows(): number {
     return this.rowCounts.written + this.rowCounts.present + this.rowCounts.disputed
   }
 
-  /** The days of the peer. @throws {SyncError}, the reason of the signal */
+  /** Requests the peer's hash of each day in a range. */
   async fetchDays(range: HistoryRange): Promise<readonly UtcDayHash[]> {
-    const found: UtcDayHash[] = []
-    let after: UtcDay | undefined
+    const dayHashes: UtcDayHash[] = []
+    let cursor: UtcDay | undefined
     do {
-      const fromDay = after === undefined ? range.fromDay : ((after + 1) as UtcDay)
+      const fromDay = cursor === undefined ? range.fromDay : ((cursor + 1) as UtcDay)
       const { days, more } = await this.#request({ kind: 'days', range: { ...range, fromDay } })
-      const listed = days.map(({ day }) => day)
-      after = this.#peer.checkPage(after, listed, more)
-      if (!listed.every((day) => rangeIncludesDay(range, day))) throw this.#peer.penalize('bad-range')
-      found.push(...days)
-    } while (after !== undefined)
-    return found
+      const dayNumbers = days.map(({ day }) => day)
+      cursor = this.#peer.checkPage(cursor, dayNumbers, more)
+      if (!dayNumbers.every((day) => rangeIncludesDay(range, day))) throw this.#peer.penalize('bad-range')
+      dayHashes.push(...days)
+    } while (cursor !== undefined)
+    return dayHashes
   }
 
   /**
-   * Takes over a page before the next is requested: a peer that lists what it does not have is found out at once.
+   * Downloads and writes the statements of one day that are missing locally. Each page of ids is completed before the next is
+   * requested, so a peer that lists statements that it doesn't have is caught immediately.
    *
-   * @param onRows - called after rows were written, with the part of the day that is done
-   * @throws {SyncError}, {TableUnavailableError}, the reason of the signal
+   * @param onProgress - called after each write, with the fraction of the missing statements known so far that is done
+   * @throws {TableUnavailableError} if the local database fails
    */
-  async syncDay(day: UtcDay, range: HistoryRange, onRows: (part: number) => void): Promise<void> {
-    const own = await this.#ownIds(day, range)
-    const rows = { missing: 0, taken: 0 }
-    let after: StatementId | undefined
+  async syncDay(day: UtcDay, range: HistoryRange, onProgress: (fraction: number) => void): Promise<void> {
+    const localIds = await this.#readLocalIds(day, range)
+    let missingCount = 0
+    let writtenCount = 0
+    let cursor: StatementId | undefined
     do {
-      const { leaves, more } = await this.#request({ kind: 'leaves', range, day, after })
-      const listed = leaves.map(({ id }) => id)
-      after = this.#peer.checkPage(after, listed, more)
-      const missing = listed.filter((id) => !own.has(id))
-      rows.missing += missing.length
-      for (const ids of splitIntoChunks(missing, MAX_IDS_PER_REQUEST)) {
-        const { valid, isComplete } = await this.#fetch(ids)
+      const { leaves, more } = await this.#request({ kind: 'leaves', range, day, after: cursor })
+      const listedIds = leaves.map(({ id }) => id)
+      cursor = this.#peer.checkPage(cursor, listedIds, more)
+      const missingIds = listedIds.filter((id) => !localIds.has(id))
+      missingCount += missingIds.length
+
+      for (const ids of splitIntoChunks(missingIds, MAX_IDS_PER_REQUEST)) {
+        const { valid, isComplete } = await this.#fetchAttestations(ids)
         if (valid.length > 0) {
           await this.#write(valid)
-          rows.taken += valid.length
-          onRows(rows.taken / rows.missing)
+          writtenCount += valid.length
+          onProgress(writtenCount / missingCount)
         }
-        // Rows are never removed, so a peer that lists one has it.
+        // Rows are never deleted, so an honest peer has every statement that it lists.
         if (!isComplete) throw this.#peer.penalize('withheld')
       }
-    } while (after !== undefined)
+    } while (cursor !== undefined)
   }
 
-  /** Whether a slot is disputed follows from its statements, so ids are enough. */
-  async #ownIds(day: UtcDay, range: HistoryRange): Promise<ReadonlySet<StatementId>> {
+  /** Comparing ids is enough. A leaf also says whether its slot is disputed, but that follows from the statements. */
+  async #readLocalIds(day: UtcDay, range: HistoryRange): Promise<ReadonlySet<StatementId>> {
     const ids = new Set<StatementId>()
-    for (let after: StatementId | undefined; ;) {
+    let after: StatementId | undefined
+    for (;;) {
       const leaves = await this.#components.history.readLeaves(day, range, { after, limit: MAX_LEAVES_PER_PAGE })
       for (const { id } of leaves) ids.add(id)
-      after = leaves.at(-1)?.id
       if (leaves.length < MAX_LEAVES_PER_PAGE) return ids
+      after = leaves.at(-1)?.id
     }
   }
 
   /**
-   * Requests committed statements, and validates them by their shape, their id and their signatures. Pair, source and the
-   * limit of signatures may have been others in their time; the interval and the signers of a round are what they were.
+   * Requests committed statements, and validates their format, ids and signatures. Their pair, source and number of signatures aren't
+   * compared with the current settings, which may have been different at the time. The interval and a round's signers never change.
    */
-  async #fetch(ids: readonly StatementId[]): Promise<{ readonly valid: Attestation[]; readonly isComplete: boolean }> {
-    const { constants } = this.#components
-    const { network, intervalMs } = constants
+  async #fetchAttestations(ids: readonly StatementId[]): Promise<FetchedAttestations> {
+    const { network, intervalMs } = this.#components.constants
     const { messages } = await this.#request({ kind: 'attestations', ids })
-    const missing = new Set(ids)
+    const outstandingIds = new Set(ids)
     const valid: Attestation[] = []
+
     for (const wire of messages.flatMap((message) => this.#decode(message))) {
-      const shaped = parseWireAttestation(wire, { network, intervalMs, maximumSigners: MAX_SIGNATURES })
-      if (isErr(shaped)) throw this.#peer.penalize(shaped.error)
-      const { statement } = shaped
+      const parsed = parseWireAttestation(wire, { network, intervalMs, maximumSigners: MAX_SIGNATURES })
+      if (isErr(parsed)) throw this.#peer.penalize(parsed.error)
+      const { statement } = parsed
       const id = computeStatementId(statement)
-      if (!missing.delete(id)) throw this.#peer.penalize('not-asked')
-      const all = new Map<Address, Signature>()
-      for (const signature of shaped.signatures) {
-        const signer = await this.#recover(id, signature)
-        if (all.size === 0 && signer !== statement.proposer) throw this.#peer.penalize('proposer-signature')
-        if (all.has(signer)) throw this.#peer.penalize('duplicate-signer')
-        all.set(signer, signature)
-      }
-      const signatures = new Map([...all].filter(([signer]) => constants.signers.allows(signer, statement.round)))
-      const { minimumSigners } = constants.at(statement.round)
-      // Its signers may have been allowed when it was committed and not be today: nobody is to blame.
-      if (findPriceProblems(statement, signatures.keys(), { intervalMs, minimumSigners }).length > 0)
-        this.rowCounts.leftOut += 1
-      else valid.push({ id, statement, signatures })
+      if (!outstandingIds.has(id)) throw this.#peer.penalize('not-asked')
+      outstandingIds.delete(id)
+
+      const signatures = await this.#recoverSigners(id, statement.proposer, parsed.signatures)
+      const attestation = this.#keepAllowedSigners({ id, statement, signatures })
+      // Don't penalize the peer for a missing quorum. The signers may have been allowed when the statement was committed.
+      if (attestation === undefined) this.rowCounts.leftOut += 1
+      else valid.push(attestation)
     }
-    return { valid, isComplete: missing.size === 0 }
+    return { valid, isComplete: outstandingIds.size === 0 }
+  }
+
+  /** Removes the signatures of signers that aren't allowed in the round. Returns undefined if the rest don't make a valid price. */
+  #keepAllowedSigners({ id, statement, signatures }: Attestation): Attestation | undefined {
+    const { constants } = this.#components
+    const { round } = statement
+    const allowed = new Map([...signatures].filter(([signer]) => constants.signers.allows(signer, round)))
+    const rules = { intervalMs: constants.intervalMs, minimumSigners: constants.at(round).minimumSigners }
+    if (findPriceProblems(statement, allowed.keys(), rules).length > 0) return undefined
+    return { id, statement, signatures: allowed }
   }
 
   #decode(message: Uint8Array): readonly WireAttestation[] {
@@ -165,11 +192,25 @@ export class HistorySession {
       if (network !== this.#components.constants.network) throw this.#peer.penalize('wrong-network')
       return attestations
     } catch (error) {
-      throw error instanceof MalformedMessageError ? this.#peer.penalize('malformed') : error
+      if (error instanceof MalformedMessageError) throw this.#peer.penalize('malformed')
+      throw error
     }
   }
 
-  async #recover(id: StatementId, signature: Signature): Promise<Address> {
+  /** The first signature must be the proposer's, and no signer may appear twice. */
+  async #recoverSigners(id: StatementId, proposer: Address, signatures: readonly Signature[]): Promise<SignatureSet> {
+    const bySigner = new Map<Address, Signature>()
+    for (const signature of signatures) {
+      const signer = await this.#recoverSigner(id, signature)
+      if (bySigner.size === 0 && signer !== proposer) throw this.#peer.penalize('proposer-signature')
+      if (bySigner.has(signer)) throw this.#peer.penalize('duplicate-signer')
+      bySigner.set(signer, signature)
+    }
+    return bySigner
+  }
+
+  /** Waits whenever the time budget is used up. */
+  async #recoverSigner(id: StatementId, signature: Signature): Promise<Address> {
     const { verifier, budget, clock } = this.#components
     for (;;) {
       this.#peer.signal.throwIfAborted()
@@ -185,11 +226,13 @@ export class HistorySession {
     const lastSignedAtMs = clock.now().wallMs
     const outcomes = await table.write(attestations.map((attestation) => ({ attestation, lastSignedAtMs })))
     for (const { kind } of outcomes.values()) {
-      this.rowCounts[kind === 'slot-taken' ? 'disputed' : kind] += 1
+      const counter = kind === 'slot-taken' ? 'disputed' : kind
+      this.rowCounts[counter] += 1
       counters.add('gp_sync_rows_total', { outcome: kind })
     }
   }
 
+  /** Sends a request within the rate limit, and retries for as long as the server is busy. */
   async #request<Kind extends 'days' | 'leaves' | 'attestations'>(
     request: RequestOfKind<Kind>,
   ): Promise<ResponseTo<Kind>> {
@@ -198,14 +241,16 @@ export class HistorySession {
       const { monoMs } = clock.now()
       const waitMs = this.#nextRequestMs - monoMs
       if (waitMs > 0) await clock.sleep(waitMs, this.#peer.signal)
-      const earliestMs = monoMs - (INITIAL_REQUEST_BURST - 1) * REQUEST_PAUSE_MS
-      this.#nextRequestMs = Math.max(this.#nextRequestMs, earliestMs) + REQUEST_PAUSE_MS
+
+      // The schedule may lag behind the current time by one burst, which allows that many requests without a wait.
+      const burstStartMs = monoMs - (INITIAL_REQUEST_BURST - 1) * REQUEST_INTERVAL_MS
+      this.#nextRequestMs = Math.max(this.#nextRequestMs, burstStartMs) + REQUEST_INTERVAL_MS
       try {
         return await this.#peer.request<Kind>(request)
       } catch (error) {
-        const isBusy = error instanceof SyncError && (error.reason === 'flood' || error.reason === 'overload')
-        if (!isBusy) throw error
-        this.#nextRequestMs = clock.now().monoMs + REFUSED_PAUSE_MS
+        const isServerBusy = error instanceof SyncError && (error.reason === 'flood' || error.reason === 'overload')
+        if (!isServerBusy) throw error
+        this.#nextRequestMs = clock.now().monoMs + SERVER_BUSY_PAUSE_MS
       }
     }
   }

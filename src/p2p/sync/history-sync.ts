@@ -4,97 +4,117 @@ import { RecentMap } from '../../lib/recent-map.ts'
 import { type HistoryRange, type UtcDayHash, getUtcDay, computeHistoryRoot } from '../../protocol/history.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
-import { HistorySession, type HistorySyncComponents } from './history-session.ts'
-import type { RequestOfKind, ResponseTo, SyncPeer } from './sync-peer.ts'
+import { HistorySession, type HistorySyncComponents, type RowCounts } from './history-session.ts'
 import { SyncError } from './sync-error.ts'
+import type { RequestOfKind, ResponseTo, SyncPeer } from './sync-peer.ts'
 
-/** A row follows its quorum by so many quiet periods at most. */
-const QUIET_PERIODS = 3
-/** Days remembered; a hundred years have nine times as many. */
-const FRUITLESS_DAYS_LIMIT = 4_096
+/** A statement is written to the table at most this many quiet periods after it reaches a quorum. */
+const MAX_WRITE_DELAY_IN_QUIET_PERIODS = 3
+/** Enough for about eleven years of history. */
+const MAX_FRUITLESS_DAYS = 4_096
 
-/** How long rows may take into the table after the end of their round, milliseconds. */
-function writingMs(constants: Pick<ConstantsByRound, 'intervalMs' | 'at'>, wallMs: number): number {
-  // The newest round that can have ended decides: rounds before it are older by more than a few quiet periods.
-  const newest = (getOldestOpenRound(wallMs, constants.intervalMs) - 1) as Round
-  return QUIET_PERIODS * constants.at(newest).quietPeriodMs
-}
+type TimingConstants = Pick<ConstantsByRound, 'intervalMs' | 'at'>
 
-/**
- * The history that a node takes part in, by its own wall clock. It ends where statements may still be collected, which are
- * compared as pending statements, or be on their way into the table.
- *
- * @param options - `historyMs`: how far back; Infinity is all of it
- */
-export function getHistoryRange(
-  constants: Pick<ConstantsByRound, 'intervalMs' | 'at'>,
-  { wallMs, historyMs }: { readonly wallMs: number; readonly historyMs: number },
-): HistoryRange {
-  const { intervalMs } = constants
-  const untilMs = getOldestOpenRound(wallMs - writingMs(constants, wallMs), intervalMs) * intervalMs
-  return { fromDay: getUtcDay(Math.max(0, wallMs - historyMs)), untilMs: Math.max(0, untilMs) }
-}
-
-/** How far a session is in which histories differ. */
+/** The progress of a session with a peer whose history differs. */
 export interface HistoryProgress {
-  /** Days that differ, and how many of them are done. */
+  /** The number of days that differ. */
   readonly days: number
   readonly daysDone: number
-  /** What is done, 0 to 1. */
+  /** The overall progress, from 0 to 1. */
   readonly fraction: number
-  /** Rows brought to the table. */
+  /** The number of rows that were passed to the table. */
   readonly rows: number
 }
 
+/** A summary that a peer has sent, together with the range that this node requested. */
+interface SummaryExchange {
+  readonly range: HistoryRange
+  readonly summary: ResponseTo<'summary'>
+}
+
 interface SessionOptions {
-  /** The range of the summary request and its response, when the peer has been asked already. */
-  readonly opened?: { readonly range: HistoryRange; readonly summary: ResponseTo<'summary'> }
+  /** Pass this if the caller has already requested the summary. Otherwise the session starts by requesting it. */
+  readonly opened?: SummaryExchange
   readonly onProgress?: (progress: HistoryProgress) => void
 }
 
-/** How a session of history with a peer ended. */
-export interface HistorySyncResult extends Readonly<HistorySession['rowCounts']> {
+export interface HistorySyncResult extends Readonly<RowCounts> {
   /**
-   * - `same`: both hold the same
-   * - `shared`: both commit to the same database
-   * - `not-served`: the peer has no history to offer, or none of that time
+   * - `same`: both nodes have the same history
+   * - `shared`: both nodes write to the same database
+   * - `not-served`: the peer serves no history, or none in the requested range
    * - `complete`: all days that differ were compared
-   * - `stopped`: it ended before, for `reason`; the next session continues there
+   * - `stopped`: the session ended early, and the next one continues from there
    */
   readonly outcome: 'same' | 'shared' | 'not-served' | 'complete' | 'stopped'
+  /** Why the session stopped. It is used as a metric label. */
   readonly reason: string | undefined
 }
 
-/** Takes over what peers have committed and this node has not. */
+/** A day whose hash on the peer differs from the local one. */
+interface DifferingDay extends Pick<UtcDayHash, 'day'> {
+  /** Identifies the peer's contents of the day. */
+  readonly peerKey: string
+  /** Identifies the combination of the local contents and the peer's contents. */
+  readonly comparisonKey: string
+}
+
+/**
+ * Returns the range of history that a node syncs and serves. The range ends before the rounds whose statements may still be
+ * collecting signatures or waiting to be written. Those are synced as pending statements instead.
+ *
+ * @param options.historyMs - how far back the range goes. Infinity means the whole history
+ */
+export function getHistoryRange(
+  constants: TimingConstants,
+  { wallMs, historyMs }: { readonly wallMs: number; readonly historyMs: number },
+): HistoryRange {
+  const { intervalMs } = constants
+  const firstUnsettledRound = getOldestOpenRound(wallMs - getMaxWriteDelayMs(constants, wallMs), intervalMs)
+  return {
+    fromDay: getUtcDay(Math.max(0, wallMs - historyMs)),
+    untilMs: Math.max(0, firstUnsettledRound * intervalMs),
+  }
+}
+
+/** Returns how long rows can take to reach the table after their round has closed. */
+function getMaxWriteDelayMs(constants: TimingConstants, wallMs: number): number {
+  // Only the quiet period of the newest closed round matters, because earlier rounds closed more than a few quiet periods ago.
+  const newestClosedRound = (getOldestOpenRound(wallMs, constants.intervalMs) - 1) as Round
+  return MAX_WRITE_DELAY_IN_QUIET_PERIODS * constants.at(newestClosedRound).quietPeriodMs
+}
+
+/** Copies rows that peers have committed, but that are missing from the local table. It coordinates the sessions with all peers. */
 export class HistorySync {
   readonly #components: HistorySyncComponents
   readonly #historyMs: number
   /**
-   * Days that differ and were compared without a gain, by both hashes: the peer lacks something, or has what does not
-   * count here. They are skipped until one of the hashes changes.
+   * Comparisons of a day that produced no new rows, because the peer is missing rows or has rows that aren't valid here. Such a day
+   * is skipped until one of the two hashes changes.
    */
-  readonly #fruitless = new RecentMap<string, true>({ limit: FRUITLESS_DAYS_LIMIT })
-  /** Days that sessions with other peers compare, or have compared while any session runs, by the peer's hash. */
-  readonly #claimed = new Set<string>()
-  #sessions = 0
+  readonly #fruitlessComparisons = new RecentMap<string, true>({ limit: MAX_FRUITLESS_DAYS })
+  /** The days that a session is downloading or has downloaded, so that concurrent sessions skip them. Cleared when all have ended. */
+  readonly #claimedDays = new Set<string>()
+  #sessionCount = 0
 
-  /** @param historyMs - how far back history is taken over, milliseconds; Infinity is all of it */
+  /** @param historyMs - how far back to sync. Infinity means the whole history */
   constructor(components: HistorySyncComponents, historyMs: number) {
     this.#components = components
     this.#historyMs = historyMs
   }
 
   /**
-   * How long it takes until all rounds that have ended are part of history, milliseconds. Until then, peers serve the
-   * newest of them neither as pending statements nor as history. Negative when they already are.
+   * The time until the last closed round becomes part of the history, which is negative if it already is. Until then, peers serve
+   * that round neither as pending statements nor as history.
    */
   get incompleteForMs(): number {
     const { clock, constants } = this.#components
     const { wallMs } = clock.now()
-    return writingMs(constants, wallMs) - (wallMs % constants.intervalMs)
+    const sinceRoundStartMs = wallMs % constants.intervalMs
+    return getMaxWriteDelayMs(constants, wallMs) - sinceRoundStartMs
   }
 
-  /** The request that opens a session. */
+  /** Creates the first request of a session. */
   createSummaryRequest(): RequestOfKind<'summary'> & { readonly range: HistoryRange } {
     const { clock, table, constants } = this.#components
     const range = getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs: this.#historyMs })
@@ -102,60 +122,100 @@ export class HistorySync {
   }
 
   /**
-   * Compares history with a peer, and takes over what is missing here, the newest day first. Sessions with several peers
-   * at a time share the days. Never throws for what a peer or the table does.
+   * Compares the history with a peer, and downloads what is missing. Concurrent sessions divide the days among themselves. Failures
+   * of the peer or the database are reported in the result, and never thrown.
    */
-  async sync(peer: SyncPeer, { opened, onProgress }: SessionOptions = {}): Promise<HistorySyncResult> {
-    const { history, table, logger } = this.#components
+  async sync(peer: SyncPeer, options: SessionOptions = {}): Promise<HistorySyncResult> {
     const session = new HistorySession(this.#components, peer)
-    const end = (outcome: HistorySyncResult['outcome'], reason?: string): HistorySyncResult => {
-      return { ...session.rowCounts, outcome, reason }
-    }
-    this.#sessions += 1
+    this.#sessionCount += 1
     try {
-      const request = this.createSummaryRequest()
-      const { range: asked, summary } = opened ?? { ...request, summary: await peer.request(request) }
-      const { shared, mark, range, root } = summary
-      if (shared || (mark !== undefined && mark === table.server)) return end('shared')
-      if (range === undefined) return end('not-served')
-      if (range.fromDay < asked.fromDay || range.untilMs > asked.untilMs) throw peer.penalize('bad-range')
-      const own = await history.readDays(range)
-      if (computeHistoryRoot(own) === root) return end('same')
-
-      const ownHashes = new Map(own.map(({ day, hash }) => [day, hash]))
-      const keyOf = ({ day, hash }: UtcDayHash): string => `${day} ${ownHashes.get(day) ?? ''} ${hash}`
-      const theirs = await session.fetchDays(range)
-      const differing = theirs.filter((day) => ownHashes.get(day.day) !== day.hash && !this.#fruitless.has(keyOf(day)))
-      const report = (daysDone: number, partOfDay = 0): void => {
-        const [days, rows] = [differing.length, session.storedRows + session.rowCounts.refused]
-        onProgress?.({ days, daysDone, fraction: (daysDone + partOfDay) / days, rows })
-      }
-      // A new node has current prices first.
-      for (const [done, day] of differing.toReversed().entries()) {
-        const claim = `${day.day} ${day.hash}`
-        if (!this.#claimed.has(claim)) {
-          this.#claimed.add(claim)
-          const before = session.storedRows
-          try {
-            await session.syncDay(day.day, range, (part) => report(done, part))
-          } catch (error) {
-            this.#claimed.delete(claim)
-            throw error
-          }
-          if (session.storedRows === before) this.#fruitless.set(keyOf(day), true)
-        }
-        report(done + 1)
-      }
-      return end('complete')
+      const outcome = await this.#runSession(session, peer, options)
+      return { ...session.rowCounts, outcome, reason: undefined }
     } catch (error) {
-      if (error instanceof SyncError) return end('stopped', error.reason)
-      if (error instanceof TableUnavailableError) return end('stopped', 'table')
-      if (peer.signal.aborted) return end('stopped', 'stopped')
-      logger.error('history was not taken over; please report this', { error })
-      return end('stopped', 'internal-error')
+      const reason = findExpectedStopReason(error, peer)
+      if (reason === undefined) this.#components.logger.error('failed to sync history; please report this', { error })
+      return { ...session.rowCounts, outcome: 'stopped', reason: reason ?? 'internal-error' }
     } finally {
-      this.#sessions -= 1
-      if (this.#sessions === 0) this.#claimed.clear()
+      this.#sessionCount -= 1
+      if (this.#sessionCount === 0) this.#claimedDays.clear()
     }
   }
+
+  async #runSession(
+    session: HistorySession,
+    peer: SyncPeer,
+    { opened, onProgress }: SessionOptions,
+  ): Promise<HistorySyncResult['outcome']> {
+    const { history, table } = this.#components
+    const { range: requestedRange, summary } = opened ?? (await this.#requestSummary(peer))
+    const { shared, mark, range, root } = summary
+    if (shared || (mark !== undefined && mark === table.server)) return 'shared'
+    if (range === undefined) return 'not-served'
+    const exceedsRequest = range.fromDay < requestedRange.fromDay || range.untilMs > requestedRange.untilMs
+    if (exceedsRequest) throw peer.penalize('bad-range')
+
+    const localDays = await history.readDays(range)
+    if (computeHistoryRoot(localDays) === root) return 'same'
+
+    const peerDays = await session.fetchDays(range)
+    const differingDays = this.#findDifferingDays(localDays, peerDays)
+    const reportProgress = (daysDone: number, fractionOfDay: number): void => {
+      const days = differingDays.length
+      const rows = session.storedRows + session.rowCounts.refused
+      onProgress?.({ days, daysDone, fraction: (daysDone + fractionOfDay) / days, rows })
+    }
+
+    // Start with the newest day, so that a new node has the current prices first.
+    for (const [daysDone, day] of differingDays.toReversed().entries()) {
+      if (!this.#claimedDays.has(day.peerKey)) {
+        await this.#syncDay(session, day, range, (fraction) => reportProgress(daysDone, fraction))
+      }
+      reportProgress(daysDone + 1, 0)
+    }
+    return 'complete'
+  }
+
+  async #requestSummary(peer: SyncPeer): Promise<SummaryExchange> {
+    const request = this.createSummaryRequest()
+    return { range: request.range, summary: await peer.request(request) }
+  }
+
+  #findDifferingDays(localDays: readonly UtcDayHash[], peerDays: readonly UtcDayHash[]): readonly DifferingDay[] {
+    const localHashes = new Map(localDays.map(({ day, hash }) => [day, hash]))
+    const differingDays: DifferingDay[] = []
+    for (const { day, hash } of peerDays) {
+      const localHash = localHashes.get(day)
+      if (localHash === hash) continue
+      const comparisonKey = `${day} ${localHash ?? ''} ${hash}`
+      if (this.#fruitlessComparisons.has(comparisonKey)) continue
+      differingDays.push({ day, peerKey: `${day} ${hash}`, comparisonKey })
+    }
+    return differingDays
+  }
+
+  async #syncDay(
+    session: HistorySession,
+    { day, peerKey, comparisonKey }: DifferingDay,
+    range: HistoryRange,
+    onProgress: (fraction: number) => void,
+  ): Promise<void> {
+    this.#claimedDays.add(peerKey)
+    const rowsBefore = session.storedRows
+    try {
+      await session.syncDay(day, range, onProgress)
+    } catch (error) {
+      // Let a session with another peer try this day.
+      this.#claimedDays.delete(peerKey)
+      throw error
+    }
+    if (session.storedRows === rowsBefore) this.#fruitlessComparisons.set(comparisonKey, true)
+  }
+}
+
+/** Returns undefined if the error is unexpected, which indicates a bug. */
+function findExpectedStopReason(error: unknown, peer: SyncPeer): string | undefined {
+  if (error instanceof SyncError) return error.reason
+  if (error instanceof TableUnavailableError) return 'table'
+  if (peer.signal.aborted) return 'stopped'
+  return undefined
 }

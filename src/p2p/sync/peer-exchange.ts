@@ -3,122 +3,147 @@ import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
 import type { RequestStreams } from './request-streams.ts'
 
-/** News are passed on after this time, together, milliseconds. */
-const GATHER_MS = 50
-/** Peers tell each other what is new; this finds what was lost on the way, milliseconds. */
-const REPEAT_MS = 300_000
-const TIMEOUT_MS = 10_000
-/** Requests of a peer that this node verifies; a long one counts once for each MiB. */
-const MESSAGES = { capacity: 60, refillPerSecond: 2, limit: 512 }
+/** A short delay before a broadcast, so that several changes are sent together. */
+const BROADCAST_DELAY_MS = 50
+/** The average time between exchanges with a random peer. They recover any updates that broadcasts have failed to deliver. */
+const PERIODIC_EXCHANGE_MS = 300_000
+const REQUEST_TIMEOUT_MS = 10_000
+/** The rate of requests that this node processes from one peer. */
+const REQUEST_RATE = { capacity: 60, refillPerSecond: 2, limit: 512 }
+/** A large request counts as one request for each started MiB. */
+const BYTES_PER_REQUEST = 1024 * 1024
 /**
- * How often this node tells its peers about news. Each time takes up to two requests, so it stays within their {@link MESSAGES}.
- * Otherwise a peer that keeps producing news could make honest nodes drop each other's requests.
+ * The rate of this node's broadcasts. Each takes up to two requests per peer, so this stays within the peers' {@link REQUEST_RATE}.
+ * Without it, a peer that keeps producing updates could make honest nodes drop each other's requests.
  */
-const BROADCASTS = { capacity: 25, refillPerSecond: 1 }
+const BROADCAST_RATE = { capacity: 25, refillPerSecond: 1 }
 
 type ExchangeComponents = Pick<Components, 'clock' | 'random' | 'logger'>
 
-interface ExchangeOptions<Message, Sent> {
-  readonly encode: (message: Sent) => Uint8Array
-  /** @throws when a message is invalid */
-  readonly decode: (bytes: Uint8Array) => Message
-  /** What this node knows, for a peer that has sent `other`; undefined while it has sent nothing. */
-  readonly createMessage: (other: Message | undefined) => Sent | Promise<Sent>
-  /** Whether a message tells the peer that has sent `other` anything new. */
-  readonly isNewTo: (message: Sent, other: Message) => boolean
-  /** Learns from a message. */
-  readonly onMessage: (message: Message, peerId: string) => Promise<void>
-  /** Called when a peer has answered. */
+interface ExchangeOptions<Incoming, Outgoing> {
+  readonly encode: (message: Outgoing) => Uint8Array
+  /** @throws if the message is invalid */
+  readonly decode: (bytes: Uint8Array) => Incoming
+  /** Describes this node's state to a peer. `peerMessage` is what that peer has sent, or undefined if this node sends first. */
+  readonly createMessage: (peerMessage: Incoming | undefined) => Outgoing | Promise<Outgoing>
+  /** Whether a message contains anything new for the peer that has sent `peerMessage`. */
+  readonly isNewTo: (message: Outgoing, peerMessage: Incoming) => boolean
+  /** Called with every message from a peer, whether it is a request or a response. */
+  readonly onMessage: (message: Incoming, peerId: string) => Promise<void>
+  /** Called when an exchange that this node started has completed. */
   readonly onResponse?: () => void
 }
 
-/** Exchanges what nodes know of something with all peers: when they connect, and when there is news. */
-export class PeerExchange<Message, Sent = Message> {
+/**
+ * Keeps some state, such as the signed days or the network versions, in sync with all peers.
+ *
+ * In an exchange, this node sends its state and the peer responds with its own. If the response shows that the peer is missing
+ * something, this node sends that in a second request. Exchanges happen when a peer connects, when the local state changes, and
+ * periodically with a random peer.
+ */
+export class PeerExchange<Incoming, Outgoing = Incoming> {
   readonly #components: ExchangeComponents
-  readonly #options: ExchangeOptions<Message, Sent>
-  readonly #messages = new TokenBuckets<string>(MESSAGES)
-  readonly #broadcasts: TokenBucket
+  readonly #options: ExchangeOptions<Incoming, Outgoing>
+  readonly #requestLimits = new TokenBuckets<string>(REQUEST_RATE)
+  readonly #broadcastLimit: TokenBucket
   readonly #stopping = new AbortController()
-  readonly #sending: ScheduledTask
-  readonly #repeating: ScheduledTask
+  readonly #broadcastTask: ScheduledTask
+  readonly #periodicTask: ScheduledTask
   #streams: RequestStreams | undefined
 
-  constructor(components: ExchangeComponents, options: ExchangeOptions<Message, Sent>) {
+  constructor(components: ExchangeComponents, options: ExchangeOptions<Incoming, Outgoing>) {
     this.#components = components
     this.#options = options
-    this.#broadcasts = new TokenBucket(BROADCASTS, components.clock.now().monoMs)
-    this.#sending = new ScheduledTask(components, () => {
-      this.#broadcasts.charge(1, components.clock.now().monoMs)
-      for (const peerId of this.getPeers()) void this.#exchange(peerId)
-    })
-    this.#repeating = new ScheduledTask(components, () => {
-      const peers = this.getPeers()
-      const peerId = peers[Math.floor(components.random() * peers.length)]
-      if (peerId !== undefined) void this.#exchange(peerId)
-      this.#repeatLater()
-    })
+    this.#broadcastLimit = new TokenBucket(BROADCAST_RATE, this.#nowMs)
+    this.#broadcastTask = new ScheduledTask(components, () => this.#broadcast())
+    this.#periodicTask = new ScheduledTask(components, () => this.#exchangeWithRandomPeer())
   }
 
-  /** Connected peers that take part. */
+  /** Returns the connected peers that support the protocol. */
   getPeers(): readonly string[] {
     return this.#streams?.peers() ?? []
   }
 
-  /** Uses these streams from now on, in place of earlier ones. */
+  /** Starts exchanging messages over these streams, which replace any earlier ones. */
   connect(streams: RequestStreams): void {
     this.#streams = streams
-    streams.serve((message, peerId) => this.#answer(message, peerId))
+    streams.serve((request, peerId) => this.#handleRequest(request, peerId))
     streams.onPeer((peerId) => {
       if (this.#streams === streams) void this.#exchange(peerId)
     })
-    this.#repeatLater()
+    this.#schedulePeriodicExchange()
   }
 
-  /** Tells all peers what is new here. */
+  /** Schedules an exchange with every peer. Call this when the local state has changed. */
   scheduleBroadcast(): void {
     if (this.#stopping.signal.aborted) return
-    this.#sending.runWithin(Math.max(GATHER_MS, this.#broadcasts.getDebtMs(this.#components.clock.now().monoMs)))
+    const rateLimitDelayMs = this.#broadcastLimit.getDebtMs(this.#nowMs)
+    this.#broadcastTask.runWithin(Math.max(BROADCAST_DELAY_MS, rateLimitDelayMs))
   }
 
   stop(): void {
     this.#stopping.abort(new Error('the node is stopping'))
-    this.#sending.cancel()
-    this.#repeating.cancel()
+    this.#broadcastTask.cancel()
+    this.#periodicTask.cancel()
   }
 
-  async #answer(request: Uint8Array, peerId: string): Promise<Uint8Array | undefined> {
-    const amount = Math.ceil(request.length / 1_048_576)
-    if (!this.#messages.take(peerId, amount, this.#components.clock.now().monoMs)) return undefined
-    const { encode, createMessage: messageFor } = this.#options
-    return encode(await messageFor(await this.#read(request, peerId)))
+  #broadcast(): void {
+    this.#broadcastLimit.charge(1, this.#nowMs)
+    for (const peerId of this.getPeers()) void this.#exchange(peerId)
   }
 
+  #exchangeWithRandomPeer(): void {
+    const peers = this.getPeers()
+    const peerId = peers[Math.floor(this.#components.random() * peers.length)]
+    if (peerId !== undefined) void this.#exchange(peerId)
+    this.#schedulePeriodicExchange()
+  }
+
+  #schedulePeriodicExchange(): void {
+    this.#periodicTask.runWithin(PERIODIC_EXCHANGE_MS * (0.5 + this.#components.random()))
+  }
+
+  /** @returns the response, or undefined if the peer has exceeded its rate limit */
+  async #handleRequest(request: Uint8Array, peerId: string): Promise<Uint8Array | undefined> {
+    const cost = Math.ceil(request.length / BYTES_PER_REQUEST)
+    const isWithinLimit = this.#requestLimits.take(peerId, cost, this.#nowMs)
+    if (!isWithinLimit) return undefined
+
+    const { encode, createMessage } = this.#options
+    const peerMessage = await this.#receive(request, peerId)
+    return encode(await createMessage(peerMessage))
+  }
+
+  /** Never rejects. */
   async #exchange(peerId: string): Promise<void> {
-    const { encode, createMessage: messageFor, isNewTo, onResponse: onAnswer } = this.#options
+    const { encode, createMessage, isNewTo, onResponse } = this.#options
     const streams = this.#streams
     if (streams === undefined) return
-    const ask = async (message: Sent): Promise<Message> => {
-      const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(TIMEOUT_MS)])
-      return this.#read(await streams.request(peerId, encode(message), signal), peerId)
+
+    const send = async (message: Outgoing): Promise<Incoming> => {
+      const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
+      const response = await streams.request(peerId, encode(message), signal)
+      return this.#receive(response, peerId)
     }
+
     try {
-      const other = await ask(await messageFor(undefined))
-      // Now it is known what the peer lacks.
-      const message = await messageFor(other)
-      if (isNewTo(message, other)) await ask(message)
-      onAnswer?.()
+      const peerMessage = await send(await createMessage(undefined))
+      const followUp = await createMessage(peerMessage)
+      if (isNewTo(followUp, peerMessage)) await send(followUp)
+      onResponse?.()
     } catch (error) {
-      if (!this.#stopping.signal.aborted) this.#components.logger.debug('no exchange', { peer: peerId, error })
+      if (this.#stopping.signal.aborted) return
+      this.#components.logger.debug('failed to exchange messages with a peer', { peer: peerId, error })
     }
   }
 
-  async #read(bytes: Uint8Array, peerId: string): Promise<Message> {
+  async #receive(bytes: Uint8Array, peerId: string): Promise<Incoming> {
     const message = this.#options.decode(bytes)
     await this.#options.onMessage(message, peerId)
     return message
   }
 
-  #repeatLater(): void {
-    this.#repeating.runWithin(REPEAT_MS * (0.5 + this.#components.random()))
+  get #nowMs(): number {
+    return this.#components.clock.now().monoMs
   }
 }

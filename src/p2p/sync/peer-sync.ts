@@ -8,170 +8,184 @@ import type { RequestStreams } from './request-streams.ts'
 import { SyncError, createTimeoutError } from './sync-error.ts'
 import { SyncPeer, type SyncPeerComponents } from './sync-peer.ts'
 
-/**
- * Sessions at a time, and those that may take over history: this takes long, and pending statements must not wait for it.
- * Other peers wait, so many of them.
- */
 export const MAX_CONCURRENT_SESSIONS = 5
+/** Syncing history takes long, so only some sessions do it. The others stay available for pending statements, which are urgent. */
 export const MAX_CONCURRENT_HISTORY_SESSIONS = 3
-const WAITING_LIMIT = 64
-/** A session begins within this time after a peer connected, milliseconds: it has to identify this node, too. */
+const MAX_QUEUED_PEERS = 64
+/** A session starts at a random time up to this long after a peer connects, which gives the peer time to identify this node. */
 export const CONNECT_JITTER_MS = 2_000
-/** Of the interval, so that nodes that started together do not ask together. */
+/** The interval varies by this fraction in total, so that nodes that started together don't all sync at the same time. */
 const INTERVAL_JITTER = 0.2
-/** A session ends after this time, and the next one continues, milliseconds. */
+/** A session is ended after this time, and the next one continues where it stopped. */
 export const SESSION_TIMEOUT_MS = 60_000
-const SESSION_TIME = 'session-time'
-/** Peers remembered that are of another network or version. */
-const PEERS_LIMIT = 1_024
+const SESSION_TIMEOUT_REASON = 'session-time'
+const MAX_TRACKED_PEERS = 1_024
 
 export interface PeerSyncComponents
   extends PendingSyncComponents, SyncPeerComponents, Pick<Components, 'random' | 'logger'> {
   readonly streams: Omit<RequestStreams, 'serve'>
-  /** Undefined when this node takes part in no history. */
+  /** Undefined if history sync is disabled on this node. */
   readonly history: HistorySync | undefined
-  /** Called with the database server that a peer names. */
+  /** Called with the id of the database server that a peer reports. */
   readonly onServer?: (peerId: string, server: Hex | undefined) => void
   readonly isBanned: (peerId: string) => boolean
 }
 
-/** Asks peers for what this node has missed: each one that connects, and a random one in every interval. */
+/**
+ * Catches up on whatever this node has missed through gossip. It runs a sync session with each peer that connects, and with a random
+ * peer in every interval. A session syncs the pending statements first, and then the history.
+ */
 export class PeerSync {
   readonly #components: PeerSyncComponents
   readonly #intervalMs: number
-  readonly #running = new Map<string, Promise<void>>()
-  readonly #waiting = new Set<string>()
-  readonly #incompatible = new RecentMap<string, boolean>({ limit: PEERS_LIMIT })
+  /** The running sessions, by peer id. */
+  readonly #sessions = new Map<string, Promise<void>>()
+  readonly #queuedPeers = new Set<string>()
+  /** Whether a peer has turned out to use a different network or protocol version. It gets another chance when it reconnects. */
+  readonly #incompatiblePeers = new RecentMap<string, boolean>({ limit: MAX_TRACKED_PEERS })
   readonly #stopping = new AbortController()
-  readonly #firstAnswer = Promise.withResolvers<void>()
-  /** Resolves when the pending statements of a peer are held here, too. */
-  readonly firstPendingSync = this.#firstAnswer.promise
+  readonly #firstPendingSync = Promise.withResolvers<void>()
+  /** Resolves once this node has synced the pending statements of any peer. */
+  readonly firstPendingSync = this.#firstPendingSync.promise
   #stopListening: (() => void) | undefined
-  #historySessions = 0
-  #hasWarned = false
+  #historySessionCount = 0
+  #hasWarnedAboutQuorum = false
 
   constructor(components: PeerSyncComponents, { intervalMs }: { readonly intervalMs: number }) {
     this.#components = components
     this.#intervalMs = intervalMs
   }
 
-  /** Idempotent. */
   start(): void {
     if (this.#stopListening !== undefined || this.#stopping.signal.aborted) return
     const { streams } = this.#components
-    this.#stopListening = streams.onPeer((peerId) => this.#connected(peerId))
-    for (const peerId of streams.peers()) this.#connected(peerId)
-    this.#scheduleNext()
+    this.#stopListening = streams.onPeer((peerId) => this.#onConnect(peerId))
+    for (const peerId of streams.peers()) this.#onConnect(peerId)
+    this.#schedulePeriodicSync()
   }
 
-  /** Resolves when no session runs any more; idempotent. */
+  /** Aborts all sessions, and resolves once they have ended. */
   async stop(): Promise<void> {
     this.#stopListening?.()
     this.#stopping.abort(new SyncError('refused', 'the node is stopping', { reason: 'stopped' }))
-    this.#waiting.clear()
-    await Promise.all(this.#running.values())
+    this.#queuedPeers.clear()
+    await Promise.all(this.#sessions.values())
   }
 
-  #connected(peerId: string): void {
-    this.#incompatible.set(peerId, false)
+  #onConnect(peerId: string): void {
     const { history, random } = this.#components
+    this.#incompatiblePeers.set(peerId, false)
     const delayMs = random() * CONNECT_JITTER_MS
-    this.#after(delayMs, () => {
+    this.#runAfter(delayMs, () => {
       this.#enqueue(peerId)
+      // A round that has just closed is neither pending nor part of the history yet, so sync again once it is.
       const incompleteForMs = history?.incompleteForMs ?? 0
-      if (incompleteForMs > 0) this.#after(incompleteForMs + delayMs, () => this.#enqueue(peerId))
+      if (incompleteForMs > 0) this.#runAfter(incompleteForMs + delayMs, () => this.#enqueue(peerId))
     })
   }
 
-  #scheduleNext(): void {
+  #schedulePeriodicSync(): void {
     const { streams, random } = this.#components
-    this.#after(this.#intervalMs * (1 + INTERVAL_JITTER * (random() - 0.5)), () => {
-      this.#scheduleNext()
+    const delayMs = this.#intervalMs * (1 + INTERVAL_JITTER * (random() - 0.5))
+    this.#runAfter(delayMs, () => {
+      this.#schedulePeriodicSync()
       const peers = streams.peers().filter((peerId) => this.#isEligible(peerId))
       const peerId = peers[Math.floor(random() * peers.length)]
       if (peerId !== undefined) this.#enqueue(peerId)
     })
   }
 
-  /** Unless it is stopped before. */
-  #after(delayMs: number, task: () => void): void {
+  /** Runs a task after a delay, unless this object is stopped first. */
+  #runAfter(delayMs: number, task: () => void): void {
     this.#components.clock.sleep(delayMs, this.#stopping.signal).then(task, () => undefined)
   }
 
   #isEligible(peerId: string): boolean {
-    return !this.#running.has(peerId) && this.#incompatible.get(peerId) !== true && !this.#components.isBanned(peerId)
+    if (this.#sessions.has(peerId) || this.#incompatiblePeers.get(peerId) === true) return false
+    return !this.#components.isBanned(peerId)
   }
 
   #enqueue(peerId: string): void {
-    if (this.#waiting.size < WAITING_LIMIT) this.#waiting.add(peerId)
-    this.#startSessions()
+    if (this.#queuedPeers.size < MAX_QUEUED_PEERS) this.#queuedPeers.add(peerId)
+    this.#startQueuedSessions()
   }
 
-  #startSessions(): void {
-    for (const peerId of this.#waiting) {
-      if (this.#running.size >= MAX_CONCURRENT_SESSIONS) return
-      this.#waiting.delete(peerId)
+  #startQueuedSessions(): void {
+    for (const peerId of this.#queuedPeers) {
+      if (this.#sessions.size >= MAX_CONCURRENT_SESSIONS) return
+      this.#queuedPeers.delete(peerId)
       if (!this.#isEligible(peerId)) continue
-      const session = this.#session(peerId).finally(() => {
-        this.#running.delete(peerId)
-        this.#startSessions()
+
+      const session = this.#runSession(peerId).finally(() => {
+        this.#sessions.delete(peerId)
+        this.#startQueuedSessions()
       })
-      this.#running.set(peerId, session)
+      this.#sessions.set(peerId, session)
     }
   }
 
-  async #session(peerId: string): Promise<void> {
+  /** Never rejects. */
+  async #runSession(peerId: string): Promise<void> {
     const { clock, counters, logger } = this.#components
-    const reason = (): Error => createTimeoutError(SESSION_TIMEOUT_MS, SESSION_TIME)
-    const limit = { clock, ms: SESSION_TIMEOUT_MS, signal: this.#stopping.signal, reason }
+    const reason = (): Error => createTimeoutError(SESSION_TIMEOUT_MS, SESSION_TIMEOUT_REASON)
+    const timeout = { clock, ms: SESSION_TIMEOUT_MS, signal: this.#stopping.signal, reason }
     try {
-      const taken = await withTimeout(limit, (signal) => this.#sync(peerId, signal))
-      counters.add('gp_sync_sessions_total', { outcome: taken === 0 ? 'same' : 'taken' })
+      const statementCount = await withTimeout(timeout, (signal) => this.#syncWithPeer(peerId, signal))
+      counters.add('gp_sync_sessions_total', { outcome: statementCount === 0 ? 'same' : 'taken' })
     } catch (error) {
-      const isExpected = error instanceof SyncError
-      counters.add('gp_sync_sessions_total', { outcome: isExpected ? error.reason : 'internal-error' })
-      if (isExpected && error.code === 'not-spoken') this.#incompatible.set(peerId, true)
-      if (isExpected) logger.debug('synchronising with a peer failed', { peer: peerId, error: error.message })
-      else logger.error('synchronising with a peer failed; please report this', { peer: peerId, error })
+      if (!(error instanceof SyncError)) {
+        counters.add('gp_sync_sessions_total', { outcome: 'internal-error' })
+        logger.error('failed to sync with a peer; please report this', { peer: peerId, error })
+        return
+      }
+      counters.add('gp_sync_sessions_total', { outcome: error.reason })
+      if (error.code === 'not-spoken') this.#incompatiblePeers.set(peerId, true)
+      logger.debug('failed to sync with a peer', { peer: peerId, error: error.message })
     }
   }
 
-  /** @returns how many statements were taken over */
-  async #sync(peerId: string, signal: AbortSignal): Promise<number> {
+  /** @returns the number of statements that were downloaded */
+  async #syncWithPeer(peerId: string, signal: AbortSignal): Promise<number> {
     const { pending, clock, onServer } = this.#components
     const peer = new SyncPeer(this.#components, peerId, signal)
-    const history = this.#historySessions < MAX_CONCURRENT_HISTORY_SESSIONS ? this.#components.history : undefined
-    if (history !== undefined) this.#historySessions += 1
+    const hasHistorySlot = this.#historySessionCount < MAX_CONCURRENT_HISTORY_SESSIONS
+    const history = hasHistorySlot ? this.#components.history : undefined
+    if (history !== undefined) this.#historySessionCount += 1
     try {
-      const request = history?.createSummaryRequest()
-      const summary = await peer.request(request ?? { kind: 'summary', range: undefined, mark: undefined })
+      // One summary covers both the pending statements and the history. Without a range, it covers only the former.
+      const historyRequest = history?.createSummaryRequest()
+      const summary = await peer.request(historyRequest ?? { kind: 'summary', range: undefined, mark: undefined })
       onServer?.(peerId, summary.mark)
-      const isSame = summary.pending === computePendingDigest(getPendingEntries(pending, clock.now()))
-      let taken = isSame ? 0 : await syncPending(this.#components, peer)
-      this.#firstAnswer.resolve()
-      if (history === undefined || request === undefined) return taken
-      const result = await history.sync(peer, { opened: { range: request.range, summary } })
-      this.#logResult(peerId, result)
-      taken += result.written + result.disputed
-      if (result.reason === SESSION_TIME && taken > 0) this.#waiting.add(peerId)
-      return taken
+
+      const hasSamePending = summary.pending === computePendingDigest(getPendingEntries(pending, clock.now()))
+      const pendingCount = hasSamePending ? 0 : await syncPending(this.#components, peer)
+      this.#firstPendingSync.resolve()
+      if (history === undefined || historyRequest === undefined) return pendingCount
+
+      const result = await history.sync(peer, { opened: { range: historyRequest.range, summary } })
+      this.#reportHistoryResult(peerId, result)
+      const totalCount = pendingCount + result.written + result.disputed
+      // If the session ran out of time while making progress, continue with the same peer.
+      if (result.reason === SESSION_TIMEOUT_REASON && totalCount > 0) this.#queuedPeers.add(peerId)
+      return totalCount
     } finally {
-      if (history !== undefined) this.#historySessions -= 1
+      if (history !== undefined) this.#historySessionCount -= 1
     }
   }
 
-  #logResult(peerId: string, { outcome, reason = '', written, leftOut }: HistorySyncResult): void {
+  #reportHistoryResult(peerId: string, { outcome, reason = '', written, leftOut }: HistorySyncResult): void {
     const { logger, counters } = this.#components
     counters.add('gp_sync_history_total', { outcome, reason })
     if (written > 0) {
-      const rest = outcome === 'complete' ? '' : '; the rest follows'
-      logger.info(`took over ${written} rows of history${rest}`, { peer: peerId, rows: written })
+      const suffix = outcome === 'complete' ? '' : '; more will follow'
+      logger.info(`synced ${written} rows of history${suffix}`, { peer: peerId, rows: written })
     }
-    if (leftOut === 0 || this.#hasWarned) return
-    this.#hasWarned = true
+
+    if (leftOut === 0 || this.#hasWarnedAboutQuorum) return
+    this.#hasWarnedAboutQuorum = true
     logger.warn(
-      "committed statements of peers are left out because they have no quorum of today's signers: give GP_SIGNERS the " +
-        'rounds of those that signed before, as ADDRESS@FROM-TO, and check whether GP_MINIMUMSIGNERCOUNT was lower',
+      "skipping rows from peers that have no quorum of today's signers: add the former signers to GP_SIGNERS with their " +
+        'rounds, in the form ADDRESS@FROM-TO, and check whether GP_MINIMUMSIGNERCOUNT used to be lower',
       { statements: leftOut },
     )
   }

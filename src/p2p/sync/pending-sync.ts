@@ -1,3 +1,5 @@
+// Syncs pending statements, which are the statements of the rounds that are still collecting signatures.
+
 import { hash } from 'node:crypto'
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import type { StatementView } from '../../core/consensus/statement-state.ts'
@@ -10,82 +12,96 @@ import { MAX_IDS_PER_REQUEST, type PendingEntry } from './sync-messages.ts'
 import type { SyncPeer } from './sync-peer.ts'
 import { SyncError } from './sync-error.ts'
 
-/** Pages that are requested of a peer in one session. */
+/** The number of pages that are requested from a peer in one session. */
 export const MAX_PENDING_PAGES = 64
 
-/** The statements of rounds that are still being collected. */
 export interface PendingStatements extends Pick<PoolView, 'getPending'> {
   get(id: StatementId): Pick<StatementView, 'phase' | 'signatures' | 'toAttestation'> | undefined
 }
 
-/** Pending statements as peers compare them: in ascending order of id. */
-export function getPendingEntries(pool: Pick<PendingStatements, 'getPending'>, now: Instant): readonly PendingEntry[] {
-  return Array.from(pool.getPending(now), (held) => {
-    return { id: held.id, signers: isOpen(held) ? [...held.signatures.keys()].toSorted() : undefined }
-  }).toSorted((a, b) => (a.id < b.id ? -1 : 1))
-}
-
-/**
- * All pending statements in one hash: SHA-256 of the entries in ascending order of id, each as its id (32 bytes), then 0
- * when its set is closed, or 1, the number of signers (2 bytes, big-endian) and their addresses (20 bytes each), ascending.
- */
-export function computePendingDigest(entries: readonly PendingEntry[]): Hex {
-  const parts = entries.flatMap(({ id, signers }) => {
-    const head = signers === undefined ? [0] : [1, signers.length >> 8, signers.length & 0xff]
-    return [fromHex(id), Uint8Array.from(head), ...(signers ?? []).map(fromHex)]
-  })
-  return toHex(hash('sha256', Buffer.concat(parts), 'buffer'))
-}
-
 export interface PendingSyncComponents {
   readonly pending: PendingStatements
-  /** The inbox of prices: what a peer responds is validated like what it sends by gossip. */
+  /** Passes a price message to the inbox, so that synced statements are validated exactly like gossiped ones. */
   readonly receive: (data: Uint8Array, peerId: string) => Promise<ValidationResult>
 }
 
+/** Lists the pending statements in the form in which peers compare them, sorted by id. */
+export function getPendingEntries(pool: Pick<PendingStatements, 'getPending'>, now: Instant): readonly PendingEntry[] {
+  const entries = Array.from(pool.getPending(now), (state): PendingEntry => {
+    const signers = acceptsSignatures(state) ? [...state.signatures.keys()].toSorted() : undefined
+    return { id: state.id, signers }
+  })
+  return entries.toSorted((a, b) => (a.id < b.id ? -1 : 1))
+}
+
 /**
- * Takes over the pending statements and signatures of a peer that this node does not hold.
+ * Computes the SHA-256 hash of sorted entries. Each entry is encoded as its id (32 bytes), followed by one of:
  *
- * @returns how many statements were requested
- * @throws {SyncError} and the reason of the signal
+ * - the byte 0, if the statement accepts no more signatures
+ * - the byte 1, the number of signers (2 bytes, big-endian), and their addresses in ascending order (20 bytes each)
+ */
+export function computePendingDigest(entries: readonly PendingEntry[]): Hex {
+  const chunks: Uint8Array[] = []
+  for (const { id, signers } of entries) {
+    chunks.push(fromHex(id))
+    if (signers === undefined) chunks.push(Uint8Array.of(0))
+    else chunks.push(Uint8Array.of(1, signers.length >> 8, signers.length & 0xff), ...signers.map(fromHex))
+  }
+  return toHex(hash('sha256', Buffer.concat(chunks), 'buffer'))
+}
+
+/**
+ * Downloads the pending statements and signatures that a peer has and this node is missing.
+ *
+ * @returns the number of statements that were requested
+ * @throws {SyncError} if the peer fails or misbehaves
+ * @throws the abort reason if the session is aborted
  */
 export async function syncPending({ pending, receive }: PendingSyncComponents, peer: SyncPeer): Promise<number> {
-  let requested = 0
-  let after: StatementId | undefined
+  let requestedCount = 0
+  let cursor: StatementId | undefined
   for (let page = 0; page < MAX_PENDING_PAGES; page++) {
-    const { entries, more } = await peer.request({ kind: 'pending', after })
-    const listed = entries.map(({ id }) => id)
-    after = peer.checkPage(after, listed, more)
-    const wanted = entries.filter((entry) => isWanted(pending, entry)).map(({ id }) => id)
-    for (const ids of splitIntoChunks(wanted, MAX_IDS_PER_REQUEST)) {
-      requested += ids.length
+    const { entries, more } = await peer.request({ kind: 'pending', after: cursor })
+    const listedIds = entries.map(({ id }) => id)
+    cursor = peer.checkPage(cursor, listedIds, more)
+
+    const wantedIds = entries.filter((entry) => isWanted(pending, entry)).map(({ id }) => id)
+    for (const ids of splitIntoChunks(wantedIds, MAX_IDS_PER_REQUEST)) {
+      requestedCount += ids.length
       const { messages } = await peer.request({ kind: 'content', ids })
-      // The peer may have dropped them since it listed them.
-      if (messages.length === 0) throw new SyncError('refused', 'nothing of what was listed', { reason: 'withheld' })
+      // Don't penalize the peer, because the statements may have expired since it listed them.
+      if (messages.length === 0) {
+        throw new SyncError('refused', 'the peer sent none of the statements that it listed', { reason: 'withheld' })
+      }
       for (const message of messages) {
         peer.signal.throwIfAborted()
-        const verdict = await receive(message, peer.peerId)
-        if (verdict.kind === 'reject') throw new SyncError('false', `false: ${verdict.code}`, { reason: verdict.code })
-        if (verdict.kind === 'ignore' && wasDroppedUnvalidated(verdict)) {
-          throw new SyncError('refused', `not validated: ${verdict.code}`, { reason: verdict.code })
-        }
+        assertProcessed(await receive(message, peer.peerId))
       }
     }
     if (!more) break
   }
-  return requested
+  return requestedCount
 }
 
-/** Whether a peer that lists a statement like this has anything of it that counts here. */
+/** Ends the session if a message was invalid, or if the inbox has no capacity for it. The inbox has already applied any penalty. */
+function assertProcessed(result: ValidationResult): void {
+  if (result.kind === 'reject') {
+    throw new SyncError('false', `the peer sent an invalid statement: ${result.code}`, { reason: result.code })
+  }
+  if (result.kind === 'ignore' && wasDroppedUnvalidated(result)) {
+    throw new SyncError('refused', `a statement was dropped before validation: ${result.code}`, { reason: result.code })
+  }
+}
+
+/** Whether a peer's entry shows that it has a statement or signatures that this node can use. */
 function isWanted(pool: PendingStatements, { id, signers }: PendingEntry): boolean {
-  const held = pool.get(id)
-  if (held === undefined) return true
-  // A closed set has a quorum, whoever is in it.
-  if (signers === undefined) return held.phase === 'collecting'
-  return isOpen(held) && signers.some((signer) => !held.signatures.has(signer))
+  const state = pool.get(id)
+  if (state === undefined) return true
+  // If the peer's statement accepts no more signatures, it has a quorum. That is useful only if the local one has none yet.
+  if (signers === undefined) return state.phase === 'collecting'
+  return acceptsSignatures(state) && signers.some((signer) => !state.signatures.has(signer))
 }
 
-/** Whether a statement takes more signatures. */
-function isOpen({ phase }: Pick<StatementView, 'phase'>): boolean {
+function acceptsSignatures({ phase }: Pick<StatementView, 'phase'>): boolean {
   return phase === 'collecting' || phase === 'quorum'
 }

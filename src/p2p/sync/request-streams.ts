@@ -1,75 +1,88 @@
 import type { Stream } from '@libp2p/interface'
-import { SYNC_PROTOCOL } from './sync-messages.ts'
-import { SyncError, type SyncErrorCode } from './sync-error.ts'
-import type { HostComponents } from '../host.ts'
+import type { HostComponents } from '../host-types.ts'
 import { createMessageStream } from '../message-stream.ts'
+import { SyncError, type SyncErrorCode } from './sync-error.ts'
+import { SYNC_PROTOCOL } from './sync-messages.ts'
 
-/** Gives the response to a request; undefined gives none, and the stream is reset. */
+/** Returns the response to a request, or undefined to reset the stream without responding. */
 export type RequestHandler = (request: Uint8Array, peerId: string) => Promise<Uint8Array | undefined>
 
-/** Requests and responses between peers, as bytes. */
+/** Sends and serves the requests of one request-response protocol, as raw bytes. */
 export interface RequestStreams {
-  /** Connected peers that serve requests. */
+  /** Returns the connected peers that support the protocol. */
   peers(): readonly string[]
-  /** Calls `listener` with every such peer that connects, until the returned function is called. */
+  /** Calls `listener` whenever a peer that supports the protocol connects, until the returned function is called. */
   onPeer(listener: (peerId: string) => void): () => void
-  /** @throws {SyncError} when there is no response; the reason of the signal */
+  /**
+   * @throws {SyncError} if there is no response
+   * @throws the abort reason if `signal` is aborted
+   */
   request(peerId: string, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array>
-  /** Once. */
+  /** Registers the handler for incoming requests. Call this only once. */
   serve(handler: RequestHandler): void
 }
 
-/** Streams of the protocol that a connection may have open, in each direction. */
+/** The number of streams that one connection may have open for a protocol, in each direction. */
 export const MAX_STREAMS_PER_CONNECTION = 8
-/** A stream that a peer opened is reset after this time, milliseconds: clients wait no longer either. */
+/** An inbound stream is reset after this time. Clients don't wait any longer either. */
 export const STREAM_TIMEOUT_MS = 10_000
 
-/** A protocol of requests and responses, with the longest of each in bytes. */
 interface RequestProtocol {
+  /** The libp2p protocol id. */
   readonly name: string
+  /** The maximum size of a request in bytes. */
   readonly requestLimit: number
+  /** The maximum size of a response in bytes. */
   readonly responseLimit: number
 }
 
-/** Requests over libp2p: a stream for each, with one frame in either direction. */
+const CODES_BY_LIBP2P_ERROR: Readonly<Record<string, SyncErrorCode>> = {
+  UnsupportedProtocolError: 'not-spoken',
+  InvalidDataLengthError: 'too-long',
+  InvalidDataLengthLengthError: 'too-long',
+  StreamBufferError: 'too-long',
+}
+
+/** Implements {@link RequestStreams} with libp2p. Each request opens a stream that carries one message in each direction. */
 export function createRequestStreams(
   { host, clock, counters, logger }: HostComponents<'clock' | 'counters' | 'logger'>,
   { name, requestLimit, responseLimit }: RequestProtocol = SYNC_PROTOCOL,
 ): RequestStreams {
-  const servers = new Set<string>()
+  const supportingPeers = new Set<string>()
   const listeners = new Set<(peerId: string) => void>()
 
   host.addEventListener('peer:identify', ({ detail }) => {
     const peerId = detail.peerId.toString()
-    if (servers.has(peerId) || !detail.protocols.includes(name)) return
-    servers.add(peerId)
+    if (supportingPeers.has(peerId) || !detail.protocols.includes(name)) return
+    supportingPeers.add(peerId)
     for (const listener of listeners) listener(peerId)
   })
-  host.addEventListener('peer:disconnect', ({ detail }) => servers.delete(detail.toString()))
+  host.addEventListener('peer:disconnect', ({ detail }) => supportingPeers.delete(detail.toString()))
 
-  async function respond(stream: Stream, peerId: string, handler: RequestHandler): Promise<void> {
-    const cancel = clock.after(STREAM_TIMEOUT_MS, () =>
-      stream.abort(new SyncError('timeout', 'the stream took too long')),
+  async function handleStream(stream: Stream, peerId: string, handler: RequestHandler): Promise<void> {
+    const cancelTimeout = clock.after(STREAM_TIMEOUT_MS, () =>
+      stream.abort(new SyncError('timeout', 'the stream timed out')),
     )
-    // A stream closes when the peer has closed its side, too.
-    stream.addEventListener('close', cancel)
+    // The timeout keeps running after the response is sent, until the peer has closed its side of the stream too.
+    stream.addEventListener('close', cancelTimeout)
     try {
       const messages = createMessageStream(stream, requestLimit)
-      const response = await handler((await messages.read()).slice(), peerId)
-      if (response === undefined) throw new SyncError('refused', 'there is no response')
+      const request = await messages.read()
+      const response = await handler(request.slice(), peerId)
+      if (response === undefined) throw new SyncError('refused', 'the request was refused without a response')
       await messages.write(response)
       await stream.close()
     } catch (cause) {
-      cancel()
-      const error = asSyncError(cause)
+      cancelTimeout()
+      const error = toSyncError(cause)
       counters.add('gp_sync_streams_failed_total', { code: error.code })
-      logger.debug('a request of a peer got no response', { peer: peerId, error })
+      logger.debug('failed to respond to a request from a peer', { peer: peerId, error })
       stream.abort(error)
     }
   }
 
   return {
-    peers: () => [...servers],
+    peers: () => [...supportingPeers],
 
     onPeer(listener) {
       listeners.add(listener)
@@ -79,45 +92,42 @@ export function createRequestStreams(
     async request(peerId, request, signal) {
       const connection = host.getConnections().find(({ remotePeer }) => remotePeer.toString() === peerId)
       if (connection === undefined) {
-        // When a peer identifies itself while its connection closes, its disconnection came first.
-        servers.delete(peerId)
-        throw new SyncError('not-connected', 'there is no connection')
+        // The peer can still be listed if its identify event arrived after its disconnect event.
+        supportingPeers.delete(peerId)
+        throw new SyncError('not-connected', 'the peer is not connected')
       }
+
       let stream: Stream | undefined
       try {
         stream = await connection.newStream(name, { signal, maxOutboundStreams: MAX_STREAMS_PER_CONNECTION })
         const messages = createMessageStream(stream, responseLimit)
         await messages.write(request, { signal })
-        // Closes this side alone.
+        // This closes only the writing side, so the response can still be read.
         await stream.close({ signal })
-        return (await messages.read({ signal })).slice()
+        const response = await messages.read({ signal })
+        return response.slice()
       } catch (error) {
         signal.throwIfAborted()
-        throw asSyncError(error)
+        throw toSyncError(error)
       } finally {
-        if (stream !== undefined && stream.status !== 'closed') stream.abort(new SyncError('broken', 'done'))
+        // Don't rely on the peer to close its side.
+        if (stream !== undefined && stream.status !== 'closed') {
+          stream.abort(new SyncError('broken', 'the request has ended'))
+        }
       }
     },
 
     serve(handler) {
       const limits = { maxInboundStreams: MAX_STREAMS_PER_CONNECTION, maxOutboundStreams: MAX_STREAMS_PER_CONNECTION }
       host
-        .handle(name, (stream, { remotePeer }) => respond(stream, remotePeer.toString(), handler), limits)
-        .catch((error: unknown) => logger.error('requests of peers are not served; please report this', { error }))
+        .handle(name, (stream, { remotePeer }) => handleStream(stream, remotePeer.toString(), handler), limits)
+        .catch((error: unknown) => logger.error('failed to register a request handler; please report this', { error }))
     },
   }
 }
 
-/** By the names of libp2p's errors. */
-const ERROR_CODES: Readonly<Record<string, SyncErrorCode>> = {
-  UnsupportedProtocolError: 'not-spoken',
-  InvalidDataLengthError: 'too-long',
-  InvalidDataLengthLengthError: 'too-long',
-  StreamBufferError: 'too-long',
-}
-
-function asSyncError(error: unknown): SyncError {
+function toSyncError(error: unknown): SyncError {
   if (error instanceof SyncError) return error
-  const name = error instanceof Error ? error.name : ''
-  return new SyncError(ERROR_CODES[name] ?? 'broken', String(error), { cause: error })
+  const errorName = error instanceof Error ? error.name : ''
+  return new SyncError(CODES_BY_LIBP2P_ERROR[errorName] ?? 'broken', String(error), { cause: error })
 }

@@ -1,20 +1,24 @@
 import { CodedError } from '../../lib/errors.ts'
 
+/** These codes are also metric label values. */
 export type SyncErrorCode =
   | 'not-connected'
-  /** The peer does not speak the protocol, or that of another version or network. */
+  /** The peer doesn't support the protocol, or uses a different protocol version or network. */
   | 'not-spoken'
   | 'timeout'
+  /** A message exceeded the size limit. */
   | 'too-long'
+  /** The stream failed for any other reason. */
   | 'broken'
+  /** One side declined to continue, for example because it is overloaded or stopping. */
   | 'refused'
-  /** The response is provably false, and the peer was blamed for it. */
+  /** The response is provably invalid, and the peer has been penalized for it. */
   | 'false'
 
-/** A peer gave no usable response. */
+/** A request to a peer didn't produce a usable response. */
 export class SyncError extends CodedError<SyncErrorCode> {
   override readonly name = 'SyncError'
-  /** The code, or more precisely which refusal or offence; a label of metrics. */
+  /** The specific refusal or violation if there is one, and otherwise the same as `code`. It is used as a metric label. */
   readonly reason: string
 
   constructor(code: SyncErrorCode, message: string = code, options: { readonly reason?: string } & ErrorOptions = {}) {
@@ -23,6 +27,6 @@ export class SyncError extends CodedError<SyncErrorCode> {
   }
 }
 
-export function createTimeoutError(ms: number, reason = 'timeout'): SyncError {
-  return new SyncError('timeout', `timeout after ${ms / 1_000} s`, { reason })
+export function createTimeoutError(timeoutMs: number, reason = 'timeout'): SyncError {
+  return new SyncError('timeout', `timed out after ${timeoutMs / 1_000} s`, { reason })
 }

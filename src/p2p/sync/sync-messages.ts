@@ -1,3 +1,5 @@
+// The wire format of the sync protocol, with which a node catches up on statements that it missed. See docs/protocol.md.
+
 import { ADDRESS_BYTES, type Address, bytesToAddress } from '../../protocol/address.ts'
 import { type Hex, fromHex, toHex, writeHex } from '../../protocol/hex.ts'
 import type { UtcDay, UtcDayHash, HistoryLeaf, HistoryRange } from '../../protocol/history.ts'
@@ -6,125 +8,148 @@ import { HEADER, readMessageVersion } from '../../core/gossip/header.ts'
 import { MAX_SIGNATURES } from '../../protocol/network.ts'
 import * as pb from '../../lib/protobuf.ts'
 
-/** The version of the sync protocol that this node speaks. */
 const SYNC_VERSION = 1
-/** With the longest question and answer, bytes. */
+/** The size limits are in bytes. */
 export const SYNC_PROTOCOL = { name: '/gossip-price/sync/1', requestLimit: 4_096, responseLimit: 262_144 } as const
-/** Statements that are asked for at a time. */
 export const MAX_IDS_PER_REQUEST = 32
-/** What one answer lists. */
 export const MAX_PENDING_PER_PAGE = 128
 export const MAX_DAYS_PER_PAGE = 1_024
 export const MAX_LEAVES_PER_PAGE = 2_048
-const LEAF_BYTES = 33
 
-const hash = hexOf<Hex>(32)
-const id = hexOf<StatementId>(32)
-const mark = hexOf<Hex>(16)
-const day = pb.uint32 as unknown as pb.FieldType<UtcDay>
-const time = pb.converted(pb.uint64, { absent: 0, read: readTime, write: BigInt })
-const more = pb.sparse(2, pb.bool)
-const Range = pb.message<HistoryRange>({ fromDay: pb.field(1, day), untilMs: pb.field(2, time) })
-const Ids = pb.message({ ids: pb.repeated(1, id, MAX_IDS_PER_REQUEST) })
+const ID_BYTES = 32
+/** A leaf of the history is a statement id, followed by one byte that says whether the statement is disputed. */
+const LEAF_BYTES = ID_BYTES + 1
 
-/** What one node asks another; see docs/protocol.md. */
-const QUESTIONS = {
-  /** What is pending there, in one hash, and what is committed in `range`, in another. */
-  summary: pb.optional(3, pb.message({ range: pb.optional(1, Range), mark: pb.optional(2, mark) })),
-  /** The statements that are pending, those beyond `after`. */
-  pending: pb.optional(4, pb.message({ after: pb.optional(1, id) })),
-  /** Statements that are pending, with their signatures. */
+const hashType = fixedLengthHex<Hex>(32)
+const idType = fixedLengthHex<StatementId>(ID_BYTES)
+/** A `mark` is the id of a node's database server. */
+const markType = fixedLengthHex<Hex>(16)
+const dayType = pb.uint32 as unknown as pb.FieldType<UtcDay>
+const timeType = pb.converted(pb.uint64, { absent: 0, read: readTime, write: BigInt })
+/** Set in a paginated response if there is another page. */
+const moreField = pb.sparse(2, pb.bool)
+
+const Range = pb.message<HistoryRange>({ fromDay: pb.field(1, dayType), untilMs: pb.field(2, timeType) })
+const Ids = pb.message({ ids: pb.repeated(1, idType, MAX_IDS_PER_REQUEST) })
+
+/** The kinds of request. A message contains one of them. */
+const REQUESTS = {
+  /** Requests one hash of the pending statements, and one of the history in `range`. */
+  summary: pb.optional(3, pb.message({ range: pb.optional(1, Range), mark: pb.optional(2, markType) })),
+  /** Requests a page of the list of pending statements. */
+  pending: pb.optional(4, pb.message({ after: pb.optional(1, idType) })),
+  /** Requests pending statements with their signatures. */
   content: pb.optional(5, Ids),
+  /** Requests the hash of each day in a range of the history. */
   days: pb.optional(6, pb.message({ range: pb.field(1, Range) })),
-  leaves: pb.optional(7, pb.message({ range: pb.field(1, Range), day: pb.field(2, day), after: pb.optional(3, id) })),
-  /** Statements that are committed, with their signatures. */
+  /** Requests a page of the leaves of one day. */
+  leaves: pb.optional(
+    7,
+    pb.message({ range: pb.field(1, Range), day: pb.field(2, dayType), after: pb.optional(3, idType) }),
+  ),
+  /** Requests committed statements with their signatures. */
   attestations: pb.optional(8, Ids),
 }
 
-/** A pending statement as peers compare it: by who signed it, as long as others may still sign. */
+/** A pending statement in the form in which peers compare it. */
 export interface PendingEntry {
   readonly id: StatementId
-  /** Ascending; undefined once the set takes no more. */
+  /** The signers so far, in ascending order. Undefined once the statement accepts no more signatures. */
   readonly signers: readonly Address[] | undefined
 }
 
-const Signers = joined(ADDRESS_BYTES, MAX_SIGNATURES, bytesToAddress, fromHex)
-const Entry = pb.message({ id: pb.field(1, id), open: pb.sparse(2, pb.bool), signers: pb.optional(3, Signers) })
-const Pending = pb.converted(Entry, {
-  absent: { id: id.absent, signers: undefined },
-  read: ({ open, signers = [], ...entry }): PendingEntry => ({ ...entry, signers: open ? signers : undefined }),
-  write: (entry) => ({ ...entry, open: entry.signers !== undefined }),
+const Signers = packedArray(ADDRESS_BYTES, MAX_SIGNATURES, bytesToAddress, fromHex)
+const WireEntry = pb.message({ id: pb.field(1, idType), open: pb.sparse(2, pb.bool), signers: pb.optional(3, Signers) })
+const Entry = pb.converted(WireEntry, {
+  absent: { id: idType.absent, signers: undefined },
+  read: ({ id, open, signers = [] }): PendingEntry => ({ id, signers: open ? signers : undefined }),
+  write: ({ id, signers }) => ({ id, signers, open: signers !== undefined }),
 })
 const Refused = pb.converted(pb.string, { absent: { code: '' }, read: (code) => ({ code }), write: ({ code }) => code })
 const Summary = pb.message({
-  pending: pb.field(1, hash),
-  /** Whether the mark in the question was found in the database of the answering node. */
+  pending: pb.field(1, hashType),
+  /** Whether the `mark` in the request matches the responding node's database. */
   shared: pb.sparse(2, pb.bool),
-  mark: pb.optional(3, mark),
-  /** A range of history, and all of it in one hash: both, or neither. */
+  mark: pb.optional(3, markType),
+  /** The part of the requested range that the node serves. `range` and `root` are either both present or both absent. */
   range: pb.optional(4, Range),
-  root: pb.optional(5, hash),
+  /** The history root of that range. */
+  root: pb.optional(5, hashType),
 })
-const Day = pb.message<UtcDayHash>({ day: pb.field(1, day), hash: pb.field(2, hash), leaves: pb.field(3, pb.uint32) })
-const Leaves = joined(LEAF_BYTES, MAX_LEAVES_PER_PAGE, readLeaf, writeLeaf)
+const Day = pb.message<UtcDayHash>({
+  day: pb.field(1, dayType),
+  hash: pb.field(2, hashType),
+  leaves: pb.field(3, pb.uint32),
+})
+const Leaves = packedArray(LEAF_BYTES, MAX_LEAVES_PER_PAGE, readLeaf, writeLeaf)
 
-/** What a node is told when it asks. */
-const ANSWERS = {
-  /** Why there is no other answer; chosen by the answering node, so any text. */
+/** The kinds of response. A message contains one of them. */
+const RESPONSES = {
+  /** The reason why the request was refused. The peer chooses this code, so it is untrusted text. */
   refused: pb.optional(3, Refused),
   summary: pb.optional(4, Summary),
-  pending: pb.optional(5, pb.message({ entries: pb.repeated(1, Pending, MAX_PENDING_PER_PAGE), more })),
-  /** Bytes of price messages. */
+  pending: pb.optional(5, pb.message({ entries: pb.repeated(1, Entry, MAX_PENDING_PER_PAGE), more: moreField })),
+  /** Encoded price messages, in the same format as on the price topic. */
   statements: pb.optional(6, pb.message({ messages: pb.repeated(1, pb.bytes, MAX_IDS_PER_REQUEST) })),
-  days: pb.optional(7, pb.message({ days: pb.repeated(1, Day, MAX_DAYS_PER_PAGE), more })),
-  leaves: pb.optional(8, pb.message({ leaves: pb.field(1, Leaves), more })),
+  days: pb.optional(7, pb.message({ days: pb.repeated(1, Day, MAX_DAYS_PER_PAGE), more: moreField })),
+  leaves: pb.optional(8, pb.message({ leaves: pb.field(1, Leaves), more: moreField })),
 }
 
-export type SyncRequest = OneOf<typeof QUESTIONS>
-export type SyncResponse = OneOf<typeof ANSWERS>
-export const { encode: encodeSyncRequest, decode: decodeSyncRequest } = codecOf(QUESTIONS)
-export const { encode: encodeSyncResponse, decode: decodeSyncResponse } = codecOf(ANSWERS, isComplete)
+export type SyncRequest = OneOf<typeof REQUESTS>
+export type SyncResponse = OneOf<typeof RESPONSES>
+export const { encode: encodeSyncRequest, decode: decodeSyncRequest } = createCodec(REQUESTS)
+export const { encode: encodeSyncResponse, decode: decodeSyncResponse } = createCodec(RESPONSES, hasRequiredFields)
 
-function isComplete(answer: SyncResponse): boolean {
-  if (answer.kind === 'pending') return answer.entries.every((entry) => entry.id !== id.absent)
-  if (answer.kind === 'days') return answer.days.every((each) => each.hash !== hash.absent)
-  if (answer.kind !== 'summary') return true
-  return answer.pending !== hash.absent && (answer.range === undefined) === (answer.root === undefined)
+/** Protobuf has no required fields, so they are checked after decoding. */
+function hasRequiredFields(response: SyncResponse): boolean {
+  if (response.kind === 'pending') return response.entries.every(({ id }) => id !== idType.absent)
+  if (response.kind === 'days') return response.days.every(({ hash }) => hash !== hashType.absent)
+  if (response.kind !== 'summary') return true
+
+  const hasRange = response.range !== undefined
+  const hasRoot = response.root !== undefined
+  return response.pending !== hashType.absent && hasRange === hasRoot
 }
 
-/** The content of one of the fields, with the name of the field as its `kind`. */
+/** Turns a set of protobuf fields into a union of their values, each with its field's name as `kind`. */
 type OneOf<Fields extends Record<keyof Fields, Pick<pb.Field<unknown>, 'absent'>>> = {
   [Kind in keyof Fields]: { readonly kind: Kind } & Readonly<NonNullable<Fields[Kind]['absent']>>
 }[keyof Fields]
 
+/** Only `malformed` is a violation. In particular, a bootstrap node may have peers from several networks. */
+type DecodeFailure = 'malformed' | 'version' | 'wrong-network' | 'unknown-kind'
+
 interface Codec<Content> {
   readonly encode: (content: Content, header: { readonly network: string }) => Uint8Array
-  /**
-   * Reads a message of a peer. It is not forwarded, so it may come in every encoding. Another network is no offence: a
-   * bootstrap node may serve several.
-   */
-  readonly decode: (
-    data: Uint8Array,
-    expected: { readonly network: string },
-  ) => Content | 'malformed' | 'version' | 'wrong-network' | 'unknown-kind'
+  /** Accepts any valid protobuf encoding. Sync messages are never forwarded, so they don't have to be canonical. */
+  readonly decode: (data: Uint8Array, expected: { readonly network: string }) => Content | DecodeFailure
 }
 
-/** For messages that have the header and one of `fields`; of several, the first one counts. */
-function codecOf<Fields extends Record<keyof Fields, Pick<pb.Field<unknown>, 'absent'>>>(
+/** Creates the codec for messages that consist of the header and one of `fields`. If several are present, the first is used. */
+function createCodec<Fields extends Record<keyof Fields, Pick<pb.Field<unknown>, 'absent'>>>(
   fields: Fields,
   isValid: (content: OneOf<Fields>) => boolean = () => true,
 ): Codec<OneOf<Fields>> {
   const Message = pb.message({ ...HEADER, ...(fields as object) })
+
+  function findContent(values: Record<string, object | undefined>): OneOf<Fields> | undefined {
+    for (const [kind, value] of Object.entries(values)) {
+      if (value !== undefined) return { kind, ...value } as OneOf<Fields>
+    }
+    return undefined
+  }
+
   return {
     encode: (content, { network }) => Message.encode({ version: SYNC_VERSION, network, [content.kind]: content }),
+
     decode(data, expected) {
       try {
         if (readMessageVersion(data) !== SYNC_VERSION) return 'version'
-        const { version: _, network, ...parts } = Message.decodeLeniently(data).message
-        const [kind, part] = Object.entries<object>(parts).find(([, value]) => value !== undefined) ?? []
-        const content = part && ({ kind, ...part } as OneOf<Fields>)
+        const { version: _version, network, ...values } = Message.decodeLeniently(data).message
+        const content = findContent(values)
         if (content !== undefined && !isValid(content)) return 'malformed'
-        return network === expected.network ? (content ?? 'unknown-kind') : 'wrong-network'
+        if (network !== expected.network) return 'wrong-network'
+        return content ?? 'unknown-kind'
       } catch (error) {
         if (error instanceof pb.MalformedMessageError) return 'malformed'
         throw error
@@ -133,44 +158,51 @@ function codecOf<Fields extends Record<keyof Fields, Pick<pb.Field<unknown>, 'ab
   }
 }
 
+// The functions below throw a RangeError for an invalid value, which the protobuf decoder reports as a malformed message.
+
 function readTime(value: bigint): number {
-  if (value > BigInt(Number.MAX_SAFE_INTEGER)) throw new RangeError('a time beyond all clocks')
+  if (value > BigInt(Number.MAX_SAFE_INTEGER)) throw new RangeError('a time is out of range')
   return Number(value)
 }
 
 function readLeaf(leaf: Uint8Array): HistoryLeaf {
-  const disputed = leaf.at(-1) === 1
-  if (!disputed && leaf.at(-1) !== 0) throw new RangeError('neither plain nor disputed')
-  return { id: toHex(leaf.subarray(0, -1)) as StatementId, disputed }
+  const flag = leaf[ID_BYTES]
+  if (flag !== 0 && flag !== 1) throw new RangeError('the disputed flag of a leaf must be 0 or 1')
+  return { id: toHex(leaf.subarray(0, ID_BYTES)) as StatementId, disputed: flag === 1 }
 }
 
-function writeLeaf({ id: text, disputed }: HistoryLeaf): Uint8Array {
+function writeLeaf({ id, disputed }: HistoryLeaf): Uint8Array {
   const leaf = new Uint8Array(LEAF_BYTES)
-  writeHex(text, leaf, 0, LEAF_BYTES - 1)
-  leaf[LEAF_BYTES - 1] = disputed ? 1 : 0
+  writeHex(id, leaf, 0, ID_BYTES)
+  leaf[ID_BYTES] = disputed ? 1 : 0
   return leaf
 }
 
-/** Exactly so many bytes, as hexadecimal text; `0x` when the field is absent. */
-function hexOf<T extends Hex>(length: number): pb.FieldType<T> {
-  const read = (content: Uint8Array): T => {
-    if (content.length !== length) throw new RangeError(`${content.length} bytes where there should be ${length}`)
-    return toHex(content) as T
+/** A `bytes` field of an exact length, represented as a hexadecimal string. An absent field is `0x`. */
+function fixedLengthHex<T extends Hex>(length: number): pb.FieldType<T> {
+  const read = (bytes: Uint8Array): T => {
+    if (bytes.length !== length) throw new RangeError(`expected ${length} bytes, got ${bytes.length}`)
+    return toHex(bytes) as T
   }
   return pb.converted(pb.bytes, { absent: '0x' as T, read, write: fromHex })
 }
 
-/** Values of `size` bytes each, one after another. */
-function joined<T>(
-  size: number,
-  limit: number,
-  read: (part: Uint8Array) => T,
-  write: (value: T) => Uint8Array,
+/** A `bytes` field that contains a sequence of items of the same size. */
+function packedArray<T>(
+  itemBytes: number,
+  maxItems: number,
+  readItem: (bytes: Uint8Array) => T,
+  writeItem: (item: T) => Uint8Array,
 ): pb.FieldType<readonly T[]> {
-  const readAll = (content: Uint8Array): readonly T[] => {
-    const count = content.length / size
-    if (!Number.isInteger(count) || count > limit) throw new RangeError(`not 0 to ${limit} times ${size} bytes`)
-    return Array.from({ length: count }, (_, index) => read(content.subarray(index * size, (index + 1) * size)))
+  const read = (bytes: Uint8Array): readonly T[] => {
+    const count = bytes.length / itemBytes
+    if (!Number.isInteger(count) || count > maxItems) {
+      throw new RangeError(`expected up to ${maxItems} items of ${itemBytes} bytes, got ${bytes.length} bytes`)
+    }
+    return Array.from({ length: count }, (_, index) =>
+      readItem(bytes.subarray(index * itemBytes, (index + 1) * itemBytes)),
+    )
   }
-  return pb.converted(pb.bytes, { absent: [], read: readAll, write: (values) => Buffer.concat(values.map(write)) })
+  const write = (items: readonly T[]): Uint8Array => Buffer.concat(items.map(writeItem))
+  return pb.converted(pb.bytes, { absent: [], read, write })
 }

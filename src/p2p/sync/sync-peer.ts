@@ -7,11 +7,10 @@ import { type SyncResponse, type SyncRequest, decodeSyncResponse, encodeSyncRequ
 import type { RequestStreams } from './request-streams.ts'
 import { SyncError, createTimeoutError } from './sync-error.ts'
 
-/** A response is waited for no longer than this, milliseconds. */
 const REQUEST_TIMEOUT_MS = 10_000
 
-/** The kind of response to each kind of request. */
-const RESPONSES = {
+/** The kind of response that each kind of request must get. */
+const RESPONSE_KINDS = {
   summary: 'summary',
   pending: 'pending',
   content: 'statements',
@@ -21,32 +20,40 @@ const RESPONSES = {
 } as const satisfies Readonly<Record<SyncRequest['kind'], SyncResponse['kind']>>
 
 export type RequestOfKind<Kind = SyncRequest['kind']> = Extract<SyncRequest, { readonly kind: Kind }>
-export type ResponseTo<Kind extends SyncRequest['kind']> = Extract<SyncResponse, { kind: (typeof RESPONSES)[Kind] }>
+export type ResponseTo<Kind extends SyncRequest['kind']> = Extract<
+  SyncResponse,
+  { kind: (typeof RESPONSE_KINDS)[Kind] }
+>
 
-/** Why a server refuses a request. */
-const REFUSALS = ['version', 'wrong-network', 'unknown-question', 'flood', 'overload', 'no-history', 'unavailable']
+/** The known codes with which a server refuses a request. */
+const REFUSAL_CODES = ['version', 'wrong-network', 'unknown-question', 'flood', 'overload', 'no-history', 'unavailable']
 
-/** What a peer can be blamed for in its responses. What is wrong with their statements has the codes of the topics. */
+/** The violations for which a responding peer is penalized. Invalid statements have the same codes as on the price topic. */
 export const SYNC_VIOLATIONS = {
   ...REJECT_SEVERITIES,
+  /** The response is of the wrong kind. */
   'wrong-answer': 'grave',
+  /** A page is unsorted, repeats an earlier page, or is empty although it announces more. */
   'bad-order': 'grave',
+  /** The response covers days outside the requested range. */
   'bad-range': 'grave',
+  /** The response contains a statement that wasn't requested. */
   'not-asked': 'grave',
+  /** The peer listed a committed statement, and then didn't send it. */
   withheld: 'mild',
 } as const satisfies Readonly<Record<string, Severity>>
 
 export interface SyncPeerComponents extends Pick<Components, 'clock' | 'counters'> {
   readonly streams: Pick<RequestStreams, 'request'>
-  /** Called with what a peer said that is provably false. */
+  /** Called when a peer's response is provably invalid. */
   readonly penalize: PeerScores['penalize']
   readonly constants: { readonly network: string }
 }
 
-/** A peer during one session: this sends requests to it, and accepts nothing but a response of the right kind. */
+/** The client side of the sync protocol, for one session with one peer. It sends typed requests and validates the responses. */
 export class SyncPeer {
   readonly peerId: string
-  /** Ends the session. */
+  /** Aborts the session. */
   readonly signal: AbortSignal
   readonly #components: SyncPeerComponents
 
@@ -56,23 +63,30 @@ export class SyncPeer {
     this.signal = signal
   }
 
-  /** @throws {SyncError} when there is no usable response; the reason of the signal */
+  /**
+   * @throws {SyncError} if there is no usable response
+   * @throws the abort reason if the session is aborted
+   */
   async request<Kind extends SyncRequest['kind']>(request: RequestOfKind<Kind>): Promise<ResponseTo<Kind>> {
     const { streams, clock, counters, constants } = this.#components
     const { peerId, signal } = this
     signal.throwIfAborted()
-    const limit = { clock, ms: REQUEST_TIMEOUT_MS, signal, reason: () => createTimeoutError(REQUEST_TIMEOUT_MS) }
+
+    const timeout = { clock, ms: REQUEST_TIMEOUT_MS, signal, reason: () => createTimeoutError(REQUEST_TIMEOUT_MS) }
     let outcome = 'stopped'
     try {
-      const bytes = encodeSyncRequest(request, constants)
-      const received = await withTimeout(limit, (ended) => raceSignal(streams.request(peerId, bytes, ended), ended))
-      const response = this.#read(received)
-      if (response.kind !== RESPONSES[request.kind]) throw this.penalize('wrong-answer')
+      const requestBytes = encodeSyncRequest(request, constants)
+      const responseBytes = await withTimeout(timeout, (requestSignal) =>
+        raceSignal(streams.request(peerId, requestBytes, requestSignal), requestSignal),
+      )
+      const response = this.#decodeResponse(responseBytes)
+      if (response.kind !== RESPONSE_KINDS[request.kind]) throw this.penalize('wrong-answer')
       outcome = 'answered'
       return response as ResponseTo<Kind>
     } catch (error) {
-      const failure = error instanceof SyncError && error.code === 'too-long' ? this.penalize('oversize') : error
-      if (failure instanceof SyncError) outcome = failure.reason
+      if (!(error instanceof SyncError)) throw error
+      const failure = error.code === 'too-long' ? this.penalize('oversize') : error
+      outcome = failure.reason
       throw failure
     } finally {
       counters.add('gp_sync_asked_total', { question: request.kind, outcome })
@@ -80,35 +94,44 @@ export class SyncPeer {
   }
 
   /**
-   * Checks that a page of a list goes on in ascending order.
+   * Checks that a page continues a list in ascending order.
    *
-   * @param after - the last key of the page before
-   * @returns the last key of this page, when there are `more`
-   * @throws {SyncError}
+   * @param cursor - the last key of the previous page, or undefined for the first page
+   * @param more - whether the peer says that another page follows
+   * @returns the cursor for the next page, or undefined if this page is the last
+   * @throws {SyncError} if the page is out of order
    */
-  checkPage<Key extends string | number>(after: Key | undefined, keys: readonly Key[], more: boolean): Key | undefined {
-    const isInOrder = isAscending(after === undefined ? keys : [after, ...keys])
-    if (!isInOrder || (more && keys.length === 0)) throw this.penalize('bad-order')
+  checkPage<Key extends string | number>(
+    cursor: Key | undefined,
+    keys: readonly Key[],
+    more: boolean,
+  ): Key | undefined {
+    const isInOrder = isAscending(cursor === undefined ? keys : [cursor, ...keys])
+    const makesNoProgress = more && keys.length === 0
+    if (!isInOrder || makesNoProgress) throw this.penalize('bad-order')
     return more ? keys.at(-1) : undefined
   }
 
-  /** Blames the peer for a response. @returns the error to throw */
+  /** Penalizes the peer for an invalid response, and returns the error for the caller to throw. */
   penalize(code: keyof typeof SYNC_VIOLATIONS): SyncError {
     this.#components.penalize(this.peerId, { code, severity: SYNC_VIOLATIONS[code] })
-    return new SyncError('false', `the response is false: ${code}`, { reason: code })
+    return new SyncError('false', `the response is invalid: ${code}`, { reason: code })
   }
 
-  #read(bytes: Uint8Array): SyncResponse {
-    const answer = decodeSyncResponse(bytes, this.#components.constants)
-    if (answer === 'malformed') throw this.penalize(answer)
-    if (answer === 'unknown-kind') throw this.penalize('wrong-answer')
-    if (typeof answer === 'string') {
-      const message = answer === 'version' ? 'the peer speaks another version' : 'the peer is of another network'
-      throw new SyncError('not-spoken', message, { reason: answer })
+  #decodeResponse(bytes: Uint8Array): SyncResponse {
+    const response = decodeSyncResponse(bytes, this.#components.constants)
+    if (response === 'malformed') throw this.penalize('malformed')
+    if (response === 'unknown-kind') throw this.penalize('wrong-answer')
+    if (response === 'version') {
+      throw new SyncError('not-spoken', 'the peer uses a different protocol version', { reason: response })
     }
-    if (answer.kind !== 'refused') return answer
-    // Text of a peer must not become a metric label, unless it is known.
-    const reason = REFUSALS.find((code) => code === answer.code) ?? 'other'
-    throw new SyncError('refused', `the peer refuses: ${reason}`, { reason })
+    if (response === 'wrong-network') {
+      throw new SyncError('not-spoken', 'the peer belongs to a different network', { reason: response })
+    }
+    if (response.kind !== 'refused') return response
+
+    // The reason becomes a metric label, so it must not be arbitrary text from the peer.
+    const reason = REFUSAL_CODES.includes(response.code) ? response.code : 'other'
+    throw new SyncError('refused', `the peer refused the request: ${reason}`, { reason })
   }
 }

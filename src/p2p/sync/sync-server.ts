@@ -29,118 +29,126 @@ import { type PendingStatements, computePendingDigest, getPendingEntries } from 
 import type { RequestOfKind } from './sync-peer.ts'
 
 /**
- * Requests of one peer, and of all peers of one signer. A client that takes over a long history sends up to 12.5 a
- * second. A response counts as one request more for every {@link BYTES_PER_REQUEST} beyond the first.
+ * The request rate for one peer, and also for all peers of one signer together. A client that syncs a long history sends up to 12.5
+ * requests per second.
  */
 export const PEER_REQUEST_RATE: BucketOptions = { capacity: 128, refillPerSecond: 16 }
-/** The same for all peers together that are no signer's: a new peer id costs nothing. */
+/** All peers that don't belong to a signer share this rate, because new peer ids cost nothing. */
 export const UNKNOWN_PEERS_REQUEST_RATE: BucketOptions = { capacity: 128, refillPerSecond: 8 }
+/** A large response counts as several requests, one for each this many bytes. */
 export const BYTES_PER_REQUEST = 65_536
-/** Requests that wait for the database at a time. */
 export const MAX_CONCURRENT_HISTORY_QUERIES = 4
 /**
- * How long a response waits for the database, milliseconds: less than clients wait, and less for a summary, which also has
- * what is pending. A large history takes some seconds to read after the start.
+ * How long a response waits for the database, which can take several seconds to read a large history after startup. Both timeouts
+ * are shorter than the client's. A summary waits less, because it also reports the pending statements, which are urgent.
  */
 export const DATABASE_TIMEOUT_MS = { summary: 1_000, other: 5_000 }
-/** Peers whose requests are counted at a time. */
-const PEERS_LIMIT = 4_096
+const MAX_TRACKED_PEERS = 4_096
 
 export interface SyncServerComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly constants: ConstantsByRound
   readonly pending: PendingStatements
-  /** What is committed; undefined when this node serves no history. */
+  /** The committed statements, or undefined if this node doesn't serve its history. */
   readonly history: PriceHistory | undefined
   readonly table: DatabaseIdentity
-  /** The allowed signers whose statuses name this peer. */
+  /** Returns the allowed signers whose statuses claim a peer id. */
   readonly getSigners: (peerId: string) => readonly string[]
   readonly scores: Pick<PeerScores, 'isBanned' | 'penalizeRequest'>
   readonly penalize: PeerScores['penalize']
 }
 
+type DatabaseFailure = 'overload' | 'unavailable'
+
 /**
- * Returns what responds to the requests of peers. It never throws.
+ * Creates the server side of the sync protocol, which responds to peers that are catching up. The handler never throws.
  *
- * @param historyMs - how far back history is served, milliseconds; Infinity is all of it
+ * @param historyMs - how far back history is served. Infinity means the whole history
  */
 export function createSyncServer(components: SyncServerComponents, historyMs: number): RequestHandler {
-  const {
-    clock,
-    counters,
-    logger,
-    constants,
-    pending,
-    history,
-    table,
-    getSigners: signersOf,
-    scores,
-    penalize: blame,
-  } = components
-  const perPeer = new TokenBuckets<string>({ ...PEER_REQUEST_RATE, limit: PEERS_LIMIT })
-  const unknownPeers = new TokenBucket(UNKNOWN_PEERS_REQUEST_RATE, clock.now().monoMs)
-  let historyRequests = 0
+  const { clock, counters, logger, constants, pending, history, table, getSigners, scores, penalize } = components
+  /** The keys are both peer ids and signer addresses. */
+  const rateLimits = new TokenBuckets<string>({ ...PEER_REQUEST_RATE, limit: MAX_TRACKED_PEERS })
+  const unknownPeersLimit = new TokenBucket(UNKNOWN_PEERS_REQUEST_RATE, clock.now().monoMs)
+  let runningQueries = 0
 
-  async function respond(bytes: Uint8Array, peerId: string): Promise<Uint8Array | undefined> {
+  async function handleRequest(bytes: Uint8Array, peerId: string): Promise<Uint8Array | undefined> {
     if (scores.isBanned(peerId)) return undefined
-    const request = admit(peerId) ?? decodeSyncRequest(bytes, constants)
-    // Of what unknown peers do together none of them is guilty.
-    if (request === 'flood') scores.penalizeRequest(peerId)
+
+    const exceededLimit = takeRequestToken(peerId)
+    // Penalize a peer for exceeding its own limit, but not for exceeding the limit that all unknown peers share.
+    if (exceededLimit === 'flood') scores.penalizeRequest(peerId)
+    if (exceededLimit !== undefined) return encodeRefusal('any', exceededLimit)
+
+    const request = decodeSyncRequest(bytes, constants)
     if (request === 'malformed') {
-      counters.add('gp_sync_answers_total', { question: 'any', outcome: request })
-      blame(peerId, { code: request, severity: REJECT_SEVERITIES[request] })
+      counters.add('gp_sync_answers_total', { question: 'any', outcome: 'malformed' })
+      penalize(peerId, { code: 'malformed', severity: REJECT_SEVERITIES.malformed })
       return undefined
     }
-    if (request === 'unknown-kind') return encode('any', 'unknown-question')
-    if (typeof request === 'string') return encode('any', request)
-    const response = encode(request.kind, await answerTo(request))
-    charge(peerId, response.length / BYTES_PER_REQUEST - 1)
+    if (request === 'unknown-kind') return encodeRefusal('any', 'unknown-question')
+    if (typeof request === 'string') return encodeRefusal('any', request)
+
+    const result = await createResponse(request)
+    const response = typeof result === 'string' ? encodeRefusal(request.kind, result) : encode(request.kind, result)
+    // One request has been paid for already.
+    chargeExtraRequests(peerId, response.length / BYTES_PER_REQUEST - 1)
     return response
   }
 
-  /** Takes a request from the budget of the peer, and from that of its signer or of unknown peers. */
-  function admit(peerId: string): 'flood' | 'overload' | undefined {
+  /**
+   * Takes one token from the peer's own limit, and one from the limit of its signer or else from that of the unknown peers.
+   *
+   * @returns `flood` if the peer's own limit is exhausted, and `overload` if the shared limit is
+   */
+  function takeRequestToken(peerId: string): 'flood' | 'overload' | undefined {
     const { monoMs } = clock.now()
-    if (!perPeer.take(peerId, 1, monoMs)) return 'flood'
-    const isAdmitted =
-      signersOf(peerId).some((signer) => perPeer.take(signer, 1, monoMs)) || unknownPeers.take(1, monoMs)
-    return isAdmitted ? undefined : 'overload'
-  }
-
-  function charge(peerId: string, requests: number): void {
-    const { monoMs } = clock.now()
-    perPeer.charge(peerId, requests, monoMs)
-    const signer = signersOf(peerId).find((each) => perPeer.available(each, monoMs) > 0)
-    if (signer === undefined) unknownPeers.charge(requests, monoMs)
-    else perPeer.charge(signer, requests, monoMs)
-  }
-
-  /** @param response - or the code of a refusal */
-  function encode(question: string, response: SyncResponse | string): Uint8Array {
-    const isRefused = typeof response === 'string'
-    counters.add('gp_sync_answers_total', { question, outcome: isRefused ? response : 'answered' })
-    return encodeSyncResponse(isRefused ? { kind: 'refused', code: response } : response, constants)
-  }
-
-  async function answerTo(request: RequestOfKind): Promise<SyncResponse | 'no-history' | 'overload' | 'unavailable'> {
-    if (request.kind === 'summary') return summarize(request)
-    if (request.kind === 'pending') {
-      const { after = '' } = request
-      const entries = getPendingEntries(pending, clock.now()).filter(({ id }) => id > after)
-      return {
-        kind: 'pending',
-        entries: entries.slice(0, MAX_PENDING_PER_PAGE),
-        more: entries.length > MAX_PENDING_PER_PAGE,
-      }
+    if (!rateLimits.take(peerId, 1, monoMs)) return 'flood'
+    for (const signer of getSigners(peerId)) {
+      if (rateLimits.take(signer, 1, monoMs)) return undefined
     }
+    return unknownPeersLimit.take(1, monoMs) ? undefined : 'overload'
+  }
+
+  function chargeExtraRequests(peerId: string, count: number): void {
+    const { monoMs } = clock.now()
+    rateLimits.charge(peerId, count, monoMs)
+    const payingSigner = getSigners(peerId).find((signer) => rateLimits.available(signer, monoMs) > 0)
+    if (payingSigner === undefined) unknownPeersLimit.charge(count, monoMs)
+    else rateLimits.charge(payingSigner, count, monoMs)
+  }
+
+  function encode(requestKind: string, response: SyncResponse): Uint8Array {
+    const outcome = response.kind === 'refused' ? response.code : 'answered'
+    counters.add('gp_sync_answers_total', { question: requestKind, outcome })
+    return encodeSyncResponse(response, constants)
+  }
+
+  /** @param requestKind - a metric label, which is `any` if the request wasn't decoded */
+  function encodeRefusal(requestKind: string, code: string): Uint8Array {
+    return encode(requestKind, { kind: 'refused', code })
+  }
+
+  /** @returns the response, or the code with which the request is refused */
+  async function createResponse(request: RequestOfKind): Promise<SyncResponse | DatabaseFailure | 'no-history'> {
+    if (request.kind === 'summary') return createSummary(request)
+    if (request.kind === 'pending') return listPending(request)
     if (request.kind === 'content') {
-      const held = [...new Set(request.ids)].flatMap((id) => pending.get(id)?.toAttestation() ?? [])
-      return { kind: 'statements', messages: encodeAttestations(held, constants) }
+      const attestations = [...new Set(request.ids)].flatMap((id) => pending.get(id)?.toAttestation() ?? [])
+      return { kind: 'statements', messages: encodeAttestations(attestations, constants) }
     }
-    return history === undefined ? 'no-history' : askDatabase(() => fromHistory(history, request))
+
+    if (history === undefined) return 'no-history'
+    return queryDatabase(() => readHistory(history, request))
   }
 
-  async function summarize({ range, mark }: RequestOfKind<'summary'>): Promise<SyncResponse> {
-    const summary = {
+  function listPending({ after }: RequestOfKind<'pending'>): SyncResponse {
+    const entries = getPendingEntries(pending, clock.now()).filter(({ id }) => after === undefined || id > after)
+    const more = entries.length > MAX_PENDING_PER_PAGE
+    return { kind: 'pending', entries: entries.slice(0, MAX_PENDING_PER_PAGE), more }
+  }
+
+  async function createSummary({ range, mark }: RequestOfKind<'summary'>): Promise<SyncResponse> {
+    const pendingOnly = {
       kind: 'summary',
       pending: computePendingDigest(getPendingEntries(pending, clock.now())),
       shared: mark !== undefined && mark === table.server,
@@ -148,58 +156,65 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
       range: undefined,
       root: undefined,
     } as const
-    const common = range && commonRange(range)
-    if (history === undefined || summary.shared || common === undefined) return summary
-    // Without the database the response has no history, but what is pending.
-    const days = await askDatabase(() => history.readDays(common), DATABASE_TIMEOUT_MS.summary)
-    return typeof days === 'string' ? summary : { ...summary, range: common, root: computeHistoryRoot(days) }
+    const servedRange = range && intersectWithServedRange(range)
+    if (history === undefined || pendingOnly.shared || servedRange === undefined) return pendingOnly
+
+    // If the database fails, the peer can still sync the pending statements.
+    const days = await queryDatabase(() => history.readDays(servedRange), DATABASE_TIMEOUT_MS.summary)
+    if (typeof days === 'string') return pendingOnly
+    return { ...pendingOnly, range: servedRange, root: computeHistoryRoot(days) }
   }
 
-  async function fromHistory(
-    served: PriceHistory,
+  async function readHistory(
+    source: PriceHistory,
     request: RequestOfKind<'days' | 'leaves' | 'attestations'>,
   ): Promise<SyncResponse> {
     if (request.kind === 'attestations') {
-      const attestations = await served.readAttestations([...new Set(request.ids)])
+      const attestations = await source.readAttestations([...new Set(request.ids)])
       return { kind: 'statements', messages: encodeAttestations(attestations, constants) }
     }
-    const range = commonRange(request.range)
+
+    const range = intersectWithServedRange(request.range)
     if (request.kind === 'days') {
-      const days = range === undefined ? [] : await served.readDays(range)
+      const days = range === undefined ? [] : await source.readDays(range)
       return { kind: 'days', days: days.slice(0, MAX_DAYS_PER_PAGE), more: days.length > MAX_DAYS_PER_PAGE }
     }
+
     const { day, after } = request
     if (range === undefined || !rangeIncludesDay(range, day)) return { kind: 'leaves', leaves: [], more: false }
-    const leaves = await served.readLeaves(day, range, { after, limit: MAX_LEAVES_PER_PAGE + 1 })
+    // Read one extra leaf to find out whether there is another page.
+    const leaves = await source.readLeaves(day, range, { after, limit: MAX_LEAVES_PER_PAGE + 1 })
     return { kind: 'leaves', leaves: leaves.slice(0, MAX_LEAVES_PER_PAGE), more: leaves.length > MAX_LEAVES_PER_PAGE }
   }
 
-  /** Asks the database, unless it has enough to do. What it says too late is left for the next request. */
-  async function askDatabase<T extends object>(
+  /** Runs a query unless too many are already running. A query that times out keeps running, so the next request can benefit from it. */
+  async function queryDatabase<T extends object>(
     query: () => Promise<T>,
     timeoutMs = DATABASE_TIMEOUT_MS.other,
-  ): Promise<T | 'overload' | 'unavailable'> {
-    if (historyRequests >= MAX_CONCURRENT_HISTORY_QUERIES) return 'overload'
-    historyRequests += 1
-    const answer = query()
+  ): Promise<T | DatabaseFailure> {
+    if (runningQueries >= MAX_CONCURRENT_HISTORY_QUERIES) return 'overload'
+    runningQueries += 1
+    const promise = query()
       .catch((error: unknown) => {
         if (!(error instanceof TableUnavailableError)) {
-          logger.error('a request about history failed; please report this', { error })
+          logger.error('failed to read history for a peer; please report this', { error })
         }
         return 'unavailable' as const
       })
-      .finally(() => (historyRequests -= 1))
-    const result = await waitAtMost(clock, timeoutMs, answer)
+      .finally(() => {
+        runningQueries -= 1
+      })
+    const result = await waitAtMost(clock, timeoutMs, promise)
     return result === 'timeout' ? 'overload' : result
   }
 
-  /** What both nodes have of a range; undefined when that is nothing. */
-  function commonRange(range: HistoryRange): HistoryRange | undefined {
-    const own = getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs })
-    const fromDay = Math.max(range.fromDay, own.fromDay) as UtcDay
-    const untilMs = Math.min(range.untilMs, own.untilMs)
+  /** Returns the part of a requested range that this node serves, or undefined if there is none. */
+  function intersectWithServedRange(requested: HistoryRange): HistoryRange | undefined {
+    const served = getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs })
+    const fromDay = Math.max(requested.fromDay, served.fromDay) as UtcDay
+    const untilMs = Math.min(requested.untilMs, served.untilMs)
     return getUtcDayStartMs(fromDay) < untilMs ? { fromDay, untilMs } : undefined
   }
 
-  return respond
+  return handleRequest
 }
