@@ -1,6 +1,7 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { systemClock } from '../../../src/lib/clock.ts'
-import { type GossipHost, createHost } from '../../../src/p2p/host.ts'
+import type { GossipHost } from '../../../src/p2p/host-types.ts'
+import { createHost } from '../../../src/p2p/host.ts'
 import { getTopicNames } from '../../../src/core/gossip/topics.ts'
 import { createGossipsubMetrics, createLibp2pMetrics } from '../../../src/monitoring/libp2p-metrics.ts'
 import type { Metrics } from '../../../src/monitoring/metrics.ts'

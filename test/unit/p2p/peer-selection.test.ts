@@ -4,7 +4,7 @@ import { MAX_FULL_MESH_SIZE, getSignerPeerGoal, selectPeersToDial } from '../../
 
 const candidate = (peerId: string, consecutiveFailures = 0, wasConnected = false) => ({
   peerId,
-  consecutiveFailures,
+  dials: { consecutiveFailures },
   wasConnected,
 })
 

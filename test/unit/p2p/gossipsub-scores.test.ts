@@ -3,7 +3,7 @@ import { type TestContext, describe, it } from 'node:test'
 import { PeerScore, validatePeerScoreParams, validatePeerScoreThresholds } from '@chainsafe/libp2p-gossipsub/score'
 import { RejectReason } from '@chainsafe/libp2p-gossipsub/types'
 import type { Logger } from '@libp2p/interface'
-import { SCORE_THRESHOLDS, createPeerScoreParams } from '../../../src/p2p/gossipsub.ts'
+import { SCORE_THRESHOLDS, createPeerScoreParams } from '../../../src/p2p/gossipsub-scores.ts'
 
 const TOPICS = ['/prices', '/status', '/refusals'] as const
 const [TOPIC] = TOPICS
