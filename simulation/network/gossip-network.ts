@@ -85,7 +85,7 @@ export class GossipNetwork implements PeerEnvironment {
 
     const candidates = [...this.#peers.values()]
       .filter((remote) => remote !== peer && !peer.isConnected(remote.peerId))
-      .map((remote) => ({ remote, peerId: remote.peerId, consecutiveFailures: 0, wasConnected: false }))
+      .map((remote) => ({ remote, peerId: remote.peerId, dials: { consecutiveFailures: 0 }, wasConnected: false }))
     for (const { remote } of selectPeersToDial(candidates, { missingPeers, requiredPeers }, this.#topologyRandom)) {
       this.#connect(peer, remote)
     }

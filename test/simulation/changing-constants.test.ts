@@ -102,7 +102,9 @@ describe('running nodes whose network changes its signers, quorum, quiet period,
       assert.deepEqual(rows.toSorted(), expected, name)
     }
     assert.deepEqual(errors, [])
-    const complaints = lines.filter((line) => /other constants|not be written|no quorum for|is banned/.test(line))
+    const complaints = lines.filter((line) =>
+      /different network settings|not be written|no quorum for|is banned/.test(line),
+    )
     assert.deepEqual(complaints, [])
   })
 })

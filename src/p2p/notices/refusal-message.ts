@@ -2,6 +2,7 @@
 
 import type { Err } from '../../lib/result.ts'
 import { equalBytes, fromHex, toHex } from '../../protocol/hex.ts'
+import type { Price } from '../../protocol/price.ts'
 import { type SignedRefusal, isRefusalReason } from '../../protocol/refusal.ts'
 import { validateSignatureFormat } from '../../protocol/signature.ts'
 import type { StatementId } from '../../protocol/statement.ts'
@@ -78,7 +79,7 @@ export function parseRefusal(
   if (!isRefusalReason(reason)) return { unknown: 'reason' }
 
   // The reason `deviation` requires the signer's own price, and all other reasons forbid it.
-  let ownPrice: bigint | undefined
+  let ownPrice: Price | undefined
   if (reason === 'deviation') {
     ownPrice = priceFromBytes(wire.ownPrice)
     if (ownPrice === undefined) return { error: 'bad-price' }

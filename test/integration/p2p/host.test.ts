@@ -7,7 +7,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { lpStream } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
 import { DHT_PROTOCOL, searchPeers } from '../../../src/p2p/dht.ts'
-import { describeDialError } from '../../../src/p2p/dialer.ts'
+import { describeDialError } from '../../../src/p2p/dial-errors.ts'
 import { MAX_KNOWN_PEERS } from '../../../src/p2p/known-peers.ts'
 import { Libp2pNetwork, type NodeOptions, allConnected } from '../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../helpers/until.ts'
@@ -53,7 +53,7 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
 
   it('fails to start if any listen address fails, for example IPv6 next to IPv4', async () => {
     const listen = ['/ip4/127.0.0.1/tcp/0', '/ip6/2001:db8::1/tcp/0']
-    await refuses({ listen }, /^\/ip6\/2001:db8::1\/tcp\/0 is no address of this machine/)
+    await refuses({ listen }, /^\/ip6\/2001:db8::1\/tcp\/0 is not an address of this machine/)
   })
 
   it('announces additional addresses to peers, unless they contain a different peer id', async () => {
@@ -63,7 +63,7 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     const { listenAddrs } = await a.host.services.identify.identify(connection)
     assert.deepEqual(listenAddrs.map(String), [b.address, '/dns4/node.example/tcp/443/wss'])
     const announce = [`/ip4/192.0.2.1/tcp/1/p2p/${a.peerId}`]
-    await refuses({ announce }, /^GP_ANNOUNCEADDR: .* names another peer than this node, which is 12D3/)
+    await refuses({ announce }, /^GP_ANNOUNCEADDR: .* has the wrong peer id, because this node is 12D3/)
   })
 
   it('forgets the oldest disconnected peers when there are too many, but never a connected peer', async () => {
@@ -112,7 +112,7 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     assert.ok(actual && expected)
     const { logger } = await network.node({ bootstrap: [`${actual.address}/p2p/${expected.peerId}`] })
     const reported = (): boolean =>
-      logger.at('warn').some((line) => line.includes(`answers there is ${actual.peerId}, not`))
+      logger.at('warn').some((line) => line.includes(`at this address is ${actual.peerId}, not`))
     await until(reported, 'its peer id is logged')
   })
 
@@ -207,7 +207,7 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
       'the unknown peer is rejected',
     )
     await until(
-      () => incoming.logger.lines.some(({ message }) => message === 'a peer is disconnected'),
+      () => incoming.logger.lines.some(({ message }) => message === 'peer disconnected'),
       'the peer without access is disconnected',
     )
     assert.deepEqual(restricted.host.getPeers().map(String), [allowed.peerId])
@@ -225,6 +225,6 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     )
     const { code, reason } = describeDialError(error)
     assert.equal(code, 'handshake')
-    assert.match(reason, /too busy to answer/)
+    assert.match(reason, /too busy to respond/)
   })
 })

@@ -53,6 +53,9 @@ describe('a node behind an HTTPS proxy', { timeout: 300_000 }, () => {
 
   it('is reported with a likely cause when no WebSocket connection can be opened', async () => {
     const { logger } = await network.node({ bootstrap: [`/ip4/127.0.0.1/tcp/${await freePort()}/wss`] })
-    await until(() => logger.at('warn').some((line) => /no WebSocket opens there/.test(line)), 'the warning is logged')
+    await until(
+      () => logger.at('warn').some((line) => /the WebSocket connection failed/.test(line)),
+      'the warning is logged',
+    )
   })
 })

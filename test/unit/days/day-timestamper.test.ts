@@ -139,7 +139,7 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     'an expired certificate': { days: -1, reason: /expired/ },
     'a clock that is an hour ahead': { behindMs: HOUR_MS, reason: /clocks is wrong/ },
     'a clock that is an hour behind': { behindMs: -HOUR_MS, reason: /clocks is wrong/ },
-    'a web page': { answer: Buffer.from('<h1>Log in</h1>'), reason: /no valid timestamp/ },
+    'a web page': { answer: Buffer.from('<h1>Log in</h1>'), reason: /returned an invalid timestamp/ },
   }
   for (const [name, fault] of Object.entries(FAULTS)) {
     it(`rejects a response with ${name}, and explains why`, async (t) => {

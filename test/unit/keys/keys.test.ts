@@ -258,7 +258,12 @@ describe('key files', () => {
 
   for (const [title, saved, code, message] of [
     ['a wrong password', Buffer.from('hunter3\n'), 'wrong-password', /key\.json/],
-    ['an empty first line in the password file', Buffer.from('\nhunter2\n'), 'wrong-password', /password .*key\.json/],
+    [
+      'an empty first line in the password file',
+      Buffer.from('\nhunter2\n'),
+      'wrong-password',
+      /cannot decrypt .*key\.json: the password is wrong/,
+    ],
   ] as const) {
     it(`cannot be opened with ${title}, and the error describes the problem`, async (test) => {
       const { files } = await foreign(test, { password: 'hunter2', saved })

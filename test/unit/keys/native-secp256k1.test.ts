@@ -119,28 +119,28 @@ describe('loadSecp256k1 returns @noble/secp256k1 if the library', () => {
     readonly overrides: Partial<Libsecp256k1>
     readonly reason: RegExp
   }[] = [
-    { name: 'derives another key', overrides: { publicKeyCreate: () => POINT }, reason: /another address/ },
+    { name: 'derives another key', overrides: { publicKeyCreate: () => POINT }, reason: /wrong address/ },
     {
       name: 'creates valid signatures, but not with the nonce of RFC 6979',
       overrides: { ecdsaSign: (digest, key) => signed(digest, key, new Uint8Array(32).fill(7)) },
-      reason: /has other bytes/,
+      reason: /created the wrong signature/,
     },
     {
       name: 'always returns the recovery id 0',
       overrides: { ecdsaSign: (digest, key) => ({ ...signed(digest, key), recid: 0 }) },
-      reason: /has other bytes/,
+      reason: /created the wrong signature/,
     },
-    { name: 'recovers another key', overrides: { ecdsaRecover: () => POINT }, reason: /another signer/ },
+    { name: 'recovers another key', overrides: { ecdsaRecover: () => POINT }, reason: /wrong signer/ },
     {
       name: 'ignores the recovery id',
       overrides: { ecdsaRecover: (signature, _, digest) => mockLibrary.ecdsaRecover(signature, 0, digest, false) },
-      reason: /another signer/,
+      reason: /wrong signer/,
     },
-    { name: 'recovers nothing', overrides: { ecdsaRecover: fails(REFUSAL) }, reason: /another signer/ },
+    { name: 'recovers nothing', overrides: { ecdsaRecover: fails(REFUSAL) }, reason: /wrong signer/ },
     {
       name: 'recovers a key from an unrecoverable signature',
       overrides: { ecdsaRecover: recoverOr(() => POINT) },
-      reason: /no key can make/,
+      reason: /from an invalid signature/,
     },
     {
       name: 'throws an unknown error message',

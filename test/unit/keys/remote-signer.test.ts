@@ -259,7 +259,7 @@ describe('a remote signer', () => {
       [client.certificate.replace(/\n\w{8}/, '\n') + client.key, 'certificate is corrupt'],
     ] as const) {
       await writeFile(certificateFile, pem)
-      const message = new RegExp(`client\\.pem, which GP_REMOTESIGNERCERTFILE names, .*${fault}`)
+      const message = new RegExp(`client\\.pem \\(GP_REMOTESIGNERCERTFILE\\): .*${fault}`)
       await assert.rejects(open(mock, { certificateFile }), { name: 'KeyError', message })
     }
     await writeFile(certificateFile, client.key + client.certificate)

@@ -78,7 +78,7 @@ describe('decoding a members message', () => {
       assert.deepEqual([offered.versions.length, offered.verified], [1, 0])
     }
     const pending = { ...EMPTY.pending, proposed: [{ ...invented, approvals: [] }] }
-    assert.throws(() => read({ pending }), /nobody who decides/)
+    assert.throws(() => read({ pending }), /not signed by any elector/)
   })
 
   it('gives a joining node all versions up to the pinned one, with their signatures', () => {

@@ -111,7 +111,7 @@ class Members {
   }
 
   /** @param options - `away`: a first member whose node disconnects before it is named */
-  async founded({ away }: { readonly away?: number } = {}): Promise<void> {
+  async createNetwork({ away }: { readonly away?: number } = {}): Promise<void> {
     const founder = this.addressOf(0)
     const ledger = this.start(0, createFounderNetwork(CONSTANTS, { founder, name: 'oslo', networkKey: undefined }))
     const { invitation } = await ledger.getMembership()
@@ -160,7 +160,7 @@ function keyOf(index: number): SecretValue<Uint8Array> {
 describe('NetworkLedger', () => {
   test('completes the first version once every member that the founder added has signed it', async () => {
     const members = new Members()
-    await members.founded()
+    await members.createNetwork()
     const [version, ...others] = await Promise.all(
       [0, 1, 2, 3].map(async (index) => (await members.membership(index)).version),
     )
@@ -175,7 +175,7 @@ describe('NetworkLedger', () => {
   for (const moment of ['before it became a member', 'as a member']) {
     test(`does not request to join again after its removal if it was started with join ${moment}`, async () => {
       const members = new Members()
-      await members.founded()
+      await members.createNetwork()
       const { current, invitation } = await members.membership(0)
       const read = parseInvitation(invitation)
       if (isErr(read)) assert.fail(read.error)
@@ -199,7 +199,7 @@ describe('NetworkLedger', () => {
 
   test('sends no join request after its removal until its operator runs join again', async () => {
     const members = new Members()
-    await members.founded()
+    await members.createNetwork()
     const { current } = await members.membership(0)
     const present = current.members.filter(({ signer }) => signer !== members.addressOf(3))
     await members.approve({ ...current, members: present }, 0, 1, 2)
@@ -216,7 +216,7 @@ describe('NetworkLedger', () => {
 
   test('receives a new join request from a node that rejoins after being removed while offline', async () => {
     const members = new Members()
-    await members.founded()
+    await members.createNetwork()
     const { current } = await members.membership(0)
     const present = current.members.filter(({ signer }) => signer !== members.addressOf(3))
     members.disconnect(3)
@@ -255,7 +255,7 @@ describe('NetworkLedger', () => {
 
   test('creates the network without a member that never signs, once the founder has removed that member', async () => {
     const members = new Members()
-    await members.founded({ away: 3 })
+    await members.createNetwork({ away: 3 })
     const { current, version, pending } = await members.membership(0)
     assert.equal(version, undefined)
     assert.deepEqual(new Set(pending[0]?.signedBy), new Set([0, 1, 2].map((index) => members.addressOf(index))))
@@ -275,7 +275,7 @@ describe('NetworkLedger', () => {
 
   test('receives a real join request even after fake requests have filled the list', async () => {
     const members = new Members()
-    await members.founded()
+    await members.createNetwork()
     const { network, invitation: text } = await members.membership(0)
     const invitation = parseInvitation(text)
     if (isErr(invitation)) assert.fail(invitation.error)
@@ -297,7 +297,7 @@ describe('NetworkLedger', () => {
 
   test('ignores a dismissed join request until the signer sends a new one', async () => {
     const members = new Members()
-    await members.founded()
+    await members.createNetwork()
     const invitation = parseInvitation((await members.membership(0)).invitation)
     if (isErr(invitation)) assert.fail(invitation.error)
     members.start(4, acceptInvitation(invitation, 'lagos'))
@@ -315,7 +315,7 @@ describe('NetworkLedger', () => {
 
   test('applies a change once enough members have approved it, and an offline node learns of it later', async () => {
     const members = new Members()
-    await members.founded()
+    await members.createNetwork()
     members.disconnect(3)
     const { current, version } = await members.membership(0)
     const change = { ...current, minimum: 4, pairs: ['BTC-USD', 'ETH-USD'] }
@@ -325,7 +325,7 @@ describe('NetworkLedger', () => {
     await members.approve(change, 2)
     assert.equal((await members.membership(1)).current.minimum, 4)
     // As when two operators run the same command, and one of them is late.
-    await assert.rejects(members.approve(change, 1), /has this change already/)
+    await assert.rejects(members.approve(change, 1), /already has this change/)
     assert.deepEqual((await members.membership(1)).pending, [])
 
     const returned = members.start(3)
@@ -340,7 +340,7 @@ describe('NetworkLedger', () => {
 
   test('logs open decisions, completed changes and the removal of the local node', async () => {
     const members = new Members()
-    await members.founded()
+    await members.createNetwork()
     const { current, invitation: text } = await members.membership(0)
     const invitation = parseInvitation(text)
     if (isErr(invitation)) assert.fail(invitation.error)
@@ -383,7 +383,7 @@ describe('NetworkLedger', () => {
 
   test('lets a node join by a version hash, and shows its request to the members', async () => {
     const members = new Members()
-    await members.founded()
+    await members.createNetwork()
     const invitation = parseInvitation((await members.membership(1)).invitation)
     if (isErr(invitation)) assert.fail(invitation.error)
     assert.equal(invitation.pin.kind, 'version')
@@ -402,7 +402,7 @@ describe('NetworkLedger', () => {
 
   test('restores a member from an invitation, including what it has signed', async () => {
     const members = new Members()
-    await members.founded()
+    await members.createNetwork()
     const { current, invitation: text } = await members.membership(0)
     await members.approve({ ...current, minimum: 4 }, 2)
     const invitation = parseInvitation(text)
@@ -425,7 +425,7 @@ describe('NetworkLedger', () => {
 
   test('reports an invitation to a different network with the same name', async () => {
     const members = new Members()
-    await members.founded()
+    await members.createNetwork()
     const { version = assert.fail(), network } = await members.membership(0)
     const first = firstVersion([[alice, 'alice']], { network, minimum: 1 })
     const invitation = {
@@ -505,7 +505,7 @@ test('a full disk is logged with its actual cause', async () => {
   })
   await clock.advance(DEAD_ADDRESS_AFTER_MS + 30_000)
   await ledger.stop()
-  assert.match(logger.at('warn').join('\n'), /^network\.json was not written/)
+  assert.match(logger.at('warn').join('\n'), /^failed to write network\.json/)
 })
 
 test('a join request is resolved once its signer is a member, until the signer leaves and sends a new one', () => {

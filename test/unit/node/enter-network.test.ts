@@ -67,7 +67,7 @@ test('a new invitation adds its addresses, and an invitation to a different netw
   assert.deepEqual(config.dialAddresses, [...addresses, ...INVITATION.addresses])
 
   const stranger = generatePrivateKey().address
-  const isOther = /belongs to a node of the network test-network that 0x.* founded/
+  const isOther = /belongs to a node of the network test-network that 0x.* created/
   await assert.rejects(openInvited({ pin: { kind: 'founder', founder: stranger } }), isOther)
   await assert.rejects(openInvited({ network: 'zurich' }), isOther)
 })

@@ -127,7 +127,7 @@ describe('a chain of versions', () => {
     assert.equal(validateChain([sign(first.version), sign(second.version), third], pinned), undefined)
     assert.match(
       validateChain([first, second, sign(third.version, A, B, C, D)], pinned)?.error ?? '',
-      /3 of its 4 signatures/,
+      /3 of the 4 required signatures/,
     )
     assert.match(validateChain([first], pinned)?.error ?? '', /pinned/)
     assert.match(validateChain([second, third], pinned)?.error ?? '', /first version is missing/)

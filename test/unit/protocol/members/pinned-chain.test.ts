@@ -50,7 +50,7 @@ describe('test vectors for chains that follow from a pinned version', () => {
 test('a contradiction reports who signed each version, and what to do', () => {
   const chain = buildPinnedChain(testCurve, versionsOf(['first', 'second', 'another second one']), idOf('first'))
   const signers = '0x1d44[0-9a-f]{36} "lagos", 0x5f56[0-9a-f]{36}, 0xf834[0-9a-f]{36}'
-  const words = `${idOf('second')}, signed by ${signers}; and ${idOf('another second one')}, signed by ${signers}: .*Pin`
+  const words = `${idOf('second')}, signed by ${signers}; and ${idOf('another second one')}, signed by ${signers}: .*Get the fingerprint of a newer version .* and pin`
   assert.match(isErr(chain) ? chain.error : '', new RegExp(words))
 })
 

@@ -91,7 +91,7 @@ describe('gossip-price verify', () => {
     ]
     const { database, cli } = await databaseWith(t, [...valid, priceRow({ network: 'another' })])
     const missing = await cli('verify', '--pin', first.id)
-    assert.deepEqual([missing.exitCode, /not among them.* --url/.test(missing.stderr)], [2, true])
+    assert.deepEqual([missing.exitCode, /the pinned version is missing.* --url/.test(missing.stderr)], [2, true])
 
     await tableOf(database).saveVersions([first, next])
     for (const { id } of [first, next]) {

@@ -76,7 +76,7 @@ describe('the member list', () => {
       isBlocked: true,
       members: [{ ...first, toRound: round(9e15 - 1) }, ...others],
     })
-    assert.match(text, /never change again.*found a new network/)
+    assert.match(text, /never change again.*create a new network/)
     assert.doesNotMatch(text, / ms|e\+/)
   })
 

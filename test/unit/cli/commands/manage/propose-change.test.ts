@@ -94,7 +94,7 @@ describe('a membership change', () => {
     assert.deepEqual([change.members.length, change.minimum], [3, 3])
     assert.match(
       getChangeWarnings(change).join(),
-      /^No key may be .* can never remove it: .* all 3 approvals.* add 1 more member/,
+      /^With this quorum, one lost key .* can never remove it: .* all 3 approvals.* add 1 more member/,
     )
     assert.deepEqual(getChangeWarnings({ ...change, members: membership.current?.members ?? [] }), [])
     assert.equal(removeMembers(membership, ['oslo', 'lima']).change.minimum, 2)
@@ -112,7 +112,7 @@ describe('a membership change', () => {
     assert.deepEqual(describeChange(current, change), [
       'pairs: ETH-USD → BTC-USD, SOL-USD',
       'quiet period: 30 s → 20 s',
-      'deviation: 1 % → 0.5 %',
+      'deviation: 1% → 0.5%',
     ])
     const several = changeConstants(membership, { source: 'kraken,coinbase' }).change
     assert.deepEqual(describeChange(current, several), ['source: coinbase → median of coinbase, kraken'])
