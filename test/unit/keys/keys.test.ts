@@ -262,7 +262,7 @@ describe('key files', () => {
       'an empty first line in the password file',
       Buffer.from('\nhunter2\n'),
       'wrong-password',
-      /cannot decrypt .*key\.json: the password is wrong/,
+      /cannot decrypt .*key\.json: the password is wrong.* first line of .*password is empty/,
     ],
   ] as const) {
     it(`cannot be opened with ${title}, and the error describes the problem`, async (test) => {

@@ -183,7 +183,7 @@ describe('PeerManager: bootstrap addresses', () => {
     assert.equal(host.dials.length, dials + 1)
     await clock.advance(1_000)
     assert.equal(host.dials.length, dials + 2)
-    assert.match(logger.at('warn').join(), /in time/)
+    assert.match(logger.at('warn').join(), /timed out/)
   })
 
   it('skips its own address, and warns about a copied peer key if no peer is connected', async (t) => {

@@ -90,7 +90,7 @@ describe('RefusalPublisher', () => {
     node.fails = true
     node.publisher.publish(signRefusal(bob))
     await node.clock.advance(REFUSAL_DELAY_MS)
-    assert.match(node.logger.at('warn').join('\n'), /^refusals .* published$/)
+    assert.match(node.logger.at('warn').join('\n'), /^failed to publish refusals$/)
     node.fails = false
     node.publisher.publish(signRefusal(bob))
     await node.clock.advance(REFUSAL_DELAY_MS)

@@ -210,7 +210,7 @@ describe('syncPending: a peer with invalid responses', () => {
         ? { kind: 'pending', entries, more: false }
         : { kind: 'statements', messages: [Uint8Array.of(8, 1, 0xff)] },
     )
-    assert.match(String(error), /false: malformed/)
+    assert.match(String(error), /invalid statement: malformed/)
     const label = { topic: 'prices', verdict: 'reject', code: 'malformed' }
     assert.equal(here.counters.count('gp_messages_received_total', label), 1)
   })
@@ -238,7 +238,7 @@ describe('syncPending: a peer with invalid responses', () => {
     const here = createTestSync()
     here.streams.connect('silent', () => new Promise(() => undefined))
     const before = here.clock.now().monoMs
-    await assert.rejects(advanceUntilSettled(syncPending(here.pending, here.peer('silent')), here), /timeout/)
+    await assert.rejects(advanceUntilSettled(syncPending(here.pending, here.peer('silent')), here), /timed out/)
     assert.equal(here.clock.now().monoMs - before, 10_000)
     assert.equal(here.clock.pending, 0)
   })
