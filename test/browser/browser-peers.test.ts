@@ -10,7 +10,7 @@ import { createTestDatabase } from '../helpers/db/postgres.ts'
 import { NodeNetwork } from '../helpers/cluster/running-node.ts'
 import { until } from '../helpers/until.ts'
 
-/** Generous, for busy machines. */
+/** This is generous, to allow for busy machines. */
 const timeout = 120_000
 
 const ENV = {
@@ -22,14 +22,14 @@ const ENV = {
   GP_HTTPADDR: '127.0.0.1:0',
 }
 
-/** Removes what browsers only have on secure pages, and so not on those of a local network. */
+/** Removes the APIs that exist only in secure contexts, as on a page that is served over a local network. */
 const AS_OVER_HTTP = `
   Object.defineProperty(Crypto.prototype, 'subtle', { get: () => undefined })
   delete Crypto.prototype.randomUUID
   delete Navigator.prototype.serviceWorker
 `
 
-/** Without the date, which the page adds at midnight. */
+/** The date is removed, because the page starts to include it at midnight. */
 async function timesOf(page: Page): Promise<readonly string[]> {
   const times = await page.locator('#rounds tbody th').allTextContents()
   return times.map((time) => time.replace(/^.*, /, ''))
@@ -40,7 +40,7 @@ async function showSameRounds(one: Page, other: Page): Promise<boolean> {
   return times.length > 1 && isDeepStrictEqual(times, await timesOf(other))
 }
 
-/** Waits for a price that is newer than all that the page shows now. */
+/** Waits for a price that is newer than all prices that the page currently shows. */
 async function nextPrice(page: Page): Promise<void> {
   const [newest] = await timesOf(page)
   await until(async () => ((await timesOf(page))[0] ?? newest) !== newest, 'the page shows a newer price')
@@ -55,7 +55,7 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
 
   after(closeBrowser)
 
-  /** The page of a node on a phone. @param script - runs before those of the page */
+  /** Opens a node's peer page on a phone. `script` runs before the page's own scripts. */
   async function openPeer(t: TestContext, url: string, script = ''): Promise<Page> {
     const context = await browser.newContext({ viewport: PHONE, hasTouch: true, isMobile: true })
     await context.addInitScript(script)
@@ -78,7 +78,7 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
     await first.getByText('✓ Signed by').waitFor()
     await nextPrice(first)
     const { pin } = (await (await fetch(`${node2.httpUrl}/v1/network`)).json()) as { readonly pin: string }
-    // The table has room for the newest rounds only, so there are no new ones until the second page has them all.
+    // The table shows only the newest rounds, so no new rounds may be added until the second page has caught up.
     network.coinbase.always(answers.status(503))
     const second = await openPeer(t, `${node2.httpUrl}/peer#${pin}`, AS_OVER_HTTP)
 
@@ -113,7 +113,7 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
       await node1.stop()
       await nextPrice(first)
       await nextPrice(first)
-      // From the cache of the browser, to nodes that it remembers.
+      // The page loads from the browser's cache, and connects to the nodes that it remembers.
       await first.reload()
       await first.getByText(/^Connected to /).waitFor()
       await nextPrice(first)

@@ -38,7 +38,7 @@ interface Options {
   readonly chain?: VersionChain
 }
 
-/** The page of a node, and then without a connection. */
+/** Opens a node's check page, and then takes the browser offline. */
 async function openPage(
   t: TestContext,
   { network = 'test-network', client, chain = [] }: Options,
@@ -92,7 +92,7 @@ function createCopies(html: string): Readonly<Record<string, Buffer | string>> {
   }
 }
 
-/** The sign with which the page starts each of the command's verdicts. */
+/** The symbol that the page displays for each of the command's verdicts. */
 const SIGNS: Readonly<Record<string, string>> = { valid: '✓', 'NOT PROVEN': '!', INVALID: '✕' }
 
 const PINNED = { client: { pin: VERSION.id }, chain: [VERSION] }
@@ -100,7 +100,7 @@ const PINNED = { client: { pin: VERSION.id }, chain: [VERSION] }
 describe('the check page', { skip: WITHOUT_BROWSER }, () => {
   it('gives the same verdicts as the command for files of every release and for modified copies', async (t) => {
     const directory = await temporaryDirectory(t)
-    // No two of these have different records of the same day.
+    // None of these files has a record that conflicts with another file's record.
     const legacy = ['5586858-price', '80a74b8d-closes-unsigned', 'd2fea960-payments', '3a9813aa-price-companies']
     const originals = [
       ...legacy.map((name) => readVector('files', name)),

@@ -27,9 +27,9 @@ describe('the dashboard when something is wrong', { skip: WITHOUT_BROWSER }, () 
     const { page } = await openDashboard(t, { browser, world, context: { viewport: LAPTOP } })
     await page.locator('#notice').getByText(problem).waitFor()
     const newest = page.locator('#rounds tbody tr').first()
-    // After midnight the time has a date, and after New Year's Eve a year.
+    // If midnight has passed, the time includes a date, and possibly a year.
     assert.match((await newest.textContent()) ?? '', /^no price since (\d+ \w+( \d{4})?, )?\d\d:\d\d$/)
-    // What is on paper, in a list and in the chart, too.
+    // This includes the text for printing, in the tables and in the chart.
     assert.equal((await page.locator('body').innerText()).split(problem).length, 2)
     assert.ok((await page.locator('#chart').evaluate((chart) => chart.clientHeight)) >= 150)
     await page.setViewportSize(PHONE)

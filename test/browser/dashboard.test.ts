@@ -130,7 +130,7 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
       const row = page.locator('#statements tr[data-state=invalid] button')
       await row.focus()
       await row.press('Enter')
-      // With the reason.
+      // The dialog also shows the reason.
       await page.locator('dialog[open] .verification.bad + p').waitFor()
       assert.deepEqual(await accessibilityProblems(page), [])
       await page.keyboard.press('Escape')

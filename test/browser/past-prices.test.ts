@@ -9,7 +9,7 @@ import { INTERVAL_MS } from '../helpers/protocol/statements.ts'
 const ON_PHONE: BrowserContextOptions = { viewport: PHONE, hasTouch: true, timezoneId: 'Asia/Kolkata' }
 
 describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
-  // More than a day, with a gap of six rounds that is seven hours old.
+  // The history covers more than a day, and has a gap of six rounds seven hours ago.
   const world = new SampleNetwork()
   let browser: Browser
 
@@ -22,7 +22,7 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
   it('can be found on a phone by time, by link or by tapping, with an explanation when there is no price', async (t) => {
     const { page } = await openDashboard(t, { browser, world, context: ON_PHONE })
     const { time, id } = world.round('ETH-USD', world.newest - 9)
-    // A minute later, as clocks in India show it.
+    // Enter a time one minute later, in Indian local time.
     const asked = new Date(Date.parse(time) + 60_000)
     await page.getByRole('button', { name: 'Go to date' }).tap()
     await page
@@ -43,7 +43,7 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
     await dialog.getByText('Copied').waitFor()
     const link = await page.evaluate<string>('navigator.clipboard.readText()')
     await page.getByRole('button', { name: 'Close' }).tap()
-    // The browser tells the page of the end of a dialog after it has hidden it.
+    // The browser fires the dialog's `close` event only after it has hidden the dialog.
     await page.waitForURL(({ search }) => search === '?pair=ETH-USD')
     await page.goto(link)
     await dialog.locator('.verification.good').waitFor()
@@ -55,11 +55,11 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
     const width = await chart.evaluate((element) => parseFloat(element.style.getPropertyValue('--width')))
     await chart.tap({ position: { x: width / 4, y: 60 } })
     await chart.getByText(/UTC\+5:30: 3,/).waitFor()
-    // Fingers do not touch the same price twice.
+    // A second tap never lands exactly where the first one did.
     await chart.tap({ position: { x: width / 4 + 8, y: 70 } })
     await dialog.locator('.verification.good').waitFor()
     await page.getByRole('button', { name: 'Close' }).tap()
-    // Its middle is 44 rounds before now. The chart has 24 hours, and a margin of 2 % on both sides.
+    // The middle of the gap is 44 rounds ago. The chart spans 24 hours, plus a 2% margin on each side.
     const share = (1.02 - (44 * INTERVAL_MS) / (24 * 3_600_000)) / 1.04
     await chart.tap({ position: { x: width * share, y: 60 } })
     await chart.getByText(world.failure).waitFor()
@@ -67,7 +67,7 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
   })
 
   it('can be browsed by day, which updates the chart, the table, the spreadsheet link and the URL', async (t) => {
-    // The gap must not be at the end of the day there.
+    // The gap must not fall at the end of the day in the browser's time zone.
     const timezoneId = new Date(world.newest * INTERVAL_MS).getUTCHours() < 18 ? 'Asia/Tokyo' : 'America/Lima'
     const { page } = await openDashboard(t, { browser, world, context: { timezoneId } })
     await page.getByRole('button', { name: 'Go to date' }).click()

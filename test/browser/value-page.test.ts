@@ -24,7 +24,7 @@ interface Served {
   readonly sent: string[]
 }
 
-/** The files of the dashboard, and signed days until yesterday. */
+/** Serves the dashboard's files, with signed days up to yesterday. */
 async function serve(t: TestContext): Promise<Served> {
   const first = Math.floor(Date.now() / DAY_MS) - 10
   const files = archiveFiles(sampleDays({ first, count: 10 }))
@@ -73,7 +73,7 @@ describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
     const day = new Date(Date.now() - 3 * DAY_MS).toISOString().slice(0, 10)
     const text = `Datum;Betrag;Preis\n${day} 10:05;10;1,234\n${day} 11:05;-0,5;\n`
     await page.setInputFiles('#file', { name: 'april.csv', mimeType: 'text/csv', buffer: Buffer.from(text) })
-    // The time zone of the browser is no answer.
+    // The page must not assume that the file uses the browser's time zone.
     const zone = page.locator('#questions [name=timezone]')
     await zone.waitFor()
     assert.deepEqual([await zone.inputValue(), await accessibilityProblems(page), await overflowOf(page)], ['', [], 0])
@@ -102,7 +102,7 @@ describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
     assert.equal(await page.locator('tbody tr').count(), 2)
     assert.deepEqual([await accessibilityProblems(page), await overflowOf(page)], [[], 0])
 
-    // Whoever checks the proof adds the table.
+    // The person who checks the proof also drops the table on the check page.
     const { text: check } = await createCheckPage({
       network: 'test-network',
       client: { network: 'test-network', signers: SIGNERS, minimum: 3 },

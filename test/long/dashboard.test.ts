@@ -20,7 +20,7 @@ import { type Member, SampleNetwork } from '../helpers/browser/sample-network.ts
 
 const HOSTILE = '<img src=x onerror="document.title=\'taken\'"><script>document.title="taken"</script>'
 
-/** Drops the timer that shows the page after a second without its prices: on a busy machine they would come later, and move it. */
+/** Disables the timer that shows the page after one second. On a busy machine, the prices would arrive later and shift the layout. */
 const WITHOUT_LOADING_LIMIT = `{
   const original = setTimeout
   window.setTimeout = (run, ms, ...rest) => {
@@ -78,7 +78,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     recover()
     await page.locator('dialog[open] .verification.good').waitFor()
     const clicked = world.round('ETH-USD', world.newest - 20).id
-    // One request was under way already.
+    // One request was already in flight.
     assert.equal(requested.indexOf(clicked), 1)
   })
 
@@ -521,7 +521,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await opened.waitFor({ state: 'detached' })
     await page.keyboard.press('Escape')
     await page.locator('dialog[open]').waitFor({ state: 'hidden' })
-    // The browser tells the page of the end of a dialog after it has hidden it.
+    // The browser fires the dialog's `close` event only after it has hidden the dialog.
     await page.locator('#price:focus').waitFor()
     assert.equal(await page.locator('#price').evaluate((main) => getComputedStyle(main).outlineStyle), 'none')
   })

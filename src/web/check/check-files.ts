@@ -1,4 +1,5 @@
 /** Checks the files that the user has dropped on the check page, first one by one and then against each other. */
+
 import { createBrowserTimeSlice } from '../../lib/async.ts'
 import type { NamedBytes } from '../../payments/files/table-file.ts'
 import type { ComparedTables } from '../../payments/proof/compare-tables.ts'

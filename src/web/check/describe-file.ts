@@ -1,4 +1,5 @@
 /** Turns the findings about a file into the single verdict that the check page displays for it. */
+
 import { formatCount, toSentence } from '../../lib/text.ts'
 import type { Address } from '../../protocol/address.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'

@@ -1,4 +1,5 @@
 /** The entry point of the check page, which verifies receipts and other proof files in the browser. It also works offline. */
+
 import '../page/early.js'
 import type { CheckPageNetwork } from '../../api/pages/check-page.ts'
 import { isErr } from '../../lib/result.ts'

@@ -1,4 +1,5 @@
 /** Renders the results on the check page: a card for each file, and an overall verdict. */
+
 import { formatList } from '../../lib/text.ts'
 import type { ComparedTables } from '../../payments/proof/compare-tables.ts'
 import { type Content, el } from '../dashboard/ui/dom.ts'

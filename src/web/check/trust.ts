@@ -2,6 +2,7 @@
  * Decides whose signatures the check page accepts: those of the page's own network, or those of the signers that the user has
  * pasted. A file is never trusted to name its own signers.
  */
+
 import type { CheckPageNetwork } from '../../api/pages/check-page.ts'
 import { CodedError, InvalidDataError } from '../../lib/errors.ts'
 import { type Result, isErr } from '../../lib/result.ts'

@@ -13,7 +13,7 @@ for (const [path, { type, headers, body }] of await loadAssets()) {
   assets.set(path, { type, etag: headers['etag'] ?? '', text })
 }
 
-/** Files below `src/web`, by name. */
+/** Returns the name and content of each file in `src/web` with this extension. */
 function sources(extension: string): readonly (readonly [string, string])[] {
   const names = globSync(`**/*${extension}`, { cwd: DASHBOARD })
   assert.ok(names.length > 1, extension)

@@ -37,7 +37,7 @@ const CONSTANTS: NetworkConstants = {
   signers: createSignerSet(founders.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))),
 }
 
-/** What a node reports of its constants. */
+/** Describes a network's constants in the way that a node reports them. */
 function networkOf(signers: readonly string[], changes: object = {}): PinnedNetwork['network'] {
   const { maxDeviation: _maxDeviation, signers: _signers, ...constants } = CONSTANTS
   return {

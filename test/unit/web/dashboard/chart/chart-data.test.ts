@@ -33,7 +33,7 @@ describe('the chart data', () => {
   })
 
   it('ends with a gap when the newest rounds have no price', () => {
-    // From the last price to the end of round 12.
+    // The gap extends from the last price to the end of round 12.
     const gap = { entry: { first: 11, last: 12 }, timeMs: 6_900_000, halfWidthMs: 900_000 }
     assert.deepEqual(computeChartPoints([roundOf(10, '1')], 12)[1], gap)
     assert.equal(computeChartPoints([roundOf(10, '1')], 10).length, 1)

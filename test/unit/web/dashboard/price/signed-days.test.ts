@@ -30,7 +30,7 @@ const overdue: PageState = {
   },
 }
 
-/** @param day - of the price */
+/** `day` is the day that the price belongs to. */
 function textOf(day: number, role?: PriceRole, of = state): string {
   const result = { isValid: true, digest: row.id, faults: [], signers: [], role }
   return describeFinality({ kind: 'checked', row: { ...row, round: getFirstRoundOfDay(day, constants) }, result }, of)

@@ -21,7 +21,7 @@ import { pending } from '../../../../helpers/api/test-api.ts'
 const ROUND = 3_000_000
 const START_MS = ROUND * INTERVAL_MS
 const sample = new SampleNetwork({ rounds: 0, nodes: 4 })
-/** In the order in which the page lists them. */
+/** The signers, in the order in which the page lists them. */
 const SIGNERS: readonly string[] = sample.members.map(({ address }) => address).toSorted()
 const [A, B, C, D] = SIGNERS as [string, string, string, string]
 

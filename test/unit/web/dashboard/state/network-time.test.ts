@@ -10,7 +10,7 @@ import { SampleNetwork } from '../../../../helpers/browser/sample-network.ts'
 const HOUR = 3_600_000
 const network = new SampleNetwork({ rounds: 0 }).describe()
 
-/** Compares the clock of this computer with that of a node, which others say is wrong by `offsetMs`. */
+/** Compares this computer's clock with a node's clock. The node has measured that its own clock is off by `offsetMs`. */
 function compare(nodeAheadMs: number, { offsetMs = 0, askedAgoMs = 0 } = {}): void {
   const nowMs = Date.now()
   const sentTime = new Date(nowMs + nodeAheadMs).toISOString()

@@ -364,7 +364,7 @@ function signedBy(round: RoundJson, ...signers: readonly Member[]): RoundJson {
   return { ...round, signers: signers.map(({ address }) => address) }
 }
 
-/** @param age - in rounds of ten minutes */
+/** Creates a round with a price. `age` is the number of ten-minute rounds before now. */
 function priced(age: number, price: string): RoundJson {
   const [startTime = '', endTime = ''] = [age, age - 1].map((each) =>
     new Date(1_800_000_000_000 - each * INTERVAL_MS).toISOString(),
@@ -382,7 +382,7 @@ function priced(age: number, price: string): RoundJson {
   return { pair: 'ETH-USD', round: 3_000_000 - age, startTime, endTime, ...statement }
 }
 
-/** The ages of rounds that {@link priced} made. */
+/** Returns the ages of rounds that were created with {@link priced}. */
 function agesIn(rounds: readonly RoundJson[]): readonly number[] {
   return rounds.map(({ round }) => 3_000_000 - round)
 }
@@ -401,7 +401,7 @@ function reported(state: PageState, event: LiveEvent): PageState {
 
 const unchanged = (age: number): RoundJson => priced(age, '3021.4')
 
-/** @param from - ages of rounds that {@link priced} made */
+/** Returns the time window between two round ages, as {@link priced} counts them. */
 function windowOf(from: number, to: number): TimeWindow {
   const [fromMs, toMs] = [from, to].map((age) => 1_800_000_000_000 - age * INTERVAL_MS) as [number, number]
   return { fromMs, toMs }
