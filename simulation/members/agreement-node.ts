@@ -1,3 +1,6 @@
+// A simulated member of a network, and the steps that the simulations in this folder are built from. Each node runs the
+// real `NetworkAgreement`, which decides on the next version of the network (its members and constants).
+
 import type { PendingVersion } from '../../src/members/attempt-pool.ts'
 import { isLockInForce } from '../../src/members/certificates.ts'
 import { type AgreementOptions, NO_DECISIONS, NetworkAgreement } from '../../src/members/network-agreement.ts'
@@ -11,7 +14,7 @@ import {
 import type { Round } from '../../src/protocol/statement.ts'
 import type { VersionChain } from '../../src/protocol/members/version-chain.ts'
 
-/** The agreement verifies no signatures, so all of them can be the same. */
+/** `NetworkAgreement` doesn't verify signatures, so the simulations use the same one everywhere. */
 export const PLACEHOLDER_SIGNATURE = new Uint8Array(65)
 
 /** The constants of a simulated network that has no members yet. */
@@ -32,24 +35,24 @@ export const DRAFT_VERSION: NetworkVersion = {
 
 type Identity = Omit<AgreementOptions, 'chain' | 'decisions'>
 
-/** The agreement of this version, or that of a release behind an adapter. */
+/** The current `NetworkAgreement`, or an adapter for the one in an older release. */
 export type Agreement = Omit<NetworkAgreement, 'getRoundAt'>
 export type AgreementFactory = (options: AgreementOptions) => Agreement
 
 const createCurrentAgreement: AgreementFactory = (options) => new NetworkAgreement(options)
 
-/** A node that decides on the versions of its network. */
+/** A simulated node that takes part in the agreement on network versions. */
 export interface AgreementNode {
   readonly identity: Identity
-  /** Whether it forgets what it has signed when it restarts, as a dishonest one might say. */
-  readonly forgets: boolean
-  readonly open: AgreementFactory
-  /** What survives a crash. */
+  /** If true, the node forgets what it has signed when it restarts, so it may sign a conflicting version. */
+  readonly isForgetful: boolean
+  readonly createAgreement: AgreementFactory
+  /** The state that survives a crash. */
   disk: Pick<AgreementOptions, 'chain' | 'decisions'>
   agreement: Agreement
 }
 
-/** What a node tells another one. */
+/** The state that a node sends to its peers: its chain, and its progress toward the next version. */
 export interface AgreementMessage {
   readonly chain: VersionChain
   readonly pending: PendingVersion
@@ -59,24 +62,30 @@ export function createAddresses(count: number): readonly Address[] {
   return Array.from({ length: count }, (_, index) => `0x${(index + 1).toString(16).padStart(40, '0')}` as Address)
 }
 
-/** The constants of a statically configured network. */
+/** Creates the first version of a network whose signers are configured statically. */
 export function createRootVersion(signers: readonly Address[], minimum: number): NetworkVersion {
   const members = signers.map((signer) => ({ signer, name: '', fromRound: 0 as Round, toRound: 0 as Round }))
   return { ...DRAFT_VERSION, minimum, members }
 }
 
-export function createAgreementNode(
-  identity: Identity,
-  { forgets = false, open = createCurrentAgreement }: { forgets?: boolean; open?: AgreementFactory | undefined } = {},
-): AgreementNode {
-  const disk = { chain: [], decisions: NO_DECISIONS }
-  return { identity, forgets, open, disk, agreement: open({ ...identity, ...disk }) }
+interface AgreementNodeOptions {
+  readonly isForgetful?: boolean
+  /** Defaults to the current `NetworkAgreement`. */
+  readonly createAgreement?: AgreementFactory | undefined
 }
 
-/** The process ends, and begins again with what is on its disk. */
+export function createAgreementNode(
+  identity: Identity,
+  { isForgetful = false, createAgreement = createCurrentAgreement }: AgreementNodeOptions = {},
+): AgreementNode {
+  const disk = { chain: [], decisions: NO_DECISIONS }
+  return { identity, isForgetful, createAgreement, disk, agreement: createAgreement({ ...identity, ...disk }) }
+}
+
+/** Discards the node's state in memory, and restores it from its disk. */
 export function restartNode(node: AgreementNode): void {
-  if (node.forgets) node.disk = { ...node.disk, decisions: NO_DECISIONS }
-  node.agreement = node.open({ ...node.identity, ...node.disk })
+  if (node.isForgetful) node.disk = { ...node.disk, decisions: NO_DECISIONS }
+  node.agreement = node.createAgreement({ ...node.identity, ...node.disk })
 }
 
 export function approveChange(node: AgreementNode, change: NetworkChange): void {
@@ -85,64 +94,79 @@ export function approveChange(node: AgreementNode, change: NetworkChange): void 
 }
 
 /**
- * Signs everything that is due.
+ * Lets the node sign until it has no signing task left, or until it crashes.
  *
- * @param crashes - called before each signature, when its decision is on the disk
+ * @param shouldCrash - called before each signature, after the decision to sign has been saved to the disk
  * @returns whether the node signed anything
  */
-export function signDueTasks(node: AgreementNode, nowMs: number, crashes: () => boolean = () => false): boolean {
+export function signDueTasks(node: AgreementNode, nowMs: number, shouldCrash: () => boolean = () => false): boolean {
   const { agreement } = node
-  for (let hasSigned = false; ; hasSigned = true) {
+  let hasSigned = false
+
+  while (true) {
     node.disk = { chain: agreement.chain, decisions: agreement.decisions }
     const task = agreement.getNextTask(nowMs)
     if (task === undefined) return hasSigned
+
     node.disk = { ...node.disk, decisions: task.decisions }
-    if (crashes()) {
+    if (shouldCrash()) {
       restartNode(node)
       return hasSigned
     }
+
     agreement.completeTask(task, PLACEHOLDER_SIGNATURE, nowMs)
+    hasSigned = true
   }
 }
 
-/** The change that `gossip-price members` tells the operators of these nodes to make first, since one of them has signed it. */
+/**
+ * Finds the change that one of the nodes has signed and is still bound to. `gossip-price members` tells operators to
+ * complete that change before any other.
+ */
 export function findLockedChange(nodes: readonly AgreementNode[]): NetworkChange | undefined {
-  const [latest] = nodes
+  const [latestLock] = nodes
     .filter(({ agreement }) => isLockInForce(agreement.lock, agreement.pending.certificates ?? []))
     .map(({ agreement }) => agreement.lock)
     .toSorted((a, b) => b.signedNumber - a.signedNumber)
   const changes = nodes.flatMap(({ agreement }) => agreement.pending.changes)
-  return changes.find((change) => getChangeId(change) === latest?.signedChange)
+  return changes.find((change) => getChangeId(change) === latestLock?.signedChange)
 }
 
 export function createMessage({ disk, agreement }: AgreementNode): AgreementMessage {
   return { chain: disk.chain, pending: agreement.pending }
 }
 
-/** @returns whether the message contained anything new, and why its chain was rejected, if it was */
+interface Delivery {
+  /** True if the message changed the recipient's state. */
+  readonly isNew: boolean
+  /** Why the recipient rejected the chain in the message, if it did. */
+  readonly chainError: string | undefined
+}
+
 export function deliverMessage(
   { agreement }: AgreementNode,
   { chain, pending }: AgreementMessage,
   nowMs: number,
-): { readonly isNew: boolean; readonly fault: string | undefined } {
-  const before = agreement.chain
-  const fault = chain.length === 0 ? undefined : agreement.receiveChain(chain, nowMs, pending.approvals)?.error
-  return { isNew: agreement.receivePending(pending) || agreement.chain !== before, fault }
+): Delivery {
+  const previousChain = agreement.chain
+  const chainError = chain.length === 0 ? undefined : agreement.receiveChain(chain, nowMs, pending.approvals)?.error
+  const hasNewPending = agreement.receivePending(pending)
+  return { isNew: hasNewPending || agreement.chain !== previousChain, chainError }
 }
 
-/** @throws when the chain in the message is rejected */
+/** @throws if the node rejects the chain in the message */
 export function deliverOrThrow(node: AgreementNode, message: AgreementMessage, nowMs: number): void {
-  const { fault } = deliverMessage(node, message, nowMs)
-  if (fault !== undefined) throw new Error(`a chain is rejected: ${fault}`)
+  const { chainError } = deliverMessage(node, message, nowMs)
+  if (chainError !== undefined) throw new Error(`a node rejected a peer's chain: ${chainError}`)
 }
 
-/** Every node hears every other one, and signs. */
+/** Delivers each node's state to every other node, and lets the recipient sign after each delivery. */
 export function exchangeAllMessages(nodes: readonly AgreementNode[], nowMs: number): void {
-  for (const from of nodes) {
-    for (const to of nodes) {
-      if (from === to) continue
-      deliverOrThrow(to, createMessage(from), nowMs)
-      signDueTasks(to, nowMs)
+  for (const sender of nodes) {
+    for (const recipient of nodes) {
+      if (sender === recipient) continue
+      deliverOrThrow(recipient, createMessage(sender), nowMs)
+      signDueTasks(recipient, nowMs)
     }
   }
 }

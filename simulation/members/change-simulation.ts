@@ -80,7 +80,7 @@ class ChangeSimulation {
     const version = createRootVersion(this.#addresses.slice(0, memberCount), computeSafeQuorum(memberCount))
     this.#random = random
     this.#nodes = this.#addresses.map((localSigner, index) =>
-      createAgreementNode({ root: { kind: 'configured', version }, localSigner }, { forgets: index === 0 }),
+      createAgreementNode({ root: { kind: 'configured', version }, localSigner }, { isForgetful: index === 0 }),
     )
   }
 

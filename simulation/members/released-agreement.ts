@@ -7,7 +7,10 @@ import { type VersionChain, isSettled } from '../../src/protocol/members/version
 import { type Round, getRoundAt } from '../../src/protocol/statement.ts'
 import { type Agreement, type AgreementFactory, DRAFT_VERSION } from './agreement-node.ts'
 
-/** The agreement of release 0.5, with the names that it has in that release. It takes the round instead of the time. */
+/**
+ * The `NetworkAgreement` of release 0.5. These are the names in that release, so they must not follow renames in src/.
+ * Some of its methods take a round where the current ones take a time.
+ */
 interface ReleasedAgreement extends Pick<Agreement, 'chain' | 'pending' | 'decisions' | 'approve'> {
   readonly own: Address
   readonly next: Agreement['next'] & { readonly needed: number }
@@ -21,15 +24,19 @@ interface ReleasedAgreement extends Pick<Agreement, 'chain' | 'pending' | 'decis
 
 type ReleasedOptions = AgreementOptions & { readonly own: Address }
 
-/** Loads the agreement from a checkout of release 0.5 whose dependencies are installed. */
+/**
+ * Loads the `NetworkAgreement` of release 0.5, so that the simulations can mix nodes of that release with current ones.
+ *
+ * @param directory - a checkout of release 0.5 whose dependencies are installed
+ */
 export async function loadReleasedAgreement(directory: string): Promise<AgreementFactory> {
   const file = pathToFileURL(resolve(directory, 'src/members/network-agreement.ts'))
   const release: { NetworkAgreement: new (options: ReleasedOptions) => ReleasedAgreement } = await import(file.href)
-  return (options) => adapt(new release.NetworkAgreement({ ...options, own: options.localSigner }))
+  return (options) => createAdapter(new release.NetworkAgreement({ ...options, own: options.localSigner }))
 }
 
 /** Wraps the agreement of release 0.5 in the current interface. */
-function adapt(released: ReleasedAgreement): Agreement {
+function createAdapter(released: ReleasedAgreement): Agreement {
   return {
     localSigner: released.own,
     get chain() {
@@ -53,7 +60,7 @@ function adapt(released: ReleasedAgreement): Agreement {
       // In release 0.5, the ledger makes this check instead of the agreement.
       const isRepeat = chain.length === released.chain.length && chain.at(-1)?.id !== released.chain.at(-1)?.id
       if (isRepeat && isSettled(released.chain, getRoundAt(nowMs, DRAFT_VERSION.interval))) {
-        return { error: 'it repeats an old change' }
+        return { error: 'the chain repeats a change that is already settled' }
       }
       const error = released.takeChain(chain, nowMs)
       return error === undefined ? undefined : { error }

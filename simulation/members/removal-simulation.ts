@@ -126,7 +126,7 @@ class RemovalSimulation {
     this.#honestNodes = honestSigners.map((localSigner, index) => {
       const runsOlderRelease = olderRelease !== undefined && index < olderRelease.nodeCount
       const createAgreement = runsOlderRelease ? olderRelease.createAgreement : undefined
-      return createAgreementNode({ root, localSigner }, { open: createAgreement })
+      return createAgreementNode({ root, localSigner }, { createAgreement })
     })
     this.#remainingNodes = drawSome(random, this.#honestNodes, this.#honestNodes.length - offline)
 
@@ -311,7 +311,7 @@ class RemovalSimulation {
     const nodes = this.#remainingNodes
     for (const sender of nodes) {
       for (const recipient of nodes) {
-        const { fault: chainError } = deliverMessage(recipient, createMessage(sender), this.#nowMs)
+        const { chainError } = deliverMessage(recipient, createMessage(sender), this.#nowMs)
         if (chainError !== undefined) return { kind: 'split' }
       }
     }
