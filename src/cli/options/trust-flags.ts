@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander'
-import { parseOption } from '../../config/config.ts'
 import { VARIABLES } from '../../config/variables.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
 import type { TrustSettings } from '../../verify/trust-settings.ts'
+import { parseOptionIfSet } from './config-values.ts'
 import { createIntegerParser, parseIntervalSeconds, parseVersionId } from './parsers.ts'
 
 /** The default quorum of a network. */
@@ -49,7 +49,7 @@ export function addTrustFlags(command: Command): Command {
 export function parseTrustFlags({ network, signers, threshold, interval }: TrustFlags): TrustSettings {
   return {
     network,
-    signers: signers === undefined ? undefined : parseOption('--signers', signers, VARIABLES.signers).entries,
+    signers: parseOptionIfSet('--signers', signers, VARIABLES.signers)?.entries,
     minimumSigners: threshold,
     intervalMs: interval && 1_000 * interval,
   }

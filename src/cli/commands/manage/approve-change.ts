@@ -132,7 +132,8 @@ function describeProposal(membership: Membership, change: NetworkChange): readon
 
   // When the number of members changes, the quorum is worth showing even if it stays the same.
   const isQuorumKept = current?.minimum === change.minimum && current.members.length !== change.members.length
-  return isQuorumKept ? [...lines, `quorum, the signatures that a price needs: ${change.minimum}, as before`] : lines
+  if (!isQuorumKept) return lines
+  return [...lines, `quorum, the signatures that a price needs: ${change.minimum}, as before`]
 }
 
 /** Describes how many failures the network will tolerate, unless the change doesn't affect that. */

@@ -6,9 +6,8 @@
  * a {@link CommandError} if the arguments are invalid.
  */
 
-import { parseOption } from '../../../config/config.ts'
 import { ConfigError } from '../../../config/problem.ts'
-import { type Variable, VARIABLES } from '../../../config/variables.ts'
+import { VARIABLES } from '../../../config/variables.ts'
 import { shortenId } from '../../../lib/text.ts'
 import { getMinSafeQuorum } from '../../../members/fault-tolerance.ts'
 import type { Membership } from '../../../members/membership.ts'
@@ -19,6 +18,7 @@ import { SIMULATED_SOURCE, isSimulatedNetwork } from '../../../protocol/network.
 import { UNISWAP, findUniswapProblems } from '../../../protocol/uniswap-v3.ts'
 import { toSignedSource } from '../../../sources/exchanges.ts'
 import { CommandError } from '../../errors.ts'
+import { parseOptionIfSet } from '../../options/config-values.ts'
 
 /** The minimum length of an abbreviated address or id, including `0x`. */
 const MIN_PREFIX_LENGTH = 6
@@ -167,14 +167,15 @@ export function changeConstants(membership: Membership, flags: ConstantsFlags): 
   const current = getCurrentSettings(membership)
   const pairs = applyPairFlags(current.pairs, flags, membership.network)
 
-  const newSources = parseIfSet('--source', flags.source, VARIABLES.source)
+  const newSources = parseOptionIfSet('--source', flags.source, VARIABLES.source)
   const source = newSources === undefined ? current.source : toSignedSource(newSources)
   const changesSourceOrAddsPairs = flags.source !== undefined || flags.addPair !== undefined
   if (source === UNISWAP.source && changesSourceOrAddsPairs) assertUniswapSupports(pairs, membership.interval)
 
-  const quietPeriod = parseIfSet('--quiet-period', flags.quietPeriod, VARIABLES.quietPeriodMs) ?? current.quietPeriod
+  const quietPeriod =
+    parseOptionIfSet('--quiet-period', flags.quietPeriod, VARIABLES.quietPeriodMs) ?? current.quietPeriod
   const defaultDeviation = newSources === undefined ? undefined : getDefaultDeviation(current.source, source)
-  const deviation = parseIfSet('--max-deviation', flags.maxDeviation ?? defaultDeviation, VARIABLES.maxDeviation)
+  const deviation = parseOptionIfSet('--max-deviation', flags.maxDeviation ?? defaultDeviation, VARIABLES.maxDeviation)
   const change = {
     ...current,
     pairs: [...new Set(pairs)],
@@ -285,9 +286,8 @@ function applyQuorum({ change, notes }: ChangeProposal, requested: number | unde
   const isTooLow = change.minimum < safeQuorum
   if (!isTooHigh && !isTooLow) return { change, notes }
 
-  const reason = isTooHigh
-    ? 'it cannot be larger than the number of members'
-    : `${change.minimum} of ${memberCount} would be unsafe`
+  let reason = `${change.minimum} of ${memberCount} would be unsafe`
+  if (isTooHigh) reason = 'it cannot be larger than the number of members'
   return {
     change: { ...change, minimum: safeQuorum },
     notes: [...notes, `The quorum becomes ${safeQuorum}: ${reason}.`],
@@ -299,11 +299,11 @@ function applyPairFlags(
   { addPair, removePair }: ConstantsFlags,
   network: string,
 ): readonly string[] {
-  const removed = parseIfSet('--remove-pair', removePair?.join(','), VARIABLES.pairs) ?? []
+  const removed = parseOptionIfSet('--remove-pair', removePair?.join(','), VARIABLES.pairs) ?? []
   const unknown = removed.filter((pair) => !currentPairs.includes(pair))
   if (unknown.length > 0) throw new CommandError(`${network} has no prices of ${unknown.join(', ')}`)
 
-  const added = parseIfSet('--add-pair', addPair?.join(','), VARIABLES.pairs) ?? []
+  const added = parseOptionIfSet('--add-pair', addPair?.join(','), VARIABLES.pairs) ?? []
   const pairs = [...currentPairs, ...added].filter((pair) => !removed.includes(pair))
   if (pairs.length === 0) throw new CommandError('a network needs at least one pair: add another one with --add-pair')
   return pairs
@@ -332,10 +332,6 @@ function assertUniswapSupports(pairs: readonly string[], intervalMs: number = In
     expected: `${expected}. ${advice[key]}`,
   }))
   if (problems.length > 0) throw new ConfigError(problems)
-}
-
-function parseIfSet<T>(option: `--${string}`, text: string | undefined, variable: Variable<T>): T | undefined {
-  return text === undefined ? undefined : parseOption(option, text, variable)
 }
 
 /** A full address counts as a prefix too. */

@@ -55,8 +55,11 @@ export function formatOverview(overview: Overview, layout: OverviewLayout): read
   // Don't show a node that has stopped responding in green.
   const healthColor = problem === undefined ? getHealthColor(network, paint) : paint.dim
   for (const line of formatHealth(overview, nowMs)) addWrapped(line, healthColor)
-  const priceLines = typeof latest === 'string' ? [latest] : latest.map((price) => formatLatestPrice(price, nowMs))
-  for (const line of priceLines) addWrapped(`  ${line}`, paint.bold)
+  if (typeof latest === 'string') {
+    addWrapped(`  ${latest}`, paint.bold)
+  } else {
+    for (const price of latest) addWrapped(`  ${formatLatestPrice(price, nowMs)}`, paint.bold)
+  }
   for (const warning of listWarnings(network)) addWrapped(`  ${warning}`, paint.yellow)
   for (const source of network.sources ?? []) {
     if (source.problem === null) continue
@@ -143,7 +146,8 @@ function formatPriceAge(latest: readonly LatestPrice[], nowMs: number): string {
 function formatNextPrice({ nextPrice }: NetworkResponse, nowMs: number): string {
   if (!nextPrice) return ''
   const remainingMs = Date.parse(nextPrice.time) - nowMs
-  return remainingMs > 0 ? `, the next one in ${formatRoughDuration(remainingMs)}` : ', the next one is due'
+  if (remainingMs > 0) return `, the next one in ${formatRoughDuration(remainingMs)}`
+  return ', the next one is due'
 }
 
 function formatLatestPrice(latest: LatestPrice, nowMs: number): string {

@@ -35,8 +35,9 @@ export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promi
 
   const origin = flags.url ?? 'the database'
   if (trusted.rivals !== undefined) throw new CommandError(`in ${origin}, ${trusted.error}`)
-  const advice =
-    flags.url === undefined ? 'Check the hash, or specify a node that has them with --url' : 'Check the hash'
+
+  let advice = 'Check the hash'
+  if (flags.url === undefined) advice += ', or specify a node that has them with --url'
   throw new CommandError(`the versions in ${origin} do not lead to ${pin}: ${trusted.error}. ${advice}`)
 }
 

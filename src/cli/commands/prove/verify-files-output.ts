@@ -33,7 +33,9 @@ export function printFileResult(file: string, result: FileResult, options: Outpu
 }
 
 function printInvalidFile(file: string, { code, message }: InvalidFile, { flags }: OutputOptions): void {
-  const reason = code === 'other-network' ? `${message}: correct --network, or ask for another file` : message
+  let reason = message
+  if (code === 'other-network') reason += ': correct --network, or ask for another file'
+
   process.exitCode = EXIT_CODES.failed
   printResult(flags, { file, valid: false, fault: reason }, [escapeUnprintable(`${file}: INVALID: ${reason}`)])
 }

@@ -109,7 +109,8 @@ export async function readPriceAt(
 ): Promise<{ readonly lookup: PriceAtTime; readonly priceJson: JsonObject | undefined }> {
   const lookup = await reader.getPriceAt({ pair, timeMs, maxAgeMs: maxAge && maxAge * 1_000 })
   const attestation = lookup.price?.price.attestation
-  const dayProof = json === true && attestation !== undefined ? await reader.findDayProof(attestation) : undefined
+  const needsProof = json === true && attestation !== undefined
+  const dayProof = needsProof ? await reader.findDayProof(attestation) : undefined
   return { lookup, priceJson: toPriceAtJson(lookup, dayProof) }
 }
 
@@ -137,10 +138,12 @@ function getDateDaysAgo(dayCount: number): string | undefined {
 
 /** Replaces `@FILE` and `-` with the non-empty lines of the file or of standard input. */
 async function expandAtValue(value: string): Promise<readonly string[]> {
-  const isFile = value.startsWith('@')
-  if (!isFile && value !== '-') return [value]
+  if (value.startsWith('@')) return splitLines(readTextFile(value.slice(1)))
+  if (value === '-') return splitLines(await readTextStream(process.stdin, 'standard input'))
+  return [value]
+}
 
-  const content = isFile ? readTextFile(value.slice(1)) : await readTextStream(process.stdin, 'standard input')
+function splitLines(content: string): readonly string[] {
   return content.split(/\r?\n/).filter((line) => line.trim() !== '')
 }
 

@@ -49,5 +49,6 @@ function listGroups(files: readonly PaymentFile[]): readonly RowGroup[] {
 /** If there is a special reason for the treatment, the row numbers are listed, so that the user can check those rows. */
 function describeGroup(group: RowGroup): string {
   const treatment = describeTreatment(group)
-  return group.reason === undefined ? treatment : `${treatment} (${formatRowNumbers(group.rows)})`
+  if (group.reason === undefined) return treatment
+  return `${treatment} (${formatRowNumbers(group.rows)})`
 }

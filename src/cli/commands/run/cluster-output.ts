@@ -118,5 +118,6 @@ function formatTiming({ constants: { intervalMs, quietPeriodMs } }: Cluster): st
 /** Formats a command to copy, with `--data-dir` if the command needs it to find the cluster. */
 function formatCommand(name: string, { dataDir }: ClusterOptions): string {
   const command = `${PROGRAM_COMMAND} ${name}`
-  return dataDir === DEFAULT_CLUSTER_DIR ? command : `${command} --data-dir ${quoteForShell(dataDir)}`
+  if (dataDir === DEFAULT_CLUSTER_DIR) return command
+  return `${command} --data-dir ${quoteForShell(dataDir)}`
 }

@@ -97,7 +97,7 @@ describe('gossip-price status', { timeout: 300_000 }, () => {
     const directory = await temporaryDirectory(t)
     const { exitCode, stdout, stderr } = await runCli(['status', '--url', url], { directory })
     assert.deepEqual([exitCode, stdout], [1, ''])
-    assert.match(stderr, / status 200, .* URL /)
+    assert.match(stderr, / \(status 200\): .* URL /)
     const health = await runCli(['health', '--url', url], { directory })
     assert.equal(health.exitCode, 1)
     assert.match(health.stdout, /unexpected response from .* \(status 200\): start the node/)
