@@ -284,7 +284,7 @@ describe('verifying signed days', () => {
     const alone = await cli()
     assert.deepEqual([alone.exitCode, alone.stderr], [0, ''])
     assert.match(alone.stdout, /test-network: 2025-01-09; .* 9: 2025-01-01$/m)
-    assert.match(alone.stdout, /--url$/m)
+    assert.match(alone.stdout, /--url to compare them with a node$/m)
 
     const { server, node } = await startApi(t)
     node.days = records.slice(0, 9)

@@ -50,7 +50,7 @@ describe('a membership change', () => {
     assert.throws(() => addMembers(membership, [oslo]), /is already a member/)
     assert.throws(() => addMembers(membership, [kyoto, 'Lagos']), /have the same name/)
     assert.throws(() => addMembers(membership, [kyoto, 'a\u202eb']), /40 visible characters/)
-    assert.throws(() => addMembers(membership, ['quito']), /nobody .*: quito/)
+    assert.throws(() => addMembers(membership, ['quito']), /found no node .* quito /)
     assert.throws(() => addMembers(testMembership({ current: undefined }), ['kyoto']), /only the creator/)
   })
 
