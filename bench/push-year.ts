@@ -4,7 +4,7 @@ import type { Price } from '../src/protocol/price.ts'
 import type { Round } from '../src/protocol/statement.ts'
 import type { FeedPrice } from '../src/push/feed-contract.ts'
 import { getDueReason } from '../src/push/feed-pusher.ts'
-import type { FeedOptions } from '../src/push/feed-state.ts'
+import type { FeedOptions } from '../src/push/feed-options.ts'
 import { seededRandom } from '../test/helpers/seeded-random.ts'
 
 /**

@@ -7,134 +7,162 @@ import type { SecretValue } from '../lib/secret-value.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
 import type { Block, Chain } from './chain.ts'
+import { type Fees, canReplace, computeReplacementFees, maxBigInt, minBigInt } from './fees.ts'
 import { SignedTransactions } from './signed-transactions.ts'
 
-/** After this time, a transaction that is in no block is replaced, milliseconds: two or three blocks of Ethereum. */
+/** A transaction that is still pending after this time is replaced. On Ethereum, that is two or three blocks. */
 const REPLACE_AFTER_MS = 30_000
-/** How long the receipt of a transaction may be missing, milliseconds. */
+/** How long to wait for a transaction's receipt after the chain has used the transaction's nonce. */
 const RECEIPT_TIMEOUT_MS = 60_000
-/** Between requests while a transaction is pending, milliseconds. */
+/** How often to poll the chain while a transaction is pending. */
 export const PENDING_POLL_INTERVAL_MS = 4_000
-/** A replacement never offers more than this multiple of the current fees, however often an earlier one was refused. */
+/** A replacement never offers more than this multiple of the current fees, no matter how many attempts came before it. */
 const MAX_FEE_MULTIPLE = 10n
 
-/** Who pays, and on which chain. */
+/** Matches the errors with which RPC endpoints reject a transaction whose fees are too low. */
+const UNDERPRICED_ERROR = /underpriced|below|base fee|fee ?too ?low/i
+/** Matches the errors for a nonce that is already pending or in a block. They don't mean that anything is wrong. */
+const ALREADY_KNOWN_ERROR = /already|\bknown|replace|nonce/i
+
+/** The key that pays for transactions, and the chain on which it pays. */
 export interface Payer {
   readonly key: PrivateKey
-  /** Servers of the chain. */
+  /** The URLs of the chain's RPC endpoints. */
   readonly rpc: readonly SecretValue<string>[]
-  /** Undefined: that of the first server. */
+  /** Defaults to the chain id of the first endpoint that responds. */
   readonly chainId: bigint | undefined
 }
 
-/** What the account has in a block. */
+/** An account's nonce and balance in one block. */
 export interface AccountState {
   readonly block: Block
   readonly nonce: bigint
-  /** Wei. */
+  /** In wei. */
   readonly balance: bigint
 }
 
-/** A transaction that is wanted. */
+/** A contract call that an {@link Account} is asked to send. The account chooses the nonce and the fees. */
 export interface TransactionRequest {
-  /** The feed; `0x` creates a contract. */
+  /** The feed's address, or `0x` to deploy a contract. */
   readonly to: Hex
   readonly data: Hex
-  /** Higher than that of all earlier ones of the feed. */
+  /** Identifies the request. It must be higher than the `order` of all earlier requests for the same feed. */
   readonly order: number
-  /** Simulates the call. */
+  /** Simulates the call, and throws if it would revert. */
   readonly estimateGas: () => Promise<bigint>
-  /** The largest fee of the transaction, wei. */
+  /** The most that this transaction may cost, in wei. */
   readonly maxFee: bigint
-  /** The largest fee of all in 24 hours. */
+  /** The most that all of the feed's transactions may cost within 24 hours, in wei. */
   readonly maxFeePerDay: bigint
-  /** For so many more urgent transactions, up to half of it is left. */
+  /** Leaves enough of `maxFeePerDay` for this many more urgent transactions, but never more than half of it. */
   readonly reservedTransactions: bigint
 }
 
-/** Wei for a unit of gas: the limit, and what the block producer gets. */
-interface Fees {
-  readonly limit: bigint
-  readonly tip: bigint
-}
-
-interface SentTransaction<Wanted> extends Fees {
-  readonly push: Wanted
+/** The newest transaction that was signed with a nonce that the chain has not used yet. */
+interface PendingTransaction<Request> extends Fees {
+  readonly request: Request
   readonly nonce: bigint
   readonly gas: bigint
+  /** On the monotonic clock. */
   readonly sentAtMs: number
-  /** The number of the newest block at that time. */
+  /** The number of the newest block when the transaction was sent. */
   readonly sentAfterBlock: number
+  /** The signed transaction, in hexadecimal. */
   readonly raw: string
-  /** All transactions with this nonce, of which the chain executes one. */
-  readonly attempts: readonly { readonly hash: string; readonly push: Wanted }[]
-}
-
-/** Why nothing was sent. `signed`: it was signed with another nonce, so that it could be paid for twice. */
-type NotSentReason = 'signed' | 'fee-limit' | 'day-limit' | 'no-balance'
-
-/** `pending`: it is in no block yet, and gets more time. `refused`: no server takes it, see {@link Account.rejectionReason}. */
-export type SendResult = 'sent' | 'replaced' | 'pending' | 'refused' | NotSentReason
-
-/** A transaction that is pending no more. */
-export interface SettledTransaction<Wanted> {
-  readonly push: Wanted
-  /** `reverted`: it was paid for, and the feed did not take it. `displaced`: the chain has another one with its nonce. */
-  readonly outcome: 'taken' | 'reverted' | 'displaced'
-  readonly receipt?: Readonly<Record<string, unknown>>
+  /** Every transaction that was signed with this nonce. The chain executes at most one of them. */
+  readonly attempts: readonly { readonly hash: string; readonly request: Request }[]
 }
 
 /**
- * An account that pays for transactions. It sends one at a time, always with the next nonce of the chain, so that at most
- * one of several attempts is ever paid for, also after a restart and when other processes use the same key.
+ * The result of {@link Account.send}.
+ *
+ * - `sent`: a new transaction was broadcast.
+ * - `replaced`: a new transaction was broadcast, and replaces the pending one.
+ * - `pending`: an earlier transaction is still waiting to be included in a block.
+ * - `refused`: every RPC endpoint rejected the transaction. {@link Account.rejectionReason} explains why.
+ * - `already-signed`: the request was signed with another nonce before, so sending it again could cost a second fee.
+ * - `fee-limit`, `day-limit` and `no-balance`: the fee would exceed `maxFee`, `maxFeePerDay` or the balance.
  */
-export class Account<Wanted extends TransactionRequest = TransactionRequest> {
+export type SendResult =
+  | 'sent'
+  | 'replaced'
+  | 'pending'
+  | 'refused'
+  | 'already-signed'
+  | 'fee-limit'
+  | 'day-limit'
+  | 'no-balance'
+
+export type Receipt = Readonly<Record<string, unknown>>
+
+/** A transaction that is no longer pending. */
+export interface SettledTransaction<Request> {
+  readonly request: Request
+  /**
+   * - `taken`: the transaction succeeded.
+   * - `reverted`: the transaction cost a fee, but had no effect.
+   * - `displaced`: the chain executed another process's transaction with the same nonce.
+   *
+   * These names are label values of a metric.
+   */
+  readonly outcome: 'taken' | 'reverted' | 'displaced'
+  readonly receipt?: Receipt
+}
+
+/**
+ * An account that signs, sends and pays for transactions.
+ *
+ * It has at most one pending transaction, and always uses the next nonce that the chain expects. Of several attempts, only one
+ * can therefore cost a fee, even after a restart or when other processes use the same key.
+ */
+export class Account<Request extends TransactionRequest = TransactionRequest> {
   readonly address: Address
+  /** How many transactions per day the heartbeats of this account's feeds require. Each feed adds its share. */
+  pushesPerDay = 0
+  /** The balance when it was last read, in wei. */
+  balance: bigint | undefined
+  /** The total fee of the last transaction, in wei. It is an estimate until the transaction is in a block. */
+  lastFee: bigint | undefined
+  /** Why the RPC endpoints rejected the last broadcast, or undefined if they accepted it. */
+  rejectionReason: string | undefined
+
   readonly #clock: Clock
   readonly #chain: Chain
   readonly #key: PrivateKey
-  /** By feed. */
   readonly #signedByFeed = new Map<Hex, SignedTransactions>()
-  #pending: SentTransaction<Wanted> | undefined
+  #pending: PendingTransaction<Request> | undefined
   #lastBroadcastMs = -Infinity
-  /** Since when the chain has passed its nonce, or a transaction of another process is pending. */
-  #unknownSinceMs: number | undefined
-  /** What the main chain of a rollup took for the last transaction, wei. */
+  /** When the account started to wait for a missing receipt, or for a pending transaction of another process. */
+  #waitingSinceMs: number | undefined
+  /** On a rollup, the fee that the last transaction paid for its data on the main chain, in wei. */
   #rollupFee = 0n
-  /** Of all feeds for which it pays, if only the heartbeat makes them due. */
-  pushesPerDay = 0
-  /** When it was last read, wei. */
-  balance: bigint | undefined
-  /** The whole fee of the last transaction, wei. */
-  lastFee: bigint | undefined
-  /** Why the last transaction was not accepted; undefined when it was. */
-  rejectionReason: string | undefined
 
-  constructor(components: { readonly clock: Clock; readonly chain: Chain }, key: PrivateKey) {
-    this.#clock = components.clock
-    this.#chain = components.chain
+  constructor({ clock, chain }: { readonly clock: Clock; readonly chain: Chain }, key: PrivateKey) {
+    this.#clock = clock
+    this.#chain = chain
     this.#key = key
     this.address = key.address
   }
 
-  /** What was sent with this nonce. */
-  getPendingRequest({ nonce }: AccountState): Wanted | undefined {
-    return this.#pending?.nonce === nonce ? this.#pending.push : undefined
-  }
-
-  /** What was signed for a feed. */
-  getSignedTransactions(feed: Hex): SignedTransactions {
-    return getOrInsert(this.#signedByFeed, feed, () => new SignedTransactions())
-  }
-
+  /** Whether this process has sent a transaction whose outcome is not known yet. */
   get isPending(): boolean {
     return this.#pending !== undefined
   }
 
-  /** How long the balance lasts at the current fees, if nothing but the heartbeat makes pushes due. */
+  /** How many days the balance will last at the current fees, counting only heartbeat updates. */
   get balanceDays(): number | undefined {
     const { balance, lastFee = 0n } = this
-    return balance === undefined || lastFee === 0n ? undefined : Number(balance / lastFee) / this.pushesPerDay
+    if (balance === undefined || lastFee === 0n) return undefined
+    return Number(balance / lastFee) / this.pushesPerDay
+  }
+
+  /** Returns the request that was sent with the account's next nonce, if there is one. */
+  getPendingRequest({ nonce }: AccountState): Request | undefined {
+    return this.#findPending(nonce)?.request
+  }
+
+  getSignedTransactions(feed: Hex): SignedTransactions {
+    return getOrInsert(this.#signedByFeed, feed, () => new SignedTransactions())
   }
 
   /** @throws {ChainError} */
@@ -148,143 +176,174 @@ export class Account<Wanted extends TransactionRequest = TransactionRequest> {
   }
 
   /**
-   * Finds out what became of the transaction that was pending.
+   * Determines the outcome of the pending transaction, once the chain has used its nonce.
    *
-   * @returns undefined while it is in no block
+   * @returns undefined if nothing was pending, or if the outcome is not known yet
    * @throws {ChainError}
    */
-  async settle({ nonce }: AccountState): Promise<SettledTransaction<Wanted> | undefined> {
-    if (this.#pending === undefined || this.#pending.nonce >= nonce) return undefined
-    const { push: last, nonce: used, attempts } = this.#pending
+  async settle(state: AccountState): Promise<SettledTransaction<Request> | undefined> {
+    const pending = this.#pending
+    if (pending === undefined || pending.nonce >= state.nonce) return undefined
+
+    const { attempts } = pending
     const receipts = await Promise.all(attempts.map(({ hash }) => this.#chain.call('eth_getTransactionReceipt', hash)))
-    const place = receipts.findLastIndex((each) => each !== null)
-    // Another server may have answered, which lacks the block.
-    if (place < 0 && this.#isRecent(RECEIPT_TIMEOUT_MS)) return undefined
+    const executedIndex = receipts.findLastIndex((receipt) => receipt !== null)
+    const executed = attempts[executedIndex]
+    // Behind a load balancer, the request may have reached a server that doesn't have the block yet.
+    if (executed === undefined && this.#keepWaiting(RECEIPT_TIMEOUT_MS)) return undefined
+
     this.#pending = undefined
-    this.#unknownSinceMs = undefined
-    const { push } = attempts[place] ?? {}
-    if (push === undefined) return { push: last, outcome: 'displaced' }
-    for (const { push: other } of attempts) {
-      if (other.data !== push.data) this.getSignedTransactions(other.to).release(other.order, used)
+    this.#waitingSinceMs = undefined
+    if (executed === undefined) return { request: pending.request, outcome: 'displaced' }
+
+    // The other attempts can no longer be executed, so their requests may be signed again with a new nonce.
+    for (const { request } of attempts) {
+      if (request.data === executed.request.data) continue
+      this.getSignedTransactions(request.to).release(request.order, pending.nonce)
     }
-    const receipt = receipts[place] as Readonly<Record<string, unknown>>
-    const amountOf = (name: string): bigint => (isQuantity(receipt[name]) ? BigInt(receipt[name]) : 0n)
-    this.#rollupFee = amountOf('l1Fee')
-    this.lastFee = amountOf('gasUsed') * amountOf('effectiveGasPrice') + this.#rollupFee
-    return { push, receipt, outcome: receipt['status'] === '0x1' ? 'taken' : 'reverted' }
+
+    const receipt = receipts[executedIndex] as Receipt
+    this.#rollupFee = getQuantity(receipt, 'l1Fee')
+    this.lastFee = getQuantity(receipt, 'gasUsed') * getQuantity(receipt, 'effectiveGasPrice') + this.#rollupFee
+    return { request: executed.request, receipt, outcome: receipt['status'] === '0x1' ? 'taken' : 'reverted' }
   }
 
   /**
-   * Sends a transaction. While one is pending, it is sent again, or replaced: by another one, or with higher fees when it had
-   * enough time.
+   * Sends a transaction for a request, within the request's fee limits. Call it repeatedly until {@link settle} has an outcome.
    *
-   * @throws {ChainError} also when the contract would revert: then nothing is sent
+   * A different request replaces the pending transaction. The same request is broadcast again from time to time, and gets higher
+   * fees if it is stuck.
+   *
+   * @throws {ChainError} if an RPC request fails, or if the call would revert. Nothing is sent in either case.
    */
-  async send(push: Wanted, { block, nonce, balance }: AccountState): Promise<SendResult> {
+  async send(request: Request, state: AccountState): Promise<SendResult> {
+    const { block, nonce, balance } = state
     const nowMs = this.#clock.now().monoMs
-    const signed = this.getSignedTransactions(push.to)
-    const sent = this.#pending?.nonce === nonce ? this.#pending : undefined
-    // Without new blocks, higher fees have no effect.
-    const isStuck =
-      /underpriced|below|base fee|fee ?too ?low/i.test(this.rejectionReason ?? '') ||
-      (sent !== undefined &&
-        block.number > sent.sentAfterBlock &&
-        (sent.limit < block.baseFee || nowMs >= sent.sentAtMs + REPLACE_AFTER_MS))
-    if (sent?.push === push && !isStuck) {
-      const isRecent = this.rejectionReason === undefined && nowMs < this.#lastBroadcastMs + REPLACE_AFTER_MS
-      return isRecent ? 'pending' : this.#rebroadcast(sent)
-    }
-    if (!signed.canSign(push.order, nonce)) return 'signed'
-    if (sent === undefined && (await this.#isWaitingForForeignTransaction(nonce))) return 'pending'
+    const signed = this.getSignedTransactions(request.to)
+    const pending = this.#findPending(nonce)
+    const isSameRequest = pending?.request === request
+    const isStuck = this.#isStuck(pending, block, nowMs)
 
-    // The list of signers and the stored price may change until the transaction is in a block.
-    const gas = sent?.push === push ? sent.gas : ((await push.estimateGas()) * 5n) / 4n
+    if (isSameRequest && !isStuck) {
+      const wasAcceptedRecently = this.rejectionReason === undefined && nowMs < this.#lastBroadcastMs + REPLACE_AFTER_MS
+      return wasAcceptedRecently ? 'pending' : this.#rebroadcast(pending)
+    }
+    if (!signed.canSign(request.order, nonce)) return 'already-signed'
+    if (pending === undefined && (await this.#isWaitingForForeignTransaction(nonce))) return 'pending'
+
+    const gas = isSameRequest ? pending.gas : addGasMargin(await request.estimateGas())
     const tip = maxBigInt(await this.#fetchSuggestedTip(block), this.#chain.traits.minTip)
-    const least = block.baseFee + tip
-    const current = { limit: block.baseFee + least, tip }
-    const wanted = sent === undefined ? current : raiseFees(current, sent, isStuck)
-    this.lastFee = gas * least + this.#rollupFee
-    // It waits for something else than fees.
-    if (sent !== undefined && wanted.limit > MAX_FEE_MULTIPLE * current.limit) return this.#rebroadcast(sent)
+    const currentGasPrice = block.baseFee + tip
+    this.lastFee = gas * currentGasPrice + this.#rollupFee
 
-    const limit = minBigInt(wanted.limit, minBigInt(push.maxFee, balance - this.#rollupFee) / gas)
-    const fees = { limit, tip: minBigInt(wanted.tip, limit) }
-    // A newer price can wait for lower fees in the place of an earlier one.
-    const isEnough = fees.limit >= least || (sent?.push.to === push.to && sent.push !== push)
-    if (!isEnough || (sent !== undefined && !canReplace(fees, sent))) {
-      if (sent !== undefined) await this.#rebroadcast(sent)
-      if (sent !== undefined && sent.limit >= least) return 'pending'
-      return push.maxFee < balance ? 'fee-limit' : 'no-balance'
+    // The limit leaves room for the base fee to double before the transaction is included.
+    const currentFees = { limit: 2n * block.baseFee + tip, tip }
+    const desiredFees = pending === undefined ? currentFees : computeReplacementFees(currentFees, pending, isStuck)
+    // If fees this far above the market didn't help, the transaction is stuck for another reason.
+    if (pending !== undefined && desiredFees.limit > MAX_FEE_MULTIPLE * currentFees.limit) {
+      return this.#rebroadcast(pending)
     }
-    const fee = gas * fees.limit + this.#rollupFee
-    const reserve = minBigInt(push.reservedTransactions * fee, push.maxFeePerDay / 2n)
-    if (signed.getDailyFees(nowMs, nonce) + fee + reserve > push.maxFeePerDay) return 'day-limit'
 
-    signed.add(push.order, { nonce, atMs: nowMs, fee })
-    this.#unknownSinceMs = undefined
-    const call = { chainId: this.#chain.id, nonce, to: push.to, value: 0n, data: push.data, gasLimit: gas }
+    const budget = minBigInt(request.maxFee, balance - this.#rollupFee)
+    const limit = minBigInt(desiredFees.limit, budget / gas)
+    const fees = { limit, tip: minBigInt(desiredFees.tip, limit) }
+    const limitResult = request.maxFee < balance ? 'fee-limit' : 'no-balance'
+    const coversCurrentPrice = fees.limit >= currentGasPrice
+    if (pending === undefined && !coversCurrentPrice) return limitResult
+
+    if (pending !== undefined) {
+      // Even if fees are too high right now, it is better to have a feed's newer price waiting than its older one.
+      const isNewerForSameFeed = pending.request.to === request.to && !isSameRequest
+      const shouldReplace = (coversCurrentPrice || isNewerForSameFeed) && canReplace(fees, pending)
+      if (!shouldReplace) {
+        await this.#rebroadcast(pending)
+        return pending.limit >= currentGasPrice ? 'pending' : limitResult
+      }
+    }
+
+    const maxCost = gas * fees.limit + this.#rollupFee
+    const reserve = minBigInt(request.reservedTransactions * maxCost, request.maxFeePerDay / 2n)
+    if (signed.getDailyFees(nowMs, nonce) + maxCost + reserve > request.maxFeePerDay) return 'day-limit'
+
+    signed.add(request.order, { nonce, atMs: nowMs, fee: maxCost })
+    this.#waitingSinceMs = undefined
+    const { raw, hash } = this.#sign(request, { nonce, gas, fees })
+    const attempts = [...(pending?.attempts ?? []), { hash, request }]
+    this.#pending = { ...fees, request, nonce, gas, sentAtMs: nowMs, sentAfterBlock: block.number, raw, attempts }
+    return this.#broadcast(this.#pending, pending === undefined ? 'sent' : 'replaced')
+  }
+
+  #findPending(nonce: bigint): PendingTransaction<Request> | undefined {
+    return this.#pending?.nonce === nonce ? this.#pending : undefined
+  }
+
+  /** Whether the last transaction needs higher fees to be included in a block. */
+  #isStuck(pending: PendingTransaction<Request> | undefined, block: Block, nowMs: number): boolean {
+    if (UNDERPRICED_ERROR.test(this.rejectionReason ?? '')) return true
+    // Higher fees don't help while the chain produces no blocks.
+    if (pending === undefined || block.number <= pending.sentAfterBlock) return false
+    return pending.limit < block.baseFee || nowMs >= pending.sentAtMs + REPLACE_AFTER_MS
+  }
+
+  #sign(
+    { to, data }: Request,
+    { nonce, gas, fees }: { readonly nonce: bigint; readonly gas: bigint; readonly fees: Fees },
+  ): { readonly raw: string; readonly hash: string } {
+    const call = { chainId: this.#chain.id, nonce, to, value: 0n, data, gasLimit: gas }
     const unsigned = Transaction.prepare({ ...call, maxFeePerGas: fees.limit, maxPriorityFeePerGas: fees.tip }, false)
     const transaction = unsigned.signBy(this.#key.privateKey.reveal())
-    const raw = transaction.toHex()
-    const attempts = [...(sent?.attempts ?? []), { hash: transaction.hash.replace(/^(?:0x)?/, '0x'), push }]
-    this.#pending = { ...fees, push, nonce, gas, sentAtMs: nowMs, sentAfterBlock: block.number, raw, attempts }
-    return this.#broadcast(this.#pending, sent === undefined ? 'sent' : 'replaced')
+    return { raw: transaction.toHex(), hash: transaction.hash.replace(/^(?:0x)?/, '0x') }
   }
 
-  /** Servers may lose a transaction, and the same one again costs nothing. */
-  #rebroadcast(sent: SentTransaction<Wanted>): Promise<SendResult> {
-    return this.#broadcast(sent, this.rejectionReason === undefined ? 'pending' : 'sent')
+  /** RPC endpoints can lose a transaction, and sending the same one again costs nothing. */
+  #rebroadcast(pending: PendingTransaction<Request>): Promise<SendResult> {
+    return this.#broadcast(pending, this.rejectionReason === undefined ? 'pending' : 'sent')
   }
 
-  async #broadcast({ raw }: SentTransaction<Wanted>, accepted: SendResult): Promise<SendResult> {
+  async #broadcast({ raw }: PendingTransaction<Request>, resultIfAccepted: SendResult): Promise<SendResult> {
     this.#lastBroadcastMs = this.#clock.now().monoMs
-    const refusal = await this.#chain.broadcast(raw)
-    // They also refuse what they have, and what is in a block already.
-    const isKnown = /already|\bknown|replace|nonce/i.test(refusal ?? '')
-    this.rejectionReason = isKnown ? undefined : refusal
-    return this.rejectionReason === undefined ? accepted : 'refused'
+    const rejection = await this.#chain.broadcast(raw)
+    const isAccepted = rejection === undefined || ALREADY_KNOWN_ERROR.test(rejection.error)
+    this.rejectionReason = isAccepted ? undefined : rejection.error
+    return isAccepted ? resultIfAccepted : 'refused'
   }
 
-  /** Whether a transaction of an earlier process, or of another one with this key, gets more time. */
+  /**
+   * Whether another process with this key, or this one before a restart, has a pending transaction that should get more time
+   * before it is replaced.
+   */
   async #isWaitingForForeignTransaction(nonce: bigint): Promise<boolean> {
-    const next = await this.#chain.callForNumber('eth_getTransactionCount', this.address, 'pending')
-    if (next > nonce) return this.#isRecent(REPLACE_AFTER_MS)
-    this.#unknownSinceMs = undefined
+    const nonceAfterPending = await this.#chain.callForNumber('eth_getTransactionCount', this.address, 'pending')
+    if (nonceAfterPending > nonce) return this.#keepWaiting(REPLACE_AFTER_MS)
+    this.#waitingSinceMs = undefined
     return false
   }
 
-  #isRecent(limitMs: number): boolean {
+  /** Starts a wait unless one is already under way, and returns whether it has lasted less than the timeout. */
+  #keepWaiting(timeoutMs: number): boolean {
     const nowMs = this.#clock.now().monoMs
-    this.#unknownSinceMs ??= nowMs
-    return nowMs < this.#unknownSinceMs + limitMs
+    this.#waitingSinceMs ??= nowMs
+    return nowMs < this.#waitingSinceMs + timeoutMs
   }
 
   async #fetchSuggestedTip({ baseFee }: Block): Promise<bigint> {
     try {
       return await this.#chain.callForNumber('eth_maxPriorityFeePerGas')
     } catch {
-      // Not all servers have it, as it is no part of the specification.
-      return maxBigInt((await this.#chain.callForNumber('eth_gasPrice')) - baseFee, 0n)
+      // Not every RPC endpoint supports that method.
+      const gasPrice = await this.#chain.callForNumber('eth_gasPrice')
+      return maxBigInt(gasPrice - baseFee, 0n)
     }
   }
 }
 
-/** Nodes replace a transaction only when both fees rise by a tenth; some chains require an eighth. */
-function raiseFees(current: Fees, sent: Fees, isStuck: boolean): Fees {
-  // A block producer may have left it out for its tip.
-  const least = isStuck ? 2n * sent.tip + current.limit / 32n : sent.tip + sent.tip / 8n
-  const tip = maxBigInt(current.tip, least + 1n)
-  return { limit: maxBigInt(current.limit - current.tip + tip, sent.limit + sent.limit / 8n + 1n), tip }
+/** Adds 25% to a gas estimate, because the feed's signers and stored price can change before the transaction is included. */
+function addGasMargin(estimate: bigint): bigint {
+  return (estimate * 5n) / 4n
 }
 
-function canReplace({ limit, tip }: Fees, earlier: Fees): boolean {
-  return limit * 8n >= earlier.limit * 9n && tip * 8n >= earlier.tip * 9n
-}
-
-function minBigInt(a: bigint, b: bigint): bigint {
-  return a < b ? a : b
-}
-
-function maxBigInt(a: bigint, b: bigint): bigint {
-  return a > b ? a : b
+/** Returns a numeric field of a receipt, or 0 if the field is missing or malformed. */
+function getQuantity(receipt: Receipt, field: string): bigint {
+  const value = receipt[field]
+  return isQuantity(value) ? BigInt(value) : 0n
 }

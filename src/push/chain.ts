@@ -1,138 +1,201 @@
+import * as v from 'valibot'
+import { type ChainClient, ChainError, isQuantity } from '../chain/chain-client.ts'
 import type { Clock } from '../lib/clock.ts'
+import type { Err } from '../lib/result.ts'
 import { formatUtcTime } from '../lib/text.ts'
 import type { Hex } from '../protocol/hex.ts'
-import { type ChainClient, ChainError, isQuantity } from '../chain/chain-client.ts'
+import { type ChainTraits, getChainTraits } from './chain-traits.ts'
 
 export interface Block {
-  /** The number, as servers take it. */
+  /** The block number in the hexadecimal form that RPC endpoints expect. */
   readonly tag: Hex
   readonly number: number
-  /** Wei for a unit of gas. */
+  /** In wei per unit of gas. */
   readonly baseFee: bigint
+  /** Milliseconds since the Unix epoch. */
   readonly timeMs: number
 }
 
-/** How long other servers may take after one has answered, milliseconds. */
+/** How long to wait for the other RPC endpoints after the first one has responded. */
 const STRAGGLER_TIMEOUT_MS = 1_000
-/** How far a server may be behind the others, or the newest block behind the clock, milliseconds. */
+/** How far an endpoint may lag behind the others, and how far the newest block's time may differ from the local clock. */
 const MAX_LAG_MS = 60_000
+/** How long an endpoint's problem is treated as temporary, and how long an endpoint is avoided after a failed request. */
+const GRACE_PERIOD_MS = 60_000
 
+/** A number as JSON-RPC encodes it, such as `0x1a`. */
+export const QuantitySchema = v.custom<Hex>(isQuantity)
+const BlockSchema = v.object({ number: QuantitySchema, timestamp: QuantitySchema })
+const BaseFeeSchema = v.object({ baseFeePerGas: QuantitySchema })
+
+/** What is known about one RPC endpoint. Times are on the monotonic clock. */
 interface Endpoint {
   readonly client: ChainClient
   chainId?: bigint
+  /** The block that the endpoint returned in the current poll. */
   block?: Block | undefined
-  /** Why it gave no block. */
-  error?: string | undefined
-  /** Since when it has had no block, or an old one, on the monotonic clock. */
+  /** Why the last poll failed. */
+  pollError?: string | undefined
+  /** Since when the endpoint has been failing, lagging, or serving the wrong chain. */
   problemSinceMs?: number | undefined
-  /** When something could not be read from it, on the monotonic clock. */
-  failedAtMs?: number
+  /** When {@link Chain.demoteEndpoint} was last called for the endpoint. */
+  demotedAtMs?: number
 }
 
-/** A chain, read from the server that has its newest block. Its methods throw {@link ChainError}. */
+/**
+ * Gives access to one chain through one or more RPC endpoints. Reads go to the endpoint that has the newest block, and
+ * transactions go to all endpoints. Methods that send requests throw {@link ChainError}.
+ */
 export class Chain {
+  /** Set while the newest block's time is implausible. Whatever is read from the chain may then be out of date. */
+  blockTimeProblem: string | undefined
+  /** One message for each endpoint with a lasting problem. */
+  warnings: readonly string[] = []
+
   readonly #clock: Clock
   readonly #endpoints: readonly Endpoint[]
   #chainId: bigint | undefined
-  #reader: Endpoint | undefined
-  #newest: Block | undefined
-  /** Since when servers have had lower ones only, on the monotonic clock. */
-  #lowerSinceMs: number | undefined
-  /** What was wrong with the newest block, so that a feed may be another one by now. */
-  blockTimeProblem: string | undefined
-  /** What is wrong with servers that are left out. */
-  warnings: readonly string[] = []
+  /** The endpoint that serves reads. */
+  #activeEndpoint: Endpoint | undefined
+  #newestBlock: Block | undefined
+  /** Since when the endpoints have only returned blocks below {@link #newestBlock}, on the monotonic clock. */
+  #regressedSinceMs: number | undefined
 
-  /** @param chainId - undefined: that of the first server */
+  /** @param chainId - defaults to the chain id of the first endpoint that responds */
   constructor(clock: Clock, clients: readonly ChainClient[], chainId?: bigint) {
     this.#clock = clock
     this.#endpoints = clients.map((client) => ({ client }))
     this.#chainId = chainId
   }
 
-  /** Known after {@link fetchNewestBlock}. */
+  /** The chain id. It is available once {@link fetchNewestBlock} has succeeded. */
   get id(): bigint {
-    if (this.#chainId === undefined) throw new Error('no server has been asked yet')
+    if (this.#chainId === undefined) throw new Error('the chain id is unknown until fetchNewestBlock has been called')
     return this.#chainId
   }
 
   get traits(): ChainTraits {
-    return TRAITS_BY_CHAIN_ID[`${this.id}`] ?? DEFAULT_TRAITS
+    return getChainTraits(this.id)
   }
 
-  /** Asks all servers. What is read next comes from the one that has this block. */
+  /** Polls all endpoints for their newest block, and selects the best endpoint for the following reads. */
   async fetchNewestBlock(): Promise<Block> {
-    await this.#waitFor(this.#endpoints.map(pollEndpoint))
+    await this.#waitForResponses(this.#endpoints.map(pollEndpoint))
     this.#chainId ??= this.#endpoints.find(({ chainId }) => chainId !== undefined)?.chainId
     const nowMs = this.#clock.now().monoMs
-    const isRecent = (atMs = -Infinity): boolean => nowMs < atMs + MAX_LAG_MS
-    const found = this.#usable.filter(({ block }) => block !== undefined)
-    const working = found.filter(({ failedAtMs: failedMs }) => !isRecent(failedMs))
-    const [best] = (working.length > 0 ? working : found).toSorted((a, b) => getBlockNumber(b) - getBlockNumber(a))
-    if (best?.block === undefined)
-      throw new ChainError(this.#endpoints.flatMap((server) => this.#describeEndpointProblem(server) ?? []).join('; '))
-    this.#reader = best
-    // Another server may have answered that does not know the newest block yet.
-    if (getBlockNumber(best) >= (this.#newest?.number ?? 0)) this.#lowerSinceMs = undefined
-    else this.#lowerSinceMs ??= nowMs
-    if (this.#newest === undefined || !isRecent(this.#lowerSinceMs)) this.#newest = best.block
-    this.blockTimeProblem = this.#describeTimeProblem(this.#newest.timeMs)
-    this.warnings = this.#endpoints.flatMap((server) => {
-      const fault = this.#describeEndpointProblem(server)
-      server.problemSinceMs = fault === undefined ? undefined : (server.problemSinceMs ?? nowMs)
-      return fault === undefined || isRecent(server.problemSinceMs) ? [] : fault
-    })
-    return this.#newest
+
+    const endpoint = this.#selectEndpoint(nowMs)
+    if (endpoint?.block === undefined) {
+      const problems = this.#endpoints.flatMap((candidate) => this.#describeEndpointProblem(candidate) ?? [])
+      throw new ChainError(problems.join('; '))
+    }
+    this.#activeEndpoint = endpoint
+
+    const block = this.#updateNewestBlock(endpoint.block, nowMs)
+    this.blockTimeProblem = this.#describeTimeProblem(block.timeMs)
+    this.#updateWarnings(nowMs)
+    return block
   }
 
-  /** Something could not be read: for a minute, another server is preferred. */
+  /** Prefers the other endpoints over the active one for a while. Call it after a read has failed. */
   demoteEndpoint(): void {
-    if (this.#reader !== undefined) this.#reader.failedAtMs = this.#clock.now().monoMs
+    if (this.#activeEndpoint !== undefined) this.#activeEndpoint.demotedAtMs = this.#clock.now().monoMs
   }
 
   call(method: string, ...params: readonly unknown[]): Promise<unknown> {
-    return this.#client.call(method, ...params)
+    return this.#activeClient.call(method, ...params)
   }
 
   /** Calls a method whose result is a number. */
   callForNumber(method: string, ...params: readonly unknown[]): Promise<bigint> {
-    return this.#client.callForNumber(method, ...params)
+    return this.#activeClient.callForNumber(method, ...params)
   }
 
-  /** Sends a transaction to all servers. @returns why none accepted it, or undefined */
-  async broadcast(raw: string): Promise<string | undefined> {
-    const sent = this.#usable.map(({ client }) => client.call('eth_sendRawTransaction', raw))
-    const [first] = await this.#waitFor(sent)
-    return first?.message
+  /**
+   * Sends a signed transaction to all endpoints.
+   *
+   * @returns the first endpoint's error if none of them accepted the transaction
+   */
+  async broadcast(raw: string): Promise<Err | undefined> {
+    const requests = this.#endpointsOnChain.map(({ client }) => client.call('eth_sendRawTransaction', raw))
+    const [firstError] = await this.#waitForResponses(requests)
+    return firstError && { error: firstError.message }
   }
 
-  #describeTimeProblem(timeMs: number): string | undefined {
-    const aheadMs = timeMs - this.#clock.now().wallMs
-    if (aheadMs > MAX_LAG_MS)
-      return `the newest block is of ${formatUtcTime(timeMs)}: the clock of this machine is slow`
-    if (aheadMs >= -MAX_LAG_MS || !this.traits.hasRegularBlocks) return undefined
-    return `the newest block is of ${formatUtcTime(timeMs)}: the server is behind, the chain has halted, or the clock of this machine is fast`
+  get #activeClient(): ChainClient {
+    if (this.#activeEndpoint === undefined) throw new Error('fetchNewestBlock must be called before reading the chain')
+    return this.#activeEndpoint.client
   }
 
-  get #client(): ChainClient {
-    if (this.#reader === undefined) throw new Error('no server has been asked yet')
-    return this.#reader.client
-  }
-
-  get #usable(): readonly Endpoint[] {
+  /** The endpoints that serve the expected chain. */
+  get #endpointsOnChain(): readonly Endpoint[] {
     return this.#endpoints.filter(({ chainId }) => chainId === this.#chainId)
   }
 
-  #describeEndpointProblem({ client: { host }, chainId, block, error }: Endpoint): string | undefined {
-    if (chainId !== undefined && chainId !== this.#chainId) {
-      return `${host} is a server of chain ${chainId}, not of ${this.#chainId}: check --rpc and --chain-id`
-    }
-    const isBehind = block !== undefined && block.timeMs < (this.#newest?.timeMs ?? 0) - MAX_LAG_MS
-    return isBehind ? `${host} has no block after ${formatUtcTime(block.timeMs)}` : error
+  /** Returns the endpoint with the highest block. A demoted endpoint is only used if there is no other. */
+  #selectEndpoint(nowMs: number): Endpoint | undefined {
+    const responding = this.#endpointsOnChain.filter(({ block }) => block !== undefined)
+    const preferred = responding.filter(({ demotedAtMs }) => !isInGracePeriod(demotedAtMs, nowMs))
+    const candidates = preferred.length > 0 ? preferred : responding
+    return candidates.toSorted((a, b) => getBlockNumber(b) - getBlockNumber(a))[0]
   }
 
-  /** Waits for requests to servers, and only a little longer than for the first success. @returns the errors, if all fail */
-  async #waitFor(requests: readonly Promise<unknown>[]): Promise<readonly ChainError[]> {
+  /**
+   * A block below the newest known one usually comes from a lagging server behind a load balancer. It is therefore ignored
+   * unless the endpoints keep returning such blocks for the whole grace period.
+   */
+  #updateNewestBlock(block: Block, nowMs: number): Block {
+    const hasRegressed = block.number < (this.#newestBlock?.number ?? 0)
+    if (hasRegressed) this.#regressedSinceMs ??= nowMs
+    else this.#regressedSinceMs = undefined
+
+    if (this.#newestBlock === undefined || !isInGracePeriod(this.#regressedSinceMs, nowMs)) this.#newestBlock = block
+    return this.#newestBlock
+  }
+
+  #updateWarnings(nowMs: number): void {
+    const warnings: string[] = []
+    for (const endpoint of this.#endpoints) {
+      const problem = this.#describeEndpointProblem(endpoint)
+      if (problem === undefined) {
+        endpoint.problemSinceMs = undefined
+        continue
+      }
+      endpoint.problemSinceMs ??= nowMs
+      if (!isInGracePeriod(endpoint.problemSinceMs, nowMs)) warnings.push(problem)
+    }
+    this.warnings = warnings
+  }
+
+  #describeTimeProblem(blockTimeMs: number): string | undefined {
+    const aheadMs = blockTimeMs - this.#clock.now().wallMs
+    if (aheadMs > MAX_LAG_MS) {
+      return `the newest block's time, ${formatUtcTime(blockTimeMs)}, is in the future: the clock of this machine is slow`
+    }
+    if (aheadMs < -MAX_LAG_MS && this.traits.hasRegularBlocks) {
+      return (
+        `the newest block is from ${formatUtcTime(blockTimeMs)}: the RPC endpoint is lagging, the chain has halted, ` +
+        'or the clock of this machine is fast'
+      )
+    }
+    return undefined
+  }
+
+  #describeEndpointProblem({ client: { host }, chainId, block, pollError }: Endpoint): string | undefined {
+    if (chainId !== undefined && chainId !== this.#chainId) {
+      return `${host} serves chain ${chainId}, but chain ${this.#chainId} is expected: check --rpc and --chain-id`
+    }
+    const isLagging = block !== undefined && block.timeMs < (this.#newestBlock?.timeMs ?? 0) - MAX_LAG_MS
+    if (isLagging) return `${host} is lagging, and has no block after ${formatUtcTime(block.timeMs)}`
+    return pollError
+  }
+
+  /**
+   * Waits for the first request to succeed, and then gives the others a little longer.
+   *
+   * @returns the errors if all requests failed, and otherwise an empty list
+   */
+  async #waitForResponses(requests: readonly Promise<unknown>[]): Promise<readonly ChainError[]> {
     try {
       await Promise.any(requests)
     } catch (error) {
@@ -148,62 +211,40 @@ export function formatBlockTag(number: number): Hex {
   return `0x${number.toString(16)}`
 }
 
+function isInGracePeriod(startMs: number | undefined, nowMs: number): boolean {
+  return startMs !== undefined && nowMs < startMs + GRACE_PERIOD_MS
+}
+
 function getBlockNumber({ block }: Endpoint): number {
   return block?.number ?? -1
 }
 
-async function pollEndpoint(server: Endpoint): Promise<void> {
-  server.block = undefined
+async function pollEndpoint(endpoint: Endpoint): Promise<void> {
+  endpoint.block = undefined
   try {
-    server.chainId ??= await server.client.callForNumber('eth_chainId')
-    server.block = await fetchLatestBlock(server.client)
-    server.error = undefined
+    endpoint.chainId ??= await endpoint.client.callForNumber('eth_chainId')
+    endpoint.block = await fetchLatestBlock(endpoint.client)
+    endpoint.pollError = undefined
   } catch (error) {
-    server.error = (error as ChainError).message
+    endpoint.pollError = (error as ChainError).message
     throw error
   }
 }
 
 async function fetchLatestBlock(client: ChainClient): Promise<Block> {
   const block = await client.call('eth_getBlockByNumber', 'latest', false)
-  const { number: tag, baseFeePerGas, timestamp } = (block ?? {}) as Readonly<Record<string, unknown>>
-  if (!isQuantity(tag) || !isQuantity(timestamp)) {
-    throw new ChainError(`${client.host} has no newest block: is it still starting?`)
+  if (!v.is(BlockSchema, block)) {
+    throw new ChainError(`${client.host} did not return its latest block. It may still be starting`)
   }
-  if (!isQuantity(baseFeePerGas)) {
-    throw new ChainError('the chain has no base fee (EIP-1559), which transactions of this program need')
+  if (!v.is(BaseFeeSchema, block)) {
+    throw new ChainError(
+      'unsupported chain: its blocks have no base fee, and gossip-price only sends EIP-1559 transactions',
+    )
   }
-  return { tag, number: Number(tag), baseFee: BigInt(baseFeePerGas), timeMs: Number(timestamp) * 1_000 }
-}
-
-/** In what chains differ, as far as it matters here. */
-interface ChainTraits {
-  /** The default of `--max-fee`, wei. */
-  readonly maxFee: bigint
-  /** The least tip that servers accept, wei for a unit of gas. Some suggest less. */
-  readonly minTip: bigint
-  /** Whether there are blocks without transactions, so that an old newest block is a fault. */
-  readonly hasRegularBlocks: boolean
-}
-
-const GWEI = 10n ** 9n
-const ETHER = 10n ** 18n
-
-const DEFAULT_TRAITS: ChainTraits = { maxFee: ETHER / 100n, minTip: 0n, hasRegularBlocks: false }
-const ROLLUP_TRAITS: ChainTraits = { maxFee: ETHER / 1_000n, minTip: 0n, hasRegularBlocks: true }
-/** Its currency is worth much less than ether. */
-const POLYGON_TRAITS: ChainTraits = { maxFee: ETHER, minTip: 25n * GWEI, hasRegularBlocks: true }
-
-const TRAITS_BY_CHAIN_ID: Readonly<Record<string, ChainTraits>> = {
-  /** Ethereum. */
-  1: { ...DEFAULT_TRAITS, hasRegularBlocks: true },
-  /** OP Mainnet. */
-  10: ROLLUP_TRAITS,
-  /** Polygon, and its test network. */
-  137: POLYGON_TRAITS,
-  80_002: POLYGON_TRAITS,
-  /** Base. */
-  8_453: ROLLUP_TRAITS,
-  /** Arbitrum One, which always has transactions. */
-  42_161: ROLLUP_TRAITS,
+  return {
+    tag: block.number,
+    number: Number(block.number),
+    baseFee: BigInt(block.baseFeePerGas),
+    timeMs: Number(block.timestamp) * 1_000,
+  }
 }

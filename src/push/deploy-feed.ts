@@ -1,3 +1,4 @@
+import * as v from 'valibot'
 import { ChainClient, ChainError } from '../chain/chain-client.ts'
 import { latestPrice } from '../client/index.ts'
 import { systemClock as clock } from '../lib/clock.ts'
@@ -5,16 +6,17 @@ import { getErrorMessage } from '../lib/errors.ts'
 import { escapeUnprintable } from '../lib/text.ts'
 import { type Address, toChecksumAddress, parseAddress } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
-import { getVersionConstants } from '../protocol/members/network-version.ts'
-import { type Price, formatPrice } from '../protocol/price.ts'
+import { type VersionId, getVersionConstants } from '../protocol/members/network-version.ts'
 import type { SignerSet } from '../protocol/signer-set.ts'
 import { isNonNegativeInteger, getRoundAt } from '../protocol/statement.ts'
-import { Account, PENDING_POLL_INTERVAL_MS, type Payer } from './account.ts'
+import { Account, PENDING_POLL_INTERVAL_MS, type Payer, type Receipt } from './account.ts'
 import { Chain } from './chain.ts'
-import { encodeDeployment, encodeTransferOwnership } from './feed-contract.ts'
-import { type FeedOptions, requireUsableOptions } from './feed-state.ts'
-import { describeAttempt } from './feed-status.ts'
-import { type NetworkRules, PinnedNetwork, requestAllNodes, getFeedSigners, fetchVersions } from './network-members.ts'
+import { type FeedSigners, encodeDeployment, encodeTransferOwnership } from './feed-contract.ts'
+import { type FeedOptions, validateFeedOptions } from './feed-options.ts'
+import { describeAttempt, formatEther } from './feed-status.ts'
+import { maxBigInt } from './fees.ts'
+import { fetchVersions, requestAnyNode } from './node-requests.ts'
+import { type NetworkRules, PinnedNetwork, getRequiredSigners } from './pinned-network.ts'
 import { getDefaultWindowMs, getToleratedAgeMs, getWindowFloorMs } from './submission-window.ts'
 
 interface DeployOptions extends Payer, Pick<FeedOptions, 'nodes' | 'pin' | 'heartbeatMs' | 'maxFee'> {
@@ -31,7 +33,7 @@ interface DeployOptions extends Payer, Pick<FeedOptions, 'nodes' | 'pin' | 'hear
   readonly print: (line: string) => void
 }
 
-/** Addresses are checksummed. */
+/** The result of a deployment. Its addresses are checksummed. */
 export interface Deployment {
   readonly feed: string
   readonly chainId: bigint
@@ -43,47 +45,60 @@ export interface Deployment {
   readonly transferError: string | undefined
 }
 
-/** The fields of `/v1/network` that matter here. */
+/** The fields of a node's `/v1/network` response that a deployment uses. */
 interface NetworkJson {
   readonly network: string
-  readonly constants?: Omit<NetworkRules, 'network' | 'signers'> | null
-  readonly signers?: readonly string[] | null
+  readonly constants: Omit<NetworkRules, 'network' | 'signers'>
+  readonly signers: readonly string[]
+  /** Null in a statically configured network. */
   readonly version?: { readonly id: string } | null
 }
 
+/** Rules out nodes that don't know their network's settings, and open networks, which have no signer list. */
+const ClosedNetworkSchema = v.object({
+  constants: v.object({ quietPeriodMs: v.custom(isNonNegativeInteger) }),
+  signers: v.custom(Boolean),
+})
+
 /** How long to wait for a transaction to be included in a block. */
 const INCLUSION_TIMEOUT_MS = 600_000
-/** The constructor takes the window as a uint32 of seconds. */
+/** The contract's constructor takes the submission window as a uint32 of seconds. */
 const MAX_WINDOW_MS = (2 ** 32 - 1) * 1_000
-/** What `transferOwnership` needs at least. A lagging server that doesn't know the new feed yet would estimate too little. */
+/** The minimum gas for `transferOwnership`. A lagging RPC endpoint that doesn't know the new feed yet would estimate too little. */
 const MIN_TRANSFER_GAS = 50_000n
+/** A deployment needs much more gas than a price update, so its default fee limit is this multiple of an update's. */
+const DEFAULT_MAX_FEE_MULTIPLE = 10n
 
-/** Deploys a feed, provided that the nodes have a price that it would accept. */
+/**
+ * Deploys a feed: a smart contract that stores the network's newest price of one pair. Nothing is deployed unless the nodes have
+ * a price that the feed would accept.
+ */
 export async function deployFeed(options: DeployOptions): Promise<Deployment> {
-  const { nodes, heartbeatMs, key, rpc, print } = options
+  const { nodes, key, rpc, print } = options
   if (options.owner !== undefined && BigInt(options.owner) === 0n) {
     throw new Error('--owner is the zero address, which can never accept the feed. Pass the address of your multisig')
   }
-  const present = await readNetwork(options)
-  const { network, pairs, intervalMs } = present
-  const { pair = pairs.length === 1 ? pairs[0] : undefined, source = present.source } = options
-  if (pair === undefined || !pairs.includes(pair))
-    throw new Error(`--pair must be ${escapeUnprintable(pairs.join(' or '))}`)
-  const { signers, minimum, warning, fault } = getFeedSigners(present, getRoundAt(clock.now().wallMs, intervalMs))
-  if (fault !== undefined) throw new Error(fault)
-  requireUsableOptions({ intervalMs, signers }, { heartbeatMs, payer: key.address })
-  print(`A feed for ${pair} of ${network}, from ${source}. A price needs the signatures of ${minimum} of these:`)
+
+  const settings = await fetchNetworkSettings(options)
+  const { network, intervalMs } = settings
+  const pair = choosePair(settings, options)
+  const source = options.source ?? settings.source
+  const { signers, minimum, warning } = chooseSigners(settings, options)
+  print(`Preparing a feed for ${pair} of network ${network}, with prices from ${source}.`)
+  print(`A price needs signatures from ${minimum} of these signers:`)
   for (const signer of signers) print(`  ${toChecksumAddress(signer)}`)
   if (warning !== undefined) print(`Warning: ${warning}.`)
-  const submissionWindowMs = chooseWindowMs(present, options)
+  const submissionWindowMs = chooseWindowMs(settings, options)
 
   const rules = { network, intervalMs, maxAgeMs: submissionWindowMs, signers, minimum }
   // A missed round is no reason to refuse the deployment.
   const toleratedAgeMs = Math.max(submissionWindowMs, getToleratedAgeMs(intervalMs))
   const price = await latestPrice(pair, { nodes, ...rules, maxAgeMs: toleratedAgeMs }).catch((cause: Error) => {
-    throw new Error(`nothing was deployed, since the feed would get no price: ${cause.message}`, { cause })
+    throw new Error(`nothing was deployed, because the feed would get no price: ${cause.message}`, { cause })
   })
-  if (price.source !== source) print(`Warning: the feed gets no price while the network has them from ${price.source}.`)
+  if (price.source !== source) {
+    print(`Warning: the feed will get no prices as long as the network fetches them from ${price.source}.`)
+  }
 
   const clients = rpc.map((url) => new ChainClient(url, clock))
   const chain = new Chain(clock, clients, options.chainId)
@@ -91,31 +106,64 @@ export async function deployFeed(options: DeployOptions): Promise<Deployment> {
   const sender = { chain, account: new Account({ clock, chain }, key), options }
   const feed = await deployContract(sender, encodeDeployment({ ...rules, pair, source }))
   const owner = toChecksumAddress(key.address)
-  const transfer = await settleOwnership(sender, feed)
+  const transfer = await offerOwnership(sender, feed)
   return { feed: toChecksumAddress(feed), chainId: chain.id, submissionWindowMs, owner, ...transfer }
 }
 
-/**
- * The current settings of a network, with the source that it will keep and the longest quiet period that it plans. The signers
- * come from the user or from signed versions, never from what a node merely reports.
- */
-async function readNetwork({ nodes, pin, signers }: DeployOptions): Promise<NetworkRules> {
-  if (pin !== undefined) {
-    const pinned = new PinnedNetwork({ clock, fetchVersions }, pin)
-    const fault = await pinned.read(nodes)
-    const { current: present, versions, longestQuietPeriodMs } = pinned
-    if (present === undefined) throw new Error(fault ?? 'the first round of the network has not begun: try again then')
-    const { source } = (versions.at(-1) ?? present).version
-    return { ...getVersionConstants(present.version), source, quietPeriodMs: longestQuietPeriodMs }
+/** The signers come from `--signers` or from signed versions, and never from what a node merely reports. */
+async function fetchNetworkSettings({ nodes, pin, signers }: DeployOptions): Promise<NetworkRules> {
+  if (pin !== undefined) return fetchPinnedSettings(nodes, pin)
+
+  const response = await requestAnyNode(nodes, '/v1/network')
+  if (!v.is(ClosedNetworkSchema, response)) {
+    throw new Error("no --node responded with its network's signers: check the URLs")
   }
-  const response = await Promise.any(requestAllNodes(nodes, '/v1/network')).catch(() => undefined)
-  const { network, constants, version, signers: reported } = (response ?? {}) as NetworkJson
-  if (!constants || !reported || !isNonNegativeInteger(constants.quietPeriodMs)) {
-    throw new Error('no --node responds with the signers of a network: check the URLs')
-  }
+  const { network, constants, version, signers: reportedSigners } = response as unknown as NetworkJson
   if (signers !== undefined && !version) return { ...constants, network, signers }
-  const trust = version ? `--pin ${version.id}` : `--signers ${reported.join(',')}`
-  throw new Error(`say whom the feed trusts. If a member of the network confirms it, use: ${escapeUnprintable(trust)}`)
+
+  const suggestion = version ? `--pin ${version.id}` : `--signers ${reportedSigners.join(',')}`
+  throw new Error(
+    `specify which signers the feed should trust. If a member of the network confirms it, use: ${escapeUnprintable(suggestion)}`,
+  )
+}
+
+/**
+ * Returns a pinned network's current settings. A feed's source and submission window can't be changed later, so the result has
+ * the source of the newest planned version, and the longest planned quiet period.
+ */
+async function fetchPinnedSettings(nodes: readonly string[], pin: VersionId): Promise<NetworkRules> {
+  const network = new PinnedNetwork({ clock, fetchVersions }, pin)
+  const failure = await network.refresh(nodes)
+  const { currentPeriod, periods, longestQuietPeriodMs } = network
+  if (currentPeriod === undefined) {
+    throw new Error(failure?.error ?? "the network's first round has not started yet: try again once it has")
+  }
+
+  const { source } = (periods.at(-1) ?? currentPeriod).version
+  return { ...getVersionConstants(currentPeriod.version), source, quietPeriodMs: longestQuietPeriodMs }
+}
+
+/** `--pair` is only required if the network has more than one pair. */
+function choosePair({ pairs }: NetworkRules, options: DeployOptions): string {
+  const pair = options.pair ?? (pairs.length === 1 ? pairs[0] : undefined)
+  if (pair === undefined || !pairs.includes(pair)) {
+    throw new Error(`--pair must be ${escapeUnprintable(pairs.join(' or '))}`)
+  }
+  return pair
+}
+
+/** Returns the feed's signer list, provided that `push` could keep a feed with this list up to date. */
+function chooseSigners(
+  settings: NetworkRules,
+  { heartbeatMs, key }: DeployOptions,
+): FeedSigners & { readonly warning?: string } {
+  const { intervalMs } = settings
+  const required = getRequiredSigners(settings, getRoundAt(clock.now().wallMs, intervalMs))
+  if (required.blocker !== undefined) throw new Error(required.blocker)
+
+  const invalid = validateFeedOptions({ intervalMs, signers: required.signers }, { heartbeatMs, payer: key.address })
+  if (invalid !== undefined) throw new Error(invalid.error)
+  return required
 }
 
 /** Validates the user's submission window or chooses one, and prints what it means. */
@@ -131,6 +179,7 @@ function chooseWindowMs(network: NetworkRules, { submissionWindowMs, print }: De
     )
   }
   if (windowMs > MAX_WINDOW_MS) throw new Error(`--submission-window is ${seconds} s, more than a feed can store`)
+
   const rounds = Math.ceil(windowMs / network.intervalMs)
   print(
     `The feed accepts prices that are up to ${seconds} s old, so a submitter can choose among up to ${rounds} rounds.`,
@@ -152,16 +201,17 @@ async function deployContract(sender: Sender, data: Hex): Promise<Address> {
   const { account, options } = sender
   const receipt = await sendAndWait(sender, { name: 'the deployment', to: '0x', data, minGas: 0n })
   const feed = parseAddress(String(receipt['contractAddress']))
-  if (feed === undefined)
+  if (feed === undefined) {
     throw new Error(`the deployment's receipt has no contract address: ${getRetryAdvice(account)}`)
-  options.print(
-    `${toChecksumAddress(account.address)} deployed ${toChecksumAddress(feed)}, and paid ${formatFee(account)}.`,
-  )
+  }
+
+  const payer = toChecksumAddress(account.address)
+  options.print(`${payer} deployed ${toChecksumAddress(feed)}, and paid a fee of ${formatEther(account.lastFee)}.`)
   return feed
 }
 
 /** Offers the feed to `--owner`, or warns that the paying key keeps it. */
-async function settleOwnership(
+async function offerOwnership(
   sender: Sender,
   feed: Address,
 ): Promise<Pick<Deployment, 'pendingOwner' | 'transferError'>> {
@@ -194,57 +244,72 @@ async function settleOwnership(
 }
 
 interface Call {
-  /** What messages call the transaction. */
+  /** How messages refer to the transaction. */
   readonly name: string
-  /** `0x` creates a contract. */
+  /** The contract to call, or `0x` to deploy one. */
   readonly to: Hex
   readonly data: Hex
+  /** A lower bound for the gas estimate. */
   readonly minGas: bigint
 }
 
 /**
  * Sends a transaction, raises its fees if necessary, and waits until it is in a block.
  *
- * @returns its receipt
+ * @returns the transaction's receipt
  */
-async function sendAndWait(
-  { chain, account, options }: Sender,
-  { name, to, data, minGas: leastGas }: Call,
-): Promise<Readonly<Record<string, unknown>>> {
-  const maxFee = options.maxFee ?? 10n * chain.traits.maxFee
-  const estimateGas = async (): Promise<bigint> => {
-    const call = { from: account.address, data, ...(to !== '0x' && { to }) }
-    const estimate = await chain.callForNumber('eth_estimateGas', call, 'latest')
-    return estimate > leastGas ? estimate : leastGas
+async function sendAndWait(sender: Sender, call: Call): Promise<Receipt> {
+  const { chain, account, options } = sender
+  const { name, to, data } = call
+  const maxFee = options.maxFee ?? DEFAULT_MAX_FEE_MULTIPLE * chain.traits.maxFee
+  const request = {
+    to,
+    data,
+    order: 0,
+    estimateGas: () => estimateGas(sender, call),
+    maxFee,
+    // The deployment and the ownership transfer are the only two transactions.
+    maxFeePerDay: 2n * maxFee,
+    reservedTransactions: 0n,
   }
-  const push = { to, data, order: 0, estimateGas, maxFee, maxFeePerDay: 2n * maxFee, reservedTransactions: 0n }
-  const endMs = clock.now().monoMs + INCLUSION_TIMEOUT_MS
-  for (let printed = ''; clock.now().monoMs < endMs; await clock.sleep(PENDING_POLL_INTERVAL_MS)) {
-    let status: string
+
+  let lastStatus = ''
+  function printStatus(status: string): void {
+    if (status !== lastStatus) options.print(`Waiting: ${status}.`)
+    lastStatus = status
+  }
+
+  const deadlineMs = clock.now().monoMs + INCLUSION_TIMEOUT_MS
+  while (clock.now().monoMs < deadlineMs) {
     try {
-      const state = await account.readState(await chain.fetchNewestBlock())
-      const { outcome, receipt } = (await account.settle(state)) ?? {}
+      const accountState = await account.readState(await chain.fetchNewestBlock())
+      const { outcome, receipt } = (await account.settle(accountState)) ?? {}
       if (outcome === 'taken' && receipt !== undefined) return receipt
       if (outcome !== undefined) throw new Error(`${name} was ${outcome}: ${getRetryAdvice(account)}`)
-      const result = await account.send(push, state)
-      status = describeAttempt(result, { name: `${name} on chain ${chain.id}` }, { account })
-      if (result !== 'pending' && !account.isPending) throw new Error(`${status}: it can cost ${formatFee(account)}`)
-      if (result === 'pending' && account.isPending) continue
+
+      const result = await account.send(request, accountState)
+      const status = describeAttempt(result, { name: `${name} on chain ${chain.id}` }, { account })
+      const wasNeverSent = result !== 'pending' && !account.isPending
+      if (wasNeverSent) throw new Error(`${status}: the estimated fee is ${formatEther(account.lastFee)}`)
+      const isUnchanged = result === 'pending' && account.isPending
+      if (!isUnchanged) printStatus(status)
     } catch (error) {
+      // Once the transaction has been sent, a failed RPC request must not end the wait, because it may still be included.
       if (!(error instanceof ChainError && account.isPending)) throw error
       chain.demoteEndpoint()
-      status = error.message
+      printStatus(error.message)
     }
-    if (status !== printed) options.print(`Waiting: ${status}.`)
-    printed = status
+    await clock.sleep(PENDING_POLL_INTERVAL_MS)
   }
-  throw new Error(`${name} is still in no block: ${getRetryAdvice(account)}`)
+  throw new Error(`timed out waiting for ${name} to be included in a block: ${getRetryAdvice(account)}`)
 }
 
-function formatFee({ lastFee = 0n }: Account): string {
-  return formatPrice(lastFee as Price)
+async function estimateGas({ chain, account }: Sender, { to, data, minGas }: Call): Promise<bigint> {
+  const from = account.address
+  const transaction = to === '0x' ? { from, data } : { from, data, to }
+  return maxBigInt(await chain.callForNumber('eth_estimateGas', transaction, 'latest'), minGas)
 }
 
 function getRetryAdvice({ address }: Account): string {
-  return `look at the transactions of ${address} before you try again`
+  return `check the transactions of ${address} on a block explorer before you try again`
 }

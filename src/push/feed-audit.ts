@@ -8,7 +8,7 @@ import type { FeedConstants, FeedPrice } from './feed-contract.ts'
 import type { SignersEvent, SubmittedPrice } from './feed-events.ts'
 import { FeedHistory, LOOKBACK_MS } from './feed-history.ts'
 import type { FeedComponents, FeedState } from './feed-state.ts'
-import { areSameSigners } from './network-members.ts'
+import { areSameSigners } from './pinned-network.ts'
 import { type LookupResult, type PriceLookup, lookUpPrice } from './signed-price-lookup.ts'
 
 /** How long the other nodes get to prove a price when the evidence against it could come from one dishonest or lagging node. */
@@ -20,9 +20,10 @@ const SLOW_RETRY_MS = 60_000
 /** A price is reported as unverified if there is still no verdict one round and this long after it was seen. */
 const VERDICT_MARGIN_MS = 300_000
 /** Limits the load on the nodes when there is a backlog, as there is at startup. */
-const LOOKUPS_PER_PASS = 8
-/** Sending a transaction uses up most of the requests that a free RPC plan allows in a second. */
-const AFTER_SEND_MS = 1_000
+const MAX_LOOKUPS_PER_RUN = 8
+/** The audit pauses after a transaction is sent, since sending uses most of the requests that a free RPC plan allows in a second. */
+const PAUSE_AFTER_SEND_MS = 1_000
+/** Lower than any real round, so it acknowledges nothing. */
 const NO_ROUND = -1
 
 /** A price that the feed has stored at some time. Times are on the monotonic clock. */
@@ -45,19 +46,20 @@ export class FeedAudit {
   readonly #components: FeedComponents
   readonly #state: FeedState
   readonly #history: FeedHistory
-  /** By {@link getPriceKey}. */
+  /** The key is the result of {@link getPriceKey}. */
   readonly #prices = new Map<string, AuditedPrice>()
+  /** The key of the price that the feed stored at the last poll. */
   #lastStoredKey: string | undefined
-  /** Events are read more than once, but each is logged once. */
+  /** Events are read more than once, but each signer change is inspected only once. */
   readonly #seenSignerChanges = new Set<string>()
-  /** Undefined until the feed's round length is known, without which `--acknowledge` can't be validated. */
+  /** The round from `--acknowledge`. It is undefined until the first poll, because checking it requires the round length. */
   #acknowledgedRound: number | undefined
   #isRunning = false
 
   constructor(components: FeedComponents, state: FeedState) {
     this.#components = components
     this.#state = state
-    this.#history = new FeedHistory(components, state.contract)
+    this.#history = new FeedHistory(components, state.contract.address)
   }
 
   /** Prices that the network did not sign, unless they have been both acknowledged and replaced. */
@@ -65,7 +67,7 @@ export class FeedAudit {
     return this.#listOpen().filter(({ verdict }) => verdict === 'unsigned')
   }
 
-  /** Prices that no node has been able to prove or refute for a long time, with the same exception. */
+  /** Prices that no node has been able to prove or refute for a long time, unless they have been acknowledged and replaced. */
   get unverifiedPrices(): readonly SubmittedPrice[] {
     return this.#listOpen().filter((price) => price.verdict === 'pending' && this.#isOverdue(price))
   }
@@ -77,21 +79,27 @@ export class FeedAudit {
   }
 
   get problems(): readonly string[] {
-    const { unsignedPrices: unsigned } = this
-    if (unsigned.length === 0) return []
+    const prices = this.unsignedPrices
+    const [newest] = prices
+    if (newest === undefined) return []
     return [
-      `the feed accepted ${formatCount(unsigned.length, 'price')} that the network did not sign, ${describeNewest(unsigned)}. ` +
-        `The key of the feed's owner may be stolen. Once you have dealt with it, ${describeAcknowledgement(unsigned)}`,
+      `the feed accepted ${formatCount(prices.length, 'price')} that the network did not sign, most recently ` +
+        `${describePrice(newest)}. The key of the feed's owner may be stolen. Once you have dealt with it, ` +
+        `restart push with --acknowledge ${newest.round}`,
     ]
   }
 
   get warnings(): readonly string[] {
-    const { unverifiedPrices: unverified } = this
-    const warnings = [this.#history.warning].filter((warning) => warning !== undefined)
-    if (unverified.length > 0) {
+    const warnings: string[] = []
+    const historyWarning = this.#history.warning
+    if (historyWarning !== undefined) warnings.push(historyWarning)
+
+    const prices = this.unverifiedPrices
+    const [newest] = prices
+    if (newest !== undefined) {
       warnings.push(
-        `no node can prove or refute ${formatCount(unverified.length, 'price')} that the feed accepted, ` +
-          `${describeNewest(unverified)}. Check each --node, or ${describeAcknowledgement(unverified)}`,
+        `no node can prove or refute ${formatCount(prices.length, 'price')} that the feed accepted, most recently ` +
+          `${describePrice(newest)}. Check each --node, or restart push with --acknowledge ${newest.round}`,
       )
     }
     return warnings
@@ -103,12 +111,12 @@ export class FeedAudit {
 
   /** Records the price that has just been read from the feed in this block. */
   recordPoll(block: Block): void {
-    const { storedPrice: stored } = this.#state
-    this.#acknowledgedRound ??= this.#validateAcknowledgedRound(block)
-    const key = stored && getPriceKey(stored)
+    const { storedPrice } = this.#state
+    this.#acknowledgedRound ??= this.#resolveAcknowledgedRound(block)
+    const key = storedPrice && getPriceKey(storedPrice)
     this.#history.recordPoll(block, key !== this.#lastStoredKey)
     this.#lastStoredKey = key
-    if (stored !== undefined) this.#add({ ...stored, transaction: undefined })
+    if (storedPrice !== undefined) this.#track({ ...storedPrice, transaction: undefined })
   }
 
   /** Reads new events and looks up the prices that have no verdict yet. Does nothing while an earlier call is running. */
@@ -126,12 +134,14 @@ export class FeedAudit {
     }
   }
 
-  /** A future round is ignored, because it would silence alerts that haven't been raised yet. */
-  #validateAcknowledgedRound({ timeMs }: Block): number {
+  /** Returns the round from `--acknowledge`. A future round is ignored, because it would silence alerts that are yet to come. */
+  #resolveAcknowledgedRound(block: Block): number {
     const { clock, logger } = this.#components
     const { acknowledgedRound = NO_ROUND } = this.#state.options
-    const currentRound = getRoundAt(Math.max(timeMs, clock.now().wallMs), this.#state.constants?.intervalMs ?? Infinity)
+    const nowMs = Math.max(block.timeMs, clock.now().wallMs)
+    const currentRound = getRoundAt(nowMs, this.#state.constants?.intervalMs ?? Infinity)
     if (acknowledgedRound <= currentRound) return acknowledgedRound
+
     logger.warn(
       `ignoring --acknowledge ${acknowledgedRound}, because the current round is only ${currentRound}. ` +
         'Pass the round that /readyz reports',
@@ -144,43 +154,47 @@ export class FeedAudit {
    * list with which the nodes' newest price was last verified, because the feed's current list may be the attacker's.
    */
   #getTrustedRules(): PriceLookup['getRules'] | undefined {
-    const { network, workingSigners, constants } = this.#state
+    const { network, lastVerifiedSigners, constants } = this.#state
     if (network !== undefined) return network.rules
-    if (workingSigners === undefined) return undefined
-    const entries = workingSigners.signers.map((address) => ({ address, fromRound: undefined, toRound: undefined }))
-    const signers = createSignerSet(entries)
-    return () => ({ signers, minimumSigners: workingSigners.minimum, intervalMs: constants?.intervalMs })
+    if (lastVerifiedSigners === undefined) return undefined
+
+    const { signers: addresses, minimum } = lastVerifiedSigners
+    const signers = createSignerSet(addresses.map((address) => ({ address, fromRound: undefined, toRound: undefined })))
+    return () => ({ signers, minimumSigners: minimum, intervalMs: constants?.intervalMs })
   }
 
   async #readHistory(): Promise<void> {
     const { account, clock } = this.#components
-    if (account.isPending) await clock.sleep(AFTER_SEND_MS)
+    if (account.isPending) await clock.sleep(PAUSE_AFTER_SEND_MS)
+
     const oldestMs = clock.now().wallMs - LOOKBACK_MS
     for (const { prices, signerChanges } of await this.#history.read()) {
-      for (const price of prices) if (price.timeMs >= oldestMs) this.#add(price)
+      for (const price of prices) {
+        if (price.timeMs >= oldestMs) this.#track(price)
+      }
       for (const change of signerChanges) await this.#inspectSignerChange(change)
     }
   }
 
-  /** Feeds of releases before 0.5 emit no event for a price, so an unknown signer list is the only trace of a forgery. */
+  /** Feeds from releases before 0.5 emit no event for a price, so an unknown signer list is the only trace of a forgery. */
   async #inspectSignerChange(change: SignersEvent): Promise<void> {
-    const { network, workingSigners, signers, contract } = this.#state
-    const knownLists = network?.rules === undefined ? [workingSigners ?? signers] : network.versions
+    const { logger, clock } = this.#components
     const key = `${change.transaction} ${change.signers.join()}`
     if (this.#seenSignerChanges.has(key)) return
     this.#seenSignerChanges.add(key)
-    const { logger, clock } = this.#components
-    if (!knownLists.some((list) => list !== undefined && areSameSigners(list, change))) {
+
+    if (!this.#isKnownSignerList(change)) {
       logger.warn(
         `transaction ${change.transaction} set the feed's signers to ${change.signers.join(', ')}, with a minimum of ` +
           `${change.minimum}. If the feed's owner did not intend this, the owner's key is stolen`,
       )
     }
+
     try {
-      // A forged price is usually still stored when the attacker restores the list.
-      const price = await contract.readLatestPrice(formatBlockTag(change.block))
+      // A forged price is usually still stored when the attacker restores the original list.
+      const price = await this.#state.contract.readLatestPrice(formatBlockTag(change.block))
       const isRecent = price !== undefined && price.timeMs >= clock.now().wallMs - LOOKBACK_MS
-      if (isRecent) this.#add({ ...price, transaction: undefined })
+      if (isRecent) this.#track({ ...price, transaction: undefined })
     } catch (error) {
       if (!(error instanceof ChainError)) throw error
       // Only archive nodes keep the state of older blocks.
@@ -188,15 +202,30 @@ export class FeedAudit {
     }
   }
 
-  #add(price: SubmittedPrice): void {
-    const known = this.#prices.get(getPriceKey(price))
+  #isKnownSignerList(change: SignersEvent): boolean {
+    const { network, lastVerifiedSigners, signers } = this.#state
+    if (network?.rules !== undefined) return network.hasEverHadSigners(change)
+    const trusted = lastVerifiedSigners ?? signers
+    return trusted !== undefined && areSameSigners(trusted, change)
+  }
+
+  /** Adds a price to the audit. If the price is already known, it only fills in the transaction. */
+  #track(price: SubmittedPrice): void {
+    const key = getPriceKey(price)
+    const known = this.#prices.get(key)
     if (known !== undefined) {
       known.transaction ??= price.transaction
       return
     }
+
     const { monoMs } = this.#components.clock.now()
-    const progress = { seenMs: monoMs, nextLookupMs: monoMs, contradictedMs: undefined }
-    this.#prices.set(getPriceKey(price), { ...price, ...progress, verdict: 'pending' })
+    this.#prices.set(key, {
+      ...price,
+      verdict: 'pending',
+      seenMs: monoMs,
+      nextLookupMs: monoMs,
+      contradictedMs: undefined,
+    })
   }
 
   async #checkDuePrices(feed: FeedConstants, getRules: PriceLookup['getRules']): Promise<void> {
@@ -205,7 +234,7 @@ export class FeedAudit {
     const due = this.#listOpen().filter(({ nextLookupMs }) => nextLookupMs <= clock.now().monoMs)
     // The stored price is the most urgent one. The others take turns, so that none of them starves.
     due.sort((a, b) => Number(this.#isStored(b)) - Number(this.#isStored(a)) || a.nextLookupMs - b.nextLookupMs)
-    const lookups = due.slice(0, LOOKUPS_PER_PASS).map(async (price) => {
+    const lookups = due.slice(0, MAX_LOOKUPS_PER_RUN).map(async (price) => {
       const results = await Promise.all(nodes.map((node) => lookUpPrice(requestNode, node, { feed, price, getRules })))
       this.#updateVerdict(price, results)
       const isReported = price.verdict === 'unsigned' || this.#isOverdue(price)
@@ -224,10 +253,11 @@ export class FeedAudit {
     const { round, transaction } = price
     if (results.includes('signed')) {
       if (price.verdict === 'unsigned') {
-        const cause = 'The nodes that responded earlier were missing this row, or were hiding it'
-        logger.warn(`false alarm: a node has now proven that the network signed ${describePrice(price)}. ${cause}`, {
-          round,
-        })
+        logger.warn(
+          `false alarm: a node has now proven that the network signed ${describePrice(price)}. ` +
+            'The nodes that responded earlier were missing this row, or were hiding it',
+          { round },
+        )
       }
       price.verdict = 'signed'
       return
@@ -235,8 +265,11 @@ export class FeedAudit {
     if (price.verdict === 'unsigned' || results.every((result) => result === 'unknown')) return
 
     price.contradictedMs ??= monoMs
-    const hasMajority = 2 * results.filter((result) => result === 'other-prices').length > results.length
-    if (!hasMajority && monoMs < price.contradictedMs + GRACE_MS) return
+    const refutations = results.filter((result) => result === 'other-prices').length
+    const isRefutedByMajority = refutations > results.length / 2
+    const isInGracePeriod = monoMs < price.contradictedMs + GRACE_MS
+    if (!isRefutedByMajority && isInGracePeriod) return
+
     price.verdict = 'unsigned'
     logger.error(
       `the feed accepted a price that the network did not sign: ${describePrice(price)}. The key of the feed's owner may be ` +
@@ -252,7 +285,7 @@ export class FeedAudit {
     }
   }
 
-  /** The prices that still need attention, newest first. */
+  /** Returns the prices that still need attention, newest first. An acknowledged price needs it as long as the feed stores it. */
   #listOpen(): readonly AuditedPrice[] {
     const acknowledgedRound = this.#acknowledgedRound ?? NO_ROUND
     const unproven = Array.from(this.#prices.values()).filter(({ verdict }) => verdict !== 'signed')
@@ -270,7 +303,7 @@ export class FeedAudit {
   }
 }
 
-/** A round alone is not enough, because a reorg can give it another price. */
+/** The round alone doesn't identify a price, because a reorg can give the same round a different price. */
 function getPriceKey({ round, price }: FeedPrice): string {
   return `${round} ${price}`
 }
@@ -278,14 +311,4 @@ function getPriceKey({ round, price }: FeedPrice): string {
 function describePrice({ price, round, timeMs, transaction }: SubmittedPrice): string {
   const origin = transaction === undefined ? '' : `, in transaction ${transaction}`
   return `${formatPrice(price)} for round ${round} (${formatUtcTime(timeMs)})${origin}`
-}
-
-/** @param prices - newest first */
-function describeNewest([newest]: readonly SubmittedPrice[]): string {
-  return `most recently ${newest && describePrice(newest)}`
-}
-
-/** @param prices - newest first */
-function describeAcknowledgement([newest]: readonly SubmittedPrice[]): string {
-  return `restart push with --acknowledge ${newest?.round}`
 }

@@ -6,24 +6,24 @@ import { hashString } from '../protocol/eip712.ts'
 import { type Hex, fromHex, toHex } from '../protocol/hex.ts'
 import type { Price } from '../protocol/price.ts'
 import type { Round } from '../protocol/statement.ts'
-import { type Chain, formatBlockTag } from './chain.ts'
-import { EVENT_TOPICS, type FeedEvents, parseEvents } from './feed-events.ts'
+import type { Chain } from './chain.ts'
 
-/** Feeds of earlier versions have the same functions. */
+/** The ABI of `contracts/GossipPriceFeed.sol`. Feeds from earlier releases have the same functions. */
 const ABI = compiled.abi as unknown as ReturnType<typeof parseAbi>
 const FUNCTIONS = createContract(ABI)
 type Method = NonNullable<(typeof FUNCTIONS)[string]>
-/** The selector of the function that verifies a price of any time, and takes what `submit` takes. */
+
+/** The selector of `verify`, which has the same arguments as `submit` but accepts a price with any timestamp. */
 const VERIFY_SELECTOR = toHex(hashString('verify(uint256,uint256,address,(bytes32,bytes32)[])').subarray(0, 4))
-/** What `submit` needs in addition, to store the first price. */
+/** The most gas that `submit` needs on top of `verify`, in order to store the price. */
 const STORE_GAS = 25_000n
 
-/** What never changes in a feed. */
+/** The settings that are fixed when a feed is deployed. */
 export interface FeedConstants {
   readonly network: string
   readonly pair: string
   readonly source: string
-  /** The length of a round, milliseconds. */
+  /** The length of a round. */
   readonly intervalMs: number
   /** The submission window: how old a price can be when it is submitted. */
   readonly maxAgeMs: number
@@ -35,23 +35,25 @@ export interface FeedSigners {
   readonly minimum: number
 }
 
-export interface OwnedSigners extends FeedSigners {
-  /** Who can change them. */
+export interface SignersWithOwner extends FeedSigners {
+  /** The lower-case address of the account that can change the signers. */
   readonly owner: string
 }
 
+/** A price as a feed stores it. */
 export interface FeedPrice {
   readonly price: Price
   readonly round: Round
-  /** When it was observed, to the second, milliseconds since the Unix epoch. */
+  /** When the price was observed, in milliseconds since the Unix epoch. A feed only reports whole seconds. */
   readonly timeMs: number
 }
 
-/** Reads a feed. Its methods throw {@link ChainError}. */
+/** Reads a deployed `GossipPriceFeed` contract. Its methods throw {@link ChainError}. */
 export class FeedContract {
   readonly address: Address
   readonly #chain: Pick<Chain, 'call' | 'callForNumber'>
-  readonly #constants = new Map<string, unknown>()
+  /** The results of the functions that return constants, by function name. */
+  readonly #cachedConstants = new Map<string, unknown>()
 
   constructor(chain: Pick<Chain, 'call' | 'callForNumber'>, address: Address) {
     this.#chain = chain
@@ -60,26 +62,26 @@ export class FeedContract {
 
   async readConstants(): Promise<FeedConstants> {
     const [network, pair, source, interval, maxAge] = await Promise.all([
-      this.#readOnce<string>('network'),
-      this.#readOnce<string>('description'),
-      this.#readOnce<string>('source'),
-      this.#readOnce<bigint>('interval'),
-      this.#readOnce<bigint>('maxAge'),
+      this.#readConstant<string>('network'),
+      this.#readConstant<string>('description'),
+      this.#readConstant<string>('source'),
+      this.#readConstant<bigint>('interval'),
+      this.#readConstant<bigint>('maxAge'),
     ])
     return { network, pair, source, intervalMs: Number(interval), maxAgeMs: Number(maxAge) }
   }
 
-  async readSigners(block: Hex | 'latest'): Promise<OwnedSigners> {
+  async readSigners(block: Hex | 'latest'): Promise<SignersWithOwner> {
     const [signers, minimum, owner] = await Promise.all([
       this.#read<readonly string[]>('signers', block),
       this.#read<bigint>('minimum', block),
       this.#read<string>('owner', block),
     ])
-    const addresses = signers.map((each) => each.toLowerCase()).filter(isAddress)
+    const addresses = signers.map((signer) => signer.toLowerCase()).filter(isAddress)
     return { signers: addresses, minimum: Number(minimum), owner: owner.toLowerCase() }
   }
 
-  /** @returns undefined until somebody has submitted a price */
+  /** Returns the stored price, or undefined if no price has been submitted yet. */
   async readLatestPrice(block: Hex | 'latest'): Promise<FeedPrice | undefined> {
     try {
       const [round, price, , updatedAt] = await this.#read<[bigint, Price, bigint, bigint]>('latestRoundData', block)
@@ -90,63 +92,61 @@ export class FeedContract {
     }
   }
 
-  /** Reads the events of a range of blocks. Both ends are inclusive. */
-  async readEvents(firstBlock: number, lastBlock: number): Promise<FeedEvents> {
-    const range = { fromBlock: formatBlockTag(firstBlock), toBlock: formatBlockTag(lastBlock) }
-    return parseEvents(
-      await this.#chain.call('eth_getLogs', { address: this.address, topics: [EVENT_TOPICS], ...range }),
-    )
-  }
-
-  /** Simulates a call: the one that {@link priceCalldata} encodes, or {@link encodeSetSigners}. @returns its gas */
+  /** Simulates a call to `submit` or `setSigners`, and returns the gas that it needs. */
   async estimateGas(from: Address, data: Hex): Promise<bigint> {
-    const estimate = (input: Hex): Promise<bigint> =>
-      this.#chain.callForNumber('eth_estimateGas', { from, to: this.address, data: input }, 'latest')
+    // Without `latest`, some RPC endpoints simulate on top of the pending transactions, including this process's own.
+    const estimate = (calldata: Hex): Promise<bigint> =>
+      this.#chain.callForNumber('eth_estimateGas', { from, to: this.address, data: calldata }, 'latest')
     try {
-      // Some servers do this by default as if all pending transactions were in a block, also those of this program.
       return await estimate(data)
     } catch (error) {
-      // They take the time of the newest block, which is old on chains that make blocks only for transactions.
       if (decodeRevertReason(error)?.startsWith('InFuture') !== true) throw error
-      return (await estimate(`${VERIFY_SELECTOR}${data.slice(10)}`)) + STORE_GAS
+      // The simulation uses the time of the newest block. On a chain that only produces blocks for transactions, that time can
+      // be so old that a fresh price seems to be in the future. `verify` doesn't check the time.
+      const encodedArguments = data.slice(VERIFY_SELECTOR.length)
+      return (await estimate(`${VERIFY_SELECTOR}${encodedArguments}`)) + STORE_GAS
     }
   }
 
-  /** Others may fail at the same time, if the server limits requests. */
-  async #readOnce<Result>(name: string): Promise<Result> {
-    const value = this.#constants.get(name) ?? (await this.#read(name))
-    this.#constants.set(name, value)
-    return value as Result
+  /** Each constant is cached separately, so that repeated attempts make progress even if a rate limit fails most requests. */
+  async #readConstant<Value>(functionName: string): Promise<Value> {
+    const value = this.#cachedConstants.get(functionName) ?? (await this.#read(functionName))
+    this.#cachedConstants.set(functionName, value)
+    return value as Value
   }
 
-  async #read<Result>(name: string, block: Hex | 'latest' = 'latest'): Promise<Result> {
-    const method = FUNCTIONS[name] as Method
+  /** Calls a view function that has no arguments. */
+  async #read<Value>(functionName: string, block: Hex | 'latest' = 'latest'): Promise<Value> {
+    const method = FUNCTIONS[functionName] as Method
     const call = { to: this.address, data: toHex(method.encodeInput(undefined)) }
     const result = await this.#chain.call('eth_call', call, block).catch((error: unknown) => {
       const { kind, message, data } = error as ChainError
-      if (kind !== 'reverted' && data === undefined) throw error
+      const hasReverted = kind === 'reverted' || data !== undefined
+      if (!hasReverted) throw error
       throw new ChainError(`${this.address} cannot be read as a GossipPriceFeed: ${message}`, { kind, data })
     })
+
     try {
-      return method.decodeOutput(fromHex(String(result))) as Result
+      return method.decodeOutput(fromHex(String(result))) as Value
     } catch {
-      throw new ChainError(`${this.address} is no GossipPriceFeed on this chain`)
+      throw new ChainError(`${this.address} is not a GossipPriceFeed on this chain: check --feed and --rpc`)
     }
   }
 }
 
-/** The call of the owner that replaces the signers. */
+/** Encodes the call with which a feed's owner replaces the signers. */
 export function encodeSetSigners({ signers, minimum }: FeedSigners): Hex {
   const method = FUNCTIONS['setSigners'] as Method
   return toHex(method.encodeInput({ newSigners: signers, newMinimum: BigInt(minimum) }))
 }
 
-/** The call with which the owner offers the feed to another account. */
+/** Encodes the call with which a feed's owner offers the feed to another account. */
 export function encodeTransferOwnership(newOwner: Address): Hex {
-  return toHex((FUNCTIONS['transferOwnership'] as Method).encodeInput(newOwner))
+  const method = FUNCTIONS['transferOwnership'] as Method
+  return toHex(method.encodeInput(newOwner))
 }
 
-/** The data of the transaction that creates a feed. */
+/** Encodes the data of the transaction that deploys a feed. */
 export function encodeDeployment(feed: FeedConstants & FeedSigners): Hex {
   return deployContract(ABI, compiled.bytecode, {
     network_: feed.network,
@@ -159,7 +159,7 @@ export function encodeDeployment(feed: FeedConstants & FeedSigners): Hex {
   }) as Hex
 }
 
-/** The error with which a feed reverted, such as `NoData()`; undefined when that is not known. */
+/** Returns the custom error with which a feed reverted, such as `NoData()`, or undefined for any other failure. */
 export function decodeRevertReason(error: unknown): string | undefined {
   if (!(error instanceof ChainError) || error.data === undefined) return undefined
   try {

@@ -1,9 +1,11 @@
-import { ChainError, isQuantity } from '../chain/chain-client.ts'
+import * as v from 'valibot'
+import { ChainError } from '../chain/chain-client.ts'
 import type { Address } from '../protocol/address.ts'
 import { hashString } from '../protocol/eip712.ts'
 import { toHex } from '../protocol/hex.ts'
 import type { Price } from '../protocol/price.ts'
 import type { Round } from '../protocol/statement.ts'
+import { type Chain, QuantitySchema, formatBlockTag } from './chain.ts'
 import type { FeedPrice, FeedSigners } from './feed-contract.ts'
 
 /** A price that a feed has accepted. */
@@ -12,56 +14,72 @@ export interface SubmittedPrice extends FeedPrice {
   readonly transaction: string | undefined
 }
 
-/** A call to `setSigners`, or the deployment. */
+/** A new signer list, which was set by a call to `setSigners` or by the deployment. */
 export interface SignersEvent extends FeedSigners {
   readonly transaction: string
   readonly block: number
 }
 
 export interface FeedEvents {
-  /** Feeds of releases before 0.5 don't emit these. */
+  /** Always empty for feeds from releases before 0.5, which emit no event for a price. */
   readonly prices: readonly SubmittedPrice[]
   readonly signerChanges: readonly SignersEvent[]
 }
 
-const ANSWER_UPDATED = toHex(hashString('AnswerUpdated(int256,uint256,uint256)'))
-const SIGNERS_CHANGED = toHex(hashString('SignersChanged(address[],uint256)'))
-export const EVENT_TOPICS = [ANSWER_UPDATED, SIGNERS_CHANGED] as const
+const ANSWER_UPDATED_TOPIC = toHex(hashString('AnswerUpdated(int256,uint256,uint256)'))
+const SIGNERS_CHANGED_TOPIC = toHex(hashString('SignersChanged(address[],uint256)'))
 
-/** A feed stores the time in 48 bits of milliseconds. Larger rounds and times can't come from a feed. */
+/** A feed stores its time in milliseconds in 48 bits, so it can't have emitted a time or round that is this large. */
 const TIME_LIMIT_MS = 2 ** 48
 
-interface Log {
-  readonly topics: readonly string[]
-  readonly data: string
-  readonly transactionHash: string
-  readonly blockNumber: string
-}
+/** All of these fields are hexadecimal strings, which is also the form of a quantity. */
+const LogSchema = v.object({
+  topics: v.array(QuantitySchema),
+  data: QuantitySchema,
+  transactionHash: QuantitySchema,
+  blockNumber: QuantitySchema,
+})
+const LogsSchema = v.array(LogSchema)
+type Log = v.InferOutput<typeof LogSchema>
 
 /**
- * Decodes the result of `eth_getLogs` for {@link EVENT_TOPICS}.
+ * Fetches the events that a feed contract emitted in a range of blocks. Both ends of the range are inclusive.
  *
- * @throws {ChainError} if it is malformed
+ * @throws {ChainError} if the request fails or the response is malformed
  */
-export function parseEvents(result: unknown): FeedEvents {
-  if (!Array.isArray(result) || !result.every(isLog)) throw createMalformedError()
+export async function fetchFeedEvents(
+  chain: Chain,
+  feed: Address,
+  blocks: { readonly first: number; readonly last: number },
+): Promise<FeedEvents> {
+  const logs = await chain.call('eth_getLogs', {
+    address: feed,
+    // A nested list matches either of its topics.
+    topics: [[ANSWER_UPDATED_TOPIC, SIGNERS_CHANGED_TOPIC]],
+    fromBlock: formatBlockTag(blocks.first),
+    toBlock: formatBlockTag(blocks.last),
+  })
+  if (!v.is(LogsSchema, logs)) throw createMalformedError()
   return {
-    prices: result.filter(({ topics }) => topics[0] === ANSWER_UPDATED).map(parseAnswerUpdated),
-    signerChanges: result.filter(({ topics }) => topics[0] === SIGNERS_CHANGED).map(parseSignersChanged),
+    prices: logs.filter(({ topics }) => topics[0] === ANSWER_UPDATED_TOPIC).map(parseAnswerUpdated),
+    signerChanges: logs.filter(({ topics }) => topics[0] === SIGNERS_CHANGED_TOPIC).map(parseSignersChanged),
   }
 }
 
 function parseAnswerUpdated({ topics, data, transactionHash }: Log): SubmittedPrice {
+  // The price and the round are indexed arguments. The data contains only the time, in seconds.
   const [, price, roundId] = topics
   const round = Number(roundId) as Round
   const timeMs = Number(data) * 1_000
-  if (price === undefined || !(round <= timeMs && timeMs < TIME_LIMIT_MS)) throw createMalformedError()
+  const isInRange = round <= timeMs && timeMs < TIME_LIMIT_MS
+  if (price === undefined || !isInRange) throw createMalformedError()
   return { price: BigInt(price) as Price, round, timeMs, transaction: transactionHash }
 }
 
 function parseSignersChanged({ data, transactionHash, blockNumber }: Log): SignersEvent {
-  // The words are the offset of the list, the minimum, the length of the list, and its addresses.
-  const [, minimum, , ...addresses] = data.slice(2).toLowerCase().match(/.{64}/g) ?? []
+  // The data consists of 32-byte words: the offset of the list, the minimum, the length of the list, and its addresses.
+  const words = data.slice(2).toLowerCase().match(/.{64}/g) ?? []
+  const [, minimum, , ...addresses] = words
   if (minimum === undefined) throw createMalformedError()
   return {
     signers: addresses.map((word) => `0x${word.slice(-40)}` as Address),
@@ -69,11 +87,6 @@ function parseSignersChanged({ data, transactionHash, blockNumber }: Log): Signe
     transaction: transactionHash,
     block: Number(blockNumber),
   }
-}
-
-function isLog(value: unknown): value is Log {
-  const { topics, data, transactionHash, blockNumber } = (value ?? {}) as Partial<Record<keyof Log, unknown>>
-  return Array.isArray(topics) && [...topics, data, transactionHash, blockNumber].every(isQuantity)
 }
 
 function createMalformedError(): ChainError {

@@ -1,26 +1,29 @@
-import { ChainError, isQuantity } from '../chain/chain-client.ts'
+import * as v from 'valibot'
+import { ChainError } from '../chain/chain-client.ts'
 import type { Clock } from '../lib/clock.ts'
 import { DAY_MS, HOUR_MS } from '../lib/time.ts'
-import { type Block, type Chain, formatBlockTag } from './chain.ts'
-import type { FeedContract } from './feed-contract.ts'
-import type { FeedEvents } from './feed-events.ts'
+import type { Address } from '../protocol/address.ts'
+import { type Block, type Chain, QuantitySchema, formatBlockTag } from './chain.ts'
+import { type FeedEvents, fetchFeedEvents } from './feed-events.ts'
 
 /** How far back the events are read at startup, so that a restart doesn't clear an alert. */
 export const LOOKBACK_MS = DAY_MS
-/** The first guess at the number of blocks in that time. It is enough for Ethereum, and is doubled for faster chains. */
+/** The first guess at the number of blocks in the lookback. It is enough for Ethereum, and is doubled for faster chains. */
 const FIRST_LOOKBACK_BLOCKS = 8_192
 /** A range starts this many blocks early, because a reorg may have replaced blocks that were already read. */
 const OVERLAP_BLOCKS = 8
-/** Each range is read again after this time: a server that lags behind a load balancer omits events without an error. */
+/** Each range is read again after this time, because a lagging server behind a load balancer omits events without an error. */
 const REREAD_MS = 60_000
-/** The most requests in one call of `read`, so that a long backlog doesn't slow down pushes. */
+/** Limits the work in one call of `read`, so that a long backlog doesn't slow down price updates. */
 const MAX_REQUESTS_PER_READ = 4
-/** Providers limit the number of blocks per request, some to as few as 10, so the range shrinks after each error. */
+/** Providers limit the number of blocks per request, some to as few as 10. Requests shrink after each error, down to this size. */
 const MIN_RANGE_BLOCKS = 10
 /** After this time without an error, large ranges are tried again, since the cause may have been an outage. */
-const LIMIT_EXPIRY_MS = HOUR_MS
+const RANGE_LIMIT_EXPIRY_MS = HOUR_MS
 /** A range that is still unread after this time is reported. */
 const OVERDUE_MS = 300_000
+
+const BlockTimeSchema = v.object({ timestamp: QuantitySchema })
 
 /** Blocks whose events have not been read yet. Both ends are inclusive. */
 interface BlockRange {
@@ -32,46 +35,53 @@ interface BlockRange {
 }
 
 /**
- * Reads the events of a feed, which include prices that were submitted and overwritten between two polls.
+ * Reads the events of a feed contract for the audit. Events also reveal prices that were submitted and overwritten between two
+ * polls of the stored price.
  *
  * Every submission changes the stored round, so events are requested only for blocks in which the stored price changed.
  */
 export class FeedHistory {
   readonly #clock: Clock
   readonly #chain: Chain
-  readonly #contract: FeedContract
-  /** Newest first. */
+  readonly #feed: Address
+  /** The queue of ranges to read, newest first. */
   #unread: BlockRange[] = []
   #lastPolledBlock: number | undefined
-  #limit: { readonly blocks: number; readonly untilMs: number } | undefined
+  /** The number of blocks per request, while it is reduced because of errors. */
+  #rangeLimit: { readonly blocks: number; readonly untilMs: number } | undefined
+  /** The first error since the queue was last empty. */
   #firstError: string | undefined
 
-  constructor({ clock, chain }: { readonly clock: Clock; readonly chain: Chain }, contract: FeedContract) {
+  constructor({ clock, chain }: { readonly clock: Clock; readonly chain: Chain }, feed: Address) {
     this.#clock = clock
     this.#chain = chain
-    this.#contract = contract
+    this.#feed = feed
   }
 
-  /** Explains why events are overdue, if they are. */
+  /** A message for the operator if some events have been unread for too long. */
   get warning(): string | undefined {
     const { monoMs } = this.#clock.now()
-    if (!this.#unread.some(({ dueMs }) => monoMs >= dueMs + OVERDUE_MS)) return undefined
-    return (
+    const isOverdue = this.#unread.some(({ dueMs }) => monoMs >= dueMs + OVERDUE_MS)
+    if (!isOverdue) return undefined
+
+    const message =
       "some of the feed's events have not been read yet, so a forged price that was overwritten could go unnoticed. " +
-      'Use an --rpc endpoint that supports eth_getLogs for thousands of blocks' +
-      (this.#firstError === undefined ? '' : `. The first error was: ${this.#firstError}`)
-    )
+      'Use an --rpc endpoint that supports eth_getLogs for thousands of blocks'
+    return this.#firstError === undefined ? message : `${message}. The first error was: ${this.#firstError}`
   }
 
   /** Records that the feed's stored price was read in this block, and whether it had changed since the previous poll. */
-  recordPoll({ number }: Block, hasChanged: boolean): void {
-    const previous = this.#lastPolledBlock
+  recordPoll({ number: currentBlock }: Block, hasChanged: boolean): void {
+    const previousBlock = this.#lastPolledBlock
     const { monoMs } = this.#clock.now()
-    this.#lastPolledBlock = number
-    if (previous === undefined) {
-      this.#unread.push({ first: undefined, last: number, dueMs: monoMs })
+    this.#lastPolledBlock = currentBlock
+
+    if (previousBlock === undefined) {
+      this.#unread.push({ first: undefined, last: currentBlock, dueMs: monoMs })
     } else if (hasChanged) {
-      const range = { first: Math.max(0, Math.min(previous, number) - OVERLAP_BLOCKS), last: number }
+      // After a reorg, the current block can be lower than the previous one.
+      const lowerBlock = Math.min(previousBlock, currentBlock)
+      const range = { first: Math.max(0, lowerBlock - OVERLAP_BLOCKS), last: currentBlock }
       this.#unread.unshift({ ...range, dueMs: monoMs }, { ...range, dueMs: monoMs + REREAD_MS })
     }
   }
@@ -94,33 +104,40 @@ export class FeedHistory {
     return results
   }
 
+  /** Reads as many blocks from the end of a range as one request allows, and shortens the range accordingly. */
   async #readNewestChunk(range: BlockRange): Promise<FeedEvents> {
     range.first ??= await this.#findLookbackStart(range.last)
     const { monoMs } = this.#clock.now()
-    const blocks = this.#limit !== undefined && monoMs < this.#limit.untilMs ? this.#limit.blocks : Infinity
-    const first = Math.max(range.first, range.last - blocks + 1)
+    const limit = this.#rangeLimit
+    const maxBlocks = limit !== undefined && monoMs < limit.untilMs ? limit.blocks : Infinity
+    const first = Math.max(range.first, range.last - maxBlocks + 1)
+
     try {
-      const events = await this.#contract.readEvents(first, range.last)
+      const events = await fetchFeedEvents(this.#chain, this.#feed, { first, last: range.last })
       range.last = first - 1
       if (first === range.first) this.#unread = this.#unread.filter((other) => other !== range)
       return events
     } catch (error) {
       // Some providers use the same error code for a range that is too large as for their rate limit.
-      if (error instanceof ChainError && (!error.isTemporary || error.kind === 'rate-limited')) {
-        const fewerBlocks = Math.max(MIN_RANGE_BLOCKS, Math.ceil((range.last - first + 1) / 4))
-        this.#limit = { blocks: fewerBlocks, untilMs: monoMs + LIMIT_EXPIRY_MS }
+      const mayBeTooLarge = error instanceof ChainError && (!error.isTemporary || error.kind === 'rate-limited')
+      if (mayBeTooLarge) {
+        const requestedBlocks = range.last - first + 1
+        const blocks = Math.max(MIN_RANGE_BLOCKS, Math.ceil(requestedBlocks / 4))
+        this.#rangeLimit = { blocks, untilMs: monoMs + RANGE_LIMIT_EXPIRY_MS }
       }
       throw error
     }
   }
 
   /** Finds a block that is at least {@link LOOKBACK_MS} old, or the first block of the chain. */
-  async #findLookbackStart(newest: number): Promise<number> {
-    for (let distance = FIRST_LOOKBACK_BLOCKS; distance < newest; distance *= 2) {
-      const block = await this.#chain.call('eth_getBlockByNumber', formatBlockTag(newest - distance), false)
-      const { timestamp } = (block ?? {}) as { readonly timestamp?: unknown }
-      if (!isQuantity(timestamp)) throw new ChainError(`the RPC endpoint doesn't have block ${newest - distance}`)
-      if (Number(timestamp) * 1_000 <= this.#clock.now().wallMs - LOOKBACK_MS) return newest - distance
+  async #findLookbackStart(newestBlock: number): Promise<number> {
+    for (let distance = FIRST_LOOKBACK_BLOCKS; distance < newestBlock; distance *= 2) {
+      const candidate = newestBlock - distance
+      const block = await this.#chain.call('eth_getBlockByNumber', formatBlockTag(candidate), false)
+      if (!v.is(BlockTimeSchema, block)) throw new ChainError(`the RPC endpoint doesn't have block ${candidate}`)
+
+      const blockTimeMs = Number(block.timestamp) * 1_000
+      if (blockTimeMs <= this.#clock.now().wallMs - LOOKBACK_MS) return candidate
     }
     return 0
   }

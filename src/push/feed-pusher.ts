@@ -17,52 +17,63 @@ import {
   decodeRevertReason,
   encodeSetSigners,
 } from './feed-contract.ts'
-import { type FeedComponents, type FeedOptions, FeedState } from './feed-state.ts'
-import { FeedStatus, REPORT_DELAY_MS } from './feed-status.ts'
+import type { FeedOptions } from './feed-options.ts'
+import { type FeedComponents, FeedState } from './feed-state.ts'
+import { type DueReason, FeedStatus, type PushDescription, REPORT_DELAY_MS } from './feed-status.ts'
 import { getMaxSendableAgeMs } from './submission-window.ts'
 
-type DueReason = 'first price' | 'heartbeat' | 'deviation' | 'replacing an unsigned price'
-
-/** A transaction that a feed needs. */
-export interface FeedPush extends TransactionRequest {
+/** A push is a transaction that updates a feed's price or its signer list. */
+export interface FeedPush extends TransactionRequest, PushDescription {
   readonly pusher: FeedPusher
-  /** What it has, as `the price of round 5`. */
-  readonly name: string
-  /** What the feed has after it, as `ETH-USD 3021.455`. */
-  readonly content: string
-  readonly round: number
-  readonly reason: DueReason | 'other signers'
-  /** Since when it is due, milliseconds on the monotonic clock. */
+  /** When the push became due, on the monotonic clock. Of an account's pushes, the one that has waited longest goes first. */
   readonly dueSinceMs: number
-  /** Whether the feed would need no other transaction at once after it. */
+  /** Whether the push would still bring the feed up to date, so that it doesn't need to be replaced while it is pending. */
   readonly isUseful: () => boolean
 }
 
-/** So many of the largest fees are permitted in a day: more than the heartbeat of an hour needs. */
-const DEFAULT_DAILY_FEE_MULTIPLE = 25n
-/** A push is sent so long before the heartbeat ends, milliseconds, that its block is not late. */
-const HEARTBEAT_LEAD_MS = 20_000
-/** A version has a price so long after its beginning, milliseconds, at the latest. */
-const FIRST_PRICE_MS = 90_000
-/** Between requests to nodes, milliseconds, while a round may have a price, and otherwise. */
-const EXPECTING_PAUSE_MS = 10_000
-const IDLE_PAUSE_MS = 30_000
-/** While a push is due. */
-const BUSY_PAUSE_MS = 4_000
-/** While it is due and cannot be made. */
-const SLOW_PAUSE_MS = 15_000
+export interface PusherComponents extends FeedComponents {
+  readonly account: Account<FeedPush>
+}
 
-/** Decides which transactions one feed needs, and when. */
+/** A price update that a feed needs. */
+interface DueUpdate {
+  readonly reason: DueReason
+  readonly since: Instant
+  /** The round of the stored price that the update is meant to replace. */
+  readonly storedRound: Round | undefined
+}
+
+/** `--max-fee-per-day` defaults to this multiple of `--max-fee`, which is just enough for a heartbeat of one hour. */
+const DEFAULT_DAILY_FEE_MULTIPLE = 25n
+/** A heartbeat update is sent this much early, so that it is in a block before the heartbeat expires. */
+const HEARTBEAT_LEAD_MS = 20_000
+/** After the network's signers change, it can take this long until the new signers' first price is available. */
+const FIRST_PRICE_DELAY_MS = 90_000
+
+/** The pause between two polls of the nodes, depending on the feed's situation. */
+const PAUSE_MS = {
+  min: 1_000,
+  /** An update is due, or there is no price yet. */
+  busy: 4_000,
+  /** A new round has begun, so its price may appear at any time. */
+  expectingPrice: 10_000,
+  /** An update has been due for so long that something must be preventing it. */
+  overdue: 15_000,
+  idle: 30_000,
+}
+
+/** Decides which transactions one feed needs, and when. `runFeeds` calls it in a loop. */
 export class FeedPusher {
-  readonly #components: FeedComponents
   readonly account: Account<FeedPush>
   readonly state: FeedState
   readonly audit: FeedAudit
   readonly status: FeedStatus
-  /** Why the feed needs the newest price, since when, and the round that it had then. */
-  due: { readonly reason: DueReason; readonly since: Instant; readonly after: Round | undefined } | undefined
+  /** Set while the feed needs the network's newest price. {@link updateDue} maintains it. */
+  due: DueUpdate | undefined
 
-  constructor(components: FeedComponents, options: FeedOptions) {
+  readonly #components: PusherComponents
+
+  constructor(components: PusherComponents, options: FeedOptions) {
     this.#components = components
     this.account = components.account
     this.state = new FeedState(components, options)
@@ -71,161 +82,202 @@ export class FeedPusher {
     this.account.pushesPerDay += DAY_MS / options.heartbeatMs
   }
 
+  /** How long the feed has needed an update, even if the network has no newer price to send. */
+  get dueForMs(): number {
+    const { ageMs = 0, options } = this.state
+    const waitingMs = this.due === undefined ? 0 : this.#now.monoMs - this.due.since.monoMs
+    const pastHeartbeatMs = ageMs - options.heartbeatMs
+    return Math.max(waitingMs, pastHeartbeatMs, 0)
+  }
+
+  /** The most that the transactions of the last 24 hours can cost, as a fraction of `--max-fee-per-day`. */
+  get dailyFeeRatio(): number {
+    const fees = this.account.getSignedTransactions(this.state.options.feed).getDailyFees(this.#now.monoMs)
+    return fees === 0n ? 0 : Number(fees) / Number(this.#feeLimits.maxFeePerDay)
+  }
+
+  /** Whether the network's newest price is too old to send, so that the feed has to wait for the next round. */
+  get isWaitingForRound(): boolean {
+    const { networkPrice } = this.state
+    return networkPrice !== undefined && this.#isTooOldToSend(networkPrice)
+  }
+
+  /** How long to wait before polling the nodes again. */
+  get pauseMs(): number {
+    const { constants, networkPrice, ageMs = 0, network, options } = this.state
+    if (this.due !== undefined) {
+      const isOverdue = this.dueForMs > options.delayMs + REPORT_DELAY_MS
+      return isOverdue ? PAUSE_MS.overdue : PAUSE_MS.busy
+    }
+    if (constants === undefined || networkPrice === undefined) return PAUSE_MS.busy
+
+    const untilNextRoundMs = (networkPrice.round + 1) * constants.intervalMs - this.#now.wallMs
+    const untilNextPriceMs = untilNextRoundMs > 0 ? untilNextRoundMs : PAUSE_MS.expectingPrice
+
+    // Wake up in time for the heartbeat, shortly before a change of the network's signers, and at the change itself.
+    const untilHeartbeatMs = options.heartbeatMs - HEARTBEAT_LEAD_MS - ageMs
+    const untilSignerChangeMs = network?.untilSignerChangeMs ?? Infinity
+    const deadlinesMs = [untilHeartbeatMs, untilSignerChangeMs - HEARTBEAT_LEAD_MS, untilSignerChangeMs]
+    const upcomingMs = deadlinesMs.filter((deadlineMs) => deadlineMs > 0)
+    return Math.max(PAUSE_MS.min, Math.min(PAUSE_MS.idle, untilNextPriceMs, ...upcomingMs))
+  }
+
+  /** Recomputes {@link due}. Call it after the feed or the nodes have been read. */
+  updateDue(): void {
+    const { storedPrice } = this.state
+    const reason = this.#findDueReason(storedPrice)
+    if (reason === undefined) {
+      this.due = undefined
+      this.status.recordUpToDate()
+      return
+    }
+
+    // `--delay` starts again whenever the feed gets a new price, since that shows that another process is still active.
+    const storedRound = storedPrice?.round
+    const previous = this.due
+    const isSameUpdate = previous !== undefined && previous.storedRound === storedRound
+    this.due = { reason, since: isSameUpdate ? previous.since : this.#now, storedRound }
+  }
+
+  /**
+   * Returns the pushes that the feed needs now, with the most urgent one first. A price is left out until `--delay` has passed.
+   *
+   * @param pending - the account's pending push. It is returned as it is if it would bring this feed up to date.
+   */
+  listDuePushes(pending: FeedPush | undefined): readonly FeedPush[] {
+    if (pending?.pusher === this && pending.isUseful()) return [pending]
+
+    const { constants, signers } = this.state
+    if (constants === undefined || signers === undefined) return []
+    const pushes = [this.#createSignersPush(constants), this.#createPricePush(constants, signers)]
+    return pushes.filter((push) => push !== undefined)
+  }
+
+  /**
+   * Tries to send one of the pushes from {@link listDuePushes}.
+   *
+   * @returns whether the account's other pushes have to wait for this one
+   */
+  async send(push: FeedPush, accountState: AccountState): Promise<boolean> {
+    try {
+      const result = await this.account.send(push, accountState)
+      this.status.recordAttempt(result, push)
+      return result === 'sent' || result === 'replaced' || result === 'pending' || result === 'refused'
+    } catch (error) {
+      if (!(error instanceof ChainError)) throw error
+      const revertReason = decodeRevertReason(error)
+      // Another process has already submitted a price for this round.
+      if (revertReason?.startsWith('NotNewer') === true) return false
+
+      const isSignerChange = push.reason === 'signer change'
+      if (revertReason !== undefined || error.kind === 'reverted') {
+        this.status.recordAttempt('would-revert', push, revertReason ?? error.message)
+        if (!isSignerChange) this.state.discardNetworkPrice()
+        return false
+      }
+
+      this.status.recordAttempt('rpc-error', push, error.message)
+      this.#components.chain.demoteEndpoint()
+      // A price must not overtake a signer change just because an RPC request failed.
+      return isSignerChange
+    }
+  }
+
   get #now(): Instant {
     return this.#components.clock.now()
   }
 
-  /** For how long the feed has needed another price, whether or not there is one, milliseconds. */
-  get dueForMs(): number {
-    const { ageMs = 0, options } = this.state
-    return Math.max(this.#now.monoMs - (this.due?.since.monoMs ?? Infinity), ageMs - options.heartbeatMs, 0)
+  /** The current time as the contract will see it. Contracts use the block's time, which may be ahead of the local clock. */
+  get #chainTimeMs(): number {
+    return Math.max(this.#now.wallMs, this.state.blockTimeMs)
   }
 
-  /** Which part of `--max-fee-per-day` the transactions of 24 hours can cost. */
-  get dailyFeeRatio(): number {
-    const fee = this.account.getSignedTransactions(this.state.options.feed).getDailyFees(this.#now.monoMs)
-    return fee === 0n ? 0 : Number(fee) / Number(this.#limits.maxFeePerDay)
+  get #feeLimits(): Pick<TransactionRequest, 'maxFee' | 'maxFeePerDay'> {
+    const { options } = this.state
+    const maxFee = options.maxFee ?? this.#components.chain.traits.maxFee
+    return { maxFee, maxFeePerDay: options.maxFeePerDay ?? DEFAULT_DAILY_FEE_MULTIPLE * maxFee }
   }
 
-  get #limits(): Pick<TransactionRequest, 'maxFee' | 'maxFeePerDay'> {
-    const { maxFee = this.#components.chain.traits.maxFee, maxFeePerDay = DEFAULT_DAILY_FEE_MULTIPLE * maxFee } =
-      this.state.options
-    return { maxFee, maxFeePerDay }
-  }
+  /** Returns why the feed would need the network's newest price if it stored the given price. */
+  #findDueReason(stored: FeedPrice | undefined): DueReason | undefined {
+    const { networkPrice, network, options } = this.state
+    if (networkPrice === undefined) return undefined
 
-  /** How long to wait before the next step, milliseconds. */
-  get pauseMs(): number {
-    const { constants, networkPrice: price, ageMs = 0, network, options } = this.state
-    if (this.due !== undefined) return this.dueForMs > options.delayMs + REPORT_DELAY_MS ? SLOW_PAUSE_MS : BUSY_PAUSE_MS
-    if (constants === undefined || price === undefined) return BUSY_PAUSE_MS
-    const roundMs = (price.round + 1) * constants.intervalMs - this.#now.wallMs
-    const changeMs = network?.untilChangeMs ?? Infinity
-    const eventsMs = [options.heartbeatMs - HEARTBEAT_LEAD_MS - ageMs, changeMs - HEARTBEAT_LEAD_MS, changeMs].filter(
-      (ms) => ms > 0,
-    )
-    return Math.max(1_000, Math.min(IDLE_PAUSE_MS, roundMs > 0 ? roundMs : EXPECTING_PAUSE_MS, ...eventsMs))
-  }
-
-  /** Finds out whether a price is due, after something was read. @returns whether one is */
-  updateDue(): boolean {
-    const { storedPrice: stored } = this.state
-    const reason = this.#getDueReason(stored)
-    // After another price, other programs have their time again.
-    const since = (this.due?.after === stored?.round ? this.due?.since : undefined) ?? this.#now
-    this.due = reason && { reason, since, after: stored?.round }
-    if (reason === undefined) this.status.recordUpToDate()
-    return reason !== undefined
-  }
-
-  /** Why the feed needs the newest price while it has this one. */
-  #getDueReason(stored: FeedPrice | undefined): DueReason | undefined {
-    const { networkPrice: price, network, blockTimeMs: blockMs, options } = this.state
-    const isReplaceable = stored !== undefined && price !== undefined && price.round > stored.round
+    const isReplaceable = stored !== undefined && networkPrice.round > stored.round
     if (isReplaceable && this.audit.isUnsigned(stored)) return 'replacing an unsigned price'
-    // The next signers have not signed this price, so it has to last until there is one of theirs.
-    const changeMs = network?.untilChangeMs ?? Infinity
-    const leadMs = changeMs <= HEARTBEAT_LEAD_MS ? changeMs + FIRST_PRICE_MS : HEARTBEAT_LEAD_MS
-    // Contracts compute the age from the time of the block.
-    const nowMs = Math.max(this.#now.wallMs, blockMs) + leadMs
-    return price && getDueReason(stored, toFeedPrice(price), { ...options, nowMs })
-  }
 
-  /**
-   * What the feed needs now, the most urgent first; no price while that is left to another program.
-   *
-   * @param pending - stays as it is, if it is enough
-   */
-  listDuePushes(pending: FeedPush | undefined): readonly FeedPush[] {
-    const { constants, signers } = this.state
-    if (pending?.pusher === this && pending.isUseful()) return [pending]
-    if (constants === undefined || signers === undefined) return []
-    return [this.#createSignersPush(constants), this.#createPricePush(constants, signers)].filter(
-      (push) => push !== undefined,
-    )
+    // After a signer change, the feed can't be updated until the new signers have signed a price. Just before the change,
+    // check that the stored price will last until then.
+    const untilSignerChangeMs = network?.untilSignerChangeMs ?? Infinity
+    const isChangeImminent = untilSignerChangeMs <= HEARTBEAT_LEAD_MS
+    const leadMs = isChangeImminent ? untilSignerChangeMs + FIRST_PRICE_DELAY_MS : HEARTBEAT_LEAD_MS
+    return getDueReason(stored, toFeedPrice(networkPrice), { ...options, nowMs: this.#chainTimeMs + leadMs })
   }
 
   #createSignersPush({ intervalMs }: FeedConstants): FeedPush | undefined {
-    const { expectedSigners: missed, shouldUpdateSigners: needsSigners, storedPrice: stored } = this.state
-    if (missed === undefined || !needsSigners) return undefined
-    const { signers, minimum, version } = missed
+    const { signerUpdate, shouldUpdateSigners, storedPrice } = this.state
+    if (signerUpdate === undefined || !shouldUpdateSigners) return undefined
+
+    const { signers, minimum, version } = signerUpdate
     const round = getRoundAt(this.#now.wallMs, intervalMs)
+    // A price's order is its round. Half a round less than the next price's order lets the signer change be paid for only
+    // once before that price, whatever the RPC endpoints report.
+    const nextPriceRound = storedPrice?.round === round ? round + 1 : round
     return {
-      ...this.#createCall(encodeSetSigners(missed)),
-      name: `the list of signers in version ${version.number} of the network`,
-      content: `the ${signers.length} signers of version ${version.number}, and a minimum of ${minimum}`,
+      ...this.#createCall(encodeSetSigners(signerUpdate)),
+      name: `the signer list of network version ${version.number}`,
+      content: `the ${signers.length} signers of version ${version.number}, with a minimum of ${minimum}`,
       round,
-      reason: 'other signers',
-      // Once before the next price, whatever servers answer.
-      order: stored?.round === round ? round + 0.5 : round - 0.5,
+      reason: 'signer change',
+      order: nextPriceRound - 0.5,
+      reservedTransactions: 0n,
+      // A signer change goes before all prices.
       dueSinceMs: -Infinity,
-      isUseful: () => this.state.expectedSigners?.version.number === version.number,
+      isUseful: () => this.state.signerUpdate?.version.number === version.number,
     }
   }
 
   #createPricePush({ maxAgeMs }: FeedConstants, { minimum }: FeedSigners): FeedPush | undefined {
     const { networkPrice: price, options } = this.state
     const { due } = this
-    if (price === undefined || due === undefined || this.#now.monoMs < due.since.monoMs + options.delayMs)
-      return undefined
-    if (this.#isExpiring(price)) return undefined
+    if (price === undefined || due === undefined) return undefined
+    const isDelayed = this.#now.monoMs < due.since.monoMs + options.delayMs
+    if (isDelayed || this.#isTooOldToSend(price)) return undefined
+
     const { round } = price
+    const heartbeatsPerDay = BigInt(Math.ceil(DAY_MS / options.heartbeatMs))
     return {
       ...this.#createCall(encodeSubmission(price, minimum)),
       name: `the price of round ${round}`,
       content: `${price.pair} ${price.price}`,
       round,
       reason: due.reason,
-      // Changes of the price leave what the heartbeat alone needs.
-      reservedTransactions: due.reason === 'deviation' ? BigInt(Math.ceil(DAY_MS / options.heartbeatMs)) : 0n,
       order: round,
+      // A volatile market must not use up the part of the daily fee limit that the heartbeat needs.
+      reservedTransactions: due.reason === 'deviation' ? heartbeatsPerDay : 0n,
       dueSinceMs: due.since.monoMs,
       isUseful: () => {
-        const isTaken =
-          round > (this.state.storedPrice?.round ?? -1) && price.time.getTime() + maxAgeMs > this.#now.wallMs
-        return isTaken && this.#getDueReason(toFeedPrice(price)) === undefined
+        const isNewer = round > (this.state.storedPrice?.round ?? -1)
+        const isWithinWindow = price.time.getTime() + maxAgeMs > this.#now.wallMs
+        return isNewer && isWithinWindow && this.#findDueReason(toFeedPrice(price)) === undefined
       },
     }
   }
 
-  /** Whether the network's newest price is too old to send, so that the feed has to wait for the next round. */
-  get isWaitingForRound(): boolean {
-    return this.state.networkPrice !== undefined && this.#isExpiring(this.state.networkPrice)
-  }
-
-  #isExpiring({ time }: VerifiedPrice): boolean {
-    const { constants, blockTimeMs: blockMs } = this.state
-    const ageMs = Math.max(this.#now.wallMs, blockMs) - time.getTime()
-    return ageMs > getMaxSendableAgeMs(constants?.maxAgeMs ?? Infinity)
-  }
-
-  #createCall(data: Hex): Omit<TransactionRequest, 'order'> & Pick<FeedPush, 'pusher'> {
+  /** Returns the fields that all of this feed's pushes have in common. */
+  #createCall(data: Hex): Pick<FeedPush, 'pusher' | 'to' | 'data' | 'estimateGas' | 'maxFee' | 'maxFeePerDay'> {
     const { contract } = this.state
     const estimateGas = (): Promise<bigint> => contract.estimateGas(this.account.address, data)
-    return { pusher: this, to: contract.address, data, estimateGas, ...this.#limits, reservedTransactions: 0n }
+    return { pusher: this, to: contract.address, data, estimateGas, ...this.#feeLimits }
   }
 
-  /** Sends what {@link listDuePushes} returned. @returns whether other transactions of the account have to wait for it */
-  async send(push: FeedPush, state: AccountState): Promise<boolean> {
-    try {
-      const result = await this.account.send(push, state)
-      this.status.recordAttempt(result, push)
-      return ['sent', 'replaced', 'pending', 'refused'].includes(result)
-    } catch (error) {
-      if (!(error instanceof ChainError)) throw error
-      const revert = decodeRevertReason(error)
-      // Another program was faster.
-      if (revert?.startsWith('NotNewer') === true) return false
-      const isRevert = revert !== undefined || error.kind === 'reverted'
-      this.status.recordAttempt(isRevert ? 'reverts' : 'fails', push, revert ?? error.message)
-      if (!isRevert) this.#components.chain.demoteEndpoint()
-      else if (push.reason !== 'other signers') this.state.forgetPrice()
-      // A failure of the server is no reason to let a price pass the signers.
-      return !isRevert && push.reason === 'other signers'
-    }
+  #isTooOldToSend({ time }: VerifiedPrice): boolean {
+    const windowMs = this.state.constants?.maxAgeMs ?? Infinity
+    return this.#chainTimeMs - time.getTime() > getMaxSendableAgeMs(windowMs)
   }
 }
 
-/** Why a feed needs a price now; undefined while it does not, or when the price is not newer than that of the feed. */
+/** Returns why a feed's stored price should be replaced with the next price, or undefined if it should not be. */
 export function getDueReason(
   stored: FeedPrice | undefined,
   next: { readonly price: Price; readonly round: Round },
@@ -234,19 +286,21 @@ export function getDueReason(
   if (stored === undefined) return 'first price'
   if (next.round <= stored.round) return undefined
   if (nowMs - stored.timeMs >= heartbeatMs) return 'heartbeat'
+
   const difference = next.price > stored.price ? next.price - stored.price : stored.price - next.price
-  return difference * DEVIATION_SCALE >= stored.price * deviation ? 'deviation' : undefined
+  const hasDeviated = difference * DEVIATION_SCALE >= stored.price * deviation
+  return hasDeviated ? 'deviation' : undefined
 }
 
 function toFeedPrice({ value, round, time }: VerifiedPrice): FeedPrice {
   return { price: value as Price, round: round as Round, timeMs: time.getTime() }
 }
 
-/** With as many signatures as the feed needs: each further one costs gas. */
+/** Encodes a call to `submit`. It includes only as many signatures as the feed requires, because each one costs gas. */
 function encodeSubmission({ value, time, proposer, signatures }: VerifiedPrice, minimum: number): Hex {
-  const needed = signatures.slice(0, minimum)
+  const required = signatures.slice(0, minimum)
   return encodeSubmitCalldata({
     statement: { price: value as Price, observedAt: time.getTime(), proposer: proposer as Address },
-    signatures: new Map(needed.map(({ signer, signature }) => [signer as Address, fromHex(signature)])),
+    signatures: new Map(required.map(({ signer, signature }) => [signer as Address, fromHex(signature)])),
   })
 }

@@ -1,10 +1,10 @@
+import { ChainError } from '../chain/chain-client.ts'
 import type { VerifiedPrice } from '../client/client.d.ts'
 import { PriceError, type latestPrice } from '../client/index.ts'
-import { ChainError } from '../chain/chain-client.ts'
 import type { Clock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
+import type { Err } from '../lib/result.ts'
 import type { Address } from '../protocol/address.ts'
-import type { VersionId } from '../protocol/members/network-version.ts'
 import type { Account } from './account.ts'
 import type { Block, Chain } from './chain.ts'
 import {
@@ -12,88 +12,72 @@ import {
   FeedContract,
   type FeedPrice,
   type FeedSigners,
-  type OwnedSigners,
+  type SignersWithOwner,
 } from './feed-contract.ts'
-import type { FeedPush } from './feed-pusher.ts'
-import {
-  PinnedNetwork,
-  areSameSigners,
-  type requestNode,
-  fetchPriceSigners,
-  type fetchVersions,
-} from './network-members.ts'
+import { type FeedOptions, validateFeedOptions } from './feed-options.ts'
+import { fetchPriceSigners, type fetchVersions, type requestNode } from './node-requests.ts'
+import { PinnedNetwork, type SignerPeriod, areSameSigners } from './pinned-network.ts'
 import { getToleratedAgeMs } from './submission-window.ts'
 
-export interface FeedOptions {
-  readonly feed: Address
-  /** The greatest age of the price in the feed, milliseconds. */
-  readonly heartbeatMs: number
-  /** The least difference of a new price that is worth a transaction, in parts of DEVIATION_SCALE. */
-  readonly deviation: bigint
-  /** Nodes of the network, see `readLatestPrice` of the client. */
-  readonly nodes: readonly string[]
-  /** The hash of a version of the network, whose signers the feed then follows. */
-  readonly pin: VersionId | undefined
-  /** A push waits for so long, so that another pusher can make it, milliseconds. */
-  readonly delayMs: number
-  /** The largest fee of a transaction, and of all in 24 hours, wei; undefined for what fits the chain. */
-  readonly maxFee: bigint | undefined
-  readonly maxFeePerDay: bigint | undefined
-  /** The operator knows about the unsigned and unverified prices up to this round, so they are no longer reported. */
-  readonly acknowledgedRound: number | undefined
-}
-
+/** The dependencies of the classes that manage a feed. Tests replace the three functions that contact nodes. */
 export interface FeedComponents {
   readonly clock: Clock
   readonly logger: Logger
   readonly chain: Chain
-  readonly account: Account<FeedPush>
+  readonly account: Account
   readonly latestPrice: typeof latestPrice
   readonly fetchVersions: typeof fetchVersions
   readonly requestNode: typeof requestNode
 }
 
-/** The configuration cannot work, whatever the chain and the nodes do. */
-export class FeedOptionsError extends Error {
-  override readonly name = 'FeedOptionsError'
-}
-
-/** A price is in the database one quiet period after its round has begun, milliseconds. */
-const MIN_HEARTBEAT_MARGIN_MS = 60_000
-/** After this time, the signers are read again with the feed, milliseconds; at once while they seem to be wrong. */
+/** How long the feed's signer list is cached, unless there is a sign that it has changed or is wrong. */
 const SIGNERS_REFRESH_MS = 240_000
 
 const SIGNERS_ADVICE =
-  '. If the network has other signers than the feed, call setSigners; deploy another feed if it differs in anything else'
+  "If the network's signers differ from the feed's, call setSigners. If any other setting differs, deploy a new feed"
 
+/** What failed: reading the feed, fetching the newest price, fetching the network's versions, or updating the feed's signers. */
 type ProblemSource = 'chain' | 'nodes' | 'versions' | 'signers'
 
-/** What a feed and its network had when they were last read. */
+interface Problem {
+  readonly message: string
+  /** When the source started to fail, on the monotonic clock. */
+  readonly sinceMs: number
+}
+
+/** Reads a feed contract and the nodes of its network, and holds the most recent results. It never sends a transaction. */
 export class FeedState {
-  readonly #components: FeedComponents
   readonly options: FeedOptions
   readonly contract: FeedContract
-  /** Undefined if nobody has pinned it. */
+  /** Undefined without `--pin`. */
   readonly network: PinnedNetwork | undefined
+
+  /** Undefined until the feed has been read. */
   constants: FeedConstants | undefined
-  signers: OwnedSigners | undefined
-  /** When they were read, on the monotonic clock; undefined if they have to be read now. */
-  #signersReadMs: number | undefined
+  /** The signer list in the feed contract. */
+  signers: SignersWithOwner | undefined
+  /** The price in the feed contract. */
+  storedPrice: FeedPrice | undefined
+  /** The time of the block in which the feed was last read, in milliseconds since the Unix epoch. */
+  blockTimeMs = 0
+
+  /** The network's newest price that the feed would accept. */
+  networkPrice: VerifiedPrice | undefined
   /** The signer list with which a price from the nodes was last verified. */
-  workingSigners: FeedSigners | undefined
+  lastVerifiedSigners: FeedSigners | undefined
+  /** The signers of {@link networkPrice} that are missing from the feed's list. If the nodes are honest, they are new members. */
+  unlistedSigners: readonly Address[] = []
+
+  /** The current failures. Each of them may resolve itself. */
+  readonly problems = new Map<ProblemSource, Problem>()
+  /** Set if the options can never work for this feed, which is then no longer updated. */
+  fatalError: Error | undefined
+
+  readonly #components: FeedComponents
+  /** When {@link signers} was read, on the monotonic clock. Undefined forces a new read. */
+  #signersReadAtMs: number | undefined
   /** The signers that the last observed change of the feed's list removed. */
   #removedSigners: readonly Address[] = []
-  storedPrice: FeedPrice | undefined
-  /** When the block was made in which the feed was read, milliseconds since the Unix epoch. */
-  blockTimeMs = 0
-  /** The newest price of the network that the feed would take. */
-  networkPrice: VerifiedPrice | undefined
-  /** Its signers that the feed does not know: new members of the network, if the nodes are honest. */
-  unlistedSigners: readonly Address[] = []
-  /** What does not work, and since when, on the monotonic clock. */
-  readonly problems = new Map<ProblemSource, { readonly text: string; readonly sinceMs: number }>()
-  /** Why nothing more happens with this feed. */
-  fatalError: Error | undefined
 
   constructor(components: FeedComponents, options: FeedOptions) {
     this.#components = components
@@ -102,154 +86,175 @@ export class FeedState {
     this.network = options.pin && new PinnedNetwork(components, options.pin)
   }
 
-  /** Milliseconds; undefined while the feed has no price. */
+  /** The age of the stored price, or undefined if the feed has none. */
   get ageMs(): number | undefined {
-    return this.storedPrice && this.#components.clock.now().wallMs - this.storedPrice.timeMs
+    if (this.storedPrice === undefined) return undefined
+    return this.#components.clock.now().wallMs - this.storedPrice.timeMs
   }
 
-  /** The present signers of the network, if the feed has others. */
-  get expectedSigners(): ReturnType<PinnedNetwork['findExpectedSigners']> {
-    return this.signers && this.network?.findExpectedSigners(this.signers)
+  /** The pinned network's current signer list, if it differs from the feed's. */
+  get signerUpdate(): SignerPeriod | undefined {
+    if (this.signers === undefined) return undefined
+    return this.network?.findSignerUpdate(this.signers)
   }
 
-  /** For how long it has had other signers than the network, milliseconds; undefined if nobody has pinned that. */
+  /** How long the feed's signers have differed from the network's. It is 0 if they match, and undefined without `--pin`. */
   get signersOutdatedMs(): number | undefined {
+    if (this.network === undefined) return undefined
     const { wallMs } = this.#components.clock.now()
-    return this.network && wallMs - (this.expectedSigners?.sinceMs ?? wallMs)
+    return wallMs - (this.signerUpdate?.sinceMs ?? wallMs)
   }
 
-  /** Whether the feed has other signers than the network, and this program replaces them. */
+  /** Whether the feed's signer list is outdated, and this process is allowed and able to update it. */
   get shouldUpdateSigners(): boolean {
     const isOwner = this.signers?.owner === this.#components.account.address
-    return isOwner && this.expectedSigners !== undefined && this.expectedSigners.fault === undefined
+    if (!isOwner) return false
+    const { signerUpdate } = this
+    return signerUpdate !== undefined && signerUpdate.blocker === undefined
   }
 
-  /**
-   * The members that the owner has removed from the feed by hand, and that following the network adds back. After a restart,
-   * the only sign of that is a list that the network has never had.
-   */
+  /** The members that the feed's owner has removed by hand, and that {@link signerUpdate} would add back. */
   get signersToRestore(): readonly Address[] {
-    const { signers: feed, expectedSigners: missedSigners, network } = this
-    if (feed === undefined || missedSigners === undefined) return []
-    const missing = missedSigners.signers.filter((signer) => !feed.signers.includes(signer))
-    return network?.hasEverHadSigners(feed) === true
-      ? missing.filter((signer) => this.#removedSigners.includes(signer))
-      : missing
+    const { signers: feedSigners, signerUpdate, network } = this
+    if (feedSigners === undefined || signerUpdate === undefined) return []
+    const added = signerUpdate.signers.filter((signer) => !feedSigners.signers.includes(signer))
+
+    // A list that the network has never had must have been set by hand. After a restart, that is the only evidence.
+    if (network?.hasEverHadSigners(feedSigners) !== true) return added
+    return added.filter((signer) => this.#removedSigners.includes(signer))
   }
 
+  /** Whether the feed should be read right away, even if no price is due. */
   get needsReading(): boolean {
-    return this.#signersReadMs === undefined || this.shouldUpdateSigners
+    return this.#signersReadAtMs === undefined || this.shouldUpdateSigners
   }
 
-  /** Notes that something does not work, or that it does. */
-  recordProblem(source: ProblemSource, text?: string): void {
+  /** Records a failure. If the source was already failing, the time when it started to fail is kept. */
+  recordProblem(source: ProblemSource, message: string): void {
     const sinceMs = this.problems.get(source)?.sinceMs ?? this.#components.clock.now().monoMs
-    if (text === undefined) this.problems.delete(source)
-    else this.problems.set(source, { text, sinceMs })
+    this.problems.set(source, { message, sinceMs })
   }
 
-  /** The feed would not take the price: it may have other signers now. */
-  forgetPrice(): void {
-    this.#signersReadMs = undefined
+  /** Discards the network's price after the feed has rejected it, and forces a new read of the signers, which may have changed. */
+  discardNetworkPrice(): void {
+    this.#signersReadAtMs = undefined
     this.networkPrice = undefined
   }
 
-  /** Reads the newest price of the nodes, and the versions of the network. */
+  /** Fetches the newest price from the nodes, and starts to refresh the network's versions. */
   async readNodes(): Promise<void> {
     const { nodes } = this.options
-    // No price waits for the slowest node.
-    void this.network?.read(nodes).then((fault) => this.recordProblem('versions', fault))
+    // The refresh waits for the slowest node, so it runs in the background and never delays a price.
+    void this.network?.refresh(nodes).then((failure) => {
+      if (failure === undefined) this.problems.delete('versions')
+      else this.recordProblem('versions', failure.error)
+    })
     if (this.constants === undefined || this.signers === undefined) return
+
     const { pair, source, ...rules } = this.constants
     const { signers, minimum } = this.signers
     try {
       const price = await this.#components.latestPrice(pair, { nodes, signers, minimum, ...rules })
-      this.workingSigners = { signers, minimum }
+      this.lastVerifiedSigners = { signers, minimum }
       if (price.source !== source) {
-        this.recordProblem('nodes', `the network has prices from ${price.source}, and this feed takes only ${source}`)
+        this.recordProblem('nodes', `the network's source is ${price.source}, but this feed only accepts ${source}`)
         return
       }
+
+      // With `--pin`, the network's versions already reveal new members.
       if (price.id !== this.networkPrice?.id && this.network === undefined) {
-        this.unlistedSigners = (await fetchPriceSigners(nodes, price.id)).filter((signer) => !signers.includes(signer))
+        const priceSigners = await fetchPriceSigners(nodes, price.id)
+        this.unlistedSigners = priceSigners.filter((signer) => !signers.includes(signer))
       }
       this.networkPrice = price
-      this.recordProblem('nodes')
+      this.problems.delete('nodes')
     } catch (error) {
       if (!(error instanceof PriceError)) throw error
-      // A single missed round exceeds a short submission window, but the feed only needs a price by its next heartbeat.
-      const ageMs = this.#components.clock.now().wallMs - (this.networkPrice?.time.getTime() ?? -Infinity)
-      if (error.code === 'too-old' && ageMs < getToleratedAgeMs(rules.intervalMs)) {
-        this.recordProblem('nodes')
-        return
-      }
-      const isUnverified = ['too-few-signers', 'invalid'].includes(error.code)
-      if (isUnverified) this.#signersReadMs = undefined
-      this.recordProblem('nodes', `${error.message}${isUnverified && this.network === undefined ? SIGNERS_ADVICE : ''}`)
+      this.#recordPriceError(error, rules.intervalMs)
     }
   }
 
-  /** @returns whether it could be read */
-  async readFeed({ tag, timeMs }: Block): Promise<boolean> {
+  #recordPriceError({ code, message }: PriceError, intervalMs: number): void {
+    // A single missed round exceeds a short submission window, but the feed only needs a price by its next heartbeat.
+    const priceAgeMs = this.#components.clock.now().wallMs - (this.networkPrice?.time.getTime() ?? -Infinity)
+    if (code === 'too-old' && priceAgeMs < getToleratedAgeMs(intervalMs)) {
+      this.problems.delete('nodes')
+      return
+    }
+
+    // The cached signer list may be the reason why a price fails verification.
+    const hasFailedVerification = code === 'too-few-signers' || code === 'invalid'
+    if (hasFailedVerification) this.#signersReadAtMs = undefined
+    const needsAdvice = hasFailedVerification && this.network === undefined
+    this.recordProblem('nodes', needsAdvice ? `${message}. ${SIGNERS_ADVICE}` : message)
+  }
+
+  /**
+   * Reads the feed contract's state in a block.
+   *
+   * @returns whether it succeeded. If not, the reason is in {@link problems} or {@link fatalError}.
+   */
+  async readFeed(block: Block): Promise<boolean> {
     const { logger, account, chain } = this.#components
     try {
       if (this.constants === undefined) {
         this.constants = await this.contract.readConstants()
         const { pair, network } = this.constants
-        logger.info(`the feed has ${pair} of ${network}; ${account.address} pays on chain ${chain.id}`)
+        logger.info(`found a feed for ${pair} of network ${network}; ${account.address} pays on chain ${chain.id}`)
       }
-      const feed = { ...this.constants, ...(await this.#readSigners(tag)) }
-      requireUsableOptions(feed, { ...this.options, payer: account.address })
-      const { network } = this.network?.versions[0]?.version ?? feed
-      if (network !== feed.network) {
-        throw new FeedOptionsError(`--pin is of the network ${network}, and the feed of ${feed.network}`)
+
+      const invalid = this.#validateOptions(this.constants, await this.#readSigners(block))
+      if (invalid !== undefined) {
+        this.fatalError = new Error(invalid.error)
+        return false
       }
-      const [earlier, stored] = [this.storedPrice, await this.contract.readLatestPrice(tag)]
-      if (earlier !== undefined && (stored?.round ?? -1) < earlier.round) {
-        logger.warn('a reorganisation of the chain has removed a price of the feed', { round: earlier.round })
+
+      const previous = this.storedPrice
+      const current = await this.contract.readLatestPrice(block.tag)
+      if (previous !== undefined && (current?.round ?? -1) < previous.round) {
+        logger.warn('a chain reorg removed a price from the feed', { round: previous.round })
       }
-      this.storedPrice = stored
-      this.blockTimeMs = timeMs
-      this.recordProblem('chain')
+      this.storedPrice = current
+      this.blockTimeMs = block.timeMs
+      this.problems.delete('chain')
       return true
     } catch (error) {
-      if (error instanceof FeedOptionsError) this.fatalError = error
-      else if (error instanceof ChainError) this.recordProblem('chain', error.message)
-      else throw error
+      if (!(error instanceof ChainError)) throw error
+      this.recordProblem('chain', error.message)
       return false
     }
   }
 
-  async #readSigners(block: Block['tag']): Promise<OwnedSigners> {
+  #validateOptions({ network, intervalMs }: FeedConstants, { signers }: FeedSigners): Err | undefined {
+    const { heartbeatMs } = this.options
+    const payer = this.#components.account.address
+    const invalid = validateFeedOptions({ intervalMs, signers }, { heartbeatMs, payer })
+    if (invalid !== undefined) return invalid
+
+    const pinnedNetwork = this.network?.periods[0]?.version.network
+    if (pinnedNetwork !== undefined && pinnedNetwork !== network) {
+      return { error: `--pin belongs to the network ${pinnedNetwork}, but the feed belongs to ${network}` }
+    }
+    return undefined
+  }
+
+  /** Returns the feed's signer list, from the cache if possible. */
+  async #readSigners(block: Block): Promise<SignersWithOwner> {
     const nowMs = this.#components.clock.now().monoMs
-    const known = this.signers
-    const isRecent = nowMs < (this.#signersReadMs ?? -Infinity) + SIGNERS_REFRESH_MS
-    if (known !== undefined && isRecent && this.unlistedSigners.length === 0 && this.expectedSigners === undefined)
-      return known
-    this.signers = await this.contract.readSigners(block)
-    this.#signersReadMs = nowMs
-    if (known !== undefined && !areSameSigners(known, this.signers)) {
-      const { signers } = this.signers
-      this.#removedSigners = known.signers.filter((signer) => !signers.includes(signer))
+    const cached = this.signers
+    const isFresh = nowMs < (this.#signersReadAtMs ?? -Infinity) + SIGNERS_REFRESH_MS
+    const isChangeExpected = this.unlistedSigners.length > 0 || this.signerUpdate !== undefined
+    if (cached !== undefined && isFresh && !isChangeExpected) return cached
+
+    const current = await this.contract.readSigners(block.tag)
+    this.signers = current
+    this.#signersReadAtMs = nowMs
+    if (cached !== undefined && !areSameSigners(cached, current)) {
+      this.#removedSigners = cached.signers.filter((signer) => !current.signers.includes(signer))
       // The price carries only the signatures that the previous list needed.
       this.networkPrice = undefined
     }
-    if (!this.shouldUpdateSigners) this.recordProblem('signers')
-    return this.signers
-  }
-}
-
-/** @throws {FeedOptionsError} when a feed cannot be kept up to date with this heartbeat and account */
-export function requireUsableOptions(
-  { intervalMs, signers }: Pick<FeedConstants & OwnedSigners, 'intervalMs' | 'signers'>,
-  { heartbeatMs, payer }: { readonly heartbeatMs: number; readonly payer: Address },
-): void {
-  if (heartbeatMs < intervalMs + MIN_HEARTBEAT_MARGIN_MS) {
-    const [least, given] = [(intervalMs + MIN_HEARTBEAT_MARGIN_MS) / 1_000, heartbeatMs / 1_000]
-    throw new FeedOptionsError(
-      `a heartbeat of ${given} s cannot be kept: the network has a price every ${intervalMs / 1_000} s, so it must be ${least} s or more`,
-    )
-  }
-  if (signers.includes(payer)) {
-    throw new FeedOptionsError(`${payer} is a signer of the feed: use a key of its own, which signs no prices`)
+    if (!this.shouldUpdateSigners) this.problems.delete('signers')
+    return current
   }
 }

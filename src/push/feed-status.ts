@@ -4,34 +4,64 @@ import { type Price, formatPrice } from '../protocol/price.ts'
 import type { Account, SendResult, SettledTransaction } from './account.ts'
 import type { FeedAudit } from './feed-audit.ts'
 import { encodeSetSigners } from './feed-contract.ts'
-import type { FeedPush, FeedPusher } from './feed-pusher.ts'
 import type { FeedComponents, FeedState } from './feed-state.ts'
 
-/** After this time, a fault or a push that is due is reported, milliseconds. */
+/** A failure, or an update that is due, is only reported as a problem once it has lasted this long. */
 export const REPORT_DELAY_MS = 60_000
 
-/** `reverts`: the feed would not take it; `fails`: the servers do not say whether it would. Nothing was sent. */
-type AttemptResult = SendResult | 'reverts' | 'fails'
-/** With these, the price that is due was not sent. */
-const BLOCKING_RESULTS = new Set<AttemptResult | undefined>(['fee-limit', 'day-limit', 'no-balance', 'reverts'])
+/** Why a feed needs a new price. These strings appear in the log. */
+export type DueReason = 'first price' | 'heartbeat' | 'deviation' | 'replacing an unsigned price'
 
-/** What happens with a feed, in sentences for operators: in the log and in `/readyz`. */
+/** How messages refer to a push, which is a transaction that updates a feed's price or signers. */
+export interface PushDescription {
+  /** What is being sent, for example `the price of round 5`. */
+  readonly name: string
+  /** What the feed stores afterwards, for example `ETH-USD 3021.455`. */
+  readonly content: string
+  readonly round: number
+  readonly reason: DueReason | 'signer change'
+}
+
+/**
+ * The result of an attempt to send a push. In addition to the results of `Account.send`, it can be:
+ *
+ * - `would-revert`: nothing was sent, because the feed rejected the call in a simulation.
+ * - `rpc-error`: nothing was sent, because an RPC request failed.
+ */
+type AttemptResult = SendResult | 'would-revert' | 'rpc-error'
+
+/** The results that prevent an update, and are therefore reported without delay. */
+const BLOCKING_RESULTS: ReadonlySet<AttemptResult> = new Set(['fee-limit', 'day-limit', 'no-balance', 'would-revert'])
+
+/** The feed's progress, as `FeedPusher` tracks it. */
+interface FeedProgress {
+  readonly due: { readonly since: Instant } | undefined
+  readonly dailyFeeRatio: number
+  readonly isWaitingForRound: boolean
+}
+
+/**
+ * Turns the state of a feed into messages for operators, in the log and in `/readyz`. A problem makes `/readyz` fail, whereas a
+ * warning is only listed there.
+ */
 export class FeedStatus {
+  /** The number of transactions for each event. The keys are label values of a metric. */
+  readonly transactions = { sent: 0, replaced: 0, refused: 0, taken: 0, reverted: 0, displaced: 0 }
+  /** How many prices from this process the feed has accepted. */
+  acceptedPrices = 0
+  warnings: readonly string[] = []
+
   readonly #components: FeedComponents
   readonly #state: FeedState
   readonly #audit: FeedAudit
-  /** What happened with the transaction that is due. */
-  #attempt: { readonly result: AttemptResult; readonly text: string } | undefined
-  /** Transactions by what happened with them. */
-  readonly transactions = { sent: 0, replaced: 0, refused: 0, taken: 0, reverted: 0, displaced: 0 }
-  /** Those that the feed has taken, without lists of signers. */
-  acceptedPrices = 0
-  #hasStarted = false
-  #hasWarned = false
-  /** Why the feed may not be up to date. */
+  /** The last attempt to send the push that is currently due. */
+  #lastAttempt: { readonly result: AttemptResult; readonly message: string } | undefined
+  /** Whether the nodes have supplied a valid price since startup. */
+  #hasSeenPrice = false
+  /** Whether a problem has been logged whose resolution has not been logged yet. */
+  #hasLoggedProblem = false
+  /** The reasons why the feed may not be up to date. */
   #updateProblems: readonly string[] = ['the feed has not been read yet']
-  /** What can become a problem. */
-  warnings: readonly string[] = []
 
   constructor(components: FeedComponents, state: FeedState, audit: FeedAudit) {
     this.#components = components
@@ -39,46 +69,55 @@ export class FeedStatus {
     this.#audit = audit
   }
 
-  /** Why the feed can't be relied on. Verdicts of the audit appear immediately, and the audit logs them itself. */
+  /** The reasons why the feed can't be relied on. The audit's findings appear immediately, and the audit logs them itself. */
   get problems(): readonly string[] {
     return [...this.#audit.problems, ...this.#updateProblems]
   }
 
-  /** The warnings, and what happens with a transaction while there is no problem. */
+  /** The lines that `/readyz` lists after the problems: the warnings and, if there is no problem, the last attempt's result. */
   get notes(): readonly string[] {
-    if (this.problems.length > 0 || this.#attempt === undefined) return this.warnings
-    return [...this.warnings, this.#attempt.text]
+    if (this.problems.length > 0 || this.#lastAttempt === undefined) return this.warnings
+    return [...this.warnings, this.#lastAttempt.message]
   }
 
   get isFeeLimited(): boolean {
-    return this.#attempt?.result === 'fee-limit'
+    return this.#lastAttempt?.result === 'fee-limit'
   }
 
-  /** Whether a transaction is in no block yet. */
+  /** Whether a transaction is waiting to be included in a block. */
   get isPending(): boolean {
-    return ['sent', 'replaced', 'pending'].includes(this.#attempt?.result ?? '')
+    const result = this.#lastAttempt?.result
+    return result === 'sent' || result === 'replaced' || result === 'pending'
   }
 
-  /** Notes that the feed needs no other price. */
+  /** Records that no price is due, so whatever blocked the last attempt no longer matters. */
   recordUpToDate(): void {
-    if (BLOCKING_RESULTS.has(this.#attempt?.result)) this.#attempt = undefined
+    if (this.#lastAttempt !== undefined && BLOCKING_RESULTS.has(this.#lastAttempt.result)) this.#lastAttempt = undefined
   }
 
-  /** Notes what happened with a transaction. @param failure - why it reverts or fails */
-  recordAttempt(result: AttemptResult, push: FeedPush, failure = ''): void {
+  /**
+   * Logs and counts an attempt to send a push.
+   *
+   * @param cause - the error behind the results `would-revert` and `rpc-error`
+   */
+  recordAttempt(result: AttemptResult, push: PushDescription, cause = ''): void {
     const { logger, account } = this.#components
     const { round, name, content, reason } = push
-    const text = describeAttempt(result, push, { account, failure })
+    const message = describeAttempt(result, push, { account, cause })
+    const isNewTransaction = result === 'sent' || result === 'replaced'
+
     if (result === 'sent') logger.info(`sent ${content}: ${reason}`, { round })
-    if (result === 'replaced') logger.info(`sent ${content} in the place of what was pending`, { round })
-    if (result === 'refused' && text !== this.#attempt?.text) logger.warn(text, { round })
-    if (result === 'sent' || result === 'replaced' || result === 'refused') this.transactions[result]++
-    this.#attempt = { result, text }
-    if (reason === 'other signers' && (result === 'sent' || result === 'replaced')) this.#warnOfRestoredSigners()
-    // The cause stays known while prices of the remaining signers are sent.
-    if (reason === 'other signers' && result !== 'signed') {
-      this.#state.recordProblem('signers', `the feed still lacks ${name}: ${text}`)
-    }
+    if (result === 'replaced') logger.info(`sent ${content}, replacing the pending transaction`, { round })
+    if (result === 'refused' && message !== this.#lastAttempt?.message) logger.warn(message, { round })
+    if (isNewTransaction || result === 'refused') this.transactions[result]++
+    this.#lastAttempt = { result, message }
+
+    if (reason !== 'signer change') return
+    if (isNewTransaction) this.#warnOfRestoredSigners()
+    // Prices from the remaining signers may be sent in the meantime, which overwrites the last attempt. The problem keeps
+    // the cause visible until the feed has the new list.
+    if (result !== 'already-signed')
+      this.#state.recordProblem('signers', `the feed is still missing ${name}: ${message}`)
   }
 
   #warnOfRestoredSigners(): void {
@@ -91,117 +130,163 @@ export class FeedStatus {
     )
   }
 
-  /** Notes what became of a transaction. */
-  recordOutcome({ outcome, push: { round, name, content, reason } }: SettledTransaction<FeedPush>): void {
+  /** Logs and counts the outcome of a transaction that is no longer pending. */
+  recordOutcome({ outcome, request }: SettledTransaction<PushDescription>): void {
     const { logger, account } = this.#components
-    this.#attempt = undefined
+    const { round, name, content, reason } = request
+    this.#lastAttempt = undefined
     this.transactions[outcome]++
+
     if (outcome === 'reverted') {
-      logger.warn(`a transaction was paid for, but the feed did not take ${name}`, { round })
-    } else if (outcome === 'displaced') {
-      logger.warn('another program has sent a transaction with this key: give each its own', { round })
-    } else {
-      if (reason !== 'other signers') this.acceptedPrices++
-      const [fee, balance] = [account.lastFee, account.balance].map((wei = 0n) => formatPrice(wei as Price))
-      logger.info(`the feed has ${content}`, { round, fee, balance, balanceDays: Math.floor(account.balanceDays ?? 0) })
+      logger.warn(`the transaction with ${name} reverted, and still cost a fee`, { round })
+      return
     }
+    if (outcome === 'displaced') {
+      logger.warn(
+        'another process sent a transaction with the same key and nonce: use a separate key for each process',
+        { round },
+      )
+      return
+    }
+
+    if (reason !== 'signer change') this.acceptedPrices++
+    logger.info(`the feed accepted ${content}`, {
+      round,
+      fee: formatEther(account.lastFee),
+      balance: formatEther(account.balance),
+      balanceDays: Math.floor(account.balanceDays ?? 0),
+    })
   }
 
-  /** Updates {@link problems} and {@link warnings}, and logs new ones. */
-  update({
-    due,
-    dailyFeeRatio,
-    isWaitingForRound,
-  }: Pick<FeedPusher, 'due' | 'dailyFeeRatio' | 'isWaitingForRound'>): void {
+  /** Recomputes {@link problems} and {@link warnings}, and logs the new ones. */
+  update({ due, dailyFeeRatio, isWaitingForRound }: FeedProgress): void {
     const { logger } = this.#components
-    const { fatalError: endedBy, networkPrice: price } = this.#state
-    this.#hasStarted ||= price !== undefined
+    const { fatalError, networkPrice } = this.#state
+    if (networkPrice !== undefined) this.#hasSeenPrice = true
+
     // While there is no price to send, only the age of the stored price can be a problem.
     const dueSince = isWaitingForRound ? undefined : due?.since
-    const problems = endedBy === undefined ? this.#collectProblems(dueSince) : [endedBy.message]
+    const problems = fatalError === undefined ? this.#collectProblems(dueSince) : [fatalError.message]
     const warnings = [...this.#collectWarnings(dailyFeeRatio), ...this.#audit.warnings]
-    const known = new Set([...this.problems, ...this.warnings])
-    for (const sentence of [...problems, ...warnings]) if (!known.has(sentence)) logger.warn(sentence)
-    if (problems.length === 0 && this.#hasWarned && this.#audit.problems.length === 0)
-      logger.info('there are no problems any more')
-    this.#hasWarned = problems.some((sentence) => this.#hasWarned || !known.has(sentence))
+
+    const alreadyReported = new Set([...this.problems, ...this.warnings])
+    for (const message of [...problems, ...warnings]) {
+      if (!alreadyReported.has(message)) logger.warn(message)
+    }
+
+    if (problems.length === 0) {
+      if (this.#hasLoggedProblem && this.#audit.problems.length === 0) logger.info('all problems are resolved')
+      this.#hasLoggedProblem = false
+    } else if (problems.some((problem) => !alreadyReported.has(problem))) {
+      this.#hasLoggedProblem = true
+    }
     this.#updateProblems = problems
     this.warnings = warnings
   }
 
   #collectProblems(dueSince: Instant | undefined): readonly string[] {
     const { monoMs } = this.#components.clock.now()
-    const { problems: faults, ageMs = 0, options } = this.#state
-    // Servers and nodes fail for a moment now and then.
-    const lasting = [...faults.values()].filter(
-      ({ sinceMs }) => !this.#hasStarted || monoMs >= sinceMs + REPORT_DELAY_MS,
-    )
-    const problems = lasting.map(({ text }) => text).concat(this.#components.chain.blockTimeProblem ?? [])
+    const { ageMs = 0, options } = this.#state
+    const failures = this.#listLastingFailures(monoMs)
+
     if (dueSince === undefined) {
-      if (problems.length > 0) return problems
-      if (!this.#hasStarted) return this.#updateProblems
-      if (ageMs > options.heartbeatMs + REPORT_DELAY_MS) problems.push('the network has no newer price')
-    } else if (this.#attempt !== undefined && BLOCKING_RESULTS.has(this.#attempt.result)) {
-      problems.push(this.#attempt.text)
-    } else if (monoMs >= dueSince.monoMs + options.delayMs + REPORT_DELAY_MS) {
-      const { text = 'other feeds of its account are first' } = this.#attempt ?? {}
-      problems.push(`the feed has needed a price since ${formatUtcTime(dueSince.wallMs)}: ${text}`)
+      if (failures.length > 0) return failures
+      if (!this.#hasSeenPrice) return this.#updateProblems
+      const isStale = ageMs > options.heartbeatMs + REPORT_DELAY_MS
+      return isStale ? ['the stored price is older than the heartbeat, and the network has no newer price'] : []
     }
-    return problems
+
+    const attempt = this.#lastAttempt
+    if (attempt !== undefined && BLOCKING_RESULTS.has(attempt.result)) return [...failures, attempt.message]
+
+    const isOverdue = monoMs >= dueSince.monoMs + options.delayMs + REPORT_DELAY_MS
+    if (!isOverdue) return failures
+    const cause = attempt?.message ?? 'it is waiting for other feeds that use the same account'
+    return [...failures, `an update of the feed has been due since ${formatUtcTime(dueSince.wallMs)}: ${cause}`]
+  }
+
+  /** RPC endpoints and nodes often fail briefly. After a successful start, only failures that last are reported. */
+  #listLastingFailures(nowMs: number): readonly string[] {
+    const failures: string[] = []
+    for (const { message, sinceMs } of this.#state.problems.values()) {
+      if (!this.#hasSeenPrice || nowMs >= sinceMs + REPORT_DELAY_MS) failures.push(message)
+    }
+    const { blockTimeProblem } = this.#components.chain
+    if (blockTimeProblem !== undefined) failures.push(blockTimeProblem)
+    return failures
   }
 
   #collectWarnings(dailyFeeRatio: number): readonly string[] {
-    const {
-      networkPrice: price,
-      unlistedSigners: unlisted,
-      constants,
-      network,
-      signers,
-      expectedSigners: missed,
-      shouldUpdateSigners: needsSigners,
-      problems: faults,
-    } = this.#state
-    const warnings = (price?.problems ?? []).map(({ node, message }) => `${node}: ${message}`)
-    if (unlisted.length > 0) {
-      warnings.push(`the feed does not know these signers of the network, call setSigners: ${unlisted.join(', ')}`)
-    }
-    const isLate = this.#components.clock.now().monoMs >= (faults.get('signers')?.sinceMs ?? Infinity) + REPORT_DELAY_MS
-    if (missed !== undefined && signers !== undefined && (!needsSigners || isLate)) {
-      const since = `the feed has had other signers than its network since ${formatUtcTime(missed.sinceMs)}`
-      const remedy = missed.fault ?? `its owner ${signers.owner} has to send it this data: ${encodeSetSigners(missed)}`
-      const removed = signers.signers.filter((signer) => !missed.signers.includes(signer)).join(', ')
+    const { networkPrice, unlistedSigners, constants, network } = this.#state
+    const warnings = (networkPrice?.problems ?? []).map(({ node, message }) => `${node}: ${message}`)
+
+    if (unlistedSigners.length > 0) {
+      const addresses = unlistedSigners.join(', ')
       warnings.push(
-        `${since}: ${remedy}${removed && `. Until then, former members can still sign prices for it: ${removed}`}`,
+        `the network has signers that are not in the feed's list: ${addresses}. Call setSigners to add them`,
       )
     }
-    if (dailyFeeRatio >= 0.5) warnings.push('transactions of 24 hours can cost half of --max-fee-per-day, or more')
-    return warnings.concat((constants && network?.listWarnings(constants)) ?? [], this.#components.chain.warnings)
+    const outdatedSigners = this.#describeOutdatedSigners()
+    if (outdatedSigners !== undefined) warnings.push(outdatedSigners)
+    if (dailyFeeRatio >= 0.5) {
+      warnings.push('the transactions of the last 24 hours may have used half or more of --max-fee-per-day')
+    }
+    if (constants !== undefined && network !== undefined) warnings.push(...network.listWarnings(constants))
+    return [...warnings, ...this.#components.chain.warnings]
+  }
+
+  /** Explains how to update the feed's signer list, unless it is up to date or this process is about to update it. */
+  #describeOutdatedSigners(): string | undefined {
+    const { signers: feedSigners, signerUpdate, shouldUpdateSigners, problems } = this.#state
+    if (feedSigners === undefined || signerUpdate === undefined) return undefined
+
+    const firstAttemptMs = problems.get('signers')?.sinceMs ?? Infinity
+    const isUpdateOverdue = this.#components.clock.now().monoMs >= firstAttemptMs + REPORT_DELAY_MS
+    if (shouldUpdateSigners && !isUpdateOverdue) return undefined
+
+    const remedy =
+      signerUpdate.blocker ??
+      `its owner ${feedSigners.owner} has to send it a transaction with this data: ${encodeSetSigners(signerUpdate)}`
+    const message = `the feed's signers have differed from the network's since ${formatUtcTime(signerUpdate.sinceMs)}: ${remedy}`
+    const formerMembers = feedSigners.signers.filter((signer) => !signerUpdate.signers.includes(signer))
+    if (formerMembers.length === 0) return message
+    return `${message}. Until then, former members can still sign prices for it: ${formerMembers.join(', ')}`
   }
 }
 
-/** What happened with a transaction. @param failure - why it reverts or fails */
+/** Explains the result of an attempt to send a transaction. `cause` is the error behind `would-revert` and `rpc-error`. */
 export function describeAttempt(
   result: AttemptResult,
-  { name, reason }: Pick<FeedPush, 'name'> & Partial<FeedPush>,
-  { account, failure }: { readonly account: Account; readonly failure?: string },
+  { name, reason }: Pick<PushDescription, 'name'> & Partial<PushDescription>,
+  { account, cause }: { readonly account: Account; readonly cause?: string },
 ): string {
-  const { address, rejectionReason: refusal, isPending } = account
-  const texts: Readonly<Record<AttemptResult, string>> = {
-    sent: `${name} was sent, and is in no block yet`,
-    replaced: `${name} was sent in the place of what was pending, and is in no block yet`,
-    pending: isPending
-      ? `${name} is in no block yet`
-      : `a transaction of ${address} is pending that this process has not sent`,
-    refused: `the transaction is refused: ${refusal}`,
-    signed: `${name} was sent before, without effect: the next one will be sent`,
-    'fee-limit': 'the fees of the chain are higher than --max-fee permits',
-    'day-limit':
-      reason === 'deviation'
-        ? 'the fees of 24 hours are near --max-fee-per-day, which leaves the rest for the heartbeat'
-        : 'the fees of 24 hours have reached --max-fee-per-day',
-    'no-balance': `the balance of ${address} is too low for a transaction`,
-    reverts: `the feed would not take ${name}: ${failure}`,
-    fails: `${name} could not be sent: ${failure}`,
+  switch (result) {
+    case 'sent':
+      return `${name} was sent, and is waiting to be included in a block`
+    case 'replaced':
+      return `${name} replaced the pending transaction, and is waiting to be included in a block`
+    case 'pending':
+      if (account.isPending) return `${name} is waiting to be included in a block`
+      return `${account.address} has a pending transaction that this process did not send`
+    case 'refused':
+      return `the RPC endpoints rejected the transaction: ${account.rejectionReason}`
+    case 'already-signed':
+      return `${name} was already sent once without effect, so only a newer one will be sent`
+    case 'fee-limit':
+      return "the chain's fees are higher than --max-fee allows"
+    case 'day-limit':
+      if (reason !== 'deviation') return 'the fees of the last 24 hours have reached --max-fee-per-day'
+      return 'the fees of the last 24 hours are close to --max-fee-per-day, and the rest is reserved for heartbeat updates'
+    case 'no-balance':
+      return `the balance of ${account.address} is too low to pay for a transaction`
+    case 'would-revert':
+      return `the feed would reject ${name}: ${cause}`
+    case 'rpc-error':
+      return `failed to send ${name}: ${cause}`
   }
-  return texts[result]
+}
+
+/** Formats an amount of wei as ether. Ether has 18 decimals, like a price. */
+export function formatEther(wei = 0n): string {
+  return formatPrice(wei as Price)
 }

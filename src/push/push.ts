@@ -7,119 +7,165 @@ import { getOrInsert } from '../lib/memoize.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
 import { Account, PENDING_POLL_INTERVAL_MS, type Payer } from './account.ts'
 import { Chain } from './chain.ts'
-import { type FeedPush, FeedPusher } from './feed-pusher.ts'
-import type { FeedComponents, FeedOptions } from './feed-state.ts'
+import type { FeedOptions } from './feed-options.ts'
+import { type FeedPush, FeedPusher, type PusherComponents } from './feed-pusher.ts'
 import { startHealthServer } from './health-server.ts'
-import { requestNode, fetchVersions } from './network-members.ts'
+import { fetchVersions, requestNode } from './node-requests.ts'
 
+// This file is the entry point of a separate bundle, which the commands `push` and `deploy` load on demand.
 export { deployFeed } from './deploy-feed.ts'
 
-/** How often the feeds are read while none needs a price, to notice a forged price, or a reorg that has removed ours. */
+/** How often the feeds are read while no update is due, in order to notice a forged price or a reorg. */
 const IDLE_CHAIN_POLL_MS = 60_000
 
 export interface PushOptions {
   readonly feeds: readonly (FeedOptions & Payer)[]
-  /** Where health and metrics are; undefined for nowhere. */
+  /** Where to serve the health checks and metrics. If it is undefined, no server is started. */
   readonly address: { readonly host: string; readonly port: number } | undefined
 }
 
+/** The components that all feeds of one account share. */
+type AccountComponents = Pick<PusherComponents, 'clock' | 'chain' | 'account'>
+
+interface FeedGroup {
+  readonly components: AccountComponents
+  readonly pushers: readonly FeedPusher[]
+}
+
 /**
- * Keeps price feeds up to date until it is stopped. Feeds with one key and the same servers take turns, apart from that each
- * is independent of the others.
+ * Keeps feeds up to date until it is stopped. A feed is a smart contract that stores the network's newest price.
  *
- * `onFatal` is called when no feed can work with its options.
+ * Feeds that share a key and RPC endpoints take turns, because an account has only one pending transaction at a time. All other
+ * feeds are independent of each other. `onFatal` is called after an unexpected error, or if the options of every feed are unusable.
  */
 export async function startPush(
   { logger, onFatal }: { readonly logger: Logger; readonly onFatal: (error: Error) => void },
   { feeds, address }: PushOptions,
 ): Promise<{ readonly url: string | undefined; stop(): Promise<void> }> {
-  const clock = systemClock
-  const clients = new Map<string, ChainClient>()
-  const clientOf = (url: SecretValue<string>): ChainClient =>
-    getOrInsert(clients, url.reveal(), () => new ChainClient(url, clock, { logger }))
-  const accounts = Array.from(Map.groupBy(feeds, getAccountKey).values(), (group) => {
-    const [{ rpc, chainId, key }] = group as [FeedOptions & Payer]
-    const chain = new Chain(clock, rpc.map(clientOf), chainId)
-    const account = new Account<FeedPush>({ clock, chain }, key)
-    const shared = { clock, chain, account, latestPrice, fetchVersions, requestNode }
-    const pushers = group.map((options) => new FeedPusher({ ...shared, logger: logger.child(options.feed) }, options))
-    return { shared, pushers }
-  })
-  const pushers = accounts.flatMap((account) => account.pushers)
-  const server = address && (await startHealthServer(pushers, address))
+  const groups = createFeedGroups(feeds, logger)
+  const allPushers = groups.flatMap(({ pushers }) => pushers)
+  const server = address && (await startHealthServer(allPushers, address))
 
-  const stopping = new AbortController()
-  const running = accounts.map(async ({ shared, pushers: own }) => {
-    await runFeeds(shared, own, stopping.signal).catch(onFatal)
-    const [error, ...others] = pushers.map(({ state }) => state.fatalError)
-    if (error !== undefined && !others.includes(undefined)) onFatal(error)
+  const stopController = new AbortController()
+  const loops = groups.map(async ({ components, pushers }) => {
+    await runFeeds(components, pushers, stopController.signal).catch(onFatal)
+
+    const fatalErrors = allPushers.map(({ state }) => state.fatalError)
+    const [firstError] = fatalErrors
+    const haveAllFailed = !fatalErrors.includes(undefined)
+    if (firstError !== undefined && haveAllFailed) onFatal(firstError)
   })
   return {
     url: server?.url,
     async stop() {
-      stopping.abort()
-      await Promise.all([...running, server?.close()])
+      stopController.abort()
+      await Promise.all([...loops, server?.close()])
     },
   }
+}
+
+/** Creates one account for each combination of key, chain and RPC endpoints, and one pusher for each feed. */
+function createFeedGroups(feeds: PushOptions['feeds'], logger: Logger): readonly FeedGroup[] {
+  const clock = systemClock
+  // Accounts that use the same RPC endpoint share its client, and thereby its rate limit.
+  const clientsByUrl = new Map<string, ChainClient>()
+  const getClient = (url: SecretValue<string>): ChainClient =>
+    getOrInsert(clientsByUrl, url.reveal(), () => new ChainClient(url, clock, { logger }))
+
+  const groups: FeedGroup[] = []
+  for (const accountFeeds of Map.groupBy(feeds, getAccountKey).values()) {
+    const { rpc, chainId, key } = accountFeeds[0] as Payer
+    const chain = new Chain(clock, rpc.map(getClient), chainId)
+    const account = new Account<FeedPush>({ clock, chain }, key)
+    const components = { clock, chain, account, latestPrice, fetchVersions, requestNode }
+    const pushers = accountFeeds.map(
+      (options) => new FeedPusher({ ...components, logger: logger.child(options.feed) }, options),
+    )
+    groups.push({ components, pushers })
+  }
+  return groups
 }
 
 function getAccountKey({ rpc, chainId, key }: Payer): string {
   return [key.address, chainId, ...rpc.map((url) => url.reveal())].join(' ')
 }
 
-type Components = Pick<FeedComponents, 'clock' | 'chain' | 'account'>
-
-/** Keeps the feeds up to date for which one account pays, until `signal` aborts, or none can work with its options. */
-export async function runFeeds(components: Components, all: readonly FeedPusher[], signal: AbortSignal): Promise<void> {
+/** The main loop for the feeds of one account. It ends when the signal is aborted, or when every feed has a fatal error. */
+export async function runFeeds(
+  components: AccountComponents,
+  pushers: readonly FeedPusher[],
+  signal: AbortSignal,
+): Promise<void> {
   const { clock, chain, account } = components
-  let readAtMs = -Infinity
-  for (let feeds = all; !signal.aborted;) {
+  let feeds = pushers
+  let nextIdlePollMs = -Infinity
+
+  while (!signal.aborted) {
     await Promise.all(feeds.map(({ state }) => state.readNodes()))
-    const waiting = feeds.filter((feed) => feed.updateDue() || feed.state.needsReading)
+    for (const feed of feeds) feed.updateDue()
+
+    // RPC requests are often metered, so the chain is only polled frequently while there is a reason to.
+    const hasWork = feeds.some(({ due, state }) => due !== undefined || state.needsReading)
     const nowMs = clock.now().monoMs
-    if (waiting.length > 0 || chain.blockTimeProblem !== undefined || account.isPending || nowMs >= readAtMs) {
+    if (hasWork || account.isPending || chain.blockTimeProblem !== undefined || nowMs >= nextIdlePollMs) {
       try {
-        await sendNext(components, feeds)
-        readAtMs = nowMs + IDLE_CHAIN_POLL_MS
+        await pollChainAndSend(components, feeds)
+        nextIdlePollMs = nowMs + IDLE_CHAIN_POLL_MS
       } catch (error) {
         if (!(error instanceof ChainError)) throw error
         chain.demoteEndpoint()
         for (const { state } of feeds) state.recordProblem('chain', error.message)
       }
     }
+
     for (const feed of feeds) feed.status.update(feed)
     feeds = feeds.filter(({ state }) => state.fatalError === undefined)
     if (feeds.length === 0) return
+
     // The audit waits for the slowest node, so it runs in the background and never delays a push.
     for (const { audit } of feeds) void audit.run()
-    const feedPausesMs = feeds.flatMap((feed) => [feed.pauseMs, feed.audit.pauseMs])
-    const pauseMs = Math.min(account.isPending ? PENDING_POLL_INTERVAL_MS : Infinity, ...feedPausesMs)
-    await sleepUnlessAborted(clock, pauseMs, signal)
+
+    const pausesMs = feeds.flatMap((feed) => [feed.pauseMs, feed.audit.pauseMs])
+    if (account.isPending) pausesMs.push(PENDING_POLL_INTERVAL_MS)
+    await sleepUnlessAborted(clock, Math.min(...pausesMs), signal)
   }
 }
 
 /**
- * Reads the chain, and sends the most urgent transaction that can be sent: one is pending at a time.
+ * Reads the account and its feeds in the newest block, settles the pending transaction, and sends the most urgent push that can
+ * be sent.
  *
  * @throws {ChainError}
  */
-async function sendNext({ clock, chain, account }: Components, all: readonly FeedPusher[]): Promise<void> {
+async function pollChainAndSend(
+  { clock, chain, account }: AccountComponents,
+  feeds: readonly FeedPusher[],
+): Promise<void> {
   const block = await chain.fetchNewestBlock()
-  const state = await account.readState(block)
-  const areRead = await Promise.all(all.map((feed) => feed.state.readFeed(block)))
-  if (areRead.includes(false)) chain.demoteEndpoint()
-  const feeds = all.filter((_, index) => areRead[index])
-  for (const feed of feeds) {
+  const accountState = await account.readState(block)
+
+  const readSucceeded = await Promise.all(feeds.map((feed) => feed.state.readFeed(block)))
+  if (readSucceeded.includes(false)) chain.demoteEndpoint()
+  const readFeeds = feeds.filter((_, index) => readSucceeded[index])
+  for (const feed of readFeeds) {
     feed.audit.recordPoll(block)
     feed.updateDue()
   }
 
-  const settled = await account.settle(state)
-  settled?.push.pusher.status.recordOutcome(settled)
-  const pending = account.getPendingRequest(state)
-  // The feeds may be other ones by now. What is pending can be replaced all the same: the chain executes only one of both.
-  const canSend = chain.blockTimeProblem === undefined || block.timeMs >= clock.now().wallMs || pending !== undefined
-  const due = canSend ? feeds.flatMap((feed) => feed.listDuePushes(pending)) : []
-  due.sort((a, b) => Number(b === pending) - Number(a === pending) || a.dueSinceMs - b.dueSinceMs)
-  for (const push of due) if (await push.pusher.send(push, state)) break
+  const settled = await account.settle(accountState)
+  settled?.request.pusher.status.recordOutcome(settled)
+
+  // If the newest block is old, the feeds may have changed since then, so no new transaction is started. Replacing a pending
+  // one is still safe, because the chain executes only one of the two.
+  const pending = account.getPendingRequest(accountState)
+  const isBlockStale = chain.blockTimeProblem !== undefined && block.timeMs < clock.now().wallMs
+  if (isBlockStale && pending === undefined) return
+
+  // The pending push goes first, followed by the others in the order in which they became due.
+  const pushes = readFeeds.flatMap((feed) => feed.listDuePushes(pending))
+  pushes.sort((a, b) => Number(b === pending) - Number(a === pending) || a.dueSinceMs - b.dueSinceMs)
+  for (const push of pushes) {
+    const mustOthersWait = await push.pusher.send(push, accountState)
+    if (mustOthersWait) break
+  }
 }

@@ -1,10 +1,11 @@
+import * as v from 'valibot'
 import type { Address } from '../protocol/address.ts'
 import { collectValidSignatures } from '../protocol/members/version-json.ts'
 import { type PriceRules, findPriceProblems, parseStatement } from '../protocol/price-rules.ts'
 import type { PriceStatement } from '../protocol/statement.ts'
 import { type PriceTypedData, computeStatementId, messageToStatementFields } from '../protocol/typed-data.ts'
 import type { FeedConstants, FeedPrice } from './feed-contract.ts'
-import { CURVE, NodeRequestError, type requestNode } from './network-members.ts'
+import { CURVE, NodeRequestError, type requestNode } from './node-requests.ts'
 
 /**
  * What one node knows about a price in a feed.
@@ -31,11 +32,17 @@ interface ListedRow {
 
 /** A round has at most one row per signer, and a network has fewer signers than this. */
 const MAX_ROWS_PER_ROUND = 200
-/** The most rows of a list whose signatures are verified, so that a dishonest node can't keep the process busy. */
+/** Only this many rows of a list have their signatures verified, so that a dishonest node can't keep the process busy. */
 const MAX_VERIFIED_ROWS = 4
 const BAD_REQUEST = 400
 
-/** Searches one node for a signed proposal that matches a price in a feed. A node that fails yields `unknown`. */
+const PriceListSchema = v.object({ prices: v.array(v.unknown()) })
+const RowWithIdSchema = v.object({ id: v.unknown() })
+
+/**
+ * Searches one node for a signed proposal that matches a price in a feed contract. The node is not trusted, so only rows with a
+ * valid quorum of signatures count as evidence. If a request fails, the result is `unknown`.
+ */
 export async function lookUpPrice(
   request: typeof requestNode,
   node: string,
@@ -49,16 +56,18 @@ export async function lookUpPrice(
   }
 }
 
+/** Requests a path from the node that is being searched. */
 type Request = (path: string) => Promise<unknown>
 
 async function searchNode(request: Request, lookup: PriceLookup): Promise<LookupResult> {
   const { feed, price } = lookup
-  const start = new Date(price.round * feed.intervalMs).toISOString()
-  const end = new Date((price.round + 1) * feed.intervalMs).toISOString()
+  const roundStart = new Date(price.round * feed.intervalMs).toISOString()
+  const roundEnd = new Date((price.round + 1) * feed.intervalMs).toISOString()
 
-  // Provisional rows are requested first, so that a row which is written between the two requests is in one of the lists.
+  // Provisional rows have a quorum but are not written yet. They are requested first, so that a row which is written between
+  // the two requests is in one of the lists.
   const provisional = await fetchProvisionalRows(request, feed)
-  const listed = await fetchWrittenRows(request, feed, `from=${start}&to=${end}&limit=${MAX_ROWS_PER_ROUND}`)
+  const listed = await fetchWrittenRows(request, feed, `from=${roundStart}&to=${roundEnd}&limit=${MAX_ROWS_PER_ROUND}`)
   const written = listed.filter(({ statement }) => statement.round === price.round)
   const matches = [...written, ...(provisional ?? [])].filter(({ statement }) => isMatch(statement, lookup))
   if (includesValidRow(matches, lookup)) return 'signed'
@@ -68,13 +77,14 @@ async function searchNode(request: Request, lookup: PriceLookup): Promise<Lookup
   const hasRound = includesValidRow(written, lookup)
   if (hasRound && provisional !== undefined) return 'other-prices'
 
-  const newest = await fetchWrittenRows(request, feed, `from=${end}&limit=${MAX_VERIFIED_ROWS}`)
+  // A valid row from a later round shows that the node has finished writing this one.
+  const newest = await fetchWrittenRows(request, feed, `from=${roundEnd}&limit=${MAX_VERIFIED_ROWS}`)
   const later = newest.filter(({ statement }) => statement.round > price.round)
   if (!includesValidRow(later, lookup)) return 'unknown'
   if (hasRound) return 'other-prices'
 
   // A node whose history starts after the round knows nothing about it.
-  const previous = await fetchWrittenRows(request, feed, `to=${start}&limit=${MAX_VERIFIED_ROWS}`)
+  const previous = await fetchWrittenRows(request, feed, `to=${roundStart}&limit=${MAX_VERIFIED_ROWS}`)
   const earlier = previous.filter(({ statement }) => statement.round < price.round)
   return includesValidRow(earlier, lookup) ? 'empty-round' : 'unknown'
 }
@@ -93,7 +103,8 @@ function includesValidRow(rows: readonly ListedRow[], { getRules }: PriceLookup)
       const trusted = Array.from(signers).filter((signer) => rules.signers?.allows(signer, statement.round))
       return findPriceProblems(statement, trusted, rules).length === 0
     }
-    return isQuorum(collectValidSignatures(CURVE, computeStatementId(statement), signatures, isQuorum).keys())
+    const validSignatures = collectValidSignatures(CURVE, computeStatementId(statement), signatures, isQuorum)
+    return isQuorum(validSignatures.keys())
   })
 }
 
@@ -113,34 +124,39 @@ async function fetchWrittenRows(request: Request, feed: FeedConstants, query: st
   try {
     return parseRows(getPrices(await request(`${path}&proof=true`)), feed)
   } catch (error) {
-    if (!(error instanceof NodeRequestError && error.status === BAD_REQUEST)) throw error
+    const isBadRequest = error instanceof NodeRequestError && error.status === BAD_REQUEST
+    if (!isBadRequest) throw error
+
     // Release 0.1 doesn't include proofs in lists, so each proof is fetched separately.
-    const ids = getPrices(await request(path)).map((row) => String((row as { readonly id?: unknown } | null)?.id))
-    const paths = ids.filter((id) => /^0x[0-9a-f]{64}$/.test(id)).map((id) => `/v1/prices/${id}`)
-    return parseRows(await Promise.all(paths.map(request)), feed)
+    const rows = getPrices(await request(path))
+    const ids = rows.filter((row) => v.is(RowWithIdSchema, row)).map(({ id }) => String(id))
+    const validIds = ids.filter((id) => /^0x[0-9a-f]{64}$/.test(id))
+    return parseRows(await Promise.all(validIds.map((id) => request(`/v1/prices/${id}`))), feed)
   }
 }
 
-/** @throws {NodeRequestError} */
+/** @throws {NodeRequestError} if the response is not a list of prices */
 function getPrices(response: unknown): readonly unknown[] {
-  const { prices } = (response ?? {}) as { readonly prices?: unknown }
-  if (!Array.isArray(prices)) throw new NodeRequestError('the response is not a list of prices')
-  return prices.slice(0, MAX_ROWS_PER_ROUND)
+  if (!v.is(PriceListSchema, response)) {
+    throw new NodeRequestError('malformed-response', 'the response is not a list of prices')
+  }
+  return response.prices.slice(0, MAX_ROWS_PER_ROUND)
 }
 
-interface ProvedPriceJson {
+/** The expected shape of a row. `parseStatement` validates the content, and any other shape throws while it is being read. */
+interface PriceWithProofJson {
   readonly proof: { readonly typedData: PriceTypedData; readonly signatures: unknown }
 }
 
 /** @throws {NodeRequestError} if a row is malformed */
 function parseRows(rows: readonly unknown[], { network, pair }: FeedConstants): readonly ListedRow[] {
   try {
-    const parsed = (rows as readonly ProvedPriceJson[]).map(({ proof }) => ({
+    const parsed = (rows as readonly PriceWithProofJson[]).map(({ proof }) => ({
       statement: parseStatement(messageToStatementFields(network, proof.typedData.message)),
       signatures: proof.signatures,
     }))
     return parsed.filter(({ statement }) => statement.pair === pair)
   } catch (cause) {
-    throw new NodeRequestError('the response contains a malformed price', { cause })
+    throw new NodeRequestError('malformed-response', 'the response contains a malformed price', { cause })
   }
 }

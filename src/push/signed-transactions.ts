@@ -1,43 +1,58 @@
 import { DAY_MS } from '../lib/time.ts'
 
-/** The largest fee of all transactions with one nonce, of which a chain executes one. */
+/** The most that one nonce can cost. Several transactions may share a nonce, but the chain executes only one of them. */
 interface SignedFee {
   readonly nonce: bigint
+  /** When the transaction was signed, on the monotonic clock. */
   readonly atMs: number
-  /** Wei. */
+  /** In wei. */
   readonly fee: bigint
 }
 
 /**
- * What was signed for one feed. It does not depend on what servers answer, so it holds with those that are wrong, too.
+ * Tracks the transactions that an account has signed for one feed, so that it never pays twice for the same request and stays
+ * within its daily fee limit. It relies only on what this process signed, so both guarantees hold even if RPC endpoints lie.
  *
- * Times are milliseconds on the monotonic clock.
+ * A request is identified by its `order`, which is higher for each later request.
  */
 export class SignedTransactions {
-  #order = -1
-  #nonce = -1n
-  readonly #fees = new Map<bigint, SignedFee>()
+  #lastOrder = -1
+  #lastNonce = -1n
+  readonly #feesByNonce = new Map<bigint, SignedFee>()
 
-  /** Each is signed with one nonce only, so that it is never paid for twice. Later ones have a higher order. */
+  /** A request may only ever be signed with one nonce, because the chain could execute it once for each nonce. */
   canSign(order: number, nonce: bigint): boolean {
-    return order > this.#order || (order === this.#order && nonce === this.#nonce)
+    return order > this.#lastOrder || this.#isLast(order, nonce)
   }
 
-  /** Permits another nonce for what was signed last: the chain has executed something else with this one. */
-  release(order: number, nonce: bigint): void {
-    if (order === this.#order && nonce === this.#nonce) this.#order--
-  }
-
-  /** The most that the transactions of the last 24 hours can cost, without those with `nonce`, wei. */
-  getDailyFees(nowMs: number, nonce?: bigint): bigint {
-    for (const each of this.#fees.values()) if (each.atMs <= nowMs - DAY_MS) this.#fees.delete(each.nonce)
-    return [...this.#fees.values()].reduce((sum, each) => (each.nonce === nonce ? sum : sum + each.fee), 0n)
-  }
-
+  /** Records a transaction that is about to be signed. It replaces any earlier transaction with the same nonce. */
   add(order: number, { nonce, atMs, fee }: SignedFee): void {
-    if (!this.canSign(order, nonce)) throw new Error(`transaction ${order} was signed with another nonce`)
-    this.#order = order
-    this.#nonce = nonce
-    this.#fees.set(nonce, { nonce, atMs, fee })
+    if (!this.canSign(order, nonce)) throw new Error(`request ${order} was already signed with another nonce`)
+    this.#lastOrder = order
+    this.#lastNonce = nonce
+    this.#feesByNonce.set(nonce, { nonce, atMs, fee })
+  }
+
+  /** Allows the last request to be signed with a new nonce, after the chain has used its nonce for a different transaction. */
+  release(order: number, nonce: bigint): void {
+    if (this.#isLast(order, nonce)) this.#lastOrder--
+  }
+
+  /**
+   * Returns the most that the transactions of the last 24 hours can cost, in wei, and forgets older transactions.
+   *
+   * @param excludedNonce - the nonce of a transaction that is about to be replaced
+   */
+  getDailyFees(nowMs: number, excludedNonce?: bigint): bigint {
+    let total = 0n
+    for (const { nonce, atMs, fee } of this.#feesByNonce.values()) {
+      if (atMs <= nowMs - DAY_MS) this.#feesByNonce.delete(nonce)
+      else if (nonce !== excludedNonce) total += fee
+    }
+    return total
+  }
+
+  #isLast(order: number, nonce: bigint): boolean {
+    return order === this.#lastOrder && nonce === this.#lastNonce
   }
 }

@@ -19,8 +19,8 @@ import { Chain } from '../../../src/push/chain.ts'
 import { ChainClient } from '../../../src/chain/chain-client.ts'
 import { FeedContract, type FeedPrice } from '../../../src/push/feed-contract.ts'
 import { type FeedPush, FeedPusher } from '../../../src/push/feed-pusher.ts'
-import type { FeedOptions } from '../../../src/push/feed-state.ts'
-import { NodeRequestError } from '../../../src/push/network-members.ts'
+import type { FeedOptions } from '../../../src/push/feed-options.ts'
+import { NodeRequestError } from '../../../src/push/node-requests.ts'
 import { runFeeds } from '../../../src/push/push.ts'
 import { getDefaultWindowMs } from '../../../src/push/submission-window.ts'
 import { compiledContract } from './compiled-contract.ts'
@@ -182,11 +182,11 @@ export class PushWorld {
     const chain = new Chain(clock, clients, chainId)
     const account = new Account<FeedPush>({ clock, chain }, key)
     const latestPrice = async (_: string, trust: PriceOptions): Promise<VerifiedPrice> => this.#newestPrice(trust)
-    const versionsOf = async (): Promise<readonly (readonly unknown[])[]> =>
+    const fetchVersions = async (): Promise<readonly (readonly unknown[])[]> =>
       [this.versions, this.otherVersions ?? this.versions].map((versions) => versions.map(toSignedVersionJson))
     const nodes = this.nodes.map((_, index) => `${index}`)
     const requestNode = async (node: string, path: string): Promise<unknown> => {
-      if (!this.hasNodes) throw new NodeRequestError('no node can be reached')
+      if (!this.hasNodes) throw new NodeRequestError('request-failed', 'no node can be reached')
       return this.nodes[Number(node)]?.respond(path)
     }
     const rules = { heartbeatMs: HEARTBEAT_MS, deviation: DEVIATION_SCALE / 200n, delayMs: 0 }
@@ -194,7 +194,7 @@ export class PushWorld {
     const pushers = [feeds].flat().map((given) => {
       const choice = typeof given === 'string' ? { feed: given } : given
       const all = { nodes, ...rules, ...limits, ...options, ...choice }
-      return new FeedPusher({ clock, logger, chain, account, latestPrice, fetchVersions: versionsOf, requestNode }, all)
+      return new FeedPusher({ clock, logger, chain, account, latestPrice, fetchVersions, requestNode }, all)
     })
     const [pusher] = pushers as [FeedPusher]
     const stopping = new AbortController()

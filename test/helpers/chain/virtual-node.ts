@@ -1,6 +1,6 @@
 import { toProvisionalFields } from '../../../src/api/formats/price-json.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
-import { NodeRequestError } from '../../../src/push/network-members.ts'
+import { NodeRequestError } from '../../../src/push/node-requests.ts'
 
 /** The signed prices that a node has, oldest first. */
 export interface NodeRows {
@@ -20,7 +20,7 @@ export class VirtualNode {
   }
 
   respond(path: string): unknown {
-    if (this.isDown) throw new NodeRequestError('the node is down')
+    if (this.isDown) throw new NodeRequestError('request-failed', 'the node is down')
     const { pathname, searchParams } = new URL(path, 'http://node.invalid')
     const { written, provisional } = this.edit(this.#getRows())
     if (pathname === '/v1/prices/provisional') return formatList(provisional)

@@ -11,7 +11,7 @@ import type { Address } from '../../../src/protocol/address.ts'
 import type { Price } from '../../../src/protocol/price.ts'
 import { getRoundAt } from '../../../src/protocol/statement.ts'
 import { FeedContract, type FeedSigners, encodeSetSigners } from '../../../src/push/feed-contract.ts'
-import { fetchPriceSigners } from '../../../src/push/network-members.ts'
+import { fetchPriceSigners } from '../../../src/push/node-requests.ts'
 import { startCommand } from '../../helpers/cli/child-process.ts'
 import { defer } from '../../helpers/defer.ts'
 import { startDevChain } from '../../helpers/chain/dev-chain.ts'
@@ -326,7 +326,7 @@ describe('gossip-price push --pin', () => {
     const { pusher } = await world.addPusher(feed, { key: owner, pin: first.id, maxFee: ETHER / 1_000n })
     await world.run(6 * INTERVAL_MS)
     assert.ok((pusher.state.ageMs ?? Infinity) <= HEARTBEAT_MS)
-    assert.match(pusher.status.problems.join(), /still lacks the list of signers .* --max-fee/)
+    assert.match(pusher.status.problems.join(), /still missing the signer list .* --max-fee/)
     assert.match(pusher.status.warnings.join(), /former members/)
     fees.gwei = 1
     await world.run(2 * MINUTE_MS)
@@ -354,7 +354,7 @@ describe('gossip-price push --pin', () => {
       await world.run(2 * MINUTE_MS)
       assert.deepEqual(await signersOf(world, feed), expected)
       assert.deepEqual([pusher.status.acceptedPrices, pusher.status.problems], [1, []])
-      assert.match(pusher.status.warnings.join(), /needs signatures of 4 of the 6/)
+      assert.match(pusher.status.warnings.join(), /requires signatures from a majority, which is 4 of the 6/)
     }
   })
 
@@ -363,7 +363,7 @@ describe('gossip-price push --pin', () => {
     world.versions = [first, nextVersion(first, { firstRound: firstRound + 3, source: 'kraken' }, [alice, bob, carol])]
     const { pusher } = await world.addPusher(await deployFeed(world.chain.dev), { pin: first.id })
     await world.run(MINUTE_MS)
-    assert.match(pusher.status.warnings.join(), /^from 2025-01-01T00:30:00Z on, .* no ETH-USD from coinbase/)
+    assert.match(pusher.status.warnings.join(), /^as of 2025-01-01T00:30:00Z, .* no longer signs ETH-USD from coinbase/)
   })
 
   it("accepts signers only from versions that the members signed and that belong to the feed's network", async (t) => {
@@ -409,7 +409,7 @@ describe('gossip-price push, when it recovers from an obstacle,', () => {
     await setSigners(world.chain, feed, { signers: [...signers.slice(1), testSigner(9)], minimum: 3 })
     await world.run(100 * SECOND_MS)
     assert.deepEqual([world.paidBy(sender), sender.pusher.status.problems], [2, []])
-    assert.match(sender.alarms.join(), /would not take .* TooFewSigners/)
+    assert.match(sender.alarms.join(), /would reject .* TooFewSigners/)
   })
 
   it('keeps updating the other feeds when one cannot be kept up to date', async (t) => {
@@ -459,7 +459,7 @@ describe('gossip-price push, when it recovers from an obstacle,', () => {
     assert.equal(await world.stored(feed), undefined)
     await world.run(2 * MINUTE_MS)
     assert.equal((await world.stored(feed))?.price, world.priceOf(0))
-    assert.match(sender.alarms.join(), /reorganisation/)
+    assert.match(sender.alarms.join(), /chain reorg removed a price/)
     world.assertNothingPaidTwice()
   })
 
@@ -562,7 +562,7 @@ describe('the RPC endpoints of gossip-price push', () => {
     assert.deepEqual([sender.pusher.status.problems, sender.pusher.status.transactions.taken >= 2], [[], true])
     const warnings = sender.pusher.status.warnings.join('\n')
     assert.match(warnings, /HTTP 503/)
-    assert.match(warnings, / chain 5, not of 1/)
+    assert.match(warnings, / chain 5, but chain 1 is expected/)
 
     world.server.behaviour.isDown = true
     failing.behaviour.isDown = false
@@ -733,7 +733,7 @@ describe('the command gossip-price push', () => {
     const command = startCommand(t, args, { directory, env: { GP_LOGFORMAT: 'text' } })
 
     const [[, health = ''] = []] = await command.printed(/health at (\S+)\/readyz/)
-    await command.printed(/the feed has ETH-USD 3021\.455/)
+    await command.printed(/the feed accepted ETH-USD 3021\.455/)
     const ready = await fetch(`${health}/readyz`)
     const text = await ready.text()
     const [first, second] = text.split('\n')

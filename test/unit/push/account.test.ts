@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Transaction } from 'micro-eth-signer'
+import type { Err } from '../../../src/lib/result.ts'
 import type { Hex } from '../../../src/protocol/hex.ts'
 import { Account, type AccountState, type TransactionRequest } from '../../../src/push/account.ts'
 import { Chain } from '../../../src/push/chain.ts'
@@ -19,56 +20,56 @@ interface SentTransaction {
 }
 
 const GWEI = 10n ** 9n
-const PATIENCE_MS = 30_000
+const REPLACE_AFTER_MS = 30_000
 
 describe('Account', () => {
   it('replaces an underpriced transaction on a chain without tips, each time the fees rise', async () => {
     const { clock, chain, account } = start()
-    const push = pushOf(1)
+    const push = createRequest(1)
     for (const [step, baseFee] of [1n, 10n, 100n, 1_000n].entries()) {
-      assert.equal(await account.send(push, stateWith(baseFee * GWEI)), step === 0 ? 'sent' : 'replaced')
-      clock.compute(PATIENCE_MS)
+      assert.equal(await account.send(push, createState(baseFee * GWEI)), step === 0 ? 'sent' : 'replaced')
+      clock.compute(REPLACE_AFTER_MS)
     }
     assertReplaceable(chain.sent)
   })
 
   it('replaces an underpriced transaction after the tips have fallen', async () => {
     const { clock, chain, account } = start()
-    const push = pushOf(1)
+    const push = createRequest(1)
     chain.tip = 30n * GWEI
-    await account.send(push, stateWith(GWEI))
+    await account.send(push, createState(GWEI))
     chain.tip = GWEI
-    clock.compute(PATIENCE_MS)
-    assert.equal(await account.send(push, stateWith(100n * GWEI)), 'replaced')
+    clock.compute(REPLACE_AFTER_MS)
+    assert.equal(await account.send(push, createState(100n * GWEI)), 'replaced')
     assertReplaceable(chain.sent)
   })
 
   it("reports the fee limit only while the pending transaction is below the chain's fees", async () => {
     const { clock, account } = start()
     // Pays for 100,000 units of gas at 2 gwei.
-    const push = { ...pushOf(1), maxFee: 200_000n * GWEI }
-    assert.equal(await account.send(push, stateWith(GWEI)), 'sent')
-    clock.compute(PATIENCE_MS)
-    assert.equal(await account.send(push, stateWith(GWEI)), 'pending')
-    assert.equal(await account.send(push, stateWith(3n * GWEI)), 'fee-limit')
+    const push = { ...createRequest(1), maxFee: 200_000n * GWEI }
+    assert.equal(await account.send(push, createState(GWEI)), 'sent')
+    clock.compute(REPLACE_AFTER_MS)
+    assert.equal(await account.send(push, createState(GWEI)), 'pending')
+    assert.equal(await account.send(push, createState(3n * GWEI)), 'fee-limit')
   })
 
   it('raises the tip immediately if an RPC endpoint rejects it, and reports other rejections', async () => {
     const { chain, account } = start()
-    const push = pushOf(1)
+    const push = createRequest(1)
     const results: string[] = []
-    chain.refusalOf = (tip) =>
+    chain.getRejection = (tip) =>
       tip < 25n * GWEI ? 'transaction underpriced: gas tip cap 1, minimum needed 2' : undefined
     chain.tip = 10n * GWEI
-    for (let step = 0; step < 4; step++) results.push(await account.send(push, stateWith(GWEI)))
+    for (let step = 0; step < 4; step++) results.push(await account.send(push, createState(GWEI)))
     assert.deepEqual(results, ['refused', 'refused', 'replaced', 'pending'])
 
     const other = start()
-    other.chain.refusalOf = () => 'sender is blocked'
-    assert.equal(await other.account.send(push, stateWith(GWEI)), 'refused')
+    other.chain.getRejection = () => 'sender is blocked'
+    assert.equal(await other.account.send(push, createState(GWEI)), 'refused')
     assert.equal(other.account.rejectionReason, 'sender is blocked')
-    other.chain.refusalOf = () => undefined
-    assert.equal(await other.account.send(push, stateWith(GWEI)), 'sent')
+    other.chain.getRejection = () => undefined
+    assert.equal(await other.account.send(push, createState(GWEI)), 'sent')
   })
 
   it('reserves fees for the heartbeat when the daily fees approach their limit', async () => {
@@ -80,8 +81,8 @@ describe('Account', () => {
       const reserved = round > 8 ? 0n : 3n
       results.push(
         await account.send(
-          { ...pushOf(round), maxFeePerDay, reservedTransactions: reserved },
-          stateWith(GWEI, BigInt(round)),
+          { ...createRequest(round), maxFeePerDay, reservedTransactions: reserved },
+          createState(GWEI, BigInt(round)),
         ),
       )
     }
@@ -94,18 +95,18 @@ describe('Account', () => {
       round: fc.integer({ min: 1, max: 4 }),
       nonce: fc.integer({ min: 0, max: 4 }),
       fee: fc.integer({ min: 1, max: 50 }),
-      waitMs: fc.constantFrom(0, PATIENCE_MS),
+      waitMs: fc.constantFrom(0, REPLACE_AFTER_MS),
       refusal: fc.constantFrom(undefined, 'underpriced', 'nonce too low', 'timeout'),
     })
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
         const { clock, chain, account } = start()
         for (const { round, nonce, fee, waitMs, refusal } of steps) {
-          chain.refusalOf = () => refusal
+          chain.getRejection = () => refusal
           clock.compute(waitMs)
-          const state = stateWith(BigInt(fee) * GWEI, BigInt(nonce))
+          const state = createState(BigInt(fee) * GWEI, BigInt(nonce))
           await account.settle(state)
-          await account.send(pushOf(round), state)
+          await account.send(createRequest(round), state)
         }
         const nonces = Map.groupBy(chain.sent, ({ raw }) => raw.data)
         for (const sent of nonces.values()) assert.equal(new Set(sent.map(({ raw }) => raw.nonce)).size, 1)
@@ -132,7 +133,7 @@ function start(): { readonly clock: ManualClock; readonly chain: PricedChain; re
   return { clock, chain, account: new Account({ clock, chain }, alice) }
 }
 
-function pushOf(round: number): TransactionRequest {
+function createRequest(round: number): TransactionRequest {
   return {
     to: bob.address,
     order: round,
@@ -147,7 +148,7 @@ function pushOf(round: number): TransactionRequest {
 let blocks = 0
 
 /** What the account has in a new block. */
-function stateWith(baseFee: bigint, nonce = 0n): AccountState {
+function createState(baseFee: bigint, nonce = 0n): AccountState {
   return { block: { tag: '0x1', number: ++blocks, baseFee, timeMs: 0 }, nonce, balance: 10n ** 20n }
 }
 
@@ -163,7 +164,7 @@ function assertReplaceable(sent: readonly SentTransaction[]): void {
 /** Keeps all transactions pending. */
 class PricedChain extends Chain {
   tip = 0n
-  refusalOf: (tip: bigint) => string | undefined = () => undefined
+  getRejection: (tip: bigint) => string | undefined = () => undefined
   readonly sent: SentTransaction[] = []
 
   constructor(clock: ManualClock) {
@@ -178,9 +179,10 @@ class PricedChain extends Chain {
     return null
   }
 
-  override async broadcast(raw: string): Promise<string | undefined> {
+  override async broadcast(raw: string): Promise<Err | undefined> {
     const transaction = Transaction.fromHex(raw) as SentTransaction
     this.sent.push(transaction)
-    return this.refusalOf(transaction.raw.maxPriorityFeePerGas)
+    const error = this.getRejection(transaction.raw.maxPriorityFeePerGas)
+    return error === undefined ? undefined : { error }
   }
 }

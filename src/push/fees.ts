@@ -1,0 +1,44 @@
+/** The fees of an EIP-1559 transaction, in wei per unit of gas. */
+export interface Fees {
+  /** `maxFeePerGas`: the most that the transaction pays, including the base fee and the tip. */
+  readonly limit: bigint
+  /** `maxPriorityFeePerGas`: the part that goes to the block producer. */
+  readonly tip: bigint
+}
+
+/**
+ * Whether RPC endpoints accept a transaction as a replacement for a pending one. Most chains require both the limit and the tip
+ * to rise by 10%, and some require 12.5%.
+ */
+export function canReplace(replacement: Fees, pending: Fees): boolean {
+  return replacement.limit * 8n >= pending.limit * 9n && replacement.tip * 8n >= pending.tip * 9n
+}
+
+/**
+ * Computes fees that are high enough to replace a pending transaction, and no lower than the current market's.
+ *
+ * @param current - the fees that a new transaction would offer
+ * @param isStuck - whether the pending transaction's fees have turned out to be too low
+ */
+export function computeReplacementFees(current: Fees, pending: Fees, isStuck: boolean): Fees {
+  // Block producers may have skipped a stuck transaction because of its tip, so the tip is doubled. Adding a small fraction of
+  // the limit also raises a tip of zero.
+  const raisedTip = isStuck ? 2n * pending.tip + current.limit / 32n : addOneEighth(pending.tip)
+  // Each extra wei makes up for integer division, which rounds down.
+  const tip = maxBigInt(current.tip, raisedTip + 1n)
+  const baseFeeAllowance = current.limit - current.tip
+  const limit = maxBigInt(baseFeeAllowance + tip, addOneEighth(pending.limit) + 1n)
+  return { limit, tip }
+}
+
+function addOneEighth(fee: bigint): bigint {
+  return fee + fee / 8n
+}
+
+export function minBigInt(a: bigint, b: bigint): bigint {
+  return a < b ? a : b
+}
+
+export function maxBigInt(a: bigint, b: bigint): bigint {
+  return a > b ? a : b
+}
