@@ -100,7 +100,7 @@ describe('gossip-price push', () => {
     fees.gwei = 1_000
     await world.run(HEARTBEAT_MS)
     assert.equal(sender.pusher.status.isFeeLimited, true)
-    assert.match(sender.pusher.status.problems.join(), /fees .* are higher/)
+    assert.match(sender.pusher.status.problems.join(), /the chain's fees are higher than --max-fee/)
     fees.gwei = 10
     await world.run(MINUTE_MS)
     assert.deepEqual([sender.pusher.status.isFeeLimited, sender.pusher.status.problems], [false, []])
