@@ -1,23 +1,28 @@
-import { DAY_MS } from '../lib/time.ts'
 import { formatCount, formatList } from '../lib/text.ts'
+import { DAY_MS } from '../lib/time.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { findUnit } from './cells/assets.ts'
 import { formatGrouped, sumDecimals } from './cells/money.ts'
+import type { Column } from './files/columns.ts'
+import { formatRowNumbers, hasContent } from './files/table.ts'
 import type { OtherRow, PaymentTable } from './mapping/apply-mapping.ts'
 import { quoteArgument } from './mapping/questions.ts'
+import { type AmountColumn, isMainAmount, isOutgoingColumn } from './mapping/read-rows.ts'
 import type { PaymentFile } from './read-files.ts'
-import { type AmountColumn, isMainAmount } from './mapping/read-rows.ts'
-import { formatRowNumbers, hasContent } from './files/table.ts'
-import type { UnvaluedRow, ValuedPayments } from './valuation/value-payments.ts'
+import type { ValuedPayments } from './valuation/value-payments.ts'
+import type { UnvaluedRow } from './valuation/valued-payment.ts'
 
-/** Longer lists are cut off. The valued table has every row's reason. */
-const MAX_LISTED = 8
+/** Longer lists are abbreviated. The valued table still has every row's reason. */
+const MAX_LISTED_ITEMS = 8
+const MAX_LISTED_SHEETS = 20
 
-/** The messages that the command and the page show after valuing payments. */
+/** The messages that `gossip-price value` and the web page show after valuing payments. */
 export interface PaymentSummary {
-  /** Which columns and rule were used, and what was assumed. */
+  /** Which columns and valuation rule were used, and what was assumed. */
   readonly source: readonly string[]
+  /** The number of payments, their total amount, and their total value. */
   readonly value: string
+  /** How many of the prices are proven. */
   readonly proof: string
   /** How many rows there are of each kind. */
   readonly counts: string
@@ -28,105 +33,140 @@ export interface PaymentSummary {
 }
 
 export function summarizePayments(
-  { count, amount, total, converted, proven, computed, oldestUnprovenMs: unprovenMs, others, notes }: ValuedPayments,
+  valued: ValuedPayments,
   { files, pair, nowMs }: { readonly files: readonly PaymentFile[]; readonly pair: string; readonly nowMs: number },
 ): PaymentSummary {
-  const [asset = '', currency = ''] = pair.split('-')
-  const isFromToday = unprovenMs !== undefined && unprovenMs >= nowMs - (nowMs % DAY_MS)
-  const provenLater = `, ${count - proven - computed} can be proven ${isFromToday ? 'tomorrow' : 'once the day is signed'}`
-  const unsigned = computed === 0 ? '' : `, ${computed} ${UNISWAP.computedLabel}`
-  const convertedTotal = converted === undefined ? '' : `, ${formatGrouped(converted.total)} ${converted.currency}`
-  const byKind = Object.groupBy(others, ({ kind }) => kind)
-  const { 'other-asset': otherAssets = [], 'no-payment': skipped = [], 'no-amount': empty = [], refused = [] } = byKind
-  const counts = [
-    formatCount(count, 'payment'),
-    otherAssets.length > 0 && `${otherAssets.length.toLocaleString('en')} in other assets (${formatSums(otherAssets)})`,
-    skipped.length > 0 && `${skipped.length.toLocaleString('en')} skipped`,
-    empty.length > 0 && `${empty.length.toLocaleString('en')} without an amount`,
-    refused.length > 0 && `${refused.length.toLocaleString('en')} without a price`,
-  ]
   return {
-    source: [...files.flatMap(describeFile), ...notes],
-    value: `${formatCount(count, 'payment')}, ${formatGrouped(amount)} ${asset}: ${formatGrouped(total)} ${currency}${convertedTotal}`,
-    proof: `${formatCount(proven, 'price')} ${proven === 1 ? 'is' : 'are'} proven${unprovenMs === undefined ? '' : provenLater}${unsigned}`,
-    counts: `${formatCount(count + others.length, 'row')}: ${counts.filter((text) => text !== false).join(', ')}`,
-    withoutAmount: listReasons(empty),
-    refused: listReasons(refused),
+    source: [...files.flatMap(describeFile), ...valued.notes],
+    value: describeTotals(valued, pair),
+    proof: describeProof(valued, nowMs),
+    counts: describeCounts(valued),
+    withoutAmount: listReasons(valued.others.filter(({ kind }) => kind === 'no-amount')),
+    refused: listReasons(valued.others.filter(({ kind }) => kind === 'refused')),
   }
 }
 
+function describeTotals({ count, amount, total, converted }: ValuedPayments, pair: string): string {
+  const [asset = '', currency = ''] = pair.split('-')
+  const totals = [`${formatGrouped(total)} ${currency}`]
+  if (converted !== undefined) totals.push(`${formatGrouped(converted.total)} ${converted.currency}`)
+  return `${formatCount(count, 'payment')}, ${formatGrouped(amount)} ${asset}: ${totals.join(', ')}`
+}
+
+function describeProof({ count, proven, computed, oldestUnprovenMs }: ValuedPayments, nowMs: number): string {
+  const clauses = [`${formatCount(proven, 'price')} ${proven === 1 ? 'is' : 'are'} proven`]
+  if (oldestUnprovenMs !== undefined) {
+    const startOfTodayMs = nowMs - (nowMs % DAY_MS)
+    const when = oldestUnprovenMs >= startOfTodayMs ? 'tomorrow' : 'once the day is signed'
+    clauses.push(`${count - proven - computed} can be proven ${when}`)
+  }
+  if (computed > 0) clauses.push(`${computed} ${UNISWAP.computedLabel}`)
+  return clauses.join(', ')
+}
+
+function describeCounts({ count, others }: ValuedPayments): string {
+  const rowsByKind = Object.groupBy(others, ({ kind }) => kind)
+  const clauses = [formatCount(count, 'payment')]
+  function addClause(rows: readonly OtherRow[] | undefined, label: string): void {
+    if (rows !== undefined) clauses.push(`${rows.length.toLocaleString('en')} ${label}`)
+  }
+
+  addClause(rowsByKind['other-asset'], `in other assets (${formatSums(rowsByKind['other-asset'] ?? [])})`)
+  addClause(rowsByKind['no-payment'], 'skipped')
+  addClause(rowsByKind['no-amount'], 'without an amount')
+  addClause(rowsByKind.refused, 'without a price')
+  return `${formatCount(count + others.length, 'row')}: ${clauses.join(', ')}`
+}
+
+type RowsWithSameReason = readonly [UnvaluedRow, ...UnvaluedRow[]]
+
 /** Groups the rows of each table that have the same reason. */
-export function groupByReason(rows: readonly UnvaluedRow[]): readonly (readonly [UnvaluedRow, ...UnvaluedRow[]])[] {
+export function groupByReason(rows: readonly UnvaluedRow[]): readonly RowsWithSameReason[] {
   const groups = Map.groupBy(rows, ({ table, reason }) => `${table.name}\n${reason}`)
   return [...groups.values()] as [UnvaluedRow, ...UnvaluedRow[]][]
 }
 
 function listReasons(rows: readonly UnvaluedRow[]): readonly string[] {
-  const messages = groupByReason(rows).map((group) => {
-    const [{ table, reason, remedy, row: firstRow }] = group
-    const rowArgument = table.name === '' ? String(firstRow + 1) : `${quoteArgument(table.name)}:${firstRow + 1}`
-    const advice = remedy === undefined ? '' : `. Use ${remedy.replaceAll('--row ROW', () => `--row ${rowArgument}`)}`
-    return `${table.name && `${table.name}, `}${formatRowNumbers(group.map(({ row }) => row))}: ${reason}${advice}`
-  })
-  if (messages.length <= MAX_LISTED + 1) return messages
-  return [
-    ...messages.slice(0, MAX_LISTED),
-    `and ${messages.length - MAX_LISTED} more reasons, in the column "Price id"`,
-  ]
+  const messages = groupByReason(rows).map(describeReason)
+  // Replacing a single message with "and 1 more" would save nothing.
+  const omittedCount = messages.length - MAX_LISTED_ITEMS
+  if (omittedCount <= 1) return messages
+  return [...messages.slice(0, MAX_LISTED_ITEMS), `and ${omittedCount} more reasons, in the column "Price id"`]
+}
+
+/** Explains why some rows have no value. A remedy is shown with the first of the rows as its example. */
+function describeReason(rows: RowsWithSameReason): string {
+  const [{ table, reason, remedy, row: firstRow }] = rows
+  const rowNumbers = formatRowNumbers(rows.map(({ row }) => row))
+  const location = table.name === '' ? rowNumbers : `${table.name}, ${rowNumbers}`
+  if (remedy === undefined) return `${location}: ${reason}`
+
+  const tablePrefix = table.name === '' ? '' : `${quoteArgument(table.name)}:`
+  // A replacer function keeps a `$` in the table's name from being treated as a replacement pattern.
+  const options = remedy.replaceAll('--row ROW', () => `--row ${tablePrefix}${firstRow + 1}`)
+  return `${location}: ${reason}. Use ${options}`
 }
 
 /** Returns a text such as `1,250 USDC and 3 BTC`. */
 function formatSums(rows: readonly OtherRow[]): string {
-  const byAsset = Map.groupBy(rows, ({ asset }) => asset)
-  const sums = Array.from(
-    byAsset,
-    ([asset, group]) => `${formatGrouped(sumDecimals(group.flatMap(({ amount }) => amount ?? [])))} ${asset}`,
-  )
-  return formatList(sums, MAX_LISTED)
+  const sums: string[] = []
+  for (const [asset, assetRows] of Map.groupBy(rows, (row) => row.asset)) {
+    const sum = sumDecimals(assetRows.flatMap(({ amount }) => amount ?? []))
+    sums.push(`${formatGrouped(sum)} ${asset}`)
+  }
+  return formatList(sums, MAX_LISTED_ITEMS)
 }
 
 /** Describes which sheets and columns of a file were read, and what was assumed. */
 export function describeFile(file: PaymentFile): readonly string[] {
-  const descriptions = file.tables.map(
-    (table) => `${table.name && `${table.name}: `}${describeTable(table).join('; ')}`,
-  )
+  const descriptions = file.tables.map((table) => {
+    const description = describeTable(table).join('; ')
+    return table.name === '' ? description : `${table.name}: ${description}`
+  })
   return [...descriptions, ...describeUnreadSheets(file)]
 }
 
+/** Returns one message that lists the non-empty sheets that were not read, or no message if there are none. */
 export function describeUnreadSheets({ name, file, tables }: PaymentFile): readonly string[] {
-  const unread = file.tables.filter((sheet) => hasContent(sheet) && !tables.some(({ table }) => table === sheet))
+  const readTables = new Set(tables.map(({ table }) => table))
+  const unread = file.tables.filter((table) => hasContent(table) && !readTables.has(table))
   if (unread.length === 0) return []
+
+  const noun = unread.length === 1 ? 'sheet' : 'sheets'
   const sheetNames = unread.map(({ sheet }) => `"${sheet}"`)
-  return [`${name}: not read: ${unread.length === 1 ? 'sheet' : 'sheets'} ${formatList(sheetNames, 20)}`]
+  return [`${name}: not read: ${noun} ${formatList(sheetNames, MAX_LISTED_SHEETS)}`]
 }
 
 const RULE_DESCRIPTIONS = { moment: 'times', close: 'last price of each day', mean: 'mean of each day' } as const
 
 /** Describes which columns of a table were read, and what was assumed. */
-export function describeTable({
-  base,
-  time,
-  clock,
-  zone,
-  amounts,
-  rule,
-  timeZone,
-  notes,
-}: PaymentTable): readonly string[] {
+export function describeTable(table: PaymentTable): readonly string[] {
+  const { base, time, clock, zone, amounts, rule, timeZone, notes } = table
   const mainAmounts = amounts.filter(isMainAmount)
-  const assets = new Set(mainAmounts.flatMap(({ asset }) => (asset === undefined ? [] : `"${asset.name}"`)))
-  const columns = [
-    `time ${[time, clock, zone].flatMap((column) => (column === undefined ? [] : `"${column.name}"`)).join(' and ')}`,
+  const timeColumns = [time, clock, zone].filter((column) => column !== undefined)
+  const assetColumns = mainAmounts.map(({ asset }) => asset).filter((column) => column !== undefined)
+  const assetNames = [...new Set(assetColumns.map(quoteName))]
+
+  const columnClauses = [
+    `time ${timeColumns.map(quoteName).join(' and ')}`,
     `amount ${mainAmounts.map(describeAmount).join(' and ')}`,
-    ...(assets.size === 0 ? [] : [`asset ${[...assets].join(' and ')}`]),
-    ...amounts.flatMap(({ column, direction }) => (direction === 'opposite' ? `other side "${column.name}"` : [])),
   ]
-  const hasUnit =
-    assets.size > 0 || mainAmounts.every(({ column, unit }) => (unit ?? findUnit(column.name, base)) !== undefined)
-  const assumptions = hasUnit ? notes : [`plain numbers are taken as ${base}`, ...notes]
-  return [columns.join(', '), `${RULE_DESCRIPTIONS[rule]} in ${timeZone}`, ...assumptions]
+  if (assetNames.length > 0) columnClauses.push(`asset ${assetNames.join(' and ')}`)
+  for (const { column, direction } of amounts) {
+    if (direction === 'opposite') columnClauses.push(`other side ${quoteName(column)}`)
+  }
+
+  const descriptions = [columnClauses.join(', '), `${RULE_DESCRIPTIONS[rule]} in ${timeZone}`]
+  const hasUnit = ({ column, unit }: AmountColumn): boolean => (unit ?? findUnit(column.name, base)) !== undefined
+  if (assetNames.length === 0 && !mainAmounts.every(hasUnit)) descriptions.push(`plain numbers are taken as ${base}`)
+  return [...descriptions, ...notes]
 }
 
-function describeAmount({ column, direction }: AmountColumn): string {
-  return `${direction === 'out' || direction === 'reversed' ? 'minus ' : ''}"${column.name}"`
+function describeAmount(amount: AmountColumn): string {
+  const name = quoteName(amount.column)
+  return isOutgoingColumn(amount) ? `minus ${name}` : name
+}
+
+function quoteName({ name }: Column): string {
+  return `"${name}"`
 }

@@ -1,13 +1,15 @@
 import { compileTerms } from './vocabulary.ts'
 
+// Recognizes the many ways in which users' tables name an asset. In this file, `asset` is always a ticker such as `ETH`.
+
 /** Other names for the assets that networks commonly sign. */
-const NAMES: Readonly<Record<string, readonly string[]>> = {
+const ASSET_NAMES: Readonly<Record<string, readonly string[]>> = {
   ETH: ['ETHER', 'ETHEREUM', 'XETH', 'ETH2.S', 'Ξ', 'イーサリアム'],
   BTC: ['BITCOIN', 'XBT', 'XXBT', '₿', 'ビットコイン'],
 }
 
-/** Smaller units, as powers of ten. */
-const UNITS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
+/** The smaller units of each asset, with their size as a power of ten. */
+const UNIT_EXPONENTS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   ETH: { GWEI: -9, WEI: -18 },
   BTC: { MBTC: -3, SAT: -8, SATS: -8, SATOSHI: -8, SATOSHIS: -8 },
 }
@@ -21,13 +23,22 @@ const COMMON_CURRENCIES: ReadonlySet<string> = new Set(
 )
 const FIAT_CURRENCIES: ReadonlySet<string> = new Set(Intl.supportedValuesOf('currency'))
 
-/** Products that are named after an asset, but have a price of their own. */
-const DERIVATIVES = compileTerms('*classic*, *cash*, *gold*, sv, lp, *pool*, *perp*, *swap*')
-/** Tokens such as stETH look like a trading pair without a separator. */
+/** Words in the names of products that are named after an asset but have their own price, such as Ethereum Classic. */
+const DERIVATIVE_WORDS = compileTerms('*classic*, *cash*, *gold*, sv, lp, *pool*, *perp*, *swap*')
+/** The prefixes of tokens such as stETH, which would otherwise look like a trading pair without a separator. */
 const TOKEN_PREFIXES = new Set(['ST', 'WST', 'CB', 'WB', 'WE', 'EZ', 'RS', 'FRX', 'SFRX'])
+/** Words that people and programs put in an asset column instead of an asset. */
 const PLACEHOLDERS = new Set(['NA', 'N/A', 'DITO', 'DITTO', 'DTO', 'SAME', 'NULL', 'UNKNOWN', 'CRYPTO'])
-/** What programs append to a ticker: Kraken's `.F`, Koinly's `;3`, or a network. */
+/** Matches what some programs append to a ticker: Kraken's `.F`, Koinly's `;3`, or the name of a network. */
 const TICKER_SUFFIX = /^\.[A-Z]$|^;\d+$|^[._-](?:CHAIN|ERC20|MAINNET|ETH|BASE|ARB\w*|OP\w*)$/
+/** Matches wrapped and staked tokens such as `stETH` and `cbBTC`. */
+const WRAPPED_TOKEN = /^[a-z]{1,3}(?:ETH|BTC)$/
+/** Matches a name that is followed by another one in parentheses, such as `Ethereum (ETH)`. */
+const NAME_WITH_PARENTHESES = /^(?<mainName>.*\S) ?\((?<inParentheses>[^)]+)\)$/
+/** Matches characters that can look like Latin letters, or that are invisible. Scam tokens use them to imitate a ticker. */
+const LOOKALIKE_CHARACTER = /[\p{sc=Cyrillic}\p{sc=Greek}\p{Cc}]/u
+/** Only a name of at least this length can be recognized from a misspelling or from its first letters. */
+const MIN_LONG_NAME_LENGTH = 7
 
 export function isFiatCurrency(code: string): boolean {
   return FIAT_CURRENCIES.has(code)
@@ -35,17 +46,16 @@ export function isFiatCurrency(code: string): boolean {
 
 /** Whether a word is the name of a currency or of a well-known asset. */
 export function isCurrency(word: string): boolean {
-  return (
-    COMMON_CURRENCIES.has(word.toUpperCase()) ||
-    isFiatCurrency(word) ||
-    word === 'SOL' ||
-    /^[a-z]{1,3}(?:ETH|BTC)$/.test(word)
-  )
+  // "Sol" is also an ordinary word, so it only counts in upper case.
+  return COMMON_CURRENCIES.has(word.toUpperCase()) || isFiatCurrency(word) || word === 'SOL' || WRAPPED_TOKEN.test(word)
 }
 
 /**
- * How a name relates to an asset. A number means that it is the asset, and gives its unit as a power of ten. An `unclear` name
- * resembles the asset's, or is not a name at all.
+ * How a name relates to an asset.
+ *
+ * - A number: the name is the asset or one of its units. The number is the unit's power of ten, such as 0 for ETH and -9 for gwei.
+ * - `other`: the name is a different asset.
+ * - `unclear`: the name resembles the asset's, or is not a name at all. The user has to decide.
  */
 export type AssetMatch = number | 'other' | 'unclear'
 
@@ -54,74 +64,95 @@ export function matchAsset(text: string, asset: string): AssetMatch {
   if (text === asset) return 0
   const names = listNames(asset)
   const upper = text.toUpperCase().replace(/[\s.:]+$/, '')
-  const exponent = UNITS[asset]?.[upper]
+  const exponent = UNIT_EXPONENTS[asset]?.[upper]
   if (exponent !== undefined) return exponent
-  if (DERIVATIVES.test(upper.toLowerCase())) return 'other'
+  if (DERIVATIVE_WORDS.test(upper.toLowerCase())) return 'other'
 
-  const [, outer = upper, bracketed = ''] = /^(.*\S) ?\(([^)]+)\)$/.exec(upper) ?? []
-  // `Wrapped Ether (WETH)` is a token, and `Ethereum (USDC)` may give a token's network.
-  if (isCurrency(bracketed) && !names.includes(bracketed)) return names.includes(outer) ? 'unclear' : 'other'
-  if (names.some((name) => outer === name || isMisspelled(outer, name) || startsPair(outer, name))) return 0
-  if (/^[A-Z\d]{2,6}$/.test(outer) && names.includes(bracketed)) return 'other'
+  const { mainName = upper, inParentheses = '' } = NAME_WITH_PARENTHESES.exec(upper)?.groups ?? {}
+  const isAssetInParentheses = names.includes(inParentheses)
+  if (isCurrency(inParentheses) && !isAssetInParentheses) {
+    // `Wrapped Ether (WETH)` is a token. `Ethereum (USDC)` may be a token too, with the name of its network in front.
+    return names.includes(mainName) ? 'unclear' : 'other'
+  }
+  if (names.some((name) => mainName === name || isMisspelled(mainName, name) || isNameWithSuffix(mainName, name)))
+    return 0
+  // In `USDC (Ethereum)`, the parentheses contain the token's network.
+  if (isAssetInParentheses && /^[A-Z\d]{2,6}$/.test(mainName)) return 'other'
 
-  const hasForeignLetters = /[\p{sc=Cyrillic}\p{sc=Greek}\p{Cc}]/u.test(upper)
-  if (hasForeignLetters || PLACEHOLDERS.has(upper) || !/[\p{L}\p{Sc}]/u.test(upper)) return 'unclear'
-  const words = upper.split(/[^\p{L}]+/u)
-  const resembles = (name: string): boolean =>
-    (upper.length === name.length && sortLetters(upper) === sortLetters(name)) ||
-    words.some((word) => word === name || (name.length > 6 && word.startsWith(name.slice(0, 5))))
-  return names.some(resembles) || words.some((word) => isQuotedIn(word, asset)) ? 'unclear' : 'other'
+  const isName = /[\p{L}\p{Sc}]/u.test(upper) && !PLACEHOLDERS.has(upper) && !LOOKALIKE_CHARACTER.test(upper)
+  return isName && !resemblesAsset(upper, asset) ? 'other' : 'unclear'
 }
 
+/** Whether an upper-case text contains one of the asset's names, or may be a typo for one. */
+function resemblesAsset(text: string, asset: string): boolean {
+  const words = text.split(/[^\p{L}]+/u)
+  for (const name of listNames(asset)) {
+    const hasSwappedLetters = text.length === name.length && sortLetters(text) === sortLetters(name)
+    const startsLikeName =
+      name.length >= MIN_LONG_NAME_LENGTH && words.some((word) => word.startsWith(name.slice(0, 5)))
+    if (hasSwappedLetters || startsLikeName || words.includes(name)) return true
+  }
+  return words.some((word) => isQuotedIn(word, asset))
+}
+
+/** Whether a text names the asset or one of its units. */
 export function isAsset(text: string | undefined, asset: string): boolean {
   return text !== undefined && typeof matchAsset(text, asset) === 'number'
 }
 
-/** Whether a text can be a trading pair whose prices are in the asset, such as `LINK-ETH` or `LINKETH`. */
+/** Whether a text can be a trading pair that has the asset as its quote currency, such as `LINK-ETH` or `LINKETH`. */
 export function isQuotedIn(text: string, asset: string): boolean {
   if (!/^[\w/-]{5,20}$/.test(text)) return false
   const upper = text.toUpperCase()
   return listNames(asset).some((name) => {
-    const start = upper.endsWith(name) ? upper.slice(0, -name.length) : ''
-    // Without a separator, only upper case tells a pair from a name such as Elizabeth.
-    const isPair = text === upper || /[/_-]$/.test(start)
-    return isPair && start.length > 1 && !TOKEN_PREFIXES.has(start)
+    if (!upper.endsWith(name)) return false
+    const prefix = upper.slice(0, -name.length)
+    // Without a separator, only upper case distinguishes a pair from a name such as Elizabeth.
+    const looksLikePair = text === upper || /[/_-]$/.test(prefix)
+    return looksLikePair && prefix.length > 1 && !TOKEN_PREFIXES.has(prefix)
   })
 }
 
 /** Whether a text looks like any trading pair, such as `SOL_USDT` or `SOLUSDT`. */
 export function isTradingPair(text: string): boolean {
-  const [, first = '', second = ''] = /^([A-Z\d]{2,10})[/_-]([A-Z]{3,5})$/.exec(text) ?? []
-  return isCurrency(first) || isCurrency(second) || /^[A-Z\d]{2,10}(?:USD[TC]?|EUR|BTC)$/.test(text)
+  const { base = '', quote = '' } = /^(?<base>[A-Z\d]{2,10})[/_-](?<quote>[A-Z]{3,5})$/.exec(text)?.groups ?? {}
+  return isCurrency(base) || isCurrency(quote) || /^[A-Z\d]{2,10}(?:USD[TC]?|EUR|BTC)$/.test(text)
 }
 
 function listNames(asset: string): readonly string[] {
-  return [asset, ...(NAMES[asset] ?? [])]
+  return [asset, ...(ASSET_NAMES[asset] ?? [])]
 }
 
-/** Whether a long name differs only in its vowels, like `Etherium`. */
+/** Whether a text differs from a long name only in its vowels, like `Etherium`. */
 function isMisspelled(text: string, name: string): boolean {
-  return name.length > 6 && removeVowels(text) === removeVowels(name)
+  return name.length >= MIN_LONG_NAME_LENGTH && removeInnerVowels(text) === removeInnerVowels(name)
 }
 
-function removeVowels(word: string): string {
+function removeInnerVowels(word: string): string {
   return word.replace(/(?!^)[AEIOUY]/g, '')
 }
 
-/** Whether a text is the name followed by a suffix or a currency. Kraken prefixes currencies with X or Z. */
-function startsPair(text: string, name: string): boolean {
-  const rest = text.startsWith(name) ? text.slice(name.length) : ''
-  return TICKER_SUFFIX.test(rest) || isCurrency(rest) || isCurrency(rest.replace(/^[/_XZ-]/, ''))
+/** Whether a text is the name followed by a ticker suffix or by a currency, such as `ETH.F`, `ETHUSD` or `ETH/EUR`. */
+function isNameWithSuffix(text: string, name: string): boolean {
+  if (!text.startsWith(name)) return false
+  const suffix = text.slice(name.length)
+  // Instead of a separator, Kraken puts an X or a Z before the currency.
+  const withoutSeparator = suffix.replace(/^[/_XZ-]/, '')
+  return TICKER_SUFFIX.test(suffix) || isCurrency(suffix) || isCurrency(withoutSeparator)
 }
 
 function sortLetters(word: string): string {
   return Array.from(word).toSorted().join('')
 }
 
-/** Finds the unit in a header or title, such as `Amount (gwei)` or `Bitcoin wallet`. The asset takes precedence over other currencies. */
+/**
+ * Finds the unit in a header or title, such as `Amount (gwei)` or `Bitcoin wallet`. A smaller unit of the asset takes precedence
+ * over the asset itself, and the asset over other currencies.
+ */
 export function findUnit(text: string, asset: string): string | undefined {
-  const names = splitWords(text).filter((word) => isAsset(word, asset))
-  return names.find((word) => matchAsset(word, asset) !== 0) ?? names[0] ?? findOtherCurrency(text, asset)
+  const assetWords = splitWords(text).filter((word) => isAsset(word, asset))
+  const smallerUnit = assetWords.find((word) => matchAsset(word, asset) !== 0)
+  return smallerUnit ?? assetWords[0] ?? findOtherCurrency(text, asset)
 }
 
 /** Whether a header or title mentions the asset or one of its units. */
@@ -134,8 +165,10 @@ export function findOtherCurrency(header: string, asset: string): string | undef
   return splitWords(header).find((word) => isCurrency(word) && !isAsset(word, asset))
 }
 
-/** `amountETH` is two words, but `stETH` is one. */
+/** Splits a header into words and currency symbols. `amountETH` and `valueusd` are two words each, but `stETH` is one. */
 function splitWords(text: string): readonly string[] {
-  const spaced = text.replace(/([a-z]{4}|\beth|\busd)([A-Z])/g, '$1 $2').replace(/(amount|value)(usd|eur)/, '$1 $2')
+  const spaced = text
+    .replace(/(?<word>[a-z]{4}|\beth|\busd)(?<capital>[A-Z])/g, '$<word> $<capital>')
+    .replace(/(?<word>amount|value)(?<currency>usd|eur)/, '$<word> $<currency>')
   return spaced.match(/\p{Sc}|\p{L}+/gu) ?? []
 }

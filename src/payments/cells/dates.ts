@@ -1,19 +1,22 @@
 import { type Cell, formatCell } from '../files/table.ts'
 import { type WrittenTime, normalizeOffset } from './time-zones.ts'
 
-/** The order of numbers in a date whose year is not first. */
+// Parses dates and times in the many formats that people and programs use in tables of payments.
+
+/** The ways to read an ambiguous date such as `01/02/03`. A date that starts with a four-digit year is never ambiguous. */
 export const DATE_ORDERS = ['day-first', 'month-first', 'year-first'] as const
 export type DateOrder = (typeof DATE_ORDERS)[number]
 
-/** Names of months in these languages, without accents. */
-const LANGUAGES = ['en', 'de', 'fr', 'es', 'it', 'nl', 'pt', 'sv', 'pl']
-const MONTH_FORMATS = LANGUAGES.flatMap((language) =>
+const MONTH_LANGUAGES = ['en', 'de', 'fr', 'es', 'it', 'nl', 'pt', 'sv', 'pl']
+const MONTH_FORMATS = MONTH_LANGUAGES.flatMap((language) =>
   (['long', 'short'] as const).map((month) => new Intl.DateTimeFormat(language, { month, timeZone: 'UTC' })),
 )
-const MONTHS: readonly (readonly string[])[] = Array.from({ length: 12 }, (_, month) =>
+/** The normalized full and abbreviated names of each month, starting with January. */
+const MONTH_NAMES: readonly (readonly string[])[] = Array.from({ length: 12 }, (_, month) =>
   MONTH_FORMATS.map((format) => normalizeWord(format.format(Date.UTC(2026, month)))),
 )
 
+/** Removes accents and punctuation, and converts a word to lower case. */
 function normalizeWord(text: string): string {
   return text
     .normalize('NFD')
@@ -21,118 +24,177 @@ function normalizeWord(text: string): string {
     .toLowerCase()
 }
 
+/** Returns the number of a month from its name or an unambiguous prefix. It returns 0 for any other word. */
 function parseMonth(word: string): number {
-  const plain = normalizeWord(word)
-  if (plain === 'mrz') return 3
-  const exact = MONTHS.findIndex((names) => names.includes(plain))
-  if (exact !== -1) return exact + 1
-  const found = MONTHS.flatMap((names, month) => (names.some((name) => name.startsWith(plain)) ? month + 1 : []))
-  return plain.length > 2 && found.length === 1 ? (found[0] ?? 0) : 0
+  const normalized = normalizeWord(word)
+  // Excel abbreviates the German "März" differently from `Intl`.
+  if (normalized === 'mrz') return 3
+  const exactIndex = MONTH_NAMES.findIndex((names) => names.includes(normalized))
+  if (exactIndex !== -1) return exactIndex + 1
+  if (normalized.length < 3) return 0
+
+  const hasPrefix = (names: readonly string[]): boolean => names.some((name) => name.startsWith(normalized))
+  const isUnambiguous = MONTH_NAMES.filter(hasPrefix).length === 1
+  return isUnambiguous ? MONTH_NAMES.findIndex(hasPrefix) + 1 : 0
 }
 
-const TIME_PARTS = [
-  // The date, and what separates it from the time.
-  /^(.*?)(?:^|[ T,]+|(?<=日))(?:(?:at|um|à|kl\.?) )?/,
-  // Morning or afternoon in Japanese.
-  /(?:(午前|午後) ?)?/,
+const DATE_AND_TIME_PARTS = [
+  // The date, and whatever separates it from the time.
+  /^(?<date>.*?)(?:^|[ T,]+|(?<=日))(?:(?:at|um|à|kl\.?) )?/,
+  // AM or PM in Japanese, which comes before the time.
+  /(?:(?<japaneseMeridiem>午前|午後) ?)?/,
   // Hours and minutes.
-  /(\d{1,2})(?::|\.(?=\d\d)| ?[Hh] ?|時)(\d\d)?/,
+  /(?<hours>\d{1,2})(?::|\.(?=\d\d)| ?[Hh] ?|時)(?<minutes>\d\d)?/,
   // Seconds and their fraction.
-  /(?:(?::|分)(\d\d)?(?:[.,](\d+))?)?[分秒]?(?: ?Uhr)?/,
+  /(?:(?::|分)(?<seconds>\d\d)?(?:[.,](?<fraction>\d+))?)?[分秒]?(?: ?Uhr)?/,
   // AM or PM.
-  /(?: ?([AaPp])\.?[Mm]\.?)?/,
+  /(?: ?(?<meridiem>[AaPp])\.?[Mm]\.?)?/,
   // An offset from UTC, or the abbreviation of a time zone.
-  /(?: ?(?:(Z|UTC|GMT)? ?([+-]\d{1,2}(?::?\d\d)?)?(?: UTC| \([^)]+\))?|([A-Z]{2,5})))$/,
+  /(?: ?(?:(?<utc>Z|UTC|GMT)? ?(?<offset>[+-]\d{1,2}(?::?\d\d)?)?(?: UTC| \([^)]+\))?|(?<abbreviation>[A-Z]{2,5})))$/,
 ]
-const TIME = new RegExp(TIME_PARTS.map(({ source }) => source).join(''))
+const DATE_AND_TIME = new RegExp(DATE_AND_TIME_PARTS.map(({ source }) => source).join(''))
 
-/** Java and Unix write `Fri Sep 01 12:00:00 EDT 2017`. */
-const YEAR_AFTER_CLOCK = /^(?<day>\w{3} \w{3} \d\d?) (?<clock>\d\d:\d\d:\d\d(?: \S+)?) (?<year>\d{4})$/
+/** Matches the day of the week: in parentheses in Japanese, and otherwise before a numeric date. */
+const WEEKDAY = / ?\([月火水木金土日]\)|^\p{L}{2,4}\.?,? (?=\d+[-/.])/u
+/** Matches the format of Java and Unix, such as `Fri Sep 01 12:00:00 EDT 2017`. */
+const YEAR_AFTER_TIME = /^(?<day>\w{3} \w{3} \d\d?) (?<time>\d\d:\d\d:\d\d(?: \S+)?) (?<year>\d{4})$/
+/** Matches a Unix timestamp in seconds or milliseconds, between the years 2001 and 2033. */
+const UNIX_TIMESTAMP = /^1\d{9}(?:\d{3})?(?:\.\d+)?$/
 
 /**
- * Reads a date or time as people and programs write it.
+ * Parses a date with an optional time of day and time zone.
  *
- * @param nowYear - years with two digits are not after it
- * @returns undefined when it is none
+ * @param currentYear - the latest year that a two-digit year can stand for
+ * @returns undefined if the cell is not a date
  */
-export function parseCellTime(cell: Cell | undefined, order: DateOrder, nowYear = 2_099): WrittenTime | undefined {
+export function parseCellTime(cell: Cell | undefined, order: DateOrder, currentYear = 2_099): WrittenTime | undefined {
   if (cell instanceof Date) {
     const [day = '', time = '00:00:00'] = formatCell(cell).split(' ')
     return { day, time, offset: undefined }
   }
-  // Days of the week add nothing.
-  const text = formatCell(cell)
-    .replace(/ ?\([月火水木金土日]\)|^\p{L}{2,4}\.?,? (?=\d+[-/.])/u, '')
-    .replace(YEAR_AFTER_CLOCK, '$<day> $<year> $<clock>')
-  if (/^1\d{9}(?:\d{3})?(?:\.\d+)?$/.test(text)) {
-    // Seconds or milliseconds since 1970.
-    const iso = new Date(Number(text) * (/^\d{13}/.test(text) ? 1 : 1_000)).toISOString()
-    return { day: iso.slice(0, 10), time: iso.slice(11, 23), offset: '+00:00' }
-  }
-  const [, date = text, half, hours, minutes = '00', seconds = '00', fraction, meridiem, zone, offset, zoneName] =
-    TIME.exec(text) ?? []
-  const day = parseDay(date.trim().replace(/,$/, ''), order, nowYear)
+
+  const text = formatCell(cell).replace(WEEKDAY, '').replace(YEAR_AFTER_TIME, '$<day> $<year> $<time>')
+  if (UNIX_TIMESTAMP.test(text)) return parseUnixTimestamp(text)
+
+  const groups = DATE_AND_TIME.exec(text)?.groups
+  const dateText = groups?.['date'] ?? text
+  const day = parseDay(dateText.trim().replace(/,$/, ''), order, currentYear)
   if (day === undefined) return undefined
-  if (hours === undefined) return { day, time: undefined, offset: undefined }
-  const isAfternoon = half === '午後' || meridiem?.toLowerCase() === 'p'
-  const is12 = half !== undefined || meridiem !== undefined
-  const hour = is12 ? (Number(hours) % 12) + (isAfternoon ? 12 : 0) : Number(hours)
-  if (hour > 23 || Number(minutes) > 59 || Number(seconds) > 59) return undefined
-  const time = `${String(hour).padStart(2, '0')}:${minutes}:${seconds}${fraction === undefined ? '' : `.${fraction.slice(0, 3).padEnd(3, '0')}`}`
-  return { day, time, offset: (zone ?? offset) && normalizeOffset(offset ?? ''), abbreviation: zoneName }
+  if (groups === undefined) return { day, time: undefined, offset: undefined }
+
+  const time = formatTimeOfDay(groups)
+  if (time === undefined) return undefined
+  const { utc, offset, abbreviation } = groups
+  const hasOffset = utc !== undefined || offset !== undefined
+  return { day, time, offset: hasOffset ? normalizeOffset(offset ?? '') : undefined, abbreviation }
 }
 
+function parseUnixTimestamp(text: string): WrittenTime {
+  const isMilliseconds = /^\d{13}/.test(text)
+  const isoTime = new Date(Number(text) * (isMilliseconds ? 1 : 1_000)).toISOString()
+  return { day: isoTime.slice(0, 10), time: isoTime.slice(11, 23), offset: '+00:00' }
+}
+
+/** Converts the groups of {@link DATE_AND_TIME} to a 24-hour time such as `14:05:00.123`, unless they are out of range. */
+function formatTimeOfDay(groups: Readonly<Record<string, string>>): string | undefined {
+  const { hours, minutes = '00', seconds = '00', fraction, meridiem, japaneseMeridiem } = groups
+  let hour = Number(hours)
+  if (meridiem !== undefined || japaneseMeridiem !== undefined) {
+    const isAfternoon = meridiem?.toLowerCase() === 'p' || japaneseMeridiem === '午後'
+    hour = (hour % 12) + (isAfternoon ? 12 : 0)
+  }
+  if (hour > 23 || Number(minutes) > 59 || Number(seconds) > 59) return undefined
+
+  const time = `${String(hour).padStart(2, '0')}:${minutes}:${seconds}`
+  return fraction === undefined ? time : `${time}.${fraction.slice(0, 3).padEnd(3, '0')}`
+}
+
+/** Whether a cell is a valid date in any date order. */
 export function isDate(cell: Cell | undefined): boolean {
   return DATE_ORDERS.some((order) => parseCellTime(cell, order) !== undefined)
 }
 
-/** Whether a cell has a time of day other than midnight, which dates have in spreadsheets. */
+/** Whether a date includes a time of day. Midnight without an offset doesn't count, since spreadsheets store plain dates that way. */
 export function hasTimeOfDay(cell: Cell): boolean {
   const { time, offset } = parseCellTime(cell, 'day-first') ?? parseCellTime(cell, 'month-first') ?? {}
   return time !== undefined && (offset !== undefined || !time.startsWith('00:00:00'))
 }
 
-/** Reads a time of day that has no date. */
+/** Workbooks store a time without a date as a time on their first day, which is in 1899, 1900 or 1904. */
+const MAX_WORKBOOK_EPOCH_YEAR = 1_904
+const STARTS_WITH_TIME = /^(?:午[前後] ?)?\d\d?[:時h]\d/
+
+/** Parses a cell that contains only a time of day, such as `14:05`. */
 export function parseTimeOfDay(cell: Cell | undefined): Omit<WrittenTime, 'day'> | undefined {
-  // Workbooks have it as one of their first day.
-  if (cell instanceof Date) return cell.getUTCFullYear() < 1_905 ? parseCellTime(cell, 'day-first') : undefined
-  return /^(?:午[前後] ?)?\d\d?[:時h]\d/.test(formatCell(cell))
-    ? parseCellTime(`2000-01-01 ${formatCell(cell)}`, 'day-first')
-    : undefined
-}
-
-const NUMBERS = /^(\d{1,4})([-/.]|年) ?(\d{1,2})(?:[-/.]|月) ?(\d{1,4})(?:\.|日)?$/
-const DAY_AND_NAME =
-  /^(?:\p{L}+\.?,? )?(\d{1,2})(?:st|nd|rd|th|er|\.)?[- ]?(?:de )?(\p{L}{3,})\.?,?(?: de)?[- ]?(\d{4}|\d\d)$/u
-const NAME_AND_DAY = /^(?:\p{L}+\.?,? )?(\p{L}{3,})\.? (\d{1,2})(?:st|nd|rd|th)?,? (\d{4})$/u
-
-function parseDay(written: string, order: DateOrder, nowYear: number): string | undefined {
-  // The year of the emperor, as Japanese offices write it.
-  const text = written.replace(/^令和 ?(\d{1,2}|元)/, (_, year: string) => String(2018 + (Number(year) || 1)))
-  const [, compactYear, compactMonth, compactDay] = /^(20\d\d)(\d\d)(\d\d)$/.exec(text) ?? []
-  if (compactYear !== undefined) return formatDay(compactYear, compactMonth, compactDay)
-  const [, first = '', mark, second = '', third = ''] = NUMBERS.exec(text) ?? []
-  if (mark !== undefined) {
-    if (first.length > 2) return formatDay(first, second, third)
-    const isShort = third.length < 3
-    if (mark === '.' && order !== 'year-first') return formatDay(parseYear(third, nowYear), second, first)
-    if (order === 'year-first') return isShort ? formatDay(parseYear(first, nowYear), second, third) : undefined
-    const [day, month] = order === 'day-first' ? [first, second] : [second, first]
-    return formatDay(parseYear(third, nowYear), month, day)
+  if (cell instanceof Date) {
+    return cell.getUTCFullYear() <= MAX_WORKBOOK_EPOCH_YEAR ? parseCellTime(cell, 'day-first') : undefined
   }
-  const [, day, name = '', year = ''] = DAY_AND_NAME.exec(text) ?? []
-  if (day !== undefined) return formatDay(parseYear(year, nowYear), parseMonth(name), day)
-  const [, ownName = '', ownDay, ownYear] = NAME_AND_DAY.exec(text) ?? []
-  return ownDay === undefined ? undefined : formatDay(ownYear, parseMonth(ownName), ownDay)
+  const text = formatCell(cell)
+  if (!STARTS_WITH_TIME.test(text)) return undefined
+  // The parser needs a date, but callers ignore it.
+  return parseCellTime(`2000-01-01 ${text}`, 'day-first')
 }
 
-function parseYear(text: string, nowYear: number): number {
+/** Matches a year of the Japanese Reiwa era, whose first year (`元`) was 2019. */
+const REIWA_YEAR = /^令和 ?(?<year>\d{1,2}|元)/
+/** Matches `20260131`. */
+const COMPACT_DATE = /^(?<year>20\d\d)(?<month>\d\d)(?<day>\d\d)$/
+/** Matches `2026-01-31`, `31.01.26`, `1/31/2026` and `2026年1月31日`. */
+const NUMERIC_DATE =
+  /^(?<first>\d{1,4})(?<separator>[-/.]|年) ?(?<second>\d{1,2})(?:[-/.]|月) ?(?<third>\d{1,4})(?:\.|日)?$/
+/** Matches `31 Jan 2026`, `Saturday, 31st January 2026` and `31 de enero de 2026`. */
+const DAY_BEFORE_MONTH_NAME =
+  /^(?:\p{L}+\.?,? )?(?<day>\d{1,2})(?:st|nd|rd|th|er|\.)?[- ]?(?:de )?(?<month>\p{L}{3,})\.?,?(?: de)?[- ]?(?<year>\d{4}|\d\d)$/u
+/** Matches `Jan 31, 2026` and `Saturday, January 31st 2026`. */
+const DAY_AFTER_MONTH_NAME =
+  /^(?:\p{L}+\.?,? )?(?<month>\p{L}{3,})\.? (?<day>\d{1,2})(?:st|nd|rd|th)?,? (?<year>\d{4})$/u
+
+/** Converts a date without a time to the form `2026-01-31`. */
+function parseDay(dateText: string, order: DateOrder, currentYear: number): string | undefined {
+  const text = dateText.replace(REIWA_YEAR, (_, year: string) => String(2018 + (Number(year) || 1)))
+
+  const compact = COMPACT_DATE.exec(text)?.groups
+  if (compact !== undefined) return formatDay(compact['year'], compact['month'], compact['day'])
+
+  const numeric = NUMERIC_DATE.exec(text)?.groups
+  if (numeric !== undefined) return parseNumericDay(numeric, order, currentYear)
+
+  const named = (DAY_BEFORE_MONTH_NAME.exec(text) ?? DAY_AFTER_MONTH_NAME.exec(text))?.groups
+  if (named === undefined) return undefined
+  const { day, month = '', year = '' } = named
+  return formatDay(parseYear(year, currentYear), parseMonth(month), day)
+}
+
+function parseNumericDay(
+  { first = '', separator, second, third = '' }: Readonly<Record<string, string>>,
+  order: DateOrder,
+  currentYear: number,
+): string | undefined {
+  const startsWithFullYear = first.length > 2
+  if (startsWithFullYear) return formatDay(first, second, third)
+
+  if (order === 'year-first') {
+    const endsWithFullYear = third.length > 2
+    return endsWithFullYear ? undefined : formatDay(parseYear(first, currentYear), second, third)
+  }
+
+  const year = parseYear(third, currentYear)
+  // Nobody who separates the numbers with dots puts the month first.
+  const isDayFirst = order === 'day-first' || separator === '.'
+  return isDayFirst ? formatDay(year, second, first) : formatDay(year, first, second)
+}
+
+/** Returns NaN unless the text has four digits, or two digits that stand for a year from 2000 to the current one. */
+function parseYear(text: string, currentYear: number): number {
   const year = Number(text)
   if (text.length === 4) return year
-  return text.length === 2 && 2_000 + year <= nowYear ? 2_000 + year : Number.NaN
+  return text.length === 2 && 2_000 + year <= currentYear ? 2_000 + year : Number.NaN
 }
 
+/** Returns a date in the form `2026-01-31`, or undefined if there is no such date between 1900 and 2099. */
 function formatDay(year?: string | number, month?: string | number, day?: string | number): string | undefined {
-  const text = [String(year), String(month).padStart(2, '0'), String(day).padStart(2, '0')].join('-')
-  return /^(?:19|20)\d\d-\d\d-\d\d$/.test(text) && new Date(text).getUTCDate() === Number(day) ? text : undefined
+  const text = `${year}-${String(month).padStart(2, '0')}-${String(day).padStart(2, '0')}`
+  if (!/^(?:19|20)\d\d-\d\d-\d\d$/.test(text)) return undefined
+  // `Date` turns a day such as February 30 into one of the next month.
+  return new Date(text).getUTCDate() === Number(day) ? text : undefined
 }

@@ -1,92 +1,91 @@
-import type { Column } from '../files/columns.ts'
+import { type Cell, Quantity, formatCell } from '../files/table.ts'
 import { shiftDecimal } from './money.ts'
-import type { Question } from '../mapping/questions.ts'
-import { type Cell, Quantity, describeCell, formatCell } from '../files/table.ts'
+
+// Parses numbers in the many formats that people and programs use in tables of payments.
 
 export type DecimalMark = '.' | ','
 
-/** A number as a file has it. */
-interface Decimal {
-  /** Digits, with a point, and perhaps a minus sign. */
+/** A number that was parsed from a cell. */
+export interface Decimal {
+  /** The exact number in canonical form, such as `-1234.5`. */
   readonly text: string
-  /** What stands beside it, such as `ETH`. */
+  /** The words or symbols before and after the number, such as `ETH`. It is empty if there are none. */
   readonly unit: string
 }
 
-const NUMBER = /^([+-]?)(\d[\d.,' ]*|[.,]\d+)(?:E([+-]?\d{1,2}))?([+-]?)$/i
-const NUMBER_WITH_UNIT = /^([+-]?[^\d.,+-]*)([+-]?[\d.,][\d.,' ]*(?:E[+-]?\d{1,2})?[+-]?)(?! *\d)([^\d]*)$/i
-
-/** What people write before a number that they have from memory. */
+/** Matches a number that is already in canonical form. */
+const CANONICAL_NUMBER = /^(?:-?[1-9]\d*|-?(?:0|[1-9]\d*)\.\d*[1-9])$/
+/** Separates a number from the text before and after it, as in `-$1,234.50` and `0.5 ETH`. */
+const NUMBER_WITH_UNIT =
+  /^(?<before>[+-]?[^\d.,+-]*)(?<number>[+-]?[\d.,][\d.,' ]*(?:E[+-]?\d{1,2})?[+-]?)(?! *\d)(?<after>[^\d]*)$/i
+/** Splits a number into its parts. Some accounting programs put the sign at the end. */
+const SIGNED_NUMBER =
+  /^(?<sign>[+-]?)(?<digits>\d[\d.,' ]*|[.,]\d+)(?:E(?<exponent>[+-]?\d{1,2}))?(?<trailingSign>[+-]?)$/i
+/** Matches a whole number with the same thousands separator between all groups of three digits, for each decimal mark. */
+const GROUPED_INTEGER: Readonly<Record<DecimalMark, RegExp>> = {
+  '.': /^[1-9]\d{0,2}(?<separator>[,' ])\d{3}(?:\k<separator>\d{3})*$/,
+  ',': /^[1-9]\d{0,2}(?<separator>[.' ])\d{3}(?:\k<separator>\d{3})*$/,
+}
+/** Matches the words that people put before an approximate number, such as `ca.`. */
 const APPROXIMATION_PREFIX = /^(?:~|≈|(?:ca|circa|about|approx|etwa|env)\b\.?) */i
 
 /**
- * Reads a number as people and programs write it: with separators, a unit, an exponent, and a minus sign or brackets.
+ * Parses a number that may have thousands separators, a unit and an exponent. A minus sign or parentheses make it negative.
  *
- * @returns undefined when it is none with this decimal mark
+ * @returns undefined if the cell is not a number with this decimal mark
  */
 export function parseCellDecimal(cell: Cell | undefined, mark: DecimalMark): Decimal | undefined {
   if (cell instanceof Date) return undefined
-  // Spreadsheets show 15 digits, and files have the 17 of 0.30000000000000004.
-  if (typeof cell === 'number' || cell instanceof Quantity) {
-    const { number, unit } = typeof cell === 'number' ? { number: cell, unit: '' } : cell
-    // Most numbers already have fewer digits, and no exponent.
-    if (/^-?[\d.]{1,15}$/.test(String(number))) return { text: String(number), unit }
-    const [digits = '', exponent] = number.toExponential(14).split('e')
-    return Number.isFinite(number) ? { text: shiftDecimal(digits, Number(exponent)), unit } : undefined
-  }
-  // Most numbers are written as they are returned.
-  if (mark === '.' && /^(?:-?[1-9]\d*|-?(?:0|[1-9]\d*)\.\d*[1-9])$/.test(cell ?? ''))
-    return { text: cell ?? '', unit: '' }
+  if (typeof cell === 'number') return convertNumber(cell, '')
+  if (cell instanceof Quantity) return convertNumber(cell.number, cell.unit)
+
   const text = formatCell(cell)
-    .replace(/^'|^="(.*)"$/, '$1')
-    .replace(/[−‐–—▲△]/g, '-')
-    .replace(/[’`´]/g, "'")
-    .replace(APPROXIMATION_PREFIX, '')
-  const isBracketed = /^\(.*\)$/.test(text)
-  const [, before = '', digits = '', after = ''] = NUMBER_WITH_UNIT.exec(isBracketed ? text.slice(1, -1) : text) ?? []
-  const [, sign, number = '', exponent = '0', lastSign] = NUMBER.exec(digits.trim()) ?? []
-  const [whole = '', places = '', ...rest] = number.trim().split(mark)
-  const group = mark === '.' ? ',' : '.'
-  // Groups have three digits, and the same mark between them.
-  const isWhole = /^\d*$/.test(whole) || new RegExp(`^[1-9]\\d{0,2}([${group}' ])\\d{3}(?:\\1\\d{3})*$`).test(whole)
-  if (number === '' || !isWhole || rest.length > 0 || !/^\d*$/.test(places)) return undefined
-  const isNegative =
-    [sign, lastSign, before[0]].includes('-') || isBracketed || (before.includes('(') && after.includes(')'))
-  const value = shiftDecimal(`${isNegative ? '-' : ''}${whole.replace(/\D/g, '')}.${places}`, Number(exponent))
-  return { text: value, unit: `${before} ${after}`.replace(/^[-+]|\( +\)/, '').trim() }
+  // This shortcut covers most cells.
+  if (mark === '.' && CANONICAL_NUMBER.test(text)) return { text, unit: '' }
+  return parseFormattedNumber(normalizeNumberText(text), mark)
 }
 
-/** Reads a number with the decimal mark that it can have. */
+/** Parses a number whose decimal mark is unknown. A point takes precedence if both marks are possible. */
 export function parseAnyDecimal(cell: Cell | undefined): Decimal | undefined {
   return parseCellDecimal(cell, '.') ?? parseCellDecimal(cell, ',')
 }
 
-/**
- * Infers the decimal mark of some columns. It adds a question if the numbers leave it open or contradict each other.
- *
- * @returns undefined if every number reads the same with both marks
- */
-export function inferDecimalMark(columns: readonly Column[], questions: Question[]): 'point' | 'comma' | undefined {
-  const texts = columns.flatMap(({ cells }) => cells.filter(({ cell }) => typeof cell === 'string'))
-  const withPoint = texts.find(
-    ({ cell }) => parseCellDecimal(cell, '.') !== undefined && parseCellDecimal(cell, ',') === undefined,
-  )
-  const withComma = texts.find(
-    ({ cell }) => parseCellDecimal(cell, '.') === undefined && parseCellDecimal(cell, ',') !== undefined,
-  )
-  const addQuestion = (text: string): void => {
-    questions.push({ option: 'decimal', text: `"${columns[0]?.name}" ${text}`, answers: ['point', 'comma'] })
-  }
-  if (withPoint && withComma) {
-    addQuestion(
-      `has numbers with a decimal point (${describeCell(withPoint)}) and with a decimal comma (${describeCell(withComma)}). Choose the decimal mark`,
-    )
-    return undefined
-  }
-  if (withPoint) return 'point'
-  if (withComma) return 'comma'
-  const ambiguous = texts.find(({ cell }) => parseCellDecimal(cell, '.')?.text !== parseCellDecimal(cell, ',')?.text)
-  if (ambiguous)
-    addQuestion(`may have decimals or thousands, for example ${describeCell(ambiguous)}. Choose the decimal mark`)
-  return undefined
+/** Rounds a workbook's number to the 15 digits that spreadsheets show, so that 0.30000000000000004 becomes 0.3. */
+function convertNumber(number: number, unit: string): Decimal | undefined {
+  if (!Number.isFinite(number)) return undefined
+  const text = String(number)
+  const isShortWithoutExponent = /^-?[\d.]{1,15}$/.test(text)
+  if (isShortWithoutExponent) return { text, unit }
+
+  const [mantissa = '', exponent] = number.toExponential(14).split('e')
+  return { text: shiftDecimal(mantissa, Number(exponent)), unit }
+}
+
+function normalizeNumberText(text: string): string {
+  // Exports write `'123` or `="123"` to keep a spreadsheet from reformatting a number.
+  const unwrapped = text.replace(/^'|^="(?<content>.*)"$/, '$<content>')
+  // Japanese accounting uses a triangle as its minus sign.
+  const withAsciiMinus = unwrapped.replace(/[−‐–—▲△]/g, '-')
+  return withAsciiMinus.replace(/[’`´]/g, "'").replace(APPROXIMATION_PREFIX, '')
+}
+
+function parseFormattedNumber(text: string, mark: DecimalMark): Decimal | undefined {
+  const isInParentheses = /^\(.*\)$/.test(text)
+  const content = isInParentheses ? text.slice(1, -1) : text
+  const { before = '', number = '', after = '' } = NUMBER_WITH_UNIT.exec(content)?.groups ?? {}
+  const { sign, digits, exponent = '0', trailingSign } = SIGNED_NUMBER.exec(number.trim())?.groups ?? {}
+  if (digits === undefined) return undefined
+
+  const [integerPart = '', fractionPart = '', ...extraParts] = digits.trim().split(mark)
+  const isValidInteger = /^\d*$/.test(integerPart) || GROUPED_INTEGER[mark].test(integerPart)
+  const isValidFraction = /^\d*$/.test(fractionPart) && extraParts.length === 0
+  if (!isValidInteger || !isValidFraction) return undefined
+
+  const hasMinus = sign === '-' || trailingSign === '-' || before.startsWith('-')
+  // The parentheses can also leave out the unit, as in `$(20.00)`.
+  const hasParentheses = isInParentheses || (before.includes('(') && after.includes(')'))
+  const magnitude = `${integerPart.replace(/\D/g, '')}.${fractionPart}`
+  const signed = hasMinus || hasParentheses ? `-${magnitude}` : magnitude
+  const unit = `${before} ${after}`.replace(/^[-+]|\( +\)/, '').trim()
+  return { text: shiftDecimal(signed, Number(exponent)), unit }
 }

@@ -1,166 +1,207 @@
-import { DAY_MS, HOUR_MS, isTimeZone, parseLocalTime, formatLocalTime, listZoneOffsets } from '../../lib/time.ts'
-import { type Result } from '../../lib/result.ts'
+import type { Result } from '../../lib/result.ts'
+import { DAY_MS, HOUR_MS, formatLocalTime, isTimeZone, listZoneOffsets, parseLocalTime } from '../../lib/time.ts'
 
-/** What a file says of a time zone. */
+// Recognizes time zones in users' tables, and converts the local times in those tables to timestamps.
+
+/** A time zone as a table states it. Only one of the two fields is set. */
 interface WrittenZone {
-  /** An offset, as `+09:00`, or the name of a time zone. */
+  /** An offset such as `+09:00`, or an IANA time zone such as `Asia/Tokyo`. */
   readonly zone?: string | undefined
-  /** An abbreviation, as `CET`. */
+  /** An abbreviation such as `CET`, which may be ambiguous. */
   readonly abbreviation?: string | undefined
 }
 
-/** A date as a file has it, perhaps with a time of day. */
+/** A date and time as a table states it, before a time zone has been applied. */
 export interface WrittenTime extends Pick<WrittenZone, 'abbreviation'> {
-  /** Such as `2026-01-31`. */
+  /** For example `2026-01-31`. */
   readonly day: string
-  /** Such as `14:05:00.123`. */
+  /** For example `14:05:00.123`. It is undefined for a date without a time. */
   readonly time: string | undefined
-  /** Such as `+09:00`; undefined if the time does not say it. */
+  /** For example `+09:00`. It is undefined if the time doesn't include an offset. */
   readonly offset: string | undefined
 }
 
-/**
- * Abbreviations by hours from UTC. Some stand for several time zones, and people write those of standard time in summer, too: these
- * have a time zone that shows when summer is.
- */
-const ZONE_ABBREVIATIONS: readonly (readonly [hours: number, names: string, zone?: string])[] = [
-  [-10, 'HST'],
-  [-8, 'PST PT', 'America/Los_Angeles'],
-  [-7, 'PDT'],
-  [-7, 'MST MT', 'America/Denver'],
-  [-6, 'MDT'],
-  [-6, 'CST CT', 'America/Chicago'],
-  [-5, 'CDT'],
-  [-5, 'EST ET', 'America/New_York'],
-  [-4, 'EDT'],
-  [-3, 'BRT'],
-  [0, 'WET', 'Europe/Lisbon'],
-  [1, 'WEST BST IST'],
-  [1, 'CET MEZ', 'Europe/Berlin'],
-  [2, 'CEST MESZ IST SAST'],
-  [2, 'EET', 'Europe/Athens'],
-  [3, 'EEST MSK'],
-  [4, 'GST'],
-  [5.5, 'IST'],
-  [6, 'BST'],
-  [8, 'CST HKT SGT AWST'],
-  [9, 'JST KST'],
-  [10, 'AEST', 'Australia/Sydney'],
-  [11, 'AEDT'],
-  [12, 'NZST', 'Pacific/Auckland'],
-  [13, 'NZDT'],
-]
-
-const CITY_ZONES = [...Intl.supportedValuesOf('timeZone'), 'US/Eastern', 'US/Central', 'US/Mountain', 'US/Pacific']
-
-function findZonesByAbbreviation(name: string): typeof ZONE_ABBREVIATIONS {
-  return name === '' ? [] : ZONE_ABBREVIATIONS.filter(([, names]) => names.split(' ').includes(name))
+interface AbbreviatedZone {
+  readonly offsetHours: number
+  readonly abbreviations: readonly string[]
+  /** People also use the abbreviation of standard time in summer. This IANA time zone shows when daylight saving time applies. */
+  readonly dstZone?: string
 }
 
-/** As `+09:00`, of `+9` or `+0900`. */
+/** Some abbreviations, such as `IST` and `CST`, stand for more than one time zone. */
+const ABBREVIATED_ZONES: readonly AbbreviatedZone[] = [
+  { offsetHours: -10, abbreviations: ['HST'] },
+  { offsetHours: -8, abbreviations: ['PST', 'PT'], dstZone: 'America/Los_Angeles' },
+  { offsetHours: -7, abbreviations: ['PDT'] },
+  { offsetHours: -7, abbreviations: ['MST', 'MT'], dstZone: 'America/Denver' },
+  { offsetHours: -6, abbreviations: ['MDT'] },
+  { offsetHours: -6, abbreviations: ['CST', 'CT'], dstZone: 'America/Chicago' },
+  { offsetHours: -5, abbreviations: ['CDT'] },
+  { offsetHours: -5, abbreviations: ['EST', 'ET'], dstZone: 'America/New_York' },
+  { offsetHours: -4, abbreviations: ['EDT'] },
+  { offsetHours: -3, abbreviations: ['BRT'] },
+  { offsetHours: 0, abbreviations: ['WET'], dstZone: 'Europe/Lisbon' },
+  { offsetHours: 1, abbreviations: ['WEST', 'BST', 'IST'] },
+  { offsetHours: 1, abbreviations: ['CET', 'MEZ'], dstZone: 'Europe/Berlin' },
+  { offsetHours: 2, abbreviations: ['CEST', 'MESZ', 'IST', 'SAST'] },
+  { offsetHours: 2, abbreviations: ['EET'], dstZone: 'Europe/Athens' },
+  { offsetHours: 3, abbreviations: ['EEST', 'MSK'] },
+  { offsetHours: 4, abbreviations: ['GST'] },
+  { offsetHours: 5.5, abbreviations: ['IST'] },
+  { offsetHours: 6, abbreviations: ['BST'] },
+  { offsetHours: 8, abbreviations: ['CST', 'HKT', 'SGT', 'AWST'] },
+  { offsetHours: 9, abbreviations: ['JST', 'KST'] },
+  { offsetHours: 10, abbreviations: ['AEST'], dstZone: 'Australia/Sydney' },
+  { offsetHours: 11, abbreviations: ['AEDT'] },
+  { offsetHours: 12, abbreviations: ['NZST'], dstZone: 'Pacific/Auckland' },
+  { offsetHours: 13, abbreviations: ['NZDT'] },
+]
+
+/** The time zones that a table can specify by the last part of their name. */
+const CITY_ZONES = [...Intl.supportedValuesOf('timeZone'), 'US/Eastern', 'US/Central', 'US/Mountain', 'US/Pacific']
+
+/** No time zone is further from UTC than this. */
+const MAX_OFFSET_HOURS = 14
+
+function findZonesByAbbreviation(abbreviation: string): readonly AbbreviatedZone[] {
+  if (abbreviation === '') return []
+  return ABBREVIATED_ZONES.filter(({ abbreviations }) => abbreviations.includes(abbreviation))
+}
+
+/** Converts an offset such as `+9` or `+0900` to the form `+09:00`. Any other text, including an empty one, becomes `+00:00`. */
 export function normalizeOffset(text: string): string {
-  const [, sign = '+', hours = '', minutes = '00'] = /^([+-])(\d{1,2}):?(\d\d)?$/.exec(text) ?? []
+  const {
+    sign = '+',
+    hours = '',
+    minutes = '00',
+  } = /^(?<sign>[+-])(?<hours>\d{1,2}):?(?<minutes>\d\d)?$/.exec(text)?.groups ?? {}
   return `${sign}${hours.padStart(2, '0')}:${minutes}`
 }
 
 /** Parses an offset such as `+01:00`, `-5` or `UTC+1`. */
 function parseFixedOffset(text: string): string | undefined {
-  const [, offset] = /^(?:UTC|GMT)? ?([+-]\d\d?(?::?[0-5]\d)?)$/i.exec(text) ?? []
-  const normalized = offset === undefined ? undefined : normalizeOffset(offset)
-  return Number(normalized?.slice(1, 3)) <= 14 ? normalized : undefined
+  const { offset } = /^(?:UTC|GMT)? ?(?<offset>[+-]\d\d?(?::?[0-5]\d)?)$/i.exec(text)?.groups ?? {}
+  if (offset === undefined) return undefined
+  const normalized = normalizeOffset(offset)
+  const hours = Number(normalized.slice(1, 3))
+  return hours <= MAX_OFFSET_HOURS ? normalized : undefined
 }
 
-/** What {@link parsePaymentTimeZone} accepts, to follow "it should be". */
+/** Describes the input that {@link parsePaymentTimeZone} accepts, for error messages. */
 export const PAYMENT_TIME_ZONE_DESCRIPTION = 'UTC, an IANA time zone such as Asia/Tokyo, or an offset such as +01:00'
 
-/** Parses a time zone as a user types it. Offsets are returned in the form `+01:00`. */
+/** Parses a time zone that the user has entered. An offset is returned in the form `+01:00`, or as `UTC` if it is zero. */
 export function parsePaymentTimeZone(text: string): string | undefined {
   if (isTimeZone(text)) return text
   const offset = parseFixedOffset(text)
   return offset?.endsWith('00:00') === true ? 'UTC' : offset
 }
 
-/** What a cell says of the time zone of its line. */
+const BARE_OFFSET = /^(?:[+-]\d\d?(?::?\d\d)?|0)$/
+/** Matches `UTC` or `GMT` with an optional offset, a possible abbreviation, or a possible IANA time zone. */
+const ZONE_NOTATION = /^(?:\(?(?:UTC|GMT)(?:$| ?[+-]\d)|[A-Z]{2,4}$|[A-Z][a-z]+\/[\w/+-]+$)/
+
+/** Parses a cell that contains a time zone, such as `+2`, `UTC+2`, `CET`, `Europe/Berlin` or `Berlin`. */
 export function parseZone(text: string): WrittenZone | undefined {
-  if (/^(?:[+-]\d\d?(?::?\d\d)?|0)$/.test(text)) return { zone: normalizeOffset(text) }
-  return /^(?:\(?(?:UTC|GMT)(?:$| ?[+-]\d)|[A-Z]{2,4}$|[A-Z][a-z]+\/[\w/+-]+$)/.test(text)
-    ? findZoneInText(text)
-    : findZoneByCity(text)
+  if (BARE_OFFSET.test(text)) return { zone: normalizeOffset(text) }
+  return ZONE_NOTATION.test(text) ? findZoneInText(text) : findZoneByCity(text)
 }
 
-/** As `Berlin` and `Eastern Time`. */
+/** Finds a time zone from a name such as `Berlin` or `Eastern Time`. */
 function findZoneByCity(text: string): WrittenZone | undefined {
-  const end = `/${text.replace(/ (?:time|zeit)$/i, '').replaceAll(' ', '_')}`
-  const zone = text === '' ? undefined : CITY_ZONES.find((name) => name.endsWith(end))
+  if (text === '') return undefined
+  const city = text.replace(/ (?:time|zeit)$/i, '').replaceAll(' ', '_')
+  const suffix = `/${city}`
+  const zone = CITY_ZONES.find((name) => name.endsWith(suffix))
   return zone === undefined ? undefined : { zone }
 }
 
-/** The time zone that a heading names, as `Date (UTC)`. */
-export function findZoneInText(heading: string): WrittenZone | undefined {
-  const [name = ''] = /[A-Z][A-Za-z]+\/[\w/+-]+/.exec(heading) ?? []
-  if (isTimeZone(name)) return { zone: name }
-  const [utc, offset = ''] = /(?:utc|(?<![a-z])gmt(?![a-z])) ?([+-]\d{1,2}(?::?\d\d)?)?/i.exec(heading) ?? []
-  if (utc !== undefined) return { zone: normalizeOffset(offset) }
-  const [, bareOffset] = /(?<![\w:])([+-]\d\d:?\d\d)(?![\w:])/.exec(heading) ?? []
-  if (bareOffset !== undefined && parseFixedOffset(bareOffset) !== undefined)
-    return { zone: normalizeOffset(bareOffset) }
-  const words = heading.replace(/_[a-z]{3,4}$/, (end) => end.toUpperCase()).split(/[\W_]+/)
-  const zoneName = words.find((word) => findZonesByAbbreviation(word).length > 0)
-  const [, city = ''] = /\(([A-Z][a-z][\w ]+)\)/.exec(heading) ?? []
-  return zoneName === undefined ? findZoneByCity(city) : { abbreviation: zoneName }
+/** Finds the time zone that a header or title mentions, as in `Date (UTC)`. More precise notations take precedence. */
+export function findZoneInText(text: string): WrittenZone | undefined {
+  const ianaName = /[A-Z][A-Za-z]+\/[\w/+-]+/.exec(text)?.[0] ?? ''
+  if (isTimeZone(ianaName)) return { zone: ianaName }
+
+  const utcMatch = /(?:utc|(?<![a-z])gmt(?![a-z])) ?(?<offset>[+-]\d{1,2}(?::?\d\d)?)?/i.exec(text)
+  if (utcMatch !== null) return { zone: normalizeOffset(utcMatch.groups?.['offset'] ?? '') }
+
+  const bareOffset = /(?<![\w:])[+-]\d\d:?\d\d(?![\w:])/.exec(text)?.[0]
+  const offset = bareOffset === undefined ? undefined : parseFixedOffset(bareOffset)
+  if (offset !== undefined) return { zone: offset }
+
+  // An abbreviation must be in upper case, except at the end of a name such as `created_cet`.
+  const words = text.replace(/_[a-z]{3,4}$/, (suffix) => suffix.toUpperCase()).split(/[\W_]+/)
+  const abbreviation = words.find((word) => findZonesByAbbreviation(word).length > 0)
+  if (abbreviation !== undefined) return { abbreviation }
+
+  const { city = '' } = /\((?<city>[A-Z][a-z][\w ]+)\)/.exec(text)?.groups ?? {}
+  return findZoneByCity(city)
 }
 
+/** Caches {@link getStableOffsetMs} by time zone and day, because `Intl` is too slow to call for each payment. */
 const stableOffsets = new Map<string, number | undefined>()
 
-/** The offset of a time zone, unless it changes around that day. `Intl` is too slow to ask it for each payment. */
-function getStableOffset(ms: number, zone: string): number | undefined {
-  const key = `${zone} ${Math.floor(ms / DAY_MS)}`
+/** Returns a time zone's offset from UTC, or undefined if the offset changes within a day or two of this time. */
+function getStableOffsetMs(timeMs: number, zone: string): number | undefined {
+  const key = `${zone} ${Math.floor(timeMs / DAY_MS)}`
   if (!stableOffsets.has(key)) {
-    const [first, next] = listZoneOffsets(zone, ms - DAY_MS, ms + 2 * DAY_MS)
-    stableOffsets.set(key, next === undefined ? first?.offset : undefined)
+    const offsets = listZoneOffsets(zone, timeMs - DAY_MS, timeMs + 2 * DAY_MS)
+    stableOffsets.set(key, offsets.length === 1 ? offsets[0]?.offset : undefined)
   }
   return stableOffsets.get(key)
 }
 
-/** What clocks in a time zone show, as 2026-01-31 14:05:06. */
-export function formatLocalDateTime(ms: number, zone: string): string {
-  const offset = getStableOffset(ms, zone)
-  return offset === undefined
-    ? formatLocalTime(ms, zone)
-    : new Date(ms + offset).toISOString().slice(0, 19).replace('T', ' ')
+/** Formats a timestamp as a local time, such as `2026-01-31 14:05:06`. It is a faster equivalent of `formatLocalTime`. */
+export function formatLocalDateTime(timeMs: number, zone: string): string {
+  const offsetMs = getStableOffsetMs(timeMs, zone)
+  if (offsetMs === undefined) return formatLocalTime(timeMs, zone)
+  return new Date(timeMs + offsetMs).toISOString().slice(0, 19).replace('T', ' ')
 }
 
 /**
- * The moment of a time, milliseconds since the Unix epoch, or why there is none.
+ * Converts a date and time to milliseconds since the Unix epoch. The error messages are written to users' tables and proofs.
  *
- * @param zone - an offset or a time zone, for times that say none
+ * @param zone - an offset or an IANA time zone. It applies to times without an offset, and resolves ambiguous abbreviations.
  */
-export function resolveTime(
-  { day, time = '00:00:00', offset, abbreviation: zoneName = '' }: WrittenTime,
-  zone: string | undefined,
-): Result<number> {
-  const named = offset === undefined ? findZonesByAbbreviation(zoneName) : []
-  const fixed = offset ?? (named.length === 0 && /^[+-]|^UTC$/.test(zone ?? '') ? zone?.replace('UTC', 'Z') : undefined)
-  const shownMs = Date.parse(`${day}T${time}${fixed ?? 'Z'}`)
-  if (Number.isNaN(shownMs)) return { error: 'there is no such time' }
-  if (fixed !== undefined) return shownMs
-  const momentsIn = (name: string): readonly number[] => {
-    const steady = getStableOffset(shownMs, name)
-    if (steady !== undefined) return [shownMs - steady]
-    return parseLocalTime(`${day} ${time.slice(0, 8)}`, name).map((ms) => ms + (shownMs % 1_000))
+export function resolveTime(written: WrittenTime, zone: string | undefined): Result<number> {
+  const { day, time = '00:00:00', offset, abbreviation = '' } = written
+  const abbreviatedZones = offset === undefined ? findZonesByAbbreviation(abbreviation) : []
+  const fixedOffset = offset ?? (abbreviatedZones.length === 0 ? toFixedOffset(zone) : undefined)
+  // Without a fixed offset, the local time is read as UTC for now, and corrected below.
+  const parsedMs = Date.parse(`${day}T${time}${fixedOffset ?? 'Z'}`)
+  if (Number.isNaN(parsedMs)) return { error: 'there is no such time' }
+  if (fixedOffset !== undefined) return parsedMs
+
+  /** A local time occurs once, twice if the clocks go back, or never if the clocks go forward over it. */
+  function listOccurrences(timeZone: string): readonly number[] {
+    const offsetMs = getStableOffsetMs(parsedMs, timeZone)
+    if (offsetMs !== undefined) return [parsedMs - offsetMs]
+    const milliseconds = parsedMs % 1_000
+    return parseLocalTime(`${day} ${time.slice(0, 8)}`, timeZone).map((timeMs) => timeMs + milliseconds)
   }
-  const moments = zone === undefined ? [] : momentsIn(zone)
-  for (const [hours, , ownZone] of named) {
-    const ms = shownMs - hours * HOUR_MS
-    if (moments.includes(ms)) return ms
-    const isSummer = ownZone !== undefined && !momentsIn(ownZone).includes(ms)
-    if (isSummer && moments[0] === ms - HOUR_MS) return moments[0]
-    if (!isSummer && named.length === 1) return ms
+
+  const occurrences = zone === undefined ? [] : listOccurrences(zone)
+  const [firstMs] = occurrences
+  for (const { offsetHours, dstZone } of abbreviatedZones) {
+    const literalMs = parsedMs - offsetHours * HOUR_MS
+    if (occurrences.includes(literalMs)) return literalMs
+
+    // A standard-time abbreviation in summer is only accepted if the user's time zone confirms that summer time was meant.
+    const isSummer = dstZone !== undefined && !listOccurrences(dstZone).includes(literalMs)
+    if (isSummer && firstMs === literalMs - HOUR_MS) return firstMs
+    if (!isSummer && abbreviatedZones.length === 1) return literalMs
   }
-  if (named.length > 0 || zone === undefined)
-    return { error: `its time is in ${zoneName}, not in ${zone}: choose another --timezone` }
-  const [ms, again] = moments
-  if (again !== undefined)
+
+  if (abbreviatedZones.length > 0 || zone === undefined) {
+    return { error: `its time is in ${abbreviation}, not in ${zone}: choose another --timezone` }
+  }
+  if (occurrences.length > 1) {
     return { error: `clocks in ${zone} showed this time twice, so it needs an offset such as +02:00` }
-  return ms ?? { error: `clocks in ${zone} skipped this time` }
+  }
+  return firstMs ?? { error: `clocks in ${zone} skipped this time` }
+}
+
+/** Returns the ISO 8601 suffix for a time zone that is UTC or an offset, and undefined for any other. */
+function toFixedOffset(zone: string | undefined): string | undefined {
+  if (zone === 'UTC') return 'Z'
+  return /^[+-]/.test(zone ?? '') ? zone : undefined
 }

@@ -1,9 +1,7 @@
 import { type Cell, formatCell } from '../files/table.ts'
 
-/**
- * The words from which a mapping is proposed for an unknown table. Known exports don't depend on them, so support a new program by
- * adding its layout to `known-exports.ts`, not by adding words here.
- */
+// The words from which the program guesses what the columns and rows of an unknown table mean. Known exports don't depend on
+// them. To support a new program, add its layout in the folder `known-exports` instead of adding words here.
 
 /** A list of terms to search for in normalized text. */
 export interface Terms {
@@ -35,15 +33,17 @@ export const HEADERS = {
   amount:
     compileTerms(`*amount*, *quantit*, *qty*, *volume*, size, *menge*, *betrag*, *anzahl*, stuck*, montant*, nombre, cantidad*,
     importe*, importo, 数量, 金額, 枚数`),
-  /** These columns may also be in another currency. */
+  /** Weaker signs of an amount column, because such a column may also contain a value in another currency. */
   value: compileTerms('*value*, *wert*, valeur*, received, sent, credit*, debit*, recu*, envoye*, valor*'),
   asset:
     compileTerms(`*asset*, *currenc*, cur, ccy, *coin*, *symbol*, *token*, *ticker*, unit, *einheit*, *wahrung*, *waehrung*,
     devise*, *monnaie*, crypto*, krypto*, *moneda*, commodity, pair, pairs, market*, instrument*, 通貨, 銘柄, コイン`),
   status: compileTerms('*status*, state, result, statut*, estado*, stato, situacao, 状態, 状态'),
+  /** Exceptions to `status`, such as a shipping status or the state in an address. */
   notStatus: compileTerms('*fulfil*, *ship*, billing, address'),
   type: compileTerms(`type, *typ, art, buchungsart, transaktionsart, kind, side, =operation, action, *categor*, *kategorie*, *soort,
     direction, *richtung, *vorgang*, tipo*, rodzaj, 类型, 種別, 区分`),
+  /** Exceptions to `type`, such as "Asset type". */
   notType: compileTerms('*asset*, *coin*, *token*, order type, account*, customer*, wallet*, *source*'),
   account: compileTerms('*account*, *konto*, compte*, *wallet*, *network*, *chain*'),
   sender: compileTerms('=from, =sender, =von, =absender, =from address, =sender address'),
@@ -59,9 +59,10 @@ export const HEADERS = {
     compileTerms(`out, outamount, outflow*, sent, spend*, spent, outgoing, expense*, sell, sold, withdraw*, from, origin,
     *ausgang*, *ausgabe*, auszahlung*, abgang*, gesendet*, envoye*, sortie*, salida*, saida*, gasto*, egreso*, uscit*, depense*,
     uitgave*, 出金`),
-  /** How someone paid, which need not be the currency of the total. */
+  /** A payment method. Its asset may differ from the currency of the row's total. */
   method: compileTerms('paid, pay, payment*, method*, *zahl*'),
   fee: compileTerms('*fee, *fees, fee*, *gebuhr*, frais, commission*, provision*, gas, 手数料'),
+  /** Exceptions to `fee`, such as "Amount after fees". */
   notFee: compileTerms('coffee*, no fee*, of fee*, with fee*, less fee*, after fee*, inc. fee*'),
   price: compileTerms('*price*, *kurs*, *preis*, prix, rate, cours, per, je, 価格, 単価, レート'),
   balance: compileTerms(
@@ -74,7 +75,7 @@ export const HEADERS = {
   transactionId: compileTerms('*hash*, =txid, =tx id, transaction id'),
 } as const
 
-/** Words in types, statuses and remarks. */
+/** Words in the cells of type, status and remark columns. */
 export const WORDS = {
   failed:
     compileTerms(`=fail, =* fail, failed, failure, rejected, declined, denied, expired, canceled, cancelled, void, voided, reversed, reverted,
@@ -86,6 +87,7 @@ export const WORDS = {
   doubtfulStatus:
     compileTerms(`pending, unconfirmed, processing, waiting, awaiting, on hold, on-hold, overdue, internal, reversal,
     chargeback, charge back, error, ausstehend, en attente, pendiente, partial*, teilweise, not, nicht, =open, =offen, =new, =due, =self`),
+  /** These words suggest that a row is not a real payment, even if they appear in free text. */
   doubtfulRemark:
     compileTerms(`pending, unconfirmed, duplicate, storno, outstanding, expected, planned, forecast, testnet, sepolia,
     holesky, hoodi, goerli, own wallet, own * wallet, my wallet, my * wallet, cold wallet, cold storage, internal transfer, own transfer,
@@ -100,7 +102,7 @@ export const WORDS = {
   paid: compileTerms(`=complete, =completed, =confirmed, =success, =successful, =succeeded, =paid, =payment, =settled, =done, =ok,
     =executed, =filled, =captured, =processed, =finished, =finalized, =approved, =abgeschlossen, =bezahlt, =zahlung, =gebucht,
     =erfolgreich, =termine, =paye, =payee, =paiement, =completado, =completato, =pagado, =pago`),
-  /** Which of these is outgoing depends on whose books they are, and on what was sold. */
+  /** The sides of a booking or a trade. Which side is outgoing depends on whose books they are, and on what was sold. */
   side: compileTerms(`=-, =+, =s, =h, =c, =d, =cr, =dr, =soll, =haben, =credit, =debit, =af, =bij, =bought, =sold, =sale, =purchase,
     =kauf, =verkauf, =achat, =vente, =compra, =venta`),
   total:
@@ -119,7 +121,7 @@ export function isStatusHeader(header: string): boolean {
   return HEADERS.status.test(header) && !HEADERS.notStatus.test(header)
 }
 
-/** Returns the direction that a normalized type suggests, unless it has words for both directions or for neither. */
+/** Returns the direction that a normalized type suggests, or undefined if it has words for both directions or for neither. */
 export function findDirection(type: string): 'in' | 'out' | undefined {
   const isOutgoing = WORDS.outgoing.test(type) || type.endsWith(' out')
   const isIncoming = WORDS.incoming.test(type) || type.endsWith(' in')
@@ -127,13 +129,16 @@ export function findDirection(type: string): 'in' | 'out' | undefined {
   return isOutgoing ? 'out' : 'in'
 }
 
-/** Prepares a cell for comparisons: lower case, no accents, and `createdAt` or `created_at` as two words. */
+/** Prepares a cell for comparisons. It converts it to lower case, removes accents, and splits `createdAt` and `created_at`. */
 export function normalizeText(cell: Cell | undefined): string {
   const text = formatCell(cell)
-    .replace(/([a-z])([A-Z])/g, '$1 $2')
+    .replace(/(?<lower>[a-z])(?<upper>[A-Z])/g, '$<lower> $<upper>')
     .replaceAll('_', ' ')
     .toLowerCase()
-  if (/^[ -~]*$/.test(text)) return text
+  const isAscii = /^[ -~]*$/.test(text)
+  if (isAscii) return text
+
+  // Decomposing turns accents into combining marks, which can then be removed.
   return text
     .normalize('NFD')
     .replace(/[\u{300}-\u{36f}]/gu, '')

@@ -1,19 +1,20 @@
-import { type Cell, type CellWithRow, type Table, TableError, cleanText, formatCell, isFilled } from './table.ts'
 import { normalizeText } from '../cells/vocabulary.ts'
+import { type Cell, type CellWithRow, type Table, TableError, cleanText, formatCell, isFilled } from './table.ts'
 
+/** A column of a user's table. */
 export interface Column {
   readonly index: number
-  /** Its header, or `column C` if it has none. */
+  /** The column's header, or a name such as `column C` if it has none. */
   readonly name: string
-  /** The normalized name, for comparisons. */
+  /** The name in lower case and without accents, for comparisons. */
   readonly normalizedName: string
   /** The non-empty cells below the header. */
   readonly cells: readonly CellWithRow[]
 }
 
-/** A table whose header row is known. */
+/** A table whose header row has been found, with the context that is needed to read its payments. */
 export interface Sheet {
-  /** Identifies the table in messages if there are several: a file, a sheet, or both. Otherwise it is empty. */
+  /** Identifies the table in messages by its file, its sheet, or both. It is empty if there is only one table. */
   readonly name: string
   /** The name of the file, without its directory. */
   readonly fileName: string
@@ -22,11 +23,18 @@ export interface Sheet {
   readonly headerRow: number
   /** Every column that has a header or any content. */
   readonly columns: readonly Column[]
-  /** The asset to value, such as `ETH`. */
+  /** The base asset, which is the asset whose payments are valued. For the pair `ETH-USD`, it is `ETH`. */
   readonly base: string
+  /** The current time. A payment can't be later than this. */
   readonly nowMs: number
 }
 
+const CHAR_CODE_A = 65
+const ALPHABET_LENGTH = 26
+/** Guesses about a column's content look at no more than this many of its cells. */
+const MAX_SAMPLE_CELLS = 100
+
+/** Returns the columns of a table that have a header or any content below the header row. */
 export function readColumns({ rows }: Table, headerRow: number): readonly Column[] {
   const header = rows[headerRow] ?? []
   const width = rows.reduce((widest, row) => Math.max(widest, row.length), 0)
@@ -34,6 +42,7 @@ export function readColumns({ rows }: Table, headerRow: number): readonly Column
     const name = formatCell(header[index]) || `column ${formatColumnLetter(index)}`
     return { index, name, normalizedName: normalizeText(name), cells: [] as CellWithRow[] }
   })
+
   for (let row = headerRow + 1; row < rows.length; row++) {
     for (const [index, cell] of (rows[row] ?? []).entries()) {
       if (isFilled(cell)) columns[index]?.cells.push({ row, cell })
@@ -42,67 +51,95 @@ export function readColumns({ rows }: Table, headerRow: number): readonly Column
   return columns.filter(({ index, cells }) => cells.length > 0 || isFilled(header[index]))
 }
 
-/** Returns the cells of a row as text, without the empty ones at its end. */
+/** Returns the cells of a row as strings, without the empty ones at its end. */
 export function formatRowCells(cells: readonly Cell[] = []): readonly string[] {
   return cells.slice(0, cells.findLastIndex(isFilled) + 1).map(formatCell)
 }
 
+/** Returns the letters by which spreadsheets identify a column: `A` for index 0, and `AA` for index 26. */
 export function formatColumnLetter(index: number): string {
-  const last = String.fromCharCode(65 + (index % 26))
-  return index < 26 ? last : `${formatColumnLetter(Math.floor(index / 26) - 1)}${last}`
+  const lastLetter = String.fromCharCode(CHAR_CODE_A + (index % ALPHABET_LENGTH))
+  if (index < ALPHABET_LENGTH) return lastLetter
+  return formatColumnLetter(Math.floor(index / ALPHABET_LENGTH) - 1) + lastLetter
 }
 
-/** Finds the columns with a header or letter. In a comma-separated list, the first name that exists wins. */
+/** The inverse of {@link formatColumnLetter}. */
+export function parseColumnLetters(letters: string): number {
+  let columnNumber = 0
+  for (const letter of letters) {
+    columnNumber = ALPHABET_LENGTH * columnNumber + (letter.charCodeAt(0) - CHAR_CODE_A + 1)
+  }
+  return columnNumber - 1
+}
+
+/** Finds columns by their header or letter. Given a comma-separated list of names, it uses the first name that exists. */
 export function findColumns(columns: readonly Column[], names: string): readonly Column[] {
-  const matches = splitList(names).flatMap((name) => [
-    columns.filter(({ normalizedName: plain }) => plain === normalizeText(cleanText(name))),
-    columns.filter(({ index }) => formatColumnLetter(index) === name.toUpperCase().replace('COLUMN ', '')),
-  ])
-  return matches.find(({ length }) => length > 0) ?? []
+  for (const name of splitList(names)) {
+    const normalizedName = normalizeText(cleanText(name))
+    const byHeader = columns.filter((column) => column.normalizedName === normalizedName)
+    if (byHeader.length > 0) return byHeader
+
+    const letters = name.toUpperCase().replace('COLUMN ', '')
+    const byLetter = columns.filter(({ index }) => formatColumnLetter(index) === letters)
+    if (byLetter.length > 0) return byLetter
+  }
+  return []
 }
 
-/** Splits a comma-separated list. The whole text comes first, because a name can contain a comma. */
+/** Splits a comma-separated list. The result starts with the whole string, because a name can contain a comma. */
 export function splitList(list: string): readonly string[] {
-  return [...new Set([list, ...list.split(',')].map((part) => part.trim()))]
+  const items = [list, ...list.split(',')].map((item) => item.trim())
+  return [...new Set(items)]
 }
 
 /** @throws {TableError} unless exactly one column has this name */
 export function requireColumn(columns: readonly Column[], name: string): Column {
   const matches = findColumns(columns, name)
-  const [column, another] = matches
-  if (column === undefined)
+  const [column] = matches
+  if (column === undefined) {
     throw new TableError(`there is no column "${name}". The columns are ${formatColumnList(columns)}`)
-  if (another === undefined) return column
-  const letters = matches.map(({ index }) => formatColumnLetter(index)).join(', ')
-  throw new TableError(`several columns are called "${name}". Specify one by its letter: ${letters}`)
+  }
+  if (matches.length > 1) {
+    const letters = matches.map(({ index }) => formatColumnLetter(index)).join(', ')
+    throw new TableError(`several columns are called "${name}". Specify one by its letter: ${letters}`)
+  }
+  return column
 }
 
-/** Returns the name under which {@link requireColumn} finds a column. */
+/** Whether a column is the only one of these columns with its header. */
+export function hasUniqueName(column: Column, columns: readonly Column[]): boolean {
+  return columns.filter((other) => other.normalizedName === column.normalizedName).length === 1
+}
+
+/** Returns the name under which {@link requireColumn} finds a column: its header if that is unique, and otherwise its letter. */
 export function getColumnId(column: Column, columns: readonly Column[]): string {
-  const isUnique = columns.filter(({ normalizedName: plain }) => plain === column.normalizedName).length === 1
-  return isUnique ? column.name : `column ${formatColumnLetter(column.index)}`
+  return hasUniqueName(column, columns) ? column.name : `column ${formatColumnLetter(column.index)}`
 }
 
 /** Lists columns for a message. A column without a header is shown with its first cell. */
 export function formatColumnList(columns: readonly Column[]): string {
   const labels = columns.map(({ name, index, cells }) => {
     const hasHeader = name !== `column ${formatColumnLetter(index)}`
-    return hasHeader ? `"${name}"` : `"${name}" (${formatCell(cells[0]?.cell).slice(0, 20)})`
+    if (hasHeader) return `"${name}"`
+    return `"${name}" (${formatCell(cells[0]?.cell).slice(0, 20)})`
   })
   return labels.join(', ')
 }
 
+/** Whether a cell contains a digit other than 0. */
 export function isNonZero(cell: Cell | undefined): boolean {
   return /[1-9]/.test(formatCell(cell))
 }
 
+/** Whether any cell of a column contains a digit other than 0. */
 export function hasAmounts({ cells }: Column): boolean {
   return cells.some(({ cell }) => isNonZero(cell))
 }
 
-/** Whether most cells pass a test, judging by a sample of up to 100. */
+/** Whether more than half of a column's cells pass a test, judging by an evenly spaced sample. */
 export function mostCellsMatch({ cells }: Pick<Column, 'cells'>, test: (cell: Cell) => boolean): boolean {
-  const step = Math.ceil(cells.length / 100)
+  const step = Math.ceil(cells.length / MAX_SAMPLE_CELLS)
   const sample = cells.filter((_, index) => index % step === 0)
-  return 2 * sample.filter(({ cell }) => test(cell)).length > sample.length
+  const matchCount = sample.filter(({ cell }) => test(cell)).length
+  return matchCount > sample.length / 2
 }

@@ -1,96 +1,127 @@
 import { TableError } from './table.ts'
 
 /**
- * How a text file is encoded. Its raw text has one character for each byte, or for each unit of UTF-16, so that what is not
- * changed is written back exactly, also where the encoding is a guess.
+ * A text file together with its character encoding.
+ *
+ * The file is split and edited as "raw" text, which has one character for each byte, or for each code unit in UTF-16. Unchanged
+ * parts are therefore written back exactly as they were, even if the encoding was guessed wrong.
  */
 export interface Encoding {
+  /** The whole file as raw text. */
   readonly raw: string
-  /** The text of a part of `raw`. */
+  /** Converts a piece of raw text to a normal string. */
   decode(raw: string): string
-  /** As a part of `raw`. */
+  /** Converts a normal string to raw text. In legacy encodings, non-ASCII characters become question marks. */
   encode(text: string): string
+  /** Converts raw text to the bytes of a file. */
   toBytes(raw: string): Uint8Array<ArrayBuffer>
 }
 
-/** @throws {TableError} when it is no text */
+type Utf16Order = 'utf-16le' | 'utf-16be'
+
+const ONLY_ASCII = /^[\0-\x7f]*$/
+const NON_ASCII_RUNS = /[^\0-\x7f]+/g
+/** The number of bytes in which UTF-16 without a byte order mark is looked for. */
+const UTF16_SAMPLE_BYTES = 1_000
+/** A number of arguments that every JavaScript engine accepts in one call. */
+const CHUNK_LENGTH = 8_192
+
+/**
+ * Detects UTF-8, UTF-16, and the legacy code pages in which Excel saves CSV files.
+ *
+ * @throws {TableError} if the file is not text
+ */
 export function detectEncoding(bytes: Uint8Array): Encoding {
-  const wide = detectUtf16Order(bytes)
-  if (wide !== undefined) return createUtf16Encoding(bytes, wide)
+  const utf16Order = detectUtf16Order(bytes)
+  if (utf16Order !== undefined) return createUtf16Encoding(bytes, utf16Order)
+
   const raw = codeUnitsToString(bytes)
-  if (raw.includes('\0')) throw new TableError('it is neither text nor an .xlsx workbook: save it as CSV or .xlsx')
+  if (raw.includes('\0'))
+    throw new TableError('it is neither a text file nor an .xlsx workbook. Save it as CSV or .xlsx')
+
   const name = isUtf8(bytes) ? 'utf-8' : guessLegacyEncoding(raw, bytes)
   const decoder = new TextDecoder(name)
+  const encodeNonAscii = (run: string): string =>
+    name === 'utf-8' ? codeUnitsToString(new TextEncoder().encode(run)) : '?'
   return {
     raw,
-    decode: (part) => (/^[\0-\x7f]*$/.test(part) ? part : decoder.decode(binaryStringToBytes(part))),
-    encode: (text) =>
-      text.replace(/[^\0-\x7f]+/g, (part) =>
-        name === 'utf-8' ? codeUnitsToString(new TextEncoder().encode(part)) : '?',
-      ),
+    decode: (piece) => (ONLY_ASCII.test(piece) ? piece : decoder.decode(binaryStringToBytes(piece))),
+    encode: (text) => text.replace(NON_ASCII_RUNS, encodeNonAscii),
     toBytes: binaryStringToBytes,
   }
 }
 
-type ByteOrder = 'utf-16le' | 'utf-16be'
-
-/** "Unicode text" of Excel, and what PowerShell writes; also without a byte-order mark. */
-function detectUtf16Order(bytes: Uint8Array): ByteOrder | undefined {
+/** Returns the byte order if a file is in UTF-16, as Excel's "Unicode Text" and the output of PowerShell are. */
+function detectUtf16Order(bytes: Uint8Array): Utf16Order | undefined {
   if (bytes[0] === 0xff && bytes[1] === 0xfe) return 'utf-16le'
   if (bytes[0] === 0xfe && bytes[1] === 0xff) return 'utf-16be'
-  const start = bytes.subarray(0, 1_000)
-  const zeros = [0, 1].map((place) => start.filter((byte, index) => byte === 0 && index % 2 === place).length)
-  const [high = 0, low = 0] = zeros
-  if (low > start.length / 4 && high === 0) return 'utf-16le'
-  return high > start.length / 4 && low === 0 ? 'utf-16be' : undefined
+
+  // Without a byte order mark, look for the zero byte that every ASCII character has in UTF-16.
+  const sample = bytes.subarray(0, UTF16_SAMPLE_BYTES)
+  const evenZeros = sample.filter((byte, index) => byte === 0 && index % 2 === 0).length
+  const oddZeros = sample.filter((byte, index) => byte === 0 && index % 2 === 1).length
+  const threshold = sample.length / 4
+  if (oddZeros > threshold && evenZeros === 0) return 'utf-16le'
+  if (evenZeros > threshold && oddZeros === 0) return 'utf-16be'
+  return undefined
 }
 
-function createUtf16Encoding(bytes: Uint8Array, order: ByteOrder): Encoding {
-  const isLittle = order === 'utf-16le'
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length - (bytes.length % 2))
-  const units = Uint16Array.from({ length: view.byteLength / 2 }, (_, index) => view.getUint16(2 * index, isLittle))
+/** JavaScript strings are UTF-16 themselves, so the raw text needs no decoding. */
+function createUtf16Encoding(bytes: Uint8Array, order: Utf16Order): Encoding {
+  const isLittleEndian = order === 'utf-16le'
+  const length = Math.floor(bytes.length / 2)
+  const input = new DataView(bytes.buffer, bytes.byteOffset, 2 * length)
+  const codeUnits = Uint16Array.from({ length }, (_, index) => input.getUint16(2 * index, isLittleEndian))
   return {
-    raw: codeUnitsToString(units),
-    decode: (part) => part,
+    raw: codeUnitsToString(codeUnits),
+    decode: (piece) => piece,
     encode: (text) => text,
     toBytes(raw) {
-      const result = new DataView(new ArrayBuffer(2 * raw.length))
-      for (let index = 0; index < raw.length; index++) result.setUint16(2 * index, raw.charCodeAt(index), isLittle)
-      return new Uint8Array(result.buffer)
+      const output = new DataView(new ArrayBuffer(2 * raw.length))
+      for (let index = 0; index < raw.length; index++) {
+        output.setUint16(2 * index, raw.charCodeAt(index), isLittleEndian)
+      }
+      return new Uint8Array(output.buffer)
     },
   }
 }
 
 function isUtf8(bytes: Uint8Array): boolean {
   try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes) !== undefined
+    new TextDecoder('utf-8', { fatal: true }).decode(bytes)
+    return true
   } catch {
     return false
   }
 }
 
-/** Excel saves CSV as the code page of its system. Only headings and names depend on it. */
+/** Two or more consecutive kana or kanji. */
+const JAPANESE_WORDS = /[\u3040-\u30ff\u4e00-\u9fff]{2,}/g
+/** Mac Roman's ä, é, è, ö or ü next to a letter. In Windows-1252, these bytes are characters that words rarely contain. */
+const MAC_ROMAN_LETTER = /[a-z][\x8a\x8e\x8f\x9a\x9f]|[\x8a\x8e\x8f\x9a\x9f][a-z]/i
+
+/** Excel saves CSV files in the system's code page. A wrong guess only affects headers and names, never numbers or dates. */
 function guessLegacyEncoding(raw: string, bytes: Uint8Array): string {
-  const japanese = new TextDecoder('shift_jis').decode(bytes)
-  const words = japanese.match(/[\u3040-\u30ff\u4e00-\u9fff]{2,}/g)?.join('').length ?? 0
-  // In other languages, a letter with an accent rarely follows another.
-  if (2 * words > (japanese.match(/[^\0-\x7f]/g)?.length ?? 0)) return 'shift_jis'
-  // Ä, é, è, ö and ü of a Mac are characters that no word contains on Windows.
-  return /[a-z][\x8a\x8e\x8f\x9a\x9f]|[\x8a\x8e\x8f\x9a\x9f][a-z]/i.test(raw) ? 'macintosh' : 'windows-1252'
+  // Accented letters can decode as Japanese characters too, but they rarely come in a row.
+  const asShiftJis = new TextDecoder('shift_jis').decode(bytes)
+  const japaneseCount = asShiftJis.match(JAPANESE_WORDS)?.join('').length ?? 0
+  const nonAsciiCount = asShiftJis.match(/[^\0-\x7f]/g)?.length ?? 0
+  if (japaneseCount > nonAsciiCount / 2) return 'shift_jis'
+
+  return MAC_ROMAN_LETTER.test(raw) ? 'macintosh' : 'windows-1252'
 }
 
-/** As many arguments as every engine takes. */
-const CHUNK_LENGTH = 8_192
-
-/** A character for each number. */
-export function codeUnitsToString(units: Uint8Array | Uint16Array): string {
-  const parts: string[] = []
-  for (let start = 0; start < units.length; start += CHUNK_LENGTH) {
-    parts.push(Reflect.apply(String.fromCharCode, undefined, units.subarray(start, start + CHUNK_LENGTH)) as string)
+/** Returns a string with one character for each byte or UTF-16 code unit. */
+export function codeUnitsToString(codeUnits: Uint8Array | Uint16Array): string {
+  const chunks: string[] = []
+  for (let start = 0; start < codeUnits.length; start += CHUNK_LENGTH) {
+    const chunk = codeUnits.subarray(start, start + CHUNK_LENGTH)
+    chunks.push(Reflect.apply(String.fromCharCode, undefined, chunk) as string)
   }
-  return parts.join('')
+  return chunks.join('')
 }
 
+/** The inverse of {@link codeUnitsToString} for a string that was made from bytes. */
 export function binaryStringToBytes(raw: string): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(raw.length)
   for (let index = 0; index < raw.length; index++) bytes[index] = raw.charCodeAt(index)

@@ -1,17 +1,19 @@
 import { TableError } from './table.ts'
 
-/** The limits for input files. They keep the time and memory of a run, and the size of its proof, within what a browser can handle. */
+// The limits for input files keep a run's time and memory, and the size of its proof, within what a browser can handle.
 
-/** Per table. */
+/** The documented maximum number of payments in one table. */
 export const MAX_PAYMENTS = 10_000
-/** Release 0.5 valued tables with this many payments beyond the limit, so they are still accepted. */
+/** Release 0.5 accepted this many payments beyond {@link MAX_PAYMENTS}, so such tables still work. */
 export const TOLERATED_EXTRA_PAYMENTS = 100
-/** Per table, up to its last row with content. */
+/** The maximum number of rows in one table, counted up to its last row with content. */
 export const MAX_ROWS = 200_000
-/** Per sheet, in the rectangle that encloses its content. */
+/** A table's header is expected within this many rows, which leaves room for titles above it. */
+export const MAX_TITLE_ROWS = 100
+/** The maximum number of cells in the rectangle that encloses a sheet's content. */
 export const MAX_CELLS = 5_000_000
 export const MAX_FILE_BYTES = 50_000_000
-/** For the decompressed content of a workbook. */
+/** The maximum size of a workbook after decompression. */
 export const MAX_UNPACKED_BYTES = 250_000_000
 
 /** Creates the error for a file that exceeds a limit. The caller adds the file's name. */

@@ -1,16 +1,24 @@
-import { formatColumnLetter } from './columns.ts'
+import { formatColumnLetter, parseColumnLetters } from './columns.ts'
 import { MAX_CELLS, MAX_ROWS, MAX_UNPACKED_BYTES, createLimitError } from './limits.ts'
 import { listZipEntries } from './zip.ts'
 
-/** The start tag of a cell, and the start of its value or formula if it has one. */
+/** Matches the XML start tag of a cell. The group `content` matches if a value or a formula follows. */
 const CELL_TAG =
   /<(?:\w+:)?c [^>]*?\br="(?<letters>[A-Z]+)(?<row>\d+)"[^>]*>(?<content>\s*<(?:\w+:)?(?:v>[^<]|is>|f))?/g
 
-/** A cell beyond column Z or row 99,999. A sheet without one is within every limit. */
+/** Matches a cell beyond column Z or row 99,999. A sheet without such a cell is within every limit. */
 const DISTANT_CELL = / r="(?:[A-Z]{2}|[A-Z]\d{6})/
 
-/** Formatted cells within this distance of the content are read, so that the result keeps their format. */
-const MARGIN = { rows: 1_000, columns: 20 }
+const WORKSHEET_PATH = /^xl\/worksheets\/[^/]+\.xml$/i
+
+/** The size of a rectangle that starts at cell A1. */
+interface Extent {
+  rows: number
+  columns: number
+}
+
+/** Empty cells within this distance of the content are still read, so that they keep their format in the output. */
+const MARGIN: Extent = { rows: 1_000, columns: 20 }
 
 /**
  * Measures a workbook's content before it is parsed. The parser allocates every cell up to the last formatted one, which can be
@@ -22,37 +30,45 @@ const MARGIN = { rows: 1_000, columns: 20 }
  */
 export async function findRangeToRead(bytes: Uint8Array): Promise<string | undefined> {
   const entries = listZipEntries(bytes)
-  if (entries.reduce((sum, { size }) => sum + size, 0) > MAX_UNPACKED_BYTES) {
-    throw createLimitError(MAX_UNPACKED_BYTES / 1e6, 'MB when unpacked')
-  }
-  const sheets = entries.filter(({ name }) => /^xl\/worksheets\/[^/]+\.xml$/i.test(name))
-  const sheetTexts = await Promise.all(sheets.map(async (sheet) => new TextDecoder().decode(await sheet.read())))
-  if (!sheetTexts.some((xml) => DISTANT_CELL.test(xml))) return undefined
+  const unpackedBytes = entries.reduce((sum, { size }) => sum + size, 0)
+  if (unpackedBytes > MAX_UNPACKED_BYTES) throw createLimitError(MAX_UNPACKED_BYTES / 1e6, 'MB when unpacked')
 
-  const content = { rows: 0, columns: 0 }
-  const formatted = { rows: 0, columns: 0 }
-  for (const xml of sheetTexts) {
-    const sheet = { rows: 0, columns: 0 }
-    for (const { groups = {} } of xml.matchAll(CELL_TAG)) {
-      const extent = groups['content'] === undefined ? formatted : sheet
-      extent.rows = Math.max(extent.rows, Number(groups['row']))
-      extent.columns = Math.max(extent.columns, parseColumnLetters(groups['letters'] ?? '') + 1)
-      if (sheet.rows > MAX_ROWS) throw createLimitError(MAX_ROWS, 'rows')
-      if (sheet.rows * sheet.columns > MAX_CELLS) throw createLimitError(MAX_CELLS, 'cells in one sheet')
-    }
-    content.rows = Math.max(content.rows, sheet.rows)
-    content.columns = Math.max(content.columns, sheet.columns)
+  const sheets = entries.filter(({ name }) => WORKSHEET_PATH.test(name))
+  const sheetXmls = await Promise.all(sheets.map(async (sheet) => new TextDecoder().decode(await sheet.read())))
+  if (!sheetXmls.some((xml) => DISTANT_CELL.test(xml))) return undefined
+
+  const content: Extent = { rows: 0, columns: 0 }
+  const formatted: Extent = { rows: 0, columns: 0 }
+  for (const xml of sheetXmls) {
+    const sheet = measureSheet(xml)
+    extend(content, sheet.content.rows, sheet.content.columns)
+    extend(formatted, sheet.formatted.rows, sheet.formatted.columns)
   }
+
   const rows = content.rows + MARGIN.rows
   const columns = content.columns + MARGIN.columns
-  return formatted.rows > rows || formatted.columns > columns
-    ? `A1:${formatColumnLetter(columns - 1)}${rows}`
-    : undefined
+  if (formatted.rows <= rows && formatted.columns <= columns) return undefined
+  return `A1:${formatColumnLetter(columns - 1)}${rows}`
 }
 
-/** Returns the index of a column such as `AB`. */
-export function parseColumnLetters(letters: string): number {
-  let number = 0
-  for (const letter of letters) number = 26 * number + letter.charCodeAt(0) - 64
-  return number - 1
+/**
+ * Returns the extent of a sheet's cells with content, and that of its empty cells, which are only stored for their format.
+ *
+ * @throws {TableError} if the content exceeds a limit
+ */
+function measureSheet(xml: string): { readonly content: Extent; readonly formatted: Extent } {
+  const content: Extent = { rows: 0, columns: 0 }
+  const formatted: Extent = { rows: 0, columns: 0 }
+  for (const { groups = {} } of xml.matchAll(CELL_TAG)) {
+    const isEmpty = groups['content'] === undefined
+    extend(isEmpty ? formatted : content, Number(groups['row']), parseColumnLetters(groups['letters'] ?? '') + 1)
+    if (content.rows > MAX_ROWS) throw createLimitError(MAX_ROWS, 'rows')
+    if (content.rows * content.columns > MAX_CELLS) throw createLimitError(MAX_CELLS, 'cells in one sheet')
+  }
+  return { content, formatted }
+}
+
+function extend(extent: Extent, rows: number, columns: number): void {
+  extent.rows = Math.max(extent.rows, rows)
+  extent.columns = Math.max(extent.columns, columns)
 }

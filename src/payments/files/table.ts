@@ -1,12 +1,13 @@
+import { CodedError } from '../../lib/errors.ts'
 import { memoize } from '../../lib/memoize.ts'
 import { formatList } from '../../lib/text.ts'
 
-/**
- * What a spreadsheet or text file has in a cell. A `Date` is what clocks showed, in its UTC members: files have no time zones.
- */
+// The format-independent model of the CSV files and Excel workbooks in which users keep their payments.
+
+/** A cell's content. Workbooks store no time zone, so a `Date` holds the local date and time in its UTC fields. */
 export type Cell = string | number | Date | Quantity | null
 
-/** A number whose format says what it is of, as `$1,500.00` in a workbook. */
+/** A number in a workbook whose number format includes a unit, such as `$1,500.00`. */
 export class Quantity {
   readonly number: number
   readonly unit: string
@@ -21,49 +22,58 @@ export class Quantity {
   }
 }
 
-/** A cell with its row. */
 export interface CellWithRow {
+  /** The index of the row in its table. */
   readonly row: number
   readonly cell: Cell
 }
 
-/** What a column that we add has in a row. Text is never evaluated by a spreadsheet. */
+/**
+ * A cell that the program adds to a user's table, or undefined for an empty one. A `text` is written in such a way that a
+ * spreadsheet never evaluates it as a formula.
+ */
 export type AddedCell = { readonly text: string } | { readonly decimal: string } | { readonly time: string } | undefined
 
-/** The columns that we add to a table, by row; all rows have the same length. */
+/** The cells to append to the rows of a table, by row index. Every row gets the same number of cells. */
 export type AddedCells = ReadonlyMap<number, readonly AddedCell[]>
 
-/** A table as people save it, with titles and empty rows. */
+/** A CSV file or one sheet of a workbook, exactly as it was saved. It may include titles, totals and empty rows. */
 export interface Table {
-  /** Undefined in a text file. */
+  /** The name of the sheet, or undefined for a CSV file. */
   readonly sheet: string | undefined
-  /** By their place in the file. */
   readonly rows: readonly (readonly Cell[])[]
-  /** How a filter, or somebody, has taken a cell of a workbook out without deleting it. */
-  readonly findRemovalReason?: (row: number, place: number) => 'hidden' | 'struck out' | undefined
-  /** Whether its sheet is hidden. */
+  /** Reports whether a workbook hides a cell or strikes it out. Users do that to remove a payment without deleting it. */
+  readonly findRemovalReason?: (row: number, column: number) => 'hidden' | 'struck out' | undefined
+  /** Whether the whole sheet is hidden. */
   readonly isHidden?: boolean
 }
 
-/** A file with one table, or with one on each of its sheets. */
+/** An opened file. A CSV file has one table, and a workbook has one for each sheet. */
 export interface TableFile {
   readonly tables: readonly Table[]
   /**
-   * The same file, with columns at the end of its tables.
+   * Returns the content of the file with columns appended to its tables.
    *
-   * @param decimalMark - how text files write numbers, by default as their separator suggests
+   * @param decimalMark - for the numbers that are added to a CSV file. The default depends on the file's separator.
    */
   write(added: ReadonlyMap<Table, AddedCells>, decimalMark?: '.' | ','): Promise<Uint8Array>
 }
 
-/** A file cannot be valued as it is. The message has the cause, and the option or change that helps. */
-export class TableError extends Error {
+/** The user's files or options can't be used as they are. The message states the cause, and the option or change that fixes it. */
+export class TableError extends CodedError<'unusable-input' | 'open-questions'> {
   override readonly name: string = 'TableError'
+
+  constructor(message: string, options?: ErrorOptions & { readonly code?: TableError['code'] }) {
+    super(options?.code ?? 'unusable-input', message, options)
+  }
 }
 
-/** Text without what people do not see, as cells have it. Full-width digits and letters become plain ones. */
+/** Printable ASCII words with single spaces between them. Such a text needs no cleaning. */
+const PLAIN_ASCII = /^(?:[!-~]+(?: [!-~]+)*)?$/
+
+/** Removes invisible characters and extra whitespace, and converts full-width digits and letters to ordinary ones. */
 export function cleanText(text: string): string {
-  if (/^(?:[!-~]+(?: [!-~]+)*)?$/.test(text)) return text
+  if (PLAIN_ASCII.test(text)) return text
   return text
     .normalize('NFKC')
     .replace(/\p{Cf}/gu, '')
@@ -71,14 +81,17 @@ export function cleanText(text: string): string {
     .trim()
 }
 
+/** Returns a cell's content as a string, which is empty for an empty cell. */
 export function formatCell(cell: Cell | undefined): string {
   return cell instanceof Date ? formatDateCell(cell) : String(cell ?? '')
 }
 
-/** Each date is read many times. */
-const formatDateCell = memoize((date: Date): string =>
-  (date.toJSON() ?? 'no date').slice(0, 19).replace('T00:00:00', '').replace('T', ' '),
-)
+/** Returns `2026-01-31 14:05:06`, or only the date at midnight. It is memoized because each cell is formatted many times. */
+const formatDateCell = memoize((date: Date): string => {
+  // Despite its type, `toJSON` returns null for an invalid date.
+  const isoTime = date.toJSON() ?? 'no date'
+  return isoTime.slice(0, 19).replace('T00:00:00', '').replace('T', ' ')
+})
 
 export function isFilled(cell: Cell | undefined): boolean {
   return (cell ?? '') !== ''
@@ -88,13 +101,14 @@ export function hasContent({ rows }: Table): boolean {
   return rows.some((row) => row.some(isFilled))
 }
 
-/** A cell in a message. */
+/** Quotes a cell for a message, for example `"1,234" in row 2`. */
 export function describeCell({ row, cell }: CellWithRow): string {
   return `"${formatCell(cell).slice(0, 40)}" in row ${row + 1}`
 }
 
-/** The first of some rows, as spreadsheets number them. */
-export function formatRowNumbers(rows: readonly number[]): string {
-  const numbers = rows.map((row) => String(row + 1))
-  return `row${rows.length === 1 ? '' : 's'} ${formatList(numbers, 5)}`
+/** Formats row indexes as a spreadsheet numbers them, for example `rows 2, 3 and 7`. A long list is abbreviated. */
+export function formatRowNumbers(rowIndexes: readonly number[]): string {
+  const numbers = rowIndexes.map((index) => String(index + 1))
+  const noun = numbers.length === 1 ? 'row' : 'rows'
+  return `${noun} ${formatList(numbers, 5)}`
 }

@@ -1,23 +1,34 @@
 import { type Cell as StyledCell, type RoundtripWorkbook, openXlsx, saveXlsx } from 'hucre/xlsx'
 import { isDate } from '../cells/dates.ts'
 import { parseAnyDecimal } from '../cells/decimals.ts'
-import { findRangeToRead, parseColumnLetters } from './sheet-extent.ts'
-import { type AddedCell, type Cell, Quantity, type Table, TableError, type TableFile, cleanText } from './table.ts'
+import { parseColumnLetters } from './columns.ts'
+import { findRangeToRead } from './sheet-extent.ts'
+import {
+  type AddedCell,
+  type AddedCells,
+  type Cell,
+  Quantity,
+  type Table,
+  TableError,
+  type TableFile,
+  cleanText,
+} from './table.ts'
 
-type Sheet = RoundtripWorkbook['sheets'][number]
+type Worksheet = RoundtripWorkbook['sheets'][number]
+type CellValue = Worksheet['rows'][number][number]
 
 /**
- * Reads an Excel workbook. All that it has is kept: other sheets, formulas, formats and charts.
+ * Reads an Excel workbook. When it is written again, it keeps its other sheets, formulas, formats and charts.
  *
- * @throws {TableError} if it is corrupt or too large
+ * @throws {TableError} if the workbook is corrupt or too large
  */
 export async function readWorkbook(bytes: Uint8Array): Promise<TableFile> {
   const workbook = await openWorkbook(bytes)
-  const tables = new Map<Table, Sheet>(workbook.sheets.map((sheet) => [convertSheet(sheet), sheet]))
+  const sheetsByTable = new Map<Table, Worksheet>(workbook.sheets.map((sheet) => [convertSheet(sheet), sheet]))
   return {
-    tables: [...tables.keys()],
-    async write(added) {
-      for (const [table, sheet] of tables) addColumns(sheet, added.get(table))
+    tables: [...sheetsByTable.keys()],
+    async write(addedByTable) {
+      for (const [table, sheet] of sheetsByTable) appendColumns(sheet, addedByTable.get(table) ?? new Map())
       return saveXlsx(workbook)
     },
   }
@@ -26,84 +37,121 @@ export async function readWorkbook(bytes: Uint8Array): Promise<TableFile> {
 async function openWorkbook(bytes: Uint8Array): Promise<RoundtripWorkbook> {
   try {
     const range = await findRangeToRead(bytes)
-    return await openXlsx(bytes, { readStyles: true, ...(range !== undefined && { range }) })
+    return await openXlsx(bytes, range === undefined ? { readStyles: true } : { readStyles: true, range })
   } catch (cause) {
     if (cause instanceof TableError) throw cause
     throw new TableError('it is not a readable .xlsx workbook. Download it again, or export it as CSV', { cause })
   }
 }
 
-function convertSheet(sheet: Sheet): Table {
-  const { rows: values, merges = [], rowDefs } = sheet
-  const rows = values.map((row, index) =>
-    row.map((value, place) => convertCell(value, sheet.cells?.get(`${index},${place}`), sheet)),
+/** Returns the key under which the workbook library stores a cell's style and formula. */
+function getCellKey(row: number, column: number): string {
+  return `${row},${column}`
+}
+
+function convertSheet(sheet: Worksheet): Table {
+  const { merges = [], rowDefs } = sheet
+  const rows = sheet.rows.map((values, row) =>
+    values.map((value, column) => convertCell(value, sheet.cells?.get(getCellKey(row, column)), sheet)),
   )
-  // One date or name for several payments. An amount is that of one.
+
+  // A merged date or name applies to all of its rows. A merged amount is not repeated, because it was only paid once.
   for (const { startRow, startCol, endRow } of merges) {
     const cell = rows[startRow]?.[startCol] ?? null
-    if (parseAnyDecimal(cell) !== undefined && !isDate(cell)) continue
+    const isAmount = parseAnyDecimal(cell) !== undefined && !isDate(cell)
+    if (isAmount) continue
     for (const row of rows.slice(startRow + 1, endRow + 1)) row[startCol] = cell
   }
+
   return {
     sheet: sheet.name,
     rows,
     isHidden: sheet.hidden === true || sheet.veryHidden === true,
-    findRemovalReason(row, place) {
+    findRemovalReason(row, column) {
       if (rowDefs?.get(row)?.hidden === true) return 'hidden'
-      return sheet.cells?.get(`${row},${place}`)?.style?.font?.strikethrough === true ? 'struck out' : undefined
+      const font = sheet.cells?.get(getCellKey(row, column))?.style?.font
+      return font?.strikethrough === true ? 'struck out' : undefined
     },
   }
 }
 
-function convertCell(value: Sheet['rows'][number][number], styled: StyledCell | undefined, sheet: Sheet): Cell {
-  const format = styled?.style?.numFmt ?? ''
-  if (value === null && styled?.formula !== undefined)
-    return computeFormula(styled.formula, sheet) ?? `=${styled.formula}`
-  if (typeof value === 'number' && format === '') return value
+function convertCell(value: CellValue, styled: StyledCell | undefined, sheet: Worksheet): Cell {
+  if (value === null) {
+    const formula = styled?.formula
+    if (formula === undefined) return null
+    return evaluateFormula(formula, sheet) ?? `=${formula}`
+  }
   if (typeof value === 'number') {
-    // As in [$€-407] #,##0.00, 0.00 "ETH", "$"#,##0 or 0\ \U\S\D. Later sections are those of negative numbers and zero.
-    const [section = ''] = format.replace(/[_*]./g, '').split(';')
-    const parts = section.match(/(?<=\[\$)[^\]-]+|"[^"]*"|\\.|(?<!\[)\p{Sc}/gu) ?? []
-    const unit = parts.join('').replace(/[^\p{L}\p{Sc}]/gu, '')
+    const unit = getFormatUnit(styled?.style?.numFmt ?? '')
     return unit === '' ? value : new Quantity(value, unit)
   }
-  // Spreadsheets show whole seconds, and files have times that are a little earlier.
+  // Workbooks store times as fractions of a day, which can be slightly less than the whole second that a spreadsheet shows.
   if (value instanceof Date) return new Date(Math.round(value.getTime() / 1_000) * 1_000)
-  return value === null ? null : cleanText(String(value))
+  return cleanText(String(value))
+}
+
+/** Matches the literal text in a number format: `[$€-407]`, `"ETH"`, escaped characters as in `\U\S\D`, and currency symbols. */
+const FORMAT_LITERALS = /(?<=\[\$)[^\]-]+|"[^"]*"|\\.|(?<!\[)\p{Sc}/gu
+
+/** Returns the unit that a number format displays, such as `ETH` for `0.00 "ETH"`, or an empty string if there is none. */
+function getFormatUnit(format: string): string {
+  if (format === '') return ''
+  // `_` and `*` pad with the following character. The sections after the first one are for negative numbers and zero.
+  const [positiveSection = ''] = format.replace(/[_*]./g, '').split(';')
+  const literals = positiveSection.match(FORMAT_LITERALS) ?? []
+  return literals.join('').replace(/[^\p{L}\p{Sc}]/gu, '')
 }
 
 /**
- * Computes a formula of which a file has no result, since the program that wrote it does not calculate.
+ * Evaluates a simple formula. Programs that generate workbooks often store formulas without their results.
  *
- * @returns undefined if it has anything but cells with numbers, other numbers, and + - * /
+ * @returns undefined unless the formula consists only of numbers, references to numeric cells, and the operators + - * /
  */
-function computeFormula(formula: string, { rows }: Sheet): number | undefined {
-  const readOperand = (text: string): number => {
-    const [, letters = '', row] = /^\$?([A-Z]{1,3})\$?(\d+)$/.exec(text.trim()) ?? []
-    if (row === undefined) return text.trim() === '' ? Number.NaN : Number(text)
-    const value = rows[Number(row) - 1]?.[parseColumnLetters(letters)]
-    return typeof value === 'number' ? value : Number.NaN
+function evaluateFormula(formula: string, sheet: Worksheet): number | undefined {
+  let sum = 0
+  // Both splits leave each operator at the start of its piece. A subtraction becomes a multiplication by -1.
+  for (const term of formula.split(/(?=[+-])/)) {
+    let product = 1
+    for (const factor of term.replace(/^-/, '-1*').split(/(?=[*/])/)) {
+      if (factor.startsWith('/')) product /= evaluateOperand(factor.slice(1), sheet)
+      else product *= evaluateOperand(factor.replace(/^[+*]/, ''), sheet)
+    }
+    sum += product
   }
-  const applyFactor = (result: number, part: string): number =>
-    part.startsWith('/') ? result / readOperand(part.slice(1)) : result * readOperand(part.replace(/^[+*]/, ''))
-  // Terms and factors begin with their operators. A minus is a factor, too.
-  const terms = formula.split(/(?=[+-])/).map((term) => term.replace(/^-/, '-1*').split(/(?=[*/])/))
-  const result = terms.reduce((sum, factors) => sum + factors.reduce(applyFactor, 1), 0)
-  return Number.isFinite(result) ? result : undefined
+  return Number.isFinite(sum) ? sum : undefined
 }
 
-function addColumns(sheet: Sheet, added: Iterable<readonly [number, readonly AddedCell[]]> = []): void {
-  const width = sheet.rows.reduce((widest, row) => Math.max(widest, row.findLastIndex((cell) => cell !== null) + 1), 0)
-  for (const [index, cells] of added) {
-    const row = sheet.rows[index] ?? []
-    for (const [place, cell] of cells.entries()) {
+/** Returns the value of a number or of a reference such as `$B$2`, or NaN for anything else. */
+function evaluateOperand(operand: string, { rows }: Worksheet): number {
+  const text = operand.trim()
+  if (text === '') return Number.NaN
+
+  const { letters = '', row } = /^\$?(?<letters>[A-Z]{1,3})\$?(?<row>\d+)$/.exec(text)?.groups ?? {}
+  if (row === undefined) return Number(text)
+  const value = rows[Number(row) - 1]?.[parseColumnLetters(letters)]
+  return typeof value === 'number' ? value : Number.NaN
+}
+
+function appendColumns(sheet: Worksheet, added: AddedCells): void {
+  let width = 0
+  for (const row of sheet.rows) width = Math.max(width, row.findLastIndex((value) => value !== null) + 1)
+
+  for (const [rowIndex, cells] of added) {
+    const row = sheet.rows[rowIndex] ?? []
+    for (const [offset, cell] of cells.entries()) {
       if (cell === undefined) continue
+      const column = width + offset
       const styled = toStyledCell(cell)
-      while (row.length < width + place) row.push(null)
-      row[width + place] = styled.value
-      // Texts need no format, and a cell with one takes several times as long to write.
-      if ('text' in cell) sheet.cells?.delete(`${index},${width + place}`)
-      else (sheet.cells ??= new Map()).set(`${index},${width + place}`, styled)
+      while (row.length < column) row.push(null)
+      row[column] = styled.value
+
+      // Text needs no format, and a cell with a format takes several times as long to write.
+      if ('text' in cell) {
+        sheet.cells?.delete(getCellKey(rowIndex, column))
+      } else {
+        sheet.cells ??= new Map()
+        sheet.cells.set(getCellKey(rowIndex, column), styled)
+      }
     }
   }
 }
@@ -111,9 +159,13 @@ function addColumns(sheet: Sheet, added: Iterable<readonly [number, readonly Add
 function toStyledCell(cell: NonNullable<AddedCell>): StyledCell {
   if ('text' in cell) return { value: cell.text, type: 'string' }
   if ('time' in cell) {
-    const value = new Date(`${cell.time.replace(' ', 'T')}${cell.time.includes(' ') ? 'Z' : ''}`)
-    return { value, type: 'date', style: { numFmt: cell.time.includes(' ') ? 'yyyy-mm-dd hh:mm:ss' : 'yyyy-mm-dd' } }
+    const isDateOnly = !cell.time.includes(' ')
+    if (isDateOnly) return { value: new Date(cell.time), type: 'date', style: { numFmt: 'yyyy-mm-dd' } }
+    const value = new Date(`${cell.time.replace(' ', 'T')}Z`)
+    return { value, type: 'date', style: { numFmt: 'yyyy-mm-dd hh:mm:ss' } }
   }
+
+  // The format shows as many decimals as the number has. For example, `-12.345` gets `0.000`.
   const numFmt = cell.decimal.replace(/^-?\d+/, '0').replace(/\d/g, '0')
   return { value: Number(cell.decimal), type: 'number', style: { numFmt } }
 }

@@ -1,7 +1,6 @@
 import { InvalidDataError } from '../../lib/errors.ts'
 
-/** Reads the files in a ZIP archive, with the decompressor that Node.js and browsers have built in. */
-
+/** A file in a ZIP archive. */
 export interface ZipEntry {
   readonly name: string
   /** The size after decompression, according to the archive. */
@@ -9,41 +8,67 @@ export interface ZipEntry {
   read(): Promise<Uint8Array>
 }
 
-const END_OF_DIRECTORY = 0x06_05_4b_50
-const END_RECORD_BYTES = 22
-const DIRECTORY_ENTRY_BYTES = 46
-const LOCAL_HEADER_BYTES = 30
+// The byte offsets of the fields that are needed, in the three kinds of ZIP record. `length` is the size of a record's fixed part.
 
-/** @throws {InvalidDataError} if the archive is truncated */
+/** The "end of central directory" record, which is the last record of an archive. */
+const END_RECORD = { entryCount: 10, directoryOffset: 16, length: 22 }
+const END_RECORD_SIGNATURE = 0x06_05_4b_50
+/** An entry of the central directory. It is followed by the file's name, an extra field and a comment. */
+const DIRECTORY_ENTRY = {
+  compressedSize: 20,
+  size: 24,
+  nameLength: 28,
+  extraLength: 30,
+  commentLength: 32,
+  localHeaderOffset: 42,
+  length: 46,
+}
+/** The header before a file's data. It is followed by the file's name and an extra field. */
+const LOCAL_HEADER = { method: 8, nameLength: 26, extraLength: 28, length: 30 }
+const METHOD_UNCOMPRESSED = 0
+
+/**
+ * Lists the files in a ZIP archive. They are read with the decompressor that is built into Node.js and browsers.
+ *
+ * @throws {InvalidDataError} or a `RangeError` if the archive is truncated or empty
+ */
 export function listZipEntries(bytes: Uint8Array): readonly ZipEntry[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const readUint16 = (offset: number): number => view.getUint16(offset, true)
   const readUint32 = (offset: number): number => view.getUint32(offset, true)
-  const end = bytes.findLastIndex(
-    (_, offset) => offset <= bytes.length - END_RECORD_BYTES && readUint32(offset) === END_OF_DIRECTORY,
-  )
-  if (end === -1) throw new InvalidDataError('the archive has no directory')
 
+  async function readFile(header: number, compressedSize: number): Promise<Uint8Array> {
+    const nameLength = readUint16(header + LOCAL_HEADER.nameLength)
+    const extraLength = readUint16(header + LOCAL_HEADER.extraLength)
+    const dataStart = header + LOCAL_HEADER.length + nameLength + extraLength
+    const data = new Uint8Array(bytes.subarray(dataStart, dataStart + compressedSize))
+    if (readUint16(header + LOCAL_HEADER.method) === METHOD_UNCOMPRESSED) return data
+
+    const stream = new Blob([data]).stream().pipeThrough(new DecompressionStream('deflate-raw'))
+    return new Uint8Array(await new Response(stream).arrayBuffer())
+  }
+
+  const endRecord = bytes.findLastIndex(
+    (_, offset) => offset <= bytes.length - END_RECORD.length && readUint32(offset) === END_RECORD_SIGNATURE,
+  )
+  if (endRecord === -1) throw new InvalidDataError('the ZIP archive has no central directory')
+
+  // Sizes are taken from the directory, because the local headers of files that were written as a stream don't have them.
   const entries: ZipEntry[] = []
-  // Only the directory has the sizes of files that were written as a stream.
-  for (let offset = readUint32(end + 16), remaining = Math.max(1, readUint16(end + 10)); remaining > 0; remaining--) {
-    const nameStart = offset + DIRECTORY_ENTRY_BYTES
-    const nameEnd = nameStart + readUint16(offset + 28)
-    const compressedSize = readUint32(offset + 20)
-    const localHeader = readUint32(offset + 42)
+  const entryCount = Math.max(1, readUint16(endRecord + END_RECORD.entryCount))
+  let entry = readUint32(endRecord + END_RECORD.directoryOffset)
+  while (entries.length < entryCount) {
+    const nameStart = entry + DIRECTORY_ENTRY.length
+    const nameEnd = nameStart + readUint16(entry + DIRECTORY_ENTRY.nameLength)
+    const compressedSize = readUint32(entry + DIRECTORY_ENTRY.compressedSize)
+    const localHeader = readUint32(entry + DIRECTORY_ENTRY.localHeaderOffset)
     entries.push({
       name: new TextDecoder().decode(bytes.subarray(nameStart, nameEnd)),
-      size: readUint32(offset + 24),
-      async read() {
-        const start = localHeader + LOCAL_HEADER_BYTES + readUint16(localHeader + 26) + readUint16(localHeader + 28)
-        const content = new Uint8Array(bytes.subarray(start, start + compressedSize))
-        const isStored = readUint16(localHeader + 8) === 0
-        if (isStored) return content
-        const stream = new Blob([content]).stream().pipeThrough(new DecompressionStream('deflate-raw'))
-        return new Uint8Array(await new Response(stream).arrayBuffer())
-      },
+      size: readUint32(entry + DIRECTORY_ENTRY.size),
+      read: () => readFile(localHeader, compressedSize),
     })
-    offset = nameEnd + readUint16(offset + 30) + readUint16(offset + 32)
+    entry =
+      nameEnd + readUint16(entry + DIRECTORY_ENTRY.extraLength) + readUint16(entry + DIRECTORY_ENTRY.commentLength)
   }
   return entries
 }

@@ -1,14 +1,16 @@
 import type { KnownExport } from './export-format.ts'
 
-/**
- * The exports of exchanges and brokers. The column names and types were checked against the importers of BittyTax
- * (https://github.com/BittyTax/BittyTax, July 2026). Moves within one account are skipped, because nothing is paid.
- */
+// The layouts of the CSV files that exchanges and brokers export. `export-format.ts` explains the notation.
+//
+// The column names and types were checked against the importers of BittyTax (https://github.com/BittyTax/BittyTax, July 2026).
+// Transfers within one account are skipped, because nothing is paid.
 
 /** A conversion normally has one row, for the asset that was given up. Some exports add a row for the asset that was received. */
 const treatCoinbaseConversion: KnownExport['treatRow'] = (readCell, base) => {
   const { source, target } = /^Converted \S+ (?<source>\w+) to \S+ (?<target>\w+)/.exec(readCell('Notes'))?.groups ?? {}
   if (readCell('Transaction Type') !== 'Convert' || source === undefined || target === undefined) return undefined
+
+  // Coinbase calls staked ether ETH2.
   const isBase = (asset: string): boolean => asset === base || asset === `${base}2`
   if (isBase(source) && isBase(target)) return { treat: 'skip', reason: `a conversion from ${source} to ${target}` }
   if (readCell('Asset') !== target) return undefined
@@ -150,7 +152,7 @@ const BINANCE: readonly KnownExport[] = [
     types: [BINANCE_STATUS],
   },
   {
-    // Deposits and withdrawals share these layouts, so the direction is left to the file's name and its fees.
+    // Deposits and withdrawals share these layouts, so the direction has to be inferred from the file's name and its fees.
     program: 'Binance',
     layouts: [
       'Date|Date(UTC*), Coin, Network?, Amount, TransactionFee, Address, TXID, SourceAddress, PaymentID, Status',
@@ -214,11 +216,13 @@ const BITTREX_ORDERS: Omit<KnownExport, 'layouts' | 'types'> = {
 
 const BITTREX_SIDES = { in: 'LIMIT_BUY, MARKET_BUY, CEILING_MARKET_BUY', out: 'LIMIT_SELL, MARKET_SELL' }
 
-/** `Quantity` is what was ordered, so it overstates an order that was filled only in part. The total is always right. */
-const refusePartialFill: KnownExport['treatRow'] = (readCell, base) =>
-  readCell('Exchange').endsWith(`-${base}`) && /[1-9]/.test(readCell('QuantityRemaining'))
-    ? { treat: null, reason: 'the order was only partly filled' }
-    : undefined
+/** `Quantity` is what was ordered, so it overstates a partly filled order. The order's total is correct either way. */
+const refusePartialFill: KnownExport['treatRow'] = (readCell, base) => {
+  const isQuantityInBase = readCell('Exchange').endsWith(`-${base}`)
+  const hasRemainder = /[1-9]/.test(readCell('QuantityRemaining'))
+  if (!isQuantityInBase || !hasRemainder) return undefined
+  return { treat: null, reason: 'the order was only partly filled' }
+}
 
 const BITTREX: readonly KnownExport[] = [
   {
@@ -260,7 +264,7 @@ const KRAKEN: readonly KnownExport[] = [
         skip: `spottostaking, stakingtospot, spotfromstaking, stakingfromspot, spottofutures, spotfromfutures, allocation,
           deallocation, autoallocate, autoallocation, migration`,
       },
-      // A row without an id is repeated with one when it becomes final.
+      // Kraken first lists a pending entry without an id, and lists it again with an id once it is final.
       { column: 'txid', read: 'flag', 'as signed': 'final', skip: 'preliminary' },
     ],
   },

@@ -1,25 +1,27 @@
-import { type Column, type Sheet, formatRowCells, getColumnId, requireColumn } from '../files/columns.ts'
-import type { KnownExport } from './export-format.ts'
-import { EXCHANGE_EXPORTS } from './exchange-exports.ts'
-import { type Mapping, TREATMENTS, type Treatment, type TypeMapping } from '../mapping/mapping.ts'
-import { normalizeType } from '../mapping/read-types.ts'
-import type { Table } from '../files/table.ts'
 import { normalizeText } from '../cells/vocabulary.ts'
+import { type Column, type Sheet, formatRowCells, getColumnId, requireColumn } from '../files/columns.ts'
+import type { Table } from '../files/table.ts'
+import { type AmountMapping, type Mapping, TREATMENTS, type Treatment, type TypeMapping } from '../mapping/mapping.ts'
+import { normalizeType } from '../mapping/read-types.ts'
+import { EXCHANGE_EXPORTS } from './exchange-exports.ts'
+import type { KnownExport } from './export-format.ts'
 import { WALLET_EXPORTS } from './wallet-exports.ts'
 
+/** The CSV exports of exchanges and wallets for which the program has a built-in mapping. */
 export const KNOWN_EXPORTS: readonly KnownExport[] = [...EXCHANGE_EXPORTS, ...WALLET_EXPORTS]
 
-/** No known export has more title rows than this. */
-const MAX_TITLE_ROWS = 20
+/** Every known export has its header within this many rows. */
+const HEADER_SEARCH_ROWS = 20
 
 export interface RecognizedExport {
   readonly known: KnownExport
+  /** The index of the header row. */
   readonly headerRow: number
 }
 
 /** Recognizes an export by its header, which must have all of a layout's columns in their order, and no others. */
 export function findKnownExport({ rows }: Table): RecognizedExport | undefined {
-  for (const [headerRow, cells] of rows.slice(0, MAX_TITLE_ROWS).entries()) {
+  for (const [headerRow, cells] of rows.slice(0, HEADER_SEARCH_ROWS).entries()) {
     const header = formatRowCells(cells)
     const known = KNOWN_EXPORTS.find(({ layouts }) => layouts.some((layout) => matchesLayout(header, layout)))
     if (known !== undefined) return { known, headerRow }
@@ -28,43 +30,60 @@ export function findKnownExport({ rows }: Table): RecognizedExport | undefined {
 }
 
 function matchesLayout(header: readonly string[], layout: string): boolean {
-  let matched = 0
+  let matchedCount = 0
   for (const entry of layout.split(',')) {
     const pattern = entry.trim()
     const isOptional = pattern.endsWith('?')
-    const name = header[matched]
-    if (name !== undefined && matchesPattern(name, isOptional ? pattern.slice(0, -1) : pattern)) matched++
+    const nextName = header[matchedCount]
+    const isMatch = nextName !== undefined && matchesPattern(nextName, isOptional ? pattern.slice(0, -1) : pattern)
+    if (isMatch) matchedCount++
     else if (!isOptional) return false
   }
-  return matched === header.length
+  return matchedCount === header.length
 }
 
-function matchesPattern(name: string, pattern: string): boolean {
-  const plain = normalizeText(name)
+/** In a pattern, `|` separates alternatives, and each alternative may contain one `*` that stands for any text. */
+function matchesPattern(columnName: string, pattern: string): boolean {
+  const name = normalizeText(columnName)
   return pattern.split('|').some((alternative) => {
-    const [start = '', end] = normalizeText(alternative).split('*')
-    return end === undefined ? plain === start : plain.startsWith(start) && plain.endsWith(end)
+    const [prefix = '', suffix] = normalizeText(alternative).split('*')
+    if (suffix === undefined) return name === prefix
+    return name.startsWith(prefix) && name.endsWith(suffix)
   })
 }
 
-/** Creates the mapping for a table with a known layout. */
+/** Creates the mapping for a table with a known layout, by replacing the export's patterns with the table's column names. */
 export function createExportMapping(known: KnownExport, { columns, headerRow }: Sheet): Mapping {
-  const findColumn = (pattern: string): Column | undefined => columns.find(({ name }) => matchesPattern(name, pattern))
-  const resolve = (pattern: string): string => {
+  function findColumn(pattern: string): Column | undefined {
+    return columns.find(({ name }) => matchesPattern(name, pattern))
+  }
+
+  /** A reference such as `column C` matches no header, and is kept as it is. */
+  function toColumnId(pattern: string): string {
     const column = findColumn(pattern)
     return column === undefined ? pattern : getColumnId(column, columns)
   }
-  const amounts = known.amounts.map(({ column, asset, findUnit, ...settings }) => {
-    const header = findUnit && requireColumn(columns, resolve(column)).name
-    return { column: resolve(column), asset: asset && resolve(asset), unit: header && findUnit(header), ...settings }
+
+  const amounts = known.amounts.map(({ column, asset, findUnit, ...settings }): AmountMapping => {
+    const columnId = toColumnId(column)
+    return {
+      column: columnId,
+      asset: asset === undefined ? undefined : toColumnId(asset),
+      unit: findUnit?.(requireColumn(columns, columnId).name),
+      ...settings,
+    }
   })
-  const types = known.types
-    .filter(({ column }) => findColumn(column) !== undefined)
-    .map(({ column, read, ...lists }): TypeMapping => ({ column: resolve(column), read, values: collectValues(lists) }))
+
+  const types: TypeMapping[] = []
+  for (const { column, read, ...valuesByTreatment } of known.types) {
+    if (findColumn(column) === undefined) continue
+    types.push({ column: toColumnId(column), read, values: toTreatmentByValue(valuesByTreatment) })
+  }
+
   return {
     export: known.program,
     headerRow: headerRow + 1,
-    time: resolve(known.time),
+    time: toColumnId(known.time),
     fileTimeZone: known.isUtc === true ? 'UTC' : undefined,
     amounts,
     aliases: known.aliases ?? {},
@@ -73,9 +92,11 @@ export function createExportMapping(known: KnownExport, { columns, headerRow }: 
   }
 }
 
-function collectValues(lists: Partial<Record<Treatment, string>>): TypeMapping['values'] {
-  const entries = TREATMENTS.flatMap((treatment) =>
-    (lists[treatment]?.split(',') ?? []).map((value) => [normalizeType(value), treatment] as const),
-  )
-  return Object.fromEntries(entries)
+function toTreatmentByValue(valuesByTreatment: Partial<Record<Treatment, string>>): TypeMapping['values'] {
+  const treatmentByValue: Record<string, Treatment> = {}
+  for (const treatment of TREATMENTS) {
+    const values = valuesByTreatment[treatment]?.split(',') ?? []
+    for (const value of values) treatmentByValue[normalizeType(value)] = treatment
+  }
+  return treatmentByValue
 }

@@ -1,8 +1,9 @@
 import type { KnownExport } from './export-format.ts'
 
-/** The exports of wallets, block explorers and tax programs. They have the same source as those in `exchange-exports.ts`. */
+// The layouts of the CSV files that wallets, block explorers and tax programs export. `export-format.ts` explains the notation.
+// Like the layouts in `exchange-exports.ts`, they were checked against the importers of BittyTax.
 
-/** The explorers of other chains use the same layouts, with their own coin in the header. */
+/** Extracts `BNB` from a header such as `Value_IN(BNB)`. The explorers of other chains share Etherscan's layouts. */
 const findExplorerCoin = (header: string): string => header.replace(/^.*\(|\)$/g, '')
 
 const ETHERSCAN_AMOUNTS: KnownExport['amounts'] = [

@@ -1,8 +1,10 @@
-import type { Sheet } from '../files/columns.ts'
+import { isErr } from '../../lib/result.ts'
 import type { DecimalMark } from '../cells/decimals.ts'
-import { type Mapping, type ValuationRule, type Treatment, getOwnProperty } from './mapping.ts'
+import type { Sheet } from '../files/columns.ts'
+import { formatCell } from '../files/table.ts'
+import { type Mapping, type Treatment, type ValuationRule, getDecimalMark, getOwnProperty } from './mapping.ts'
 import { quoteArgument } from './questions.ts'
-import { type AmountColumn, type Leg, type Row, getDecimalMark, readRows, resolveAmountColumns } from './read-rows.ts'
+import { type AmountColumn, type Leg, type Row, readRows, resolveAmountColumns } from './read-rows.ts'
 import {
   type PaymentTime,
   type TimeColumns,
@@ -11,35 +13,42 @@ import {
   resolveTimeColumns,
 } from './read-times.ts'
 import { readTypeValues } from './read-types.ts'
-import { formatCell } from '../files/table.ts'
 
-/** What a mapping made of one row. */
-interface ReadRow {
+/** The fields that payments and other rows have in common. */
+interface ClassifiedRow {
   /** The index of the row in its table. */
   readonly row: number
   /** The row's value for each of the mapping's `types`. */
   readonly typeValues: readonly string[]
 }
 
-export interface Payment extends ReadRow, PaymentTime {
+type PaymentTreatment = Exclude<Treatment, 'skip'>
+
+/** A row in which the base asset was received or sent. */
+export interface Payment extends ClassifiedRow, PaymentTime {
   /** An exact decimal, negative for an outgoing payment. */
   readonly amount: string
-  readonly treatment: Exclude<Treatment, 'skip'>
+  readonly treatment: PaymentTreatment
 }
 
 /** A row that gets no price. */
-export interface OtherRow extends ReadRow {
-  /** A `refused` row may be a payment, and makes the command fail. The other names appear in the JSON output. */
+export interface OtherRow extends ClassifiedRow {
+  /**
+   * A `refused` row may be a payment but can't be valued, so it makes the command fail. The other kinds are harmless, and their
+   * names appear in the JSON output.
+   */
   readonly kind: 'refused' | 'other-asset' | 'no-payment' | 'no-amount'
+  /** It is written to the user's table and to the proof. */
   readonly reason: string
   /** The options that resolve a refused row. `ROW` stands for the row's number. */
   readonly remedy?: string | undefined
   readonly amount?: string | undefined
   readonly asset?: string | undefined
+  /** Whether the row was refused only because its time zone is unknown. */
   readonly needsTimeZone?: boolean | undefined
 }
 
-/** A table in which every non-empty row is accounted for. */
+/** A table after its mapping has been applied. Every non-empty data row is in either `payments` or `others`. */
 export interface PaymentTable extends Sheet, TimeColumns {
   readonly mapping: Mapping
   readonly amounts: readonly AmountColumn[]
@@ -54,16 +63,23 @@ export interface PaymentTable extends Sheet, TimeColumns {
   readonly notes: readonly string[]
 }
 
+/** Why a row is not a payment. */
 type Exclusion = Pick<OtherRow, 'kind' | 'reason' | 'remedy' | 'needsTimeZone'>
 
 const NO_AMOUNT: Exclusion = { kind: 'no-amount', reason: 'no amount' }
-const SET_AMOUNT = '--row ROW=AMOUNT or --row ROW=skip'
-const COUNT_OR_SKIP = '--row ROW=count or --row ROW=skip'
+
+const REMEDIES = {
+  setAmount: '--row ROW=AMOUNT or --row ROW=skip',
+  setTime: '--row ROW=YYYY-MM-DDThh:mm or --row ROW=skip',
+  count: '--row ROW=count or --row ROW=skip',
+  countOrSetAmount: '--row ROW=count, --row ROW=AMOUNT or --row ROW=skip',
+}
 
 /**
- * Applies a mapping to a table. Nothing here guesses: a row that the mapping doesn't settle is refused.
+ * Applies a mapping to a table, and sorts the rows into payments and others. It never guesses: a row that the mapping doesn't
+ * settle is refused.
  *
- * @param rows - the result of `readRows` for this mapping, if the caller has it already
+ * @param rows - the result of `readRows` for this mapping, if the caller already has it
  * @throws {TableError} if the table is missing a column of the mapping
  */
 export function applyMapping(sheet: Sheet, mapping: Mapping, rows = readRows(sheet, mapping)): PaymentTable {
@@ -71,28 +87,31 @@ export function applyMapping(sheet: Sheet, mapping: Mapping, rows = readRows(she
   const timeColumns = resolveTimeColumns(sheet, mapping)
   const valuesByType = mapping.types.map((type) => readTypeValues(rows, type, sheet))
   const mirroredRows = findMirroredRows(rows, timeColumns)
+
+  function classify(row: Row, typeValues: readonly string[]): Payment | Exclusion {
+    if (mirroredRows.has(row)) return skip('the same trade has its own row')
+    const treatment = decideTreatment(row, typeValues, { sheet, mapping })
+    if (isExclusion(treatment)) return treatment
+
+    const time = readRowTime(row)
+    if (isErr(time)) return { ...refuse(time.error, REMEDIES.setTime), needsTimeZone: time.needsTimeZone }
+    if (time.timeMs > sheet.nowMs) return refuse('in the future', REMEDIES.setTime)
+    return { row: row.index, typeValues, ...applySign(row, treatment), ...time }
+  }
+
   const payments: Payment[] = []
   const others: OtherRow[] = []
-
   for (const [position, row] of rows.entries()) {
     const typeValues = valuesByType.map((values) => values[position] ?? '')
-    const exclude = (exclusion: Exclusion): void => {
+    const result = classify(row, typeValues)
+    if ('kind' in result) {
       const [leg] = row.legs
-      others.push({ row: row.index, typeValues, amount: leg?.amount, asset: leg?.asset, ...exclusion })
+      others.push({ row: row.index, typeValues, amount: leg?.amount, asset: leg?.asset, ...result })
+    } else {
+      payments.push(result)
     }
-    const treatment = mirroredRows.has(row)
-      ? skip('the same trade has its own row')
-      : decideTreatment(row, typeValues, { sheet, mapping })
-    if (typeof treatment !== 'string') {
-      exclude(treatment)
-      continue
-    }
-    const time = readRowTime(row)
-    const remedy = '--row ROW=YYYY-MM-DDThh:mm or --row ROW=skip'
-    if ('problem' in time) exclude({ ...refuse(time.problem, remedy), needsTimeZone: time.needsTimeZone })
-    else if (time.timeMs > sheet.nowMs) exclude(refuse('in the future', remedy))
-    else payments.push({ row: row.index, typeValues, ...signAmount(row, treatment), ...time })
   }
+
   return {
     ...sheet,
     ...timeColumns,
@@ -115,9 +134,15 @@ function refuse(reason: string, remedy: string): Exclusion {
   return { kind: 'refused', reason, remedy }
 }
 
-/** Returns why a workbook doesn't show a row, unless the mapping overrides that. */
+function isExclusion(decision: PaymentTreatment | Exclusion): decision is Exclusion {
+  return typeof decision !== 'string'
+}
+
+/** Reports whether a workbook hides a row or strikes out its amount. A row with an override counts regardless. */
 export function findRemovalReason({ index, legs, override }: Row, { table }: Sheet): string | undefined {
-  return override === undefined ? table.findRemovalReason?.(index, legs[0]?.source.column.index ?? 0) : undefined
+  if (override !== undefined) return undefined
+  const amountColumn = legs[0]?.source.column.index ?? 0
+  return table.findRemovalReason?.(index, amountColumn)
 }
 
 /** Returns how a row counts, or why it doesn't. */
@@ -125,94 +150,118 @@ function decideTreatment(
   row: Row,
   typeValues: readonly string[],
   { sheet, mapping }: { readonly sheet: Sheet; readonly mapping: Mapping },
-): Payment['treatment'] | Exclusion {
+): PaymentTreatment | Exclusion {
   const { override, legs } = row
   const [leg, secondLeg] = legs
+
+  // First, the reasons that exclude a row regardless of its type.
   if (override?.treat === 'skip') return skip(override.reason ?? 'skipped by the mapping')
   if (override?.treat === null) {
-    return refuse(
-      override.reason ?? 'the mapping leaves it open',
-      leg === undefined ? SET_AMOUNT : `--row ROW=count, ${SET_AMOUNT}`,
-    )
+    const remedy = leg === undefined ? REMEDIES.setAmount : REMEDIES.countOrSetAmount
+    return refuse(override.reason ?? 'the mapping leaves it open', remedy)
   }
   if (leg === undefined) return NO_AMOUNT
-  if (row.index < sheet.headerRow && override === undefined) return refuse('it is above the header', COUNT_OR_SKIP)
-  const removal = findRemovalReason(row, sheet)
-  if (removal !== undefined) return skip(removal)
+  if (row.index < sheet.headerRow && override === undefined) return refuse('it is above the header', REMEDIES.count)
+  const removalReason = findRemovalReason(row, sheet)
+  if (removalReason !== undefined) return skip(removalReason)
 
-  const rowTreatment = override?.treat === 'count' ? undefined : override?.treat
-  if (leg.isBase && leg.source.direction === 'skip' && rowTreatment === undefined) {
+  const overrideTreatment = override?.treat === 'count' ? undefined : override?.treat
+  if (leg.isBase && leg.source.direction === 'skip' && overrideTreatment === undefined) {
     return skip(`in "${leg.source.column.name}", which was not chosen`)
   }
-  const treatment = rowTreatment ?? combineTreatments(typeValues, mapping)
-  const hasBaseOrUnclearLeg = leg.isBase || legs.some(({ problem }) => problem !== undefined)
-  if (typeof treatment !== 'string' && treatment.kind === 'no-payment' && hasBaseOrUnclearLeg) return treatment
 
-  // If the base asset is on the other side, the first column contains some other asset, whatever it is called.
-  const invalidLeg = (leg.source.direction === 'opposite' ? [leg] : legs).find(({ problem }) => problem !== undefined)
-  if (invalidLeg?.problem !== undefined) return refuse(invalidLeg.problem.text, describeLegRemedy(invalidLeg, sheet))
+  // A row whose type is skipped needs no valid amount. A row that is clearly in another asset is reported as such, though.
+  const treatment = overrideTreatment ?? combineTreatments(typeValues, mapping)
+  const isSkippedByType = isExclusion(treatment) && treatment.kind === 'no-payment'
+  const mayBeBase = leg.isBase || legs.some(({ problem }) => problem !== undefined)
+  if (isSkippedByType && mayBeBase) return treatment
+
+  // If the base asset is on the other side of a trade, the main column contains another asset, and its problems don't matter.
+  const relevantLegs = leg.source.direction === 'opposite' ? [leg] : legs
+  const invalidLeg = relevantLegs.find(({ problem }) => problem !== undefined)
+  if (invalidLeg?.problem !== undefined) return refuse(invalidLeg.problem.text, getLegRemedy(invalidLeg, sheet))
   if (!leg.isBase) return { kind: 'other-asset', reason: `${leg.asset}, not ${sheet.base}` }
-  if (treatment !== 'as signed' || secondLeg?.isBase !== true) return treatment
-  if (Math.abs(Number(leg.amount)) === Math.abs(Number(secondLeg.amount)))
-    return skip('a transfer: it came in and went out')
-  return refuse(`${sheet.base} both came in and went out`, SET_AMOUNT)
+
+  const hasBaseOnBothSides = secondLeg?.isBase === true
+  if (treatment !== 'as signed' || !hasBaseOnBothSides) return treatment
+  const areEqual = Math.abs(Number(leg.amount)) === Math.abs(Number(secondLeg.amount))
+  if (areEqual) return skip('a transfer: it came in and went out')
+  return refuse(`${sheet.base} both came in and went out`, REMEDIES.setAmount)
 }
 
-function describeLegRemedy({ problem, asset }: Leg, { base }: Sheet): string {
-  if (problem?.cause !== 'asset') return SET_AMOUNT
-  return `--alias ${quoteArgument(`${asset}=${base}`)} or --alias ${quoteArgument(`${asset}=other`)}`
+function getLegRemedy({ problem, asset }: Leg, { base }: Sheet): string {
+  if (problem?.cause !== 'asset') return REMEDIES.setAmount
+  const asBase = quoteArgument(`${asset}=${base}`)
+  const asOther = quoteArgument(`${asset}=other`)
+  return `--alias ${asBase} or --alias ${asOther}`
 }
 
-/** Combines the treatments of a row's type values. `skip` takes precedence over an open value, then come `out` and `in`. */
-function combineTreatments(typeValues: readonly string[], { types }: Mapping): Payment['treatment'] | Exclusion {
+/**
+ * Combines the treatments of a row's values in all type columns. The order of precedence is `skip`, a value that the mapping
+ * doesn't list, `out`, `in`, and `as signed`.
+ */
+function combineTreatments(typeValues: readonly string[], { types }: Mapping): PaymentTreatment | Exclusion {
   const treatments = types.map(({ values }, index) => getOwnProperty(values, typeValues[index] ?? '') ?? null)
-  const describe = (index: number): string => `"${types[index]?.column ?? 'the title'}" says ${typeValues[index]}`
-  if (treatments.includes('skip')) return skip(describe(treatments.lastIndexOf('skip')))
-  const open = treatments.indexOf(null)
-  if (open !== -1) {
-    return refuse(
-      `${describe(open)}, which the mapping doesn't list`,
-      `--treat ${quoteArgument(`${typeValues[open]}=in`)}, out or skip`,
-    )
+  const describeValue = (index: number): string => `"${types[index]?.column ?? 'the title'}" says ${typeValues[index]}`
+
+  const skipIndex = treatments.lastIndexOf('skip')
+  if (skipIndex !== -1) return skip(describeValue(skipIndex))
+
+  const unlistedIndex = treatments.indexOf(null)
+  if (unlistedIndex !== -1) {
+    const entry = quoteArgument(`${typeValues[unlistedIndex]}=in`)
+    return refuse(`${describeValue(unlistedIndex)}, which the mapping doesn't list`, `--treat ${entry}, out or skip`)
   }
+
   if (treatments.includes('out')) return 'out'
   return treatments.includes('in') ? 'in' : 'as signed'
 }
 
 /** Returns a payment's amount with its final sign, and the treatment as it affects the base asset. */
-function signAmount({ legs, override }: Row, treatment: Payment['treatment']): Pick<Payment, 'amount' | 'treatment'> {
+function applySign({ legs, override }: Row, treatment: PaymentTreatment): Pick<Payment, 'amount' | 'treatment'> {
   const leg = (legs.find(({ isBase, isOutgoing }) => isBase && !isOutgoing) ?? legs[0]) as Leg
   const magnitude = leg.amount.replace('-', '')
   const incoming = { amount: magnitude, treatment: 'in' } as const
   const outgoing = { amount: `-${magnitude}`, treatment: 'out' } as const
   const isNegative = leg.amount.startsWith('-')
 
-  // A row's own treatment is about the base asset, whereas its type describes the first column.
+  // An override always refers to the base asset.
   if (override?.treat === 'in') return incoming
   if (override?.treat === 'out') return outgoing
-  if (/^[+-]/.test(override?.amount ?? '')) return isNegative ? outgoing : incoming
+  const hasSignedOverride = /^[+-]/.test(override?.amount ?? '')
+  if (hasSignedOverride) return isNegative ? outgoing : incoming
+
+  // A trade's type and sign refer to its main column, so the other side moves in the opposite direction.
   if (leg.source.direction === 'opposite') {
-    const isFirstNegative = legs[1]?.amount.startsWith('-') === true
-    return treatment === 'out' || (treatment === 'as signed' && isFirstNegative) ? incoming : outgoing
+    const isMainNegative = legs[1]?.amount.startsWith('-') === true
+    const isMainOutgoing = treatment === 'out' || (treatment === 'as signed' && isMainNegative)
+    return isMainOutgoing ? incoming : outgoing
   }
-  if (treatment !== 'as signed') return treatment === 'in' ? incoming : outgoing
+
+  if (treatment === 'in') return incoming
+  if (treatment === 'out') return outgoing
   if (leg.source.direction === 'reversed' && isNegative) return incoming
   return leg.isOutgoing ? outgoing : { amount: leg.amount, treatment }
 }
 
-/** Finds the rows whose other side is in a note, although the export also has a row for that side, with the same time and note. */
+/**
+ * Finds the rows that would count a trade twice. Some exports mention the base asset in the note of one side's row, and also give
+ * it a row of its own, with the same time and note.
+ */
 function findMirroredRows(rows: readonly Row[], { time }: TimeColumns): ReadonlySet<Row> {
-  const noteRows = rows.filter((row) => row.legs[0]?.source.direction === 'opposite' && !isSetByUser(row))
-  const noteColumn = noteRows[0]?.legs[0]?.source.column
+  const otherSideRows = rows.filter((row) => row.legs[0]?.source.direction === 'opposite' && !isOverriddenByUser(row))
+  const noteColumn = otherSideRows[0]?.legs[0]?.source.column
   if (noteColumn === undefined) return new Set()
-  const createKey = ({ cells }: Row): string =>
-    `${formatCell(cells[time.index])}\n${formatCell(cells[noteColumn.index])}`
+
+  const readNote = ({ cells }: Row): string => formatCell(cells[noteColumn.index])
+  const getTradeKey = (row: Row): string => `${formatCell(row.cells[time.index])}\n${readNote(row)}`
   const mainRows = rows.filter(({ legs: [leg] }) => leg?.isBase === true && leg.source.direction !== 'opposite')
-  const mainKeys = new Set(mainRows.map(createKey))
-  const hasNote = ({ cells }: Row): boolean => formatCell(cells[noteColumn.index]).split(' ').length > 2
-  return new Set(noteRows.filter((row) => hasNote(row) && mainKeys.has(createKey(row))))
+  const mainKeys = new Set(mainRows.map(getTradeKey))
+  // A cell with one or two words is just an amount, and doesn't identify a trade.
+  const hasNote = (row: Row): boolean => readNote(row).split(' ').length > 2
+  return new Set(otherSideRows.filter((row) => hasNote(row) && mainKeys.has(getTradeKey(row))))
 }
 
-function isSetByUser({ override }: Row): boolean {
+function isOverriddenByUser({ override }: Row): boolean {
   return override !== undefined && override.reason === undefined
 }

@@ -1,49 +1,70 @@
-import { formatRowCells } from '../files/columns.ts'
-import type { RowOverride } from './mapping.ts'
-import { type PaymentTable, applyMapping } from './apply-mapping.ts'
-import { formatRowNumbers, isFilled } from '../files/table.ts'
 import { HEADERS } from '../cells/vocabulary.ts'
+import { formatRowCells } from '../files/columns.ts'
+import { formatRowNumbers, isFilled } from '../files/table.ts'
+import { type PaymentTable, applyMapping } from './apply-mapping.ts'
+import type { RowOverride } from './mapping.ts'
 
 /**
- * Adds overrides that skip the rows which an earlier table has too, because exports can overlap. Rows that merely resemble each other
- * are counted, with a note.
+ * Handles payments that appear more than once, which happens when the periods of two exports overlap.
+ *
+ * - A row that is identical to one in an earlier table is skipped.
+ * - A row that is identical to one in the same table, including its transaction id, is refused until the user decides.
+ * - Any other row with the same time and amount as an earlier one is counted, and gets a note.
  */
 export function skipDuplicates(tables: readonly PaymentTable[]): readonly PaymentTable[] {
-  const paymentsByTime = Map.groupBy(
-    tables.flatMap(({ payments }) => payments),
-    ({ timeMs }) => timeMs,
-  )
-  const firstTables = new Map<string, PaymentTable>()
-  return tables.map((table) => {
-    const { mapping } = table
-    const idColumn = table.columns.find(({ normalizedName: plain }) => HEADERS.transactionId.test(plain))
-    const decidedRows = new Set(mapping.rows.filter(({ reason }) => reason === undefined).map(({ row }) => row - 1))
+  const allPayments = tables.flatMap(({ payments }) => payments)
+  const paymentsByTime = Map.groupBy(allPayments, ({ timeMs }) => timeMs)
+  const seenTimesAndAmounts = new Set<string>()
+  const tablesByRowKey = new Map<string, PaymentTable>()
+
+  const results: PaymentTable[] = []
+  for (const table of tables) {
+    const idColumn = table.columns.find(({ normalizedName }) => HEADERS.transactionId.test(normalizedName))
+    const userOverrides = table.mapping.rows.filter(({ reason }) => reason === undefined)
+    const rowsDecidedByUser = new Set(userOverrides.map(({ row }) => row - 1))
     const overrides: RowOverride[] = []
     const similarRows: number[] = []
+
     for (const { row, timeMs, amount, hasTime } of table.payments) {
-      if (paymentsByTime.get(timeMs)?.length === 1) continue
+      const hasUniqueTime = paymentsByTime.get(timeMs)?.length === 1
+      if (hasUniqueTime) continue
+
       const cells = table.table.rows[row] ?? []
-      const paymentKey = `${timeMs} ${amount}`
-      const rowKey = `${paymentKey} ${formatRowCells(cells).join(' ').trim()}`
-      const earlier = decidedRows.has(row) ? undefined : firstTables.get(rowKey)
-      if (earlier !== undefined && earlier !== table) {
-        overrides.push({ row: row + 1, treat: 'skip', reason: `also in ${earlier.name}` })
-      } else if (earlier !== undefined && idColumn !== undefined && isFilled(cells[idColumn.index])) {
-        overrides.push({
-          row: row + 1,
-          treat: null,
-          reason: `an earlier row is identical, including its "${idColumn.name}"`,
-        })
-      } else {
-        if (firstTables.has(hasTime ? paymentKey : rowKey)) similarRows.push(row)
-        firstTables.set(paymentKey, table).set(rowKey, table)
+      const timeAndAmount = `${timeMs} ${amount}`
+      const rowKey = `${timeAndAmount} ${formatRowCells(cells).join(' ').trim()}`
+      const earlierTable = rowsDecidedByUser.has(row) ? undefined : tablesByRowKey.get(rowKey)
+      if (earlierTable !== undefined && earlierTable !== table) {
+        overrides.push({ row: row + 1, treat: 'skip', reason: `also in ${earlierTable.name}` })
+        continue
       }
+      if (earlierTable === table && idColumn !== undefined && isFilled(cells[idColumn.index])) {
+        const reason = `an earlier row is identical, including its "${idColumn.name}"`
+        overrides.push({ row: row + 1, treat: null, reason })
+        continue
+      }
+
+      // Equal amounts on the same day are common, so rows without a time of day must be identical to deserve a note.
+      const isSimilar = hasTime ? seenTimesAndAmounts.has(timeAndAmount) : tablesByRowKey.has(rowKey)
+      if (isSimilar) similarRows.push(row)
+      seenTimesAndAmounts.add(timeAndAmount)
+      tablesByRowKey.set(rowKey, table)
     }
-    const notes = [...table.notes]
-    if (similarRows.length > 0)
-      notes.push(`counted, although an earlier row has the same time and amount: ${formatRowNumbers(similarRows)}`)
-    const result =
-      overrides.length === 0 ? table : applyMapping(table, { ...mapping, rows: [...mapping.rows, ...overrides] })
-    return { ...result, notes }
-  })
+    results.push(applyFindings(table, overrides, similarRows))
+  }
+  return results
+}
+
+function applyFindings(
+  table: PaymentTable,
+  overrides: readonly RowOverride[],
+  similarRows: readonly number[],
+): PaymentTable {
+  const notes = [...table.notes]
+  if (similarRows.length > 0) {
+    notes.push(`counted, although an earlier row has the same time and amount: ${formatRowNumbers(similarRows)}`)
+  }
+  if (overrides.length === 0) return { ...table, notes }
+
+  const { mapping } = table
+  return { ...applyMapping(table, { ...mapping, rows: [...mapping.rows, ...overrides] }), notes }
 }

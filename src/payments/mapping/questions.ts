@@ -1,15 +1,21 @@
-import { type Column, type Sheet, formatColumnLetter } from '../files/columns.ts'
 import type { DateOrder } from '../cells/dates.ts'
-import type { ValuationRule } from './mapping.ts'
+import { type Column, type Sheet, formatColumnLetter, hasUniqueName } from '../files/columns.ts'
 import { TableError } from '../files/table.ts'
+import type { ValuationRule } from './mapping.ts'
 
-/** The user's edits to a mapping. Each field is an option of `gossip-price value`, and an input on the page. */
+// The program never guesses about something that could change a result. It stops with a question instead, which the user answers
+// with a command-line option, or with a form field on the web page.
+
+/** The user's edits to a mapping. Each field is an option of `gossip-price value`, and an input on the web page. */
 export interface Answers {
   readonly timezone?: string | undefined
   readonly rule?: ValuationRule | undefined
   readonly dates?: DateOrder | undefined
   readonly decimal?: 'point' | 'comma' | undefined
-  /** A column's header or letter. For tables with different headers, a comma-separated list. */
+  /**
+   * `time`, `amount`, `out` and `asset` each specify a column by its header or letter. For several tables with different headers,
+   * they can be comma-separated lists.
+   */
   readonly time?: string | undefined
   readonly amount?: string | undefined
   readonly out?: string | undefined
@@ -22,30 +28,32 @@ export interface Answers {
   readonly types?: string | undefined
   /** The comma-separated types that are outgoing although they have no minus sign, or `all` or `none`. */
   readonly sent?: string | undefined
-  /** Entries such as `cashback=in`. */
+  /** Sets the treatment of types or statuses, with entries such as `cashback=in`. */
   readonly treat?: readonly string[] | undefined
-  /** Entries such as `ETH2=ETH`. */
+  /** Defines other names for assets, with entries such as `ETH2=ETH`. */
   readonly alias?: readonly string[] | undefined
-  /** Entries such as `7=skip` or `May:7=0.5`. */
+  /** Overrides single rows, with entries such as `7=skip`, or `May:7=0.5` for the sheet "May". */
   readonly row?: readonly string[] | undefined
   /** The comma-separated names of the sheets to read. */
   readonly sheet?: string | undefined
-  /** Whether the prices in the file may differ from the network's. */
+  /** `ignore` continues even if the prices in the file differ from the network's. */
   readonly ownPrices?: 'ignore' | undefined
 }
 
 export interface Question {
+  /** The option that answers the question. */
   readonly option: keyof Answers
-  /** What is unknown, and why. */
+  /** Explains what is unknown, and why. */
   readonly text: string
+  /** The possible values for the option. */
   readonly answers: readonly string[]
-  /** `examples` means that other answers are possible, and `several` that more than one can be chosen. */
+  /** `examples` means that other answers are possible too, and `several` means that more than one can be chosen. */
   readonly kind?: 'examples' | 'several'
 }
 
-/** A table whose mapping is being proposed. It collects the open questions, so that the user gets all of them at once. */
+/** A table whose mapping is being proposed. It collects the open questions, so that the user gets all of them together. */
 export interface MappingDraft extends Sheet {
-  /** Where the mapping's columns come from. */
+  /** Where the mapping's columns come from. `proposal` means that they are inferred from the table's content. */
   readonly origin: 'proposal' | 'known export' | 'mapping file'
   readonly answers: Answers
   readonly questions: Question[]
@@ -61,7 +69,7 @@ export class QuestionError extends TableError {
   readonly mappingFile: string | undefined
 
   constructor(questions: readonly Question[], mappingFile?: string) {
-    super(questions.map(describeQuestion).join('\n'))
+    super(questions.map(describeQuestion).join('\n'), { code: 'open-questions' })
     this.questions = questions
     this.mappingFile = mappingFile
   }
@@ -69,31 +77,38 @@ export class QuestionError extends TableError {
 
 /** Creates a question whose answers are columns. Columns that share a header are identified by their letter. */
 export function createColumnQuestion(option: Question['option'], text: string, columns: readonly Column[]): Question {
-  const isUnique = (column: Column): boolean =>
-    columns.filter(({ normalizedName: plain }) => plain === column.normalizedName).length === 1
-  const answers = columns.map((column) => (isUnique(column) ? column.name : formatColumnLetter(column.index)))
+  const answers = columns.map((column) =>
+    hasUniqueName(column, columns) ? column.name : formatColumnLetter(column.index),
+  )
   return { option, text, answers }
 }
 
 function describeQuestion({ option, text, answers, kind }: Question): string {
-  if (kind === 'several') return `${text}: all or some of ${formatOption(option)} ${quoteArgument(answers.join())}`
-  const choices = answers.map((answer) => `${formatOption(option)} ${quoteArgument(answer)}`).join(' or ')
-  return `${text}: ${kind === 'examples' ? 'for example ' : ''}${choices}`
+  const flag = formatOption(option)
+  if (kind === 'several') return `${text}: all or some of ${flag} ${quoteArgument(answers.join())}`
+
+  const choices = answers.map((answer) => `${flag} ${quoteArgument(answer)}`).join(' or ')
+  return kind === 'examples' ? `${text}: for example ${choices}` : `${text}: ${choices}`
 }
 
-/** Turns `readFilePrices` into `--own-prices`. */
+/** Turns a field of {@link Answers} into its flag, for example `ownPrices` into `--own-prices`. */
 export function formatOption(option: string): string {
-  return `--${option.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
+  const kebabCase = option.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
+  return `--${kebabCase}`
 }
 
 /** Quotes an argument for a shell, if necessary. */
 export function quoteArgument(text: string): string {
-  return /^[\w./:@%+,=-]+$/.test(text) ? text : `"${text.replace(/["$`\\]/g, '\\$&')}"`
+  const isSafe = /^[\w./:@%+,=-]+$/.test(text)
+  if (isSafe) return text
+  const escaped = text.replace(/["$`\\]/g, '\\$&')
+  return `"${escaped}"`
 }
 
 /**
- * Splits an entry such as `ETH2=ETH` at its last equals sign.
+ * Splits an option's entry, such as `ETH2=ETH`, at its last equals sign.
  *
+ * @param example - a valid entry, for the error message
  * @throws {TableError} if either side is empty
  */
 export function splitEntry(
@@ -101,11 +116,12 @@ export function splitEntry(
   option: keyof Answers,
   example: string,
 ): readonly [key: string, value: string] {
-  const separator = entry.lastIndexOf('=')
-  const key = entry.slice(0, Math.max(0, separator)).trim()
-  const value = entry.slice(separator + 1).trim()
-  if (key !== '' && value !== '') return [key, value]
-  throw new TableError(
-    `cannot read ${formatOption(option)} ${quoteArgument(entry)}. Write it like ${formatOption(option)} ${example}`,
-  )
+  const separatorIndex = entry.lastIndexOf('=')
+  const key = separatorIndex === -1 ? '' : entry.slice(0, separatorIndex).trim()
+  const value = entry.slice(separatorIndex + 1).trim()
+  if (key === '' || value === '') {
+    const flag = formatOption(option)
+    throw new TableError(`invalid ${flag} ${quoteArgument(entry)}. Expected something like ${flag} ${example}`)
+  }
+  return [key, value]
 }

@@ -1,46 +1,56 @@
 import { getOrInsert } from '../../lib/memoize.ts'
 import { type AssetMatch, findUnit, isCurrency, isQuotedIn, matchAsset } from '../cells/assets.ts'
-import { type Column, type Sheet, requireColumn } from '../files/columns.ts'
 import { isDate } from '../cells/dates.ts'
 import { type DecimalMark, parseCellDecimal } from '../cells/decimals.ts'
-import type { AmountMapping, Mapping, RowOverride } from './mapping.ts'
 import { shiftDecimal } from '../cells/money.ts'
-import { normalizeType } from './read-types.ts'
-import { type Cell, formatCell, isFilled } from '../files/table.ts'
 import { findDirection } from '../cells/vocabulary.ts'
+import { type Column, type Sheet, requireColumn } from '../files/columns.ts'
+import { type Cell, formatCell, isFilled } from '../files/table.ts'
+import { type AmountMapping, type Mapping, type RowOverride, getDecimalMark } from './mapping.ts'
+import { normalizeType } from './read-types.ts'
 
-/** An {@link AmountMapping} whose columns have been looked up. */
+/** An {@link AmountMapping} whose columns have been looked up in a table. */
 export interface AmountColumn extends Omit<AmountMapping, 'column' | 'asset'> {
   readonly column: Column
   readonly asset?: Column | undefined
 }
 
-/** One amount in a row. A trade has two. */
+/** One amount in a row. A payment has one leg, and a trade has two. The base asset is the asset that is being valued. */
 export interface Leg {
+  /** The column that the amount was read from. */
   readonly source: AmountColumn
-  /** An exact decimal, or empty if the cell is not a number. Amounts of the base asset are in whole units. */
+  /** An exact decimal, or empty if the cell is not a number. Amounts of the base asset are in whole units, never in wei. */
   readonly amount: string
   /** The base asset, or another asset as the file spells it. */
   readonly asset: string
   readonly isBase: boolean
-  /** Whether nothing in the file or the mapping states the asset. */
+  /** Whether the amount is only assumed to be in the base asset, because neither the file nor the mapping states an asset. */
   readonly isAssumed: boolean
-  /** Whether its column, or a word next to the number, marks it as outgoing. */
+  /** Whether the column, or a word next to the number, marks the amount as outgoing. */
   readonly isOutgoing: boolean
-  /** Why the amount can't be used. */
-  readonly problem?: { readonly text: string; readonly cause: 'asset' | 'amount' } | undefined
+  readonly problem?: LegProblem | undefined
 }
 
-/** A non-empty row. */
+/** Why an amount can't be used. The text is written to the user's table and to the proof. */
+interface LegProblem {
+  readonly text: string
+  /** The user resolves an `asset` problem with an alias, and an `amount` problem by overriding the row. */
+  readonly cause: 'asset' | 'amount'
+}
+
+/** A non-empty row whose amounts have been read. */
 export interface Row {
   readonly index: number
   readonly cells: readonly Cell[]
   /** The amounts that are not zero. Those of the base asset come first. */
   readonly legs: readonly Leg[]
-  /** The closest title above the row, such as `Withdrawals`. Under the first header, it includes the file and sheet names. */
+  /** The closest title above the row, such as `Withdrawals`. Until a title follows the header, it includes the file and sheet names. */
   readonly title: string
   readonly override: RowOverride | undefined
 }
+
+/** A longer text on a row of its own is a remark rather than a title, and may mention any currency. */
+const MAX_TITLE_WORDS = 4
 
 /** @throws {TableError} if a column doesn't exist */
 export function resolveAmountColumns({ columns }: Sheet, mapping: Mapping): readonly AmountColumn[] {
@@ -56,173 +66,241 @@ export function isMainAmount({ direction }: Pick<AmountMapping, 'direction'>): b
   return direction !== 'skip' && direction !== 'opposite'
 }
 
-export function getDecimalMark({ decimal }: Pick<Mapping, 'decimal'>): DecimalMark | undefined {
-  return decimal && ({ point: '.', comma: ',' } as const)[decimal]
+export function isOutgoingColumn({ direction }: Pick<AmountMapping, 'direction'>): boolean {
+  return direction === 'out' || direction === 'reversed'
 }
 
 /** Reads the amounts of every row, without deciding yet whether the row is a payment. */
 export function readRows(sheet: Sheet, mapping: Mapping): readonly Row[] {
   const { fileName, table, headerRow, base } = sheet
   const header = table.rows[headerRow] ?? []
-  const time = requireColumn(sheet.columns, mapping.time)
+  const timeColumn = requireColumn(sheet.columns, mapping.time)
   const readLegs = createLegReader(sheet, mapping)
   const overrides = new Map(mapping.rows.map((override) => [override.row - 1, override]))
   let title = `${fileName} ${table.sheet ?? ''}`
   let titleUnit = findUnit(table.sheet ?? '', base) ?? findUnit(fileName, base)
+
   const rows: Row[] = []
   for (const [index, cells] of table.rows.entries()) {
-    const filled = cells.filter(isFilled)
-    if (filled.length === 0) continue
-    // Some reports repeat the header on every page.
-    const isHeader = cells.length === header.length && cells.every((cell, column) => cell === header[column])
-    const isData = index > headerRow ? !isHeader : isDate(cells[time.index])
+    const filledCells = cells.filter(isFilled)
+    if (filledCells.length === 0) continue
+
+    // Some reports repeat the header on every page. Above the header, only a row with a date can be a payment.
+    const isBelowHeader = index > headerRow
+    const isData = isBelowHeader ? !areSameCells(cells, header) : isDate(cells[timeColumn.index])
     const override = overrides.get(index)
     const legs = isData ? readLegs(cells, titleUnit, override) : []
-    if (legs.length === 0 && filled.length === 1) {
-      const text = formatCell(filled[0])
+
+    const isTitle = legs.length === 0 && filledCells.length === 1
+    if (isTitle) {
+      const text = formatCell(filledCells[0])
       title = index < headerRow ? `${title} ${text}` : text
-      // A longer text is a remark, which can mention any currency.
-      if (text.split(' ').length < 5) titleUnit = findUnit(text, base) ?? titleUnit
+      if (text.split(' ').length <= MAX_TITLE_WORDS) titleUnit = findUnit(text, base) ?? titleUnit
     }
-    if (index > headerRow || legs.some(({ amount }) => amount !== ''))
-      rows.push({ index, cells, legs, title, override })
+    if (isBelowHeader || legs.some(({ amount }) => amount !== '')) rows.push({ index, cells, legs, title, override })
   }
   return rows
 }
 
+function areSameCells(a: readonly Cell[], b: readonly Cell[]): boolean {
+  return a.length === b.length && a.every((cell, index) => cell === b[index])
+}
+
+/** Reads all amounts of a row. `titleUnit` is the unit that the nearest title mentions. */
 type LegReader = (cells: readonly Cell[], titleUnit: string | undefined, override?: RowOverride) => readonly Leg[]
 
-function createLegReader(sheet: Sheet, mapping: Mapping): LegReader {
-  const { base, columns } = sheet
-  const amountColumns = resolveAmountColumns(sheet, mapping)
-  const mainColumn = amountColumns.find(isMainAmount) as AmountColumn
-  const typeName = mapping.types[0]?.column
-  const typeColumn = typeName === undefined ? undefined : requireColumn(columns, typeName)
-  const aliases = new Map(Object.entries(mapping.aliases).map(([name, asset]) => [name.toUpperCase(), asset]))
-  const matches = new Map<string, AssetMatch>()
-  const context: LegContext = {
-    base,
-    mark: getDecimalMark(mapping) ?? '.',
-    match: (name) => getOrInsert(matches, name, () => matchAsset(aliases.get(name.toUpperCase()) ?? name, base)),
-  }
-  const readers = amountColumns.map((source) => {
-    const read =
-      source.direction === 'opposite' ? createOtherSideReader(source, context) : createCellReader(source, context)
-    return { read, onlyTypes: source.onlyTypes }
-  })
-  return (cells, titleUnit, override) => {
-    if (override?.amount !== undefined) {
-      const amount = shiftDecimal(override.amount.replace('+', ''), 0)
-      const source =
-        amountColumns.find((each) => isMainAmount(each) && isFilled(cells[each.column.index])) ?? mainColumn
-      return [{ source, amount, asset: base, isBase: true, isAssumed: false, isOutgoing: isOutgoingColumn(source) }]
-    }
-    const legs = readers.flatMap(({ read, onlyTypes }) => {
-      const isExcluded =
-        onlyTypes !== undefined && !onlyTypes.includes(normalizeType(typeColumn && cells[typeColumn.index]))
-      return isExcluded ? [] : (read(cells, titleUnit) ?? [])
-    })
-    if (legs.length < 2) return legs
-    // The other side of a trade, or a skipped column, matters only if the main columns don't have the base asset.
-    const hasMainLeg = legs.some((leg) => leg.isBase && isMainAmount(leg.source))
-    const relevant = legs.filter((leg) => isMainAmount(leg.source) || (leg.isBase && !hasMainLeg))
-    return relevant.toSorted((a, b) => Number(b.isBase) - Number(a.isBase))
-  }
-}
+/** Reads a row's amount in one column. It returns undefined if the cell is empty or zero. */
+type ColumnReader = (cells: readonly Cell[], titleUnit: string | undefined) => Leg | undefined
 
 interface LegContext {
   readonly base: string
   readonly mark: DecimalMark
-  /** Matches a name against the base asset, after applying the aliases. */
-  readonly match: (name: string) => AssetMatch
+  /** Matches a name against the base asset, after applying the mapping's aliases. */
+  readonly matchBase: (name: string) => AssetMatch
 }
 
-type CellReader = (cells: readonly Cell[], titleUnit: string | undefined) => Leg | undefined
+function createLegReader(sheet: Sheet, mapping: Mapping): LegReader {
+  const { base, columns } = sheet
+  const amountColumns = resolveAmountColumns(sheet, mapping)
+  const typeColumnName = mapping.types[0]?.column
+  const typeColumn = typeColumnName === undefined ? undefined : requireColumn(columns, typeColumnName)
+  const context: LegContext = {
+    base,
+    mark: getDecimalMark(mapping) ?? '.',
+    matchBase: createBaseMatcher(base, mapping),
+  }
+  const readers = amountColumns.map((source) => {
+    const createReader = source.direction === 'opposite' ? createOtherSideReader : createColumnReader
+    return { read: createReader(source, context), onlyTypes: source.onlyTypes }
+  })
 
-function isOutgoingColumn({ direction }: AmountColumn): boolean {
-  return direction === 'out' || direction === 'reversed'
+  /** The user's amount replaces all of a row's legs. It belongs to the main column in which the row has something. */
+  function createOverrideLeg(amountText: string, cells: readonly Cell[]): Leg {
+    const mainColumns = amountColumns.filter(isMainAmount)
+    const source = (mainColumns.find(({ column }) => isFilled(cells[column.index])) ?? mainColumns[0]) as AmountColumn
+    const amount = shiftDecimal(amountText.replace('+', ''), 0)
+    return { source, amount, asset: base, isBase: true, isAssumed: false, isOutgoing: isOutgoingColumn(source) }
+  }
+
+  return (cells, titleUnit, override) => {
+    if (override?.amount !== undefined) return [createOverrideLeg(override.amount, cells)]
+
+    const legs: Leg[] = []
+    for (const { read, onlyTypes } of readers) {
+      const applies =
+        onlyTypes === undefined || onlyTypes.includes(normalizeType(typeColumn && cells[typeColumn.index]))
+      const leg = applies ? read(cells, titleUnit) : undefined
+      if (leg !== undefined) legs.push(leg)
+    }
+    return legs.length < 2 ? legs : selectRelevantLegs(legs)
+  }
 }
 
-/** Returns a row's asset, or its trading pair in the usual order. The result is undefined if there is no asset column. */
+/** The results are cached, because a table repeats the same few names in every row. */
+function createBaseMatcher(base: string, { aliases }: Mapping): LegContext['matchBase'] {
+  const assetsByAlias = new Map(Object.entries(aliases).map(([alias, asset]) => [alias.toUpperCase(), asset]))
+  const cache = new Map<string, AssetMatch>()
+  return (name) => getOrInsert(cache, name, () => matchAsset(assetsByAlias.get(name.toUpperCase()) ?? name, base))
+}
+
+/** The other side of a trade, or a skipped column, only matters if it contains the base asset and the main columns don't. */
+function selectRelevantLegs(legs: readonly Leg[]): readonly Leg[] {
+  const hasBaseInMainColumn = legs.some((leg) => leg.isBase && isMainAmount(leg.source))
+  const relevant = legs.filter((leg) => isMainAmount(leg.source) || (leg.isBase && !hasBaseInMainColumn))
+  return relevant.toSorted((a, b) => Number(b.isBase) - Number(a.isBase))
+}
+
+/** Returns a row's asset, or its trading pair with the quote currency last. The result is undefined without an asset column. */
 function readAssetCell({ asset, quoteFirst }: AmountColumn, cells: readonly Cell[]): string | undefined {
   if (asset === undefined) return undefined
   const text = formatCell(cells[asset.index])
   return quoteFirst === true ? text.split(/[/_-]/).toReversed().join('-') : text
 }
 
-/** The unit is the first of these that exists: a word next to the number, the asset column, the header, and the title. */
-function createCellReader(source: AmountColumn, { base, mark, match }: LegContext): CellReader {
+/** Matches a cell that is empty, or that has a dash instead of an amount. */
+const NO_AMOUNT = /^[-–—\s]*$/
+/** Matches a currency symbol, or a word with three consecutive capital letters. */
+const TICKER_OR_SYMBOL = /\p{Sc}|^\p{L}*\p{Lu}{3}\p{L}*$/u
+
+/**
+ * Creates the reader for an ordinary amount column. An amount's unit comes from the first of these that states one: the words next
+ * to the number, the asset column, the column's header, and the nearest title. Otherwise it is assumed to be the base asset.
+ */
+function createColumnReader(source: AmountColumn, { base, mark, matchBase }: LegContext): ColumnReader {
   const { column } = source
-  const columnUnit = source.unit ?? findUnit(column.name, base)
-  const isBaseUnit = (unit: string | undefined): boolean => unit !== undefined && typeof match(unit) === 'number'
-  const isForeignColumn = columnUnit !== undefined && isCurrency(columnUnit) && !isBaseUnit(columnUnit)
+  const headerUnit = source.unit ?? findUnit(column.name, base)
+  const isBaseUnit = (unit: string | undefined): boolean => unit !== undefined && typeof matchBase(unit) === 'number'
+  const isHeaderOtherCurrency = headerUnit !== undefined && isCurrency(headerUnit) && !isBaseUnit(headerUnit)
+
+  function readRowUnit(cells: readonly Cell[]): string | undefined {
+    const rowAsset = readAssetCell(source, cells)
+    if (rowAsset === undefined) return headerUnit
+    // The header can refine the asset column, for example from ETH to gwei.
+    return matchBase(rowAsset) === 0 && isBaseUnit(headerUnit) ? headerUnit : rowAsset
+  }
+
+  function findProblem({ written, amount, unit, cellUnit, rowUnit }: CellReading): LegProblem | undefined {
+    if (unit === '') return { text: 'no asset', cause: 'amount' }
+    if (matchBase(unit) === 'unclear') return { text: `"${unit}" may or may not be ${base}`, cause: 'asset' }
+
+    if (isBaseUnit(unit)) {
+      if (isHeaderOtherCurrency && cellUnit === '') {
+        return { text: `"${column.name}" contains ${headerUnit}, not ${base}`, cause: 'amount' }
+      }
+      return amount === '' ? { text: `"${written}" is not an amount`, cause: 'amount' } : undefined
+    }
+
+    // Words in the cell only prove another asset if they look like one, and if the rest of the row doesn't contradict them.
+    if (cellUnit === '') return undefined
+    const looksLikeAsset = TICKER_OR_SYMBOL.test(cellUnit) || isCurrency(cellUnit)
+    if (looksLikeAsset && !isBaseUnit(rowUnit)) return undefined
+    return { text: `"${written}" is not an amount of ${base}`, cause: 'amount' }
+  }
 
   return (cells, titleUnit) => {
     const written = formatCell(cells[column.index])
     const number = parseCellDecimal(cells[column.index], mark)
+    // A spreadsheet error such as `#DIV/0!` must not pass for zero.
     const isZero = Number(number?.text) === 0 && !written.startsWith('#')
-    if (isZero || /^[-–—\s]*$/.test(written)) return undefined
+    if (isZero || NO_AMOUNT.test(written)) return undefined
 
-    // A cell can be as wordy as `refund 0.1 ETH`.
-    const words = number?.unit.split(' ').filter((word) => word !== '') ?? []
-    const directions = words.map((word) => findDirection(word.toLowerCase()))
-    const cellUnit = words.filter((_, index) => directions[index] === undefined).join(' ')
-    const rowAsset = readAssetCell(source, cells)
-    // The header can refine the asset column, for example from ETH to gwei.
-    const usesColumnUnit = rowAsset === undefined || (match(rowAsset) === 0 && isBaseUnit(columnUnit))
-    const rowUnit = usesColumnUnit ? columnUnit : rowAsset
-    const unit = cellUnit || (rowUnit ?? titleUnit ?? base)
-    const exponent = match(unit)
+    const { cellUnit, hasOutgoingWord } = parseCellWords(number?.unit ?? '')
+    const rowUnit = readRowUnit(cells)
+    const statedUnit = cellUnit === '' ? (rowUnit ?? titleUnit) : cellUnit
+    const unit = statedUnit ?? base
+    const exponent = matchBase(unit)
     const isBase = typeof exponent === 'number'
 
-    const findProblem = (): Leg['problem'] => {
-      if (unit === '') return { text: 'no asset', cause: 'amount' }
-      if (exponent === 'unclear') return { text: `"${unit}" may or may not be ${base}`, cause: 'asset' }
-      if (isBase && isForeignColumn && cellUnit === '') {
-        return { text: `"${column.name}" contains ${columnUnit}, not ${base}`, cause: 'amount' }
-      }
-      if (isBase) return number === undefined ? { text: `"${written}" is not an amount`, cause: 'amount' } : undefined
-      const isTicker = /\p{Sc}|^\p{L}*\p{Lu}{3}\p{L}*$/u.test(cellUnit) || isCurrency(cellUnit)
-      const isContradictory = cellUnit !== '' && (isBaseUnit(rowUnit) || !isTicker)
-      return isContradictory ? { text: `"${written}" is not an amount of ${base}`, cause: 'amount' } : undefined
-    }
     const amount = number?.text ?? ''
+    const needsConversion = isBase && exponent !== 0 && amount !== ''
     return {
       source,
-      amount: isBase && exponent !== 0 && amount !== '' ? shiftDecimal(amount, exponent) : amount,
+      amount: needsConversion ? shiftDecimal(amount, exponent) : amount,
       asset: isBase ? base : unit,
       isBase,
-      isAssumed: cellUnit === '' && (rowUnit ?? titleUnit) === undefined,
-      isOutgoing: isOutgoingColumn(source) || directions.includes('out'),
-      problem: findProblem(),
+      isAssumed: statedUnit === undefined,
+      isOutgoing: isOutgoingColumn(source) || hasOutgoingWord,
+      problem: findProblem({ written, amount, unit, cellUnit, rowUnit }),
     }
   }
 }
 
-/** Reads the other side of a trade if it is in the base asset. It is in a text, or in a number whose asset or pair has its own column. */
-function createOtherSideReader(source: AmountColumn, { base, mark, match }: LegContext): CellReader {
+/** What was read from one amount cell and its row. */
+interface CellReading {
+  /** The cell as the file has it. */
+  readonly written: string
+  /** Empty if the cell is not a number. */
+  readonly amount: string
+  /** The unit that applies to the amount. */
+  readonly unit: string
+  /** The unit in the cell itself. It is empty if there is none. */
+  readonly cellUnit: string
+  /** The unit according to the asset column or the header. */
+  readonly rowUnit: string | undefined
+}
+
+/** Splits the words around a number into a unit and a direction. A cell can be as wordy as `refund 0.1 ETH`. */
+function parseCellWords(text: string): { readonly cellUnit: string; readonly hasOutgoingWord: boolean } {
+  const unitWords: string[] = []
+  let hasOutgoingWord = false
+  for (const word of text.split(' ')) {
+    if (word === '') continue
+    const direction = findDirection(word.toLowerCase())
+    if (direction === undefined) unitWords.push(word)
+    if (direction === 'out') hasOutgoingWord = true
+  }
+  return { cellUnit: unitWords.join(' '), hasOutgoingWord }
+}
+
+/**
+ * Creates the reader for the other side of a trade, which only returns amounts of the base asset. The cell is either a note that
+ * mentions the amount, or a plain number whose asset or trading pair is in another column.
+ */
+function createOtherSideReader(source: AmountColumn, { base, mark, matchBase }: LegContext): ColumnReader {
+  const isBaseName = (name: string): boolean => matchBase(name) === 0
   return (cells) => {
     const cell = cells[source.column.index]
     const rowAsset = readAssetCell(source, cells) ?? source.unit ?? ''
-    const isBase = isQuotedIn(rowAsset, base) || (rowAsset !== '' && match(rowAsset) === 0)
-    const written = findAmountInText(formatCell(cell), (name) => match(name) === 0) ?? (isBase ? cell : null)
+    const isCellInBase = isQuotedIn(rowAsset, base) || (rowAsset !== '' && isBaseName(rowAsset))
+    const written = findAmountInText(formatCell(cell), isBaseName) ?? (isCellInBase ? cell : null)
     if (!isFilled(written)) return undefined
-    const amount = parseCellDecimal(written, mark)?.text
+
+    const amount = parseCellDecimal(written, mark)?.text ?? ''
     if (amount === '0') return undefined
-    const problem =
-      amount === undefined
-        ? ({ text: `"${formatCell(written)}" is not an amount`, cause: 'amount' } as const)
-        : undefined
-    return { source, amount: amount ?? '', asset: base, isBase: true, isAssumed: false, isOutgoing: false, problem }
+    const leg = { source, amount, asset: base, isBase: true, isAssumed: false, isOutgoing: false }
+    if (amount !== '') return leg
+    return { ...leg, problem: { text: `"${formatCell(written)}" is not an amount`, cause: 'amount' } }
   }
 }
 
-/** A number and the word after it. A slash after the word marks a rate, as in `0.005 ETH/LINK`. */
+/** Matches a number and the word after it. It excludes rates, which have a slash after the word, as in `0.005 ETH/LINK`. */
 const AMOUNT_IN_TEXT = /(?<![\w.,])(?<number>-?[.,]?\d[\d.,]*(?:e-\d+)?) ?(?<name>[a-z][a-z\d]*)(?![\w/])/gi
 
-/** Returns the first number in a text that is followed by a name of the asset, as in `Converted 900 USDC to 0.3 ETH`. */
+/** Returns the first number in a text that is followed by a name of the asset, such as 0.3 in `Converted 900 USDC to 0.3 ETH`. */
 export function findAmountInText(text: string, isAssetName: (name: string) => boolean): string | undefined {
-  return [...text.matchAll(AMOUNT_IN_TEXT)].find(({ groups }) => isAssetName(groups?.['name'] ?? ''))?.groups?.[
-    'number'
-  ]
+  for (const match of text.matchAll(AMOUNT_IN_TEXT)) {
+    const { number, name = '' } = match.groups ?? {}
+    if (isAssetName(name)) return number
+  }
+  return undefined
 }

@@ -1,123 +1,146 @@
+import { type Err, isErr } from '../../lib/result.ts'
+import { hasTimeOfDay, parseCellTime, parseTimeOfDay } from '../cells/dates.ts'
+import { type WrittenTime, formatLocalDateTime, parseZone, resolveTime } from '../cells/time-zones.ts'
 import { type Column, type Sheet, requireColumn } from '../files/columns.ts'
-import { hasTimeOfDay, parseTimeOfDay, parseCellTime } from '../cells/dates.ts'
+import { type Cell, formatCell, isFilled } from '../files/table.ts'
 import type { Mapping } from './mapping.ts'
 import type { Row } from './read-rows.ts'
-import { type Cell, formatCell, isFilled } from '../files/table.ts'
-import { type WrittenTime, formatLocalDateTime, parseZone, resolveTime } from '../cells/time-zones.ts'
 
+/** When a payment was made. */
 export interface PaymentTime {
-  /** Milliseconds since the Unix epoch. For a date without a time, the start of that date in UTC. */
+  /** Milliseconds since the Unix epoch. For a date without a time, it is the start of that date in UTC. */
   readonly timeMs: number
+  /** False if the table only has the payment's date. */
   readonly hasTime: boolean
-  /** The date in the time zone of the result. */
+  /** The date in the time zone of the result, such as `2026-01-31`. */
   readonly day: string
 }
 
-export interface TimeProblem {
-  readonly problem: string
+/** Why a row's time can't be read. The message is written to the user's table and to the proof. */
+interface TimeError extends Err {
   /** Whether the time could be read if the mapping had a time zone. */
   readonly needsTimeZone?: boolean
 }
 
 export interface TimeColumns {
+  /** The column with the date, and usually the time of day. */
   readonly time: Column
+  /** A separate column with the time of day. */
   readonly clock: Column | undefined
+  /** A separate column with each row's time zone. */
   readonly zone: Column | undefined
 }
 
 /** @throws {TableError} if a column doesn't exist */
-export function resolveTimeColumns({ columns }: Sheet, mapping: Mapping): TimeColumns {
-  const resolve = (name: string | undefined): Column | undefined =>
-    name === undefined ? undefined : requireColumn(columns, name)
+export function resolveTimeColumns({ columns }: Sheet, { time, clock, zoneColumn }: Mapping): TimeColumns {
   return {
-    time: requireColumn(columns, mapping.time),
-    clock: resolve(mapping.clock),
-    zone: resolve(mapping.zoneColumn),
+    time: requireColumn(columns, time),
+    clock: clock === undefined ? undefined : requireColumn(columns, clock),
+    zone: zoneColumn === undefined ? undefined : requireColumn(columns, zoneColumn),
   }
 }
 
 /** Returns the time zone in which days begin and times are shown. */
 export function getResultTimeZone({ timeZone, fileTimeZone }: Mapping): string {
-  return timeZone ?? (fileTimeZone?.includes('/') === true ? fileTimeZone : 'UTC')
+  if (timeZone !== undefined) return timeZone
+  const isIanaZone = fileTimeZone?.includes('/') === true
+  return isIanaZone ? fileTimeZone : 'UTC'
 }
 
-/** Many programs write a plain date as midnight. `--rule moment` confirms that midnight is a real time. */
+/** Many programs write a plain date as midnight. With `--rule moment`, the user confirms that midnight is a real time. */
 function isPlaceholderMidnight(cell: Cell, { rule }: Mapping): boolean {
   return rule !== 'moment' && /[ T]0?0:00(?::00[.0]*Z)?$/.test(formatCell(cell))
 }
 
 /** Whether a table has times of day, and not only dates. */
 export function hasTimesOfDay({ time, clock }: TimeColumns, mapping: Mapping): boolean {
+  if (clock !== undefined) return true
   const areAllMidnight = time.cells.length > 1 && time.cells.every(({ cell }) => isPlaceholderMidnight(cell, mapping))
-  return clock !== undefined || (!areAllMidnight && time.cells.some(({ cell }) => hasTimeOfDay(cell)))
+  return !areAllMidnight && time.cells.some(({ cell }) => hasTimeOfDay(cell))
 }
 
-export function swapDayAndMonth(day: string): string {
-  return `${day.slice(0, 4)}-${day.slice(8)}-${day.slice(5, 7)}`
+/** Turns `2026-03-04` into `2026-04-03`. */
+export function swapDayAndMonth(date: string): string {
+  const year = date.slice(0, 4)
+  const month = date.slice(5, 7)
+  const day = date.slice(8)
+  return `${year}-${day}-${month}`
 }
 
-/** Returns a function that reads the time of a row. */
-export function createTimeReader(sheet: Sheet, mapping: Mapping): (row: Row) => PaymentTime | TimeProblem {
+/** Returns a function that reads the time of a row, according to a mapping's time columns, date format and time zones. */
+export function createTimeReader(sheet: Sheet, mapping: Mapping): (row: Row) => PaymentTime | TimeError {
   const columns = resolveTimeColumns(sheet, mapping)
-  const { time, clock, zone } = columns
-  const { dates: order = 'day-first', rule = 'moment' } = mapping
-  const nowYear = new Date(sheet.nowMs).getUTCFullYear()
-  const hasTimes = hasTimesOfDay(columns, mapping)
+  const { dates: dateOrder = 'day-first', rule = 'moment' } = mapping
+  const currentYear = new Date(sheet.nowMs).getUTCFullYear()
+  const tableHasTimes = hasTimesOfDay(columns, mapping)
   const resultZone = getResultTimeZone(mapping)
   const fileZone = mapping.fileTimeZone === undefined ? undefined : parseZone(mapping.fileTimeZone)
-  const datesAbove = mapping.fillDates === true ? fillDownDates(sheet, time) : []
+  const inheritedDates = mapping.fillDates === true ? fillDownDates(sheet, columns.time) : []
 
-  /** The result has no time of day if the row has only a date. */
-  function readWrittenTime({ index, cells, override }: Row): WrittenTime | TimeProblem {
-    let cell = override?.time ?? cells[time.index] ?? null
-    if (!isFilled(cell)) cell = datesAbove[index] ?? null
-    const written = parseCellTime(cell, order, nowYear)
-    if (written === undefined) return { problem: isFilled(cell) ? `"${formatCell(cell)}" is not a time` : 'no time' }
+  /** Parses a row's date and time. The result has no time of day if the row only has a date. */
+  function readWrittenTime({ index, cells, override }: Row): WrittenTime | TimeError {
+    let cell = override?.time ?? cells[columns.time.index] ?? null
+    if (!isFilled(cell)) cell = inheritedDates[index] ?? null
+    if (!isFilled(cell)) return { error: 'no time' }
+
+    const written = parseCellTime(cell, dateOrder, currentYear)
+    if (written === undefined) return { error: `"${formatCell(cell)}" is not a time` }
     if (override?.time !== undefined) return written
 
-    const day = cell instanceof Date && mapping.swapDayAndMonth === true ? swapDayAndMonth(written.day) : written.day
-    if (clock !== undefined) return { ...written, time: undefined, ...readClockColumn(cells, clock), day }
+    // Excel only swaps day and month in the cells that it converts to dates.
+    const isSwapped = cell instanceof Date && mapping.swapDayAndMonth === true
+    const day = isSwapped ? swapDayAndMonth(written.day) : written.day
+    if (columns.clock !== undefined) {
+      return { ...written, time: undefined, ...readTimeOfDayColumn(cells, columns.clock), day }
+    }
+
     const mayBePlainDate = cell instanceof Date ? mapping.rule !== 'moment' : isPlaceholderMidnight(cell, mapping)
-    const isPlainDate = !hasTimes || (mayBePlainDate && !hasTimeOfDay(cell))
+    const isPlainDate = !tableHasTimes || (mayBePlainDate && !hasTimeOfDay(cell))
     return { ...written, day, time: isPlainDate ? undefined : written.time }
+  }
+
+  /** The time zone comes from the first of these that states one: the time itself, the file, the row, and the user. */
+  function applyTimeZone(written: WrittenTime, { cells }: Row): PaymentTime | TimeError {
+    const zoneColumn = fileZone === undefined ? columns.zone : undefined
+    const zoneText = zoneColumn === undefined ? '' : formatCell(cells[zoneColumn.index])
+    const rowZone = fileZone ?? parseZone(zoneText)
+    const isUserZone = zoneText === '' || zoneText.toLowerCase().startsWith('local')
+    if (rowZone === undefined && !isUserZone && written.offset === undefined) {
+      return { error: `"${zoneText}" is not a time zone` }
+    }
+
+    const timeZone = rowZone?.zone ?? mapping.timeZone
+    const timeMs = resolveTime({ ...written, abbreviation: written.abbreviation ?? rowZone?.abbreviation }, timeZone)
+    if (isErr(timeMs)) {
+      return { error: timeMs.error, needsTimeZone: timeZone === undefined && written.offset === undefined }
+    }
+    return { timeMs, hasTime: true, day: formatLocalDateTime(timeMs, resultZone).slice(0, 10) }
   }
 
   return (row) => {
     const written = readWrittenTime(row)
-    if ('problem' in written) return written
-    if (written.time === undefined) {
-      if (rule !== 'moment') return { day: written.day, timeMs: Date.parse(written.day), hasTime: false }
-      return { problem: 'a date without a time (see --rule)' }
-    }
-    const zoneText = zone === undefined || fileZone !== undefined ? '' : formatCell(row.cells[zone.index])
-    const rowZone = fileZone ?? parseZone(zoneText)
-    const isLocal = zoneText === '' || zoneText.toLowerCase().startsWith('local')
-    if (rowZone === undefined && !isLocal && written.offset === undefined)
-      return { problem: `"${zoneText}" is not a time zone` }
+    if (isErr(written)) return written
+    if (written.time !== undefined) return applyTimeZone(written, row)
 
-    const timeZone = rowZone?.zone ?? mapping.timeZone
-    const timeMs = resolveTime({ ...written, abbreviation: written.abbreviation ?? rowZone?.abbreviation }, timeZone)
-    if (typeof timeMs === 'number')
-      return { timeMs, hasTime: true, day: formatLocalDateTime(timeMs, resultZone).slice(0, 10) }
-    return { problem: timeMs.error, needsTimeZone: timeZone === undefined && written.offset === undefined }
+    if (rule === 'moment') return { error: 'a date without a time (see --rule)' }
+    return { day: written.day, timeMs: Date.parse(written.day), hasTime: false }
   }
 }
 
-/** AM and PM can have a column of their own, next to the time of day. */
-function readClockColumn(cells: readonly Cell[], { index }: Column): Omit<WrittenTime, 'day'> | undefined {
-  const next = formatCell(cells[index + 1]).toUpperCase()
-  if (next !== 'AM' && next !== 'PM') return parseTimeOfDay(cells[index])
-  // A workbook stores a time of day as a time on its first date.
+/** Reads a separate time-of-day column. AM and PM can be in yet another column, directly to its right. */
+function readTimeOfDayColumn(cells: readonly Cell[], { index }: Column): Omit<WrittenTime, 'day'> | undefined {
+  const nextCell = formatCell(cells[index + 1]).toUpperCase()
+  if (nextCell !== 'AM' && nextCell !== 'PM') return parseTimeOfDay(cells[index])
+
+  // A workbook stores a time of day together with a placeholder date, which has to be removed.
   const timeOfDay = formatCell(cells[index]).replace(/^\d{4}\S+ /, '')
-  return parseTimeOfDay(`${timeOfDay} ${next}`)
+  return parseTimeOfDay(`${timeOfDay} ${nextCell}`)
 }
 
 /** Returns, for each row, the last date at or above it. */
-function fillDownDates({ table }: Sheet, time: Column): readonly Cell[] {
-  const dates = new Map(time.cells.map(({ row, cell }) => [row, cell]))
-  let last: Cell = null
-  return table.rows.map((_, row) => {
-    last = dates.get(row) ?? last
-    return last
-  })
+function fillDownDates({ table }: Sheet, timeColumn: Column): readonly Cell[] {
+  const datesByRow = new Map(timeColumn.cells.map(({ row, cell }) => [row, cell]))
+  const dates: Cell[] = []
+  for (const row of table.rows.keys()) dates.push(datesByRow.get(row) ?? dates.at(-1) ?? null)
+  return dates
 }

@@ -1,15 +1,17 @@
-import type { Mapping, RowOverride, Treatment } from './mapping.ts'
 import { sumDecimals } from '../cells/money.ts'
 import type { OtherRow, Payment, PaymentTable } from './apply-mapping.ts'
+import type { Mapping, RowOverride, Treatment } from './mapping.ts'
 import { readRows } from './read-rows.ts'
 import { EMPTY_VALUE, OTHER_VALUE } from './read-types.ts'
 import { mergeOverrides } from './row-overrides.ts'
+
+// The review summarizes how a mapping treated the rows of a table, so that the user can check and correct it group by group.
 
 /** Rows of one table that have the same asset, type and status, and were treated alike. */
 export interface RowGroup {
   readonly table: PaymentTable
   readonly asset: string
-  /** The value for each of the mapping's `types`. */
+  /** The rows' value for each of the mapping's `types`. */
   readonly typeValues: readonly string[]
   /** The values that are worth showing, for example `deposit, completed`. */
   readonly label: string
@@ -22,84 +24,114 @@ export interface RowGroup {
   readonly reason: string | undefined
 }
 
-const OTHER_TREATMENTS = { 'no-payment': 'skip', 'other-asset': 'other asset', refused: 'refused' } as const
+type RowOutcome = Pick<RowGroup, 'asset' | 'treatment' | 'reason'>
 
 /** Groups every row that has an amount or was refused. Payments come first, and other assets last. */
 export function groupRows(table: PaymentTable): readonly RowGroup[] {
-  const describe = (row: Payment | OtherRow): Pick<RowGroup, 'asset' | 'treatment' | 'reason'> | undefined => {
-    if (!('kind' in row)) return { asset: table.base, treatment: row.treatment, reason: undefined }
-    if (row.kind === 'no-amount') return undefined
-    return {
-      asset: row.asset ?? '',
-      treatment: OTHER_TREATMENTS[row.kind],
-      reason: row.kind === 'other-asset' ? undefined : row.reason,
-    }
-  }
-  const groups = Map.groupBy([...table.payments, ...table.others], (row) =>
-    JSON.stringify([describe(row), row.typeValues]),
-  )
-  const all = [...groups.values()].flatMap((rows) => {
+  const allRows = [...table.payments, ...table.others]
+  const rowsByKey = Map.groupBy(allRows, (row) => JSON.stringify([getOutcome(row, table), row.typeValues]))
+
+  const groups: RowGroup[] = []
+  for (const rows of rowsByKey.values()) {
     const first = rows[0] as Payment | OtherRow
-    const description = describe(first)
-    if (description === undefined) return []
+    const outcome = getOutcome(first, table)
+    if (outcome === undefined) continue
+
     const { typeValues } = first
-    const label = typeValues.filter((value) => value !== EMPTY_VALUE && value !== OTHER_VALUE).join(', ')
-    const sum = sumDecimals(rows.flatMap(({ amount }) => amount ?? []))
-    const { asset, treatment, reason } = description
-    return { table, asset, treatment, reason, typeValues, label, rows: rows.map(({ row }) => row), sum }
-  })
-  return all.toSorted((a, b) => Number(a.treatment === 'other asset') - Number(b.treatment === 'other asset'))
+    groups.push({
+      table,
+      ...outcome,
+      typeValues,
+      label: typeValues.filter((value) => value !== EMPTY_VALUE && value !== OTHER_VALUE).join(', '),
+      rows: rows.map(({ row }) => row),
+      sum: sumDecimals(rows.flatMap(({ amount }) => amount ?? [])),
+    })
+  }
+  return groups.toSorted((a, b) => Number(a.treatment === 'other asset') - Number(b.treatment === 'other asset'))
 }
 
-/** Describes a treatment for people. */
-export function describeTreatment({ treatment, reason }: RowGroup): string {
-  const labels = {
-    in: 'received',
-    out: 'sent',
-    'as signed': 'as signed',
-    skip: 'skipped',
-    'other asset': 'another asset',
-    refused: 'refused',
+/** Returns undefined for a row without an amount, which is not part of the review. */
+function getOutcome(row: Payment | OtherRow, { base }: PaymentTable): RowOutcome | undefined {
+  if (!('kind' in row)) return { asset: base, treatment: row.treatment, reason: undefined }
+
+  const { kind, asset = '', reason } = row
+  switch (kind) {
+    case 'no-amount':
+      return undefined
+    case 'no-payment':
+      return { asset, treatment: 'skip', reason }
+    case 'other-asset':
+      return { asset, treatment: 'other asset', reason: undefined }
+    case 'refused':
+      return { asset, treatment: 'refused', reason }
   }
-  return reason === undefined ? labels[treatment] : `${labels[treatment]}: ${reason}`
+}
+
+const TREATMENT_LABELS: Readonly<Record<RowGroup['treatment'], string>> = {
+  in: 'received',
+  out: 'sent',
+  'as signed': 'as signed',
+  skip: 'skipped',
+  'other asset': 'another asset',
+  refused: 'refused',
+}
+
+/** Describes a group's treatment for display, for example `received` or `skipped: hidden`. */
+export function describeTreatment({ treatment, reason }: RowGroup): string {
+  const label = TREATMENT_LABELS[treatment]
+  return reason === undefined ? label : `${label}: ${reason}`
 }
 
 /**
- * Returns a mapping in which a group has another treatment. Where possible it changes a type's treatment, which also applies to next
- * month's rows. If that would affect other groups or not be enough, it overrides the group's rows instead.
+ * Returns a mapping in which a group has another treatment. Where possible it changes the treatment of a type, which then also
+ * applies to next month's rows. If that would affect other groups or not be enough, it overrides the group's rows instead.
  */
 export function changeTreatment(group: RowGroup, treatment: Treatment): Mapping {
-  const { table, typeValues, rows, reason } = group
+  const { table, typeValues, rows } = group
   const { mapping } = table
-  const otherGroups = groupRows(table).filter(({ asset, rows: [first] }) => asset === table.base && first !== rows[0])
-  const treatments = mapping.types.map(({ values }, index) => values[typeValues[index] ?? ''])
-  const isDecidedByType =
-    (reason === undefined || treatments.includes('skip')) &&
-    !mapping.rows.some(({ row }) => rows.includes(row - 1)) &&
-    // The type of a trade describes its first column, so the other side would get the opposite of what the user chose.
-    (treatment === 'skip' ||
-      !mapping.amounts.some(({ direction }) => direction === 'opposite') ||
-      !hasOtherSideRows(group))
-  const index = typeValues.findIndex((value, position) => {
-    const isExclusive = !otherGroups.some((other) => other.typeValues[position] === value)
-    const areOthersNeutral = treatments.every((each, other) => other === position || each === 'as signed')
-    return isExclusive && (areOthersNeutral || treatment === 'skip')
-  })
-  if (!isDecidedByType || index === -1)
-    return overrideRows(
-      table,
-      rows.map((row) => ({ row: row + 1, treat: treatment })),
-    )
-  const types = mapping.types.map((type, position) =>
-    position === index ? { ...type, values: { ...type.values, [typeValues[index] ?? '']: treatment } } : type,
-  )
-  return { ...mapping, types }
+  const typeIndex = findTypeToChange(group, treatment)
+  if (typeIndex === undefined) {
+    const edits = rows.map((row) => ({ row: row + 1, treat: treatment }))
+    return overrideRows(table, edits)
+  }
+
+  const type = mapping.types[typeIndex] as Mapping['types'][number]
+  const values = { ...type.values, [typeValues[typeIndex] ?? '']: treatment }
+  return { ...mapping, types: mapping.types.with(typeIndex, { ...type, values }) }
 }
 
+/** Returns the index of a type column in which changing the group's value gives exactly this group the new treatment. */
+function findTypeToChange(group: RowGroup, newTreatment: Treatment): number | undefined {
+  const { table, typeValues, rows, reason } = group
+  const { mapping } = table
+  const currentTreatments = mapping.types.map(({ values }, index) => values[typeValues[index] ?? ''])
+
+  const isExcludedForOtherReason = reason !== undefined && !currentTreatments.includes('skip')
+  const hasOverrides = mapping.rows.some(({ row }) => rows.includes(row - 1))
+  if (isExcludedForOtherReason || hasOverrides) return undefined
+  // A trade's type refers to its main column, so the other side would get the opposite of what the user chose.
+  if (newTreatment !== 'skip' && hasOtherSideRows(group)) return undefined
+
+  const otherGroups = groupRows(table).filter((other) => other.asset === table.base && other.rows[0] !== rows[0])
+  for (const [index, value] of typeValues.entries()) {
+    const isShared = otherGroups.some((other) => other.typeValues[index] === value)
+    const areOtherColumnsNeutral = currentTreatments.every(
+      (treatment, otherIndex) => otherIndex === index || treatment === 'as signed',
+    )
+    // `skip` takes precedence over whatever the other columns say.
+    if (!isShared && (areOtherColumnsNeutral || newTreatment === 'skip')) return index
+  }
+  return undefined
+}
+
+/** Whether any of a group's amounts is the other side of a trade. */
 function hasOtherSideRows({ table, rows }: RowGroup): boolean {
-  const members = new Set(rows)
-  return readRows(table, table.mapping).some(
-    ({ index, legs }) => members.has(index) && legs[0]?.source.direction === 'opposite',
+  const { mapping } = table
+  if (!mapping.amounts.some(({ direction }) => direction === 'opposite')) return false
+
+  const rowIndexes = new Set(rows)
+  return readRows(table, mapping).some(
+    ({ index, legs }) => rowIndexes.has(index) && legs[0]?.source.direction === 'opposite',
   )
 }
 

@@ -1,95 +1,110 @@
-import { type Sheet, formatRowCells } from '../files/columns.ts'
 import { isDate } from '../cells/dates.ts'
-import type { RowOverride } from './mapping.ts'
-import { parseTreatment } from '../propose/propose-types.ts'
-import { splitEntry } from './questions.ts'
+import { type Sheet, formatRowCells } from '../files/columns.ts'
 import { type Table, TableError } from '../files/table.ts'
+import type { RowOverride } from './mapping.ts'
+import { splitEntry } from './questions.ts'
+import { parseTreatment } from './treatments.ts'
 
-/** Returns the `content` of every row. Identical rows are told apart by a number. */
+// A row override is a decision about a single row of a table, such as skipping it or correcting its amount. A saved override
+// includes the row's content, so that it can be found again after rows have been inserted or sorted.
+
+/** Returns the `content` that identifies each row of a table. Identical rows are told apart by a counter. */
 function listRowContents({ rows }: Table): readonly string[] {
   const counts = new Map<string, number>()
-  return rows.map((cells) => {
+  const contents: string[] = []
+  for (const cells of rows) {
     const text = formatRowCells(cells).join(' | ')
     const count = (counts.get(text) ?? 0) + 1
     counts.set(text, count)
-    return count === 1 ? text : `${text} (copy ${count})`
-  })
+    contents.push(count === 1 ? text : `${text} (copy ${count})`)
+  }
+  return contents
 }
 
 /** Records each row's content in its override, so that the override can be saved. */
 export function addRowContents(overrides: readonly RowOverride[], table: Table): readonly RowOverride[] {
-  const contents = overrides.length === 0 ? [] : listRowContents(table)
+  if (overrides.length === 0) return []
+  const contents = listRowContents(table)
   return overrides.map((override) => ({ ...override, content: contents[override.row - 1] }))
 }
 
-/** Moves saved overrides to where their rows are now. It drops those whose row is gone. */
+/** Moves saved overrides to the current positions of their rows, and drops those whose row no longer exists. */
 export function relocateOverrides(overrides: readonly RowOverride[], table: Table): readonly RowOverride[] {
-  const indexes = new Map(
-    overrides.length === 0 ? [] : listRowContents(table).map((content, index) => [content, index]),
-  )
-  return overrides.flatMap((override) => {
-    const { content, treat, amount, time, row } = override
-    const index = content === undefined ? row - 1 : indexes.get(content)
-    if (index === undefined) return []
-    if (treat !== null) return { ...override, row: index + 1 }
-    // Giving a refused row an amount or a time resolves it.
-    return { row: index + 1, amount, time }
-  })
+  if (overrides.length === 0) return []
+  const indexesByContent = new Map(listRowContents(table).map((content, index) => [content, index]))
+
+  const relocated: RowOverride[] = []
+  for (const override of overrides) {
+    const { content, treat, amount, time } = override
+    const index = content === undefined ? override.row - 1 : indexesByContent.get(content)
+    if (index === undefined) continue
+
+    const row = index + 1
+    // A refused row is resolved once the user has given it an amount or a time, so the refusal is dropped.
+    relocated.push(treat === null ? { row, amount, time } : { ...override, row })
+  }
+  return relocated
 }
 
-/** An entry of `--row`. */
+/** An entry of `--row`, such as `7=skip` or `May:7=0.5`. */
 export interface RowEdit extends RowOverride {
-  /** The name of the file or sheet, if the entry has one. */
+  /** The name of the file or sheet, if the entry specifies one. */
   readonly table: string | undefined
 }
 
-/** Matches an amount in an override. */
 export const OVERRIDE_AMOUNT_PATTERN = /^[+-]?\d+(?:\.\d+)?$/
+
+/** Whether a text is a valid time for an override. The year must come first, so that the table's date order doesn't matter. */
+export function isOverrideTime(text: string): boolean {
+  return /^\d{4}-/.test(text) && isDate(text)
+}
 
 /** @throws {TableError} if the entry is malformed */
 export function parseRowEdit(entry: string): RowEdit {
   const [target, value] = splitEntry(entry, 'row', '7=skip')
-  const { table, number } = /^(?:(?<table>.+):)?(?<number>[1-9]\d*)$/.exec(target)?.groups ?? {}
-  if (number === undefined)
+  const { table, rowNumber } = /^(?:(?<table>.+):)?(?<rowNumber>[1-9]\d*)$/.exec(target)?.groups ?? {}
+  if (rowNumber === undefined) {
     throw new TableError(`--row ${entry} must start with a row number, for example --row 7=skip`)
-  const edit = { table, row: Number(number) }
+  }
+
+  const row = Number(rowNumber)
   const treat = value.toLowerCase() === 'count' ? 'count' : parseTreatment(value)
-  if (treat !== undefined) return { ...edit, treat }
-  if (OVERRIDE_AMOUNT_PATTERN.test(value)) return { ...edit, amount: value }
-  if (isOverrideTime(value)) return { ...edit, time: value }
+  if (treat !== undefined) return { table, row, treat }
+  if (OVERRIDE_AMOUNT_PATTERN.test(value)) return { table, row, amount: value }
+  if (isOverrideTime(value)) return { table, row, time: value }
   throw new TableError(
     `--row ${entry} must end in skip, count, in, out or signed, an amount such as -0.5, or a time such as 2026-11-05 14:05`,
   )
 }
 
-/** The year must come first, so that the time doesn't depend on the table's date order. */
-export function isOverrideTime(text: string): boolean {
-  return /^\d{4}-/.test(text) && isDate(text)
-}
-
-/** Whether an entry of `--row` can refer to a table. */
-export function isEditForSheet({ table }: RowEdit, { name, fileName, table: { sheet } }: Sheet): boolean {
-  return table === undefined || [name, fileName, sheet].includes(table)
+/** Whether an entry of `--row` can refer to a table. An entry without a table name can refer to any table. */
+export function isEditForSheet(edit: RowEdit, { name, fileName, table }: Sheet): boolean {
+  return edit.table === undefined || [name, fileName, table.sheet].includes(edit.table)
 }
 
 /**
- * Merges the user's edits into a list of overrides. An edit replaces whatever the program had proposed for its row.
+ * Merges the user's edits into a list of overrides. An edit replaces whatever the program had proposed for its row, and extends
+ * the user's earlier edits.
  *
- * @throws {TableError} if a row doesn't exist
+ * @throws {TableError} if a row is empty or doesn't exist
  */
 export function mergeOverrides(
   overrides: readonly RowOverride[],
   edits: readonly RowOverride[],
   { rows }: Table,
 ): readonly RowOverride[] {
-  const byRow = new Map(overrides.map((override) => [override.row, override]))
+  const overridesByRow = new Map(overrides.map((override) => [override.row, override]))
   for (const edit of edits) {
-    const previous = byRow.get(edit.row)
-    const kept = previous?.reason === undefined ? previous : undefined
-    const { row, treat = kept?.treat, amount = kept?.amount, time = kept?.time } = edit
-    byRow.set(row, { row, treat, amount, time })
+    const previous = overridesByRow.get(edit.row)
+    // Only the program's overrides have a reason.
+    const earlierEdit = previous?.reason === undefined ? previous : undefined
+    const { row, treat = earlierEdit?.treat, amount = earlierEdit?.amount, time = earlierEdit?.time } = edit
+    overridesByRow.set(row, { row, treat, amount, time })
   }
-  const missing = [...byRow.keys()].find((row) => formatRowCells(rows[row - 1]).length === 0)
-  if (missing !== undefined) throw new TableError(`cannot override row ${missing}, because it is empty`)
-  return [...byRow.values()]
+
+  for (const row of overridesByRow.keys()) {
+    const isEmpty = formatRowCells(rows[row - 1]).length === 0
+    if (isEmpty) throw new TableError(`cannot override row ${row}, because it is empty`)
+  }
+  return [...overridesByRow.values()]
 }

@@ -4,19 +4,18 @@ import { codeUnitsToString, binaryStringToBytes } from '../files/encoding.ts'
 import type { Mapping } from '../mapping/mapping.ts'
 import { type Cell, formatCell } from '../files/table.ts'
 
-/**
- * A proof is bound to its tables by two encrypted fields. Their key exists only in the tables: each valued row has a code that consists
- * of the row's position in the proof and the key. Someone with both files can see what was changed, and someone with only the proof
- * learns no amounts.
- *
- * The field names of the following types are part of the proof's format.
- */
+// A proof of payments is bound to the user's valued tables by two encrypted fields, `payments` and `ledger`, which contain a copy
+// of the tables' relevant cells. The encryption key exists only in the tables: each valued row has a "proof code" that consists of
+// the row's position in the proof and the key. Someone with both files can see what was changed, and someone with only the proof
+// learns no amounts.
+//
+// The field names of the following types are part of the proof's format.
 
 /** One table in the field `payments`. */
 export interface BoundTable {
   /** The columns that were read, starting with the time column. `place` is the column's index. */
   readonly read: readonly { readonly name: string; readonly place: number }[]
-  /** The headers of the columns that were added after the code. */
+  /** The headers of the columns that were added after the proof code. */
   readonly added: readonly string[]
   readonly rows: readonly BoundPayment[]
   /** Set since release 1.0, so that removing the field `ledger` doesn't go unnoticed. */
@@ -24,8 +23,12 @@ export interface BoundTable {
 }
 
 /**
- * The index of the payment's price in the proof (-1 if it has none), its amount, the cells that were read, and the cells that were
- * added. The added cells leave out what follows from the price.
+ * One valued row.
+ *
+ * - `price`: the index of the payment's price in the proof, or -1 if the proof doesn't contain it.
+ * - `amount`: the signed amount.
+ * - `read`: the row's cells in the columns that were read.
+ * - `added`: the cells that were added. If the price is in the proof, those that follow from it are left out.
  */
 export type BoundPayment = readonly [price: number, amount: string, read: readonly string[], added: readonly string[]]
 
@@ -37,7 +40,7 @@ export interface BoundLedger {
   readonly mapping: Mapping
   /** The positions of the amount columns in the table's `read`. */
   readonly amountColumns: readonly number[]
-  /** Every row that has an amount but no value. */
+  /** Every row that has an amount but no value, with its cells in the columns that were read. */
   readonly rows: readonly (readonly [read: readonly string[], reason: string])[]
 }
 
@@ -46,6 +49,7 @@ export interface Binding {
   readonly ledger: readonly BoundLedger[]
 }
 
+/** The header of the added column that contains the proof codes. */
 export const CODE_HEADER = 'Proof code'
 /** Stands in for the id of a price that is a day's mean. */
 export const MEAN_PRICE_ID = 'mean of the day'
@@ -55,8 +59,9 @@ export const PROVEN_COLUMN_COUNT = 4
 /** Each key encrypts each field once, so one fixed nonce per field is safe. */
 const NONCES = { payments: new Uint8Array(12), ledger: new Uint8Array(12).fill(1) } as const
 
+/** Holds the key of one proof. */
 export interface Sealer {
-  /** Returns the code for the payment at an index, counted across all tables. */
+  /** Returns the proof code for the payment at an index, counted across all tables. */
   createCode(index: number): string
   /** Encrypts the fields for the proof. It must be called only once. */
   seal(binding: Binding): Record<keyof Binding, string>
@@ -66,15 +71,20 @@ export interface Sealer {
 export function createSealer(): Sealer {
   const key = crypto.getRandomValues(new Uint8Array(16))
   const encodedKey = base32nopad.encode(key)
-  const encrypt = (binding: Binding, field: keyof Binding): string =>
-    btoa(codeUnitsToString(gcm(key, NONCES[field]).encrypt(new TextEncoder().encode(JSON.stringify(binding[field])))))
+
+  function encrypt(binding: Binding, field: keyof Binding): string {
+    const plaintext = new TextEncoder().encode(JSON.stringify(binding[field]))
+    const ciphertext = gcm(key, NONCES[field]).encrypt(plaintext)
+    return btoa(codeUnitsToString(ciphertext))
+  }
+
   return {
     createCode: (index) => `${index + 1}-${encodedKey}`,
     seal: (binding) => ({ payments: encrypt(binding, 'payments'), ledger: encrypt(binding, 'ledger') }),
   }
 }
 
-/** Returns undefined if the cell doesn't contain a code. */
+/** Splits a proof code such as `12-ABCD…` into the payment's index and the key. It returns undefined for any other cell. */
 export function parseProofCode(cell: Cell | undefined): { readonly index: number; readonly key: string } | undefined {
   const { number, key } = /^(?<number>\d+)-(?<key>[A-Z2-7]{26})$/.exec(formatCell(cell))?.groups ?? {}
   return key === undefined ? undefined : { index: Number(number) - 1, key }
@@ -88,8 +98,9 @@ export function unseal<Field extends keyof Binding>(
 ): Binding[Field] | undefined {
   if (sealed === undefined) return undefined
   try {
-    const bytes = gcm(base32nopad.decode(key), NONCES[field]).decrypt(binaryStringToBytes(atob(sealed)))
-    return JSON.parse(new TextDecoder().decode(bytes)) as Binding[Field]
+    const ciphertext = binaryStringToBytes(atob(sealed))
+    const plaintext = gcm(base32nopad.decode(key), NONCES[field]).decrypt(ciphertext)
+    return JSON.parse(new TextDecoder().decode(plaintext)) as Binding[Field]
   } catch {
     return undefined
   }

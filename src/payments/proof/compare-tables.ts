@@ -2,28 +2,30 @@ import { getOrInsert } from '../../lib/memoize.ts'
 import { formatCount, formatList } from '../../lib/text.ts'
 import { type Price, parsePrice } from '../../protocol/price.ts'
 import type { PriceList } from '../../protocol/proofs/price-list.ts'
-import { type BoundLedger, type BoundTable, CODE_HEADER, MEAN_PRICE_ID, parseProofCode, unseal } from './binding.ts'
 import { isDate } from '../cells/dates.ts'
-import type { Mapping } from '../mapping/mapping.ts'
 import { computeValue, formatGrouped, getDecimalPlaces, sumDecimals } from '../cells/money.ts'
-import { isSameCell } from './same-cell.ts'
 import { type NamedBytes, openTableFile } from '../files/table-file.ts'
 import { type Cell, type Table, TableError, formatCell, isFilled } from '../files/table.ts'
+import type { Mapping } from '../mapping/mapping.ts'
+import { type BoundLedger, type BoundTable, CODE_HEADER, MEAN_PRICE_ID, parseProofCode, unseal } from './binding.ts'
+import { isSameCell } from './same-cell.ts'
 import { matchUnvaluedRows } from './unvalued-rows.ts'
 
-/** The field names of these types appear in the JSON output of `verify`. */
+/** The result for one row. The field names and states of this type and the next appear in the JSON output of `verify`. */
 export interface ComparedRow {
   readonly state: 'right' | 'changed' | 'missing' | 'added'
-  /** Where the row is, or the time of a missing row. */
+  /** The file and number of the row. For a missing row, it is the row's time. */
   readonly place: string
-  /** What was paid, or what is wrong. */
+  /** Describes the payment, or what is wrong with the row. */
   readonly text: string
 }
 
 export interface ComparedTables {
   /** Every payment, and every other row that differs from the proof. It is empty if the tables belong to another proof. */
   readonly rows: readonly ComparedRow[]
+  /** Whether the tables match the proof completely. */
   readonly isRight: boolean
+  /** A summary for display. */
   readonly sentence: string
   /** The mappings with which the tables were read. Proofs from before release 1.0 have none. */
   readonly mappings?: readonly Mapping[] | undefined
@@ -32,24 +34,27 @@ export interface ComparedTables {
 /** A payment as the proof describes it. */
 interface ProvenPayment {
   readonly table: BoundTable
-  readonly read: readonly string[]
-  /** The price, the value, and the other added cells. */
-  readonly added: readonly string[]
+  /** The cells that were read from the original table, followed by the cells that were added to it. */
+  readonly expectedCells: readonly string[]
+  /** The payment's time, as the table had it. */
+  readonly time: string
+  readonly value: string | undefined
   readonly isProven: boolean
-  readonly text: string
+  readonly description: string
 }
 
-/** A sheet that has a column of codes. */
+/** A sheet that `gossip-price value` has written, which is recognized by its column of proof codes. */
 interface ValuedSheet {
   readonly fileName: string
+  /** Identifies the sheet in messages. */
   readonly name: string
   readonly rows: Table['rows']
   readonly codeColumn: number
-  /** -1 if the table has no header. */
+  /** The index of the header row, or -1 if there is none. */
   readonly headerRow: number
 }
 
-/** A row that has an amount but no value, as the table has it now. */
+/** A row of the user's table that has an amount but no value. */
 interface UnvaluedRow {
   readonly place: string
   readonly cells: readonly Cell[]
@@ -57,26 +62,30 @@ interface UnvaluedRow {
   readonly isTotal: boolean
 }
 
+/** The decrypted content of a proof, and what has been found in the sheets so far. */
 interface Comparison {
   readonly key: string
   readonly tables: readonly BoundTable[]
   readonly ledgers: readonly BoundLedger[] | undefined
   readonly payments: readonly ProvenPayment[]
-  /** The payments that no sheet has had so far. */
+  /** The payments that have not been found in any sheet yet. */
   readonly missing: Set<ProvenPayment>
-  /** By layout, because users may merge or split tables that have the same columns. */
-  readonly unvaluedRows: Map<string, UnvaluedRow[]>
+  /** These rows are grouped by layout rather than by table, because users may merge or split tables with the same columns. */
+  readonly unvaluedRowsByLayout: Map<string, UnvaluedRow[]>
 }
 
 /**
- * Compares tables with the proof of their values, even after a spreadsheet has sorted them or saved them in another format.
+ * Checks that valued tables still match their proof, and reports every row that was changed, removed or added. This works even
+ * after a spreadsheet has sorted the tables or saved them in another format. `binding.ts` explains how the two are linked.
  *
- * @param list - the verified prices of the proof
- * @throws {TableError} if a file is not a table, or the proof is too old to be bound to one
+ * @param proof - the proof's prices, which must already be verified
+ * @throws {TableError} if a file is not a table, or if the proof is too old to be bound to one
  */
-export async function compareTables(files: readonly NamedBytes[], list: PriceList): Promise<ComparedTables> {
-  if (list.payments === undefined)
+export async function compareTables(files: readonly NamedBytes[], proof: PriceList): Promise<ComparedTables> {
+  if (proof.payments === undefined) {
     throw new TableError('this proof is too old to be compared with its table. Ask for a new one')
+  }
+
   const sheets = (await Promise.all(files.map(findValuedSheets))).flat()
   const unvaluedFile = files.find(({ name }) => !sheets.some(({ fileName }) => fileName === name))
   if (unvaluedFile !== undefined) {
@@ -84,63 +93,86 @@ export async function compareTables(files: readonly NamedBytes[], list: PriceLis
       `${unvaluedFile.name} has no column "${CODE_HEADER}". Choose the table whose name ends in -valued.`,
     )
   }
-  const keys = new Set(
-    sheets.flatMap(({ rows, codeColumn }) => rows.flatMap((cells) => parseProofCode(cells[codeColumn])?.key ?? [])),
-  )
-  const key = [...keys].find((candidate) => unseal('payments', list.payments, candidate) !== undefined)
-  if (key === undefined)
-    return createUnrelatedResult('The table belongs to another proof. Choose the proof that was made with it.')
 
-  const tables = unseal('payments', list.payments, key) ?? []
-  const ledgers = unseal('ledger', list.ledger, key)
-  const payments = tables.flatMap((table) => listProvenPayments(table, list))
-  const comparison = { key, tables, ledgers, payments, missing: new Set(payments), unvaluedRows: new Map() }
-  const rows = sheets.flatMap((sheet) => compareSheet(sheet, comparison))
-  for (const { read, text } of comparison.missing) rows.push({ state: 'missing', place: read[0] ?? '', text })
-  const allRows = [...rows, ...compareUnvaluedRows(comparison)]
+  const key = listKeys(sheets).find((candidate) => unseal('payments', proof.payments, candidate) !== undefined)
+  if (key === undefined) {
+    return createUnrelatedResult('The table belongs to another proof. Choose the proof that was made with it.')
+  }
+
+  const tables = unseal('payments', proof.payments, key) ?? []
+  const ledgers = unseal('ledger', proof.ledger, key)
+  const payments = tables.flatMap((table) => listProvenPayments(table, proof))
+  const comparison = { key, tables, ledgers, payments, missing: new Set(payments), unvaluedRowsByLayout: new Map() }
+
+  const valuedResults = sheets.flatMap((sheet) => compareSheet(sheet, comparison))
+  for (const { time, description } of comparison.missing) {
+    valuedResults.push({ state: 'missing', place: time, text: description })
+  }
+  const rows = [...valuedResults, ...compareUnvaluedRows(comparison)]
   return {
-    rows: allRows,
-    isRight: allRows.every(({ state }) => state === 'right'),
-    sentence: summarizeComparison(allRows, comparison, list),
+    rows,
+    isRight: rows.every(({ state }) => state === 'right'),
+    sentence: summarizeComparison(rows, comparison, proof),
     mappings: ledgers?.map(({ mapping }) => mapping),
   }
 }
 
-function createUnrelatedResult(sentence: string): ComparedTables {
-  return { rows: [], isRight: false, sentence }
+function createUnrelatedResult(message: string): ComparedTables {
+  return { rows: [], isRight: false, sentence: message }
 }
 
 async function findValuedSheets(file: NamedBytes): Promise<readonly ValuedSheet[]> {
   const { tables } = await openTableFile(file, { isValued: true })
-  return tables.flatMap(({ sheet, rows }) => {
-    const codeColumn = rows.find((cells) => cells.some(isCode))?.findIndex(isCode)
-    if (codeColumn === undefined) return []
+  const sheets: ValuedSheet[] = []
+  for (const { sheet, rows } of tables) {
+    const codeColumn = rows.find((cells) => cells.some(isCodeOrItsHeader))?.findIndex(isCodeOrItsHeader)
+    if (codeColumn === undefined) continue
+
     const headerRow = rows.findIndex((cells) => cells[codeColumn] === CODE_HEADER)
-    return {
-      fileName: file.name,
-      name: sheet === undefined ? file.name : `${file.name}, ${sheet}`,
-      rows,
-      codeColumn,
-      headerRow,
-    }
-  })
+    const name = sheet === undefined ? file.name : `${file.name}, ${sheet}`
+    sheets.push({ fileName: file.name, name, rows, codeColumn, headerRow })
+  }
+  return sheets
 }
 
-function isCode(cell: Cell): boolean {
+function isCodeOrItsHeader(cell: Cell): boolean {
   return cell === CODE_HEADER || parseProofCode(cell) !== undefined
 }
 
+/** Returns the distinct keys in the sheets' codes. There are several if a user has merged the results of several runs. */
+function listKeys(sheets: readonly ValuedSheet[]): readonly string[] {
+  const keys = new Set<string>()
+  for (const { rows, codeColumn } of sheets) {
+    for (const cells of rows) {
+      const code = parseProofCode(cells[codeColumn])
+      if (code !== undefined) keys.add(code.key)
+    }
+  }
+  return [...keys]
+}
+
+/** Reconstructs a table's valued rows. If a payment's price is proven, its value is recomputed from that price. */
 function listProvenPayments(table: BoundTable, { pair, prices }: PriceList): readonly ProvenPayment[] {
   const [base = '', currency = ''] = pair.split('-')
   const places = getDecimalPlaces(currency)
-  return table.rows.map(([priceIndex, amount, read, storedCells]) => {
-    const [time = read[0] ?? '', price, ...priceTimeAndId] = prices[priceIndex]?.texts ?? []
-    const origin = prices[priceIndex]?.rule === 'mean' ? [time, MEAN_PRICE_ID] : priceTimeAndId
+
+  return table.rows.map(([priceIndex, amount, readCells, storedCells]) => {
+    const [writtenTime = ''] = readCells
+    const listedPrice = prices[priceIndex]
+    const [time = writtenTime, price, ...priceTimeAndId] = listedPrice?.texts ?? []
     const isProven = price !== undefined
-    const provenCells = isProven ? [price, computeValue(amount, parsePrice(price) as Price, places), ...origin] : []
-    const added = [...provenCells, ...storedCells]
-    const text = `${amount} ${base} at ${time}, worth ${formatGrouped(added[1] ?? '')} ${currency}`
-    return { table, read, added, isProven, text: isProven ? text : `${text}, whose price is not proven` }
+
+    let addedCells = storedCells
+    if (isProven) {
+      const provenValue = computeValue(amount, parsePrice(price) as Price, places)
+      const priceOrigin = listedPrice?.rule === 'mean' ? [time, MEAN_PRICE_ID] : priceTimeAndId
+      addedCells = [price, provenValue, ...priceOrigin, ...storedCells]
+    }
+
+    const [, value] = addedCells
+    let description = `${amount} ${base} at ${time}, worth ${formatGrouped(value ?? '')} ${currency}`
+    if (!isProven) description += ', whose price is not proven'
+    return { table, expectedCells: [...readCells, ...addedCells], time: writtenTime, value, isProven, description }
   })
 }
 
@@ -148,108 +180,138 @@ function getLayoutKey({ read }: BoundTable): string {
   return JSON.stringify(read)
 }
 
-/** Compares a sheet's valued rows, and collects the others in `unvaluedRows`. */
-function compareSheet(
-  sheet: ValuedSheet,
-  { key, tables, ledgers, payments, missing, unvaluedRows }: Comparison,
-): ComparedRow[] {
+/** Compares a sheet's valued rows with the proof. It updates `missing`, and collects the other rows in `unvaluedRowsByLayout`. */
+function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly ComparedRow[] {
+  const { key, tables, ledgers, payments, missing, unvaluedRowsByLayout } = comparison
   const { rows, codeColumn, headerRow } = sheet
   const header = rows[headerRow]?.map(formatCell) ?? []
   const paymentsByRow = rows.map((cells) => {
     const code = parseProofCode(cells[codeColumn])
     return code?.key === key ? payments[code.index] : undefined
   })
-  // A table without any payment has no codes, and is recognized by its columns.
-  const hasColumns = ({ read }: BoundTable): boolean => read.every(({ name, place }) => header[place] === name)
-  const withoutPayments = tables.filter((table) => table.rows.length === 0)
-  const table =
-    paymentsByRow.find(Boolean)?.table ?? withoutPayments.find(hasColumns) ?? tables.find(hasColumns) ?? tables[0]
+  const table = paymentsByRow.find((payment) => payment !== undefined)?.table ?? findTableByHeader(header, tables)
   if (table === undefined) return []
-  const columns = [...table.read, ...table.added.map((name, index) => ({ name, place: codeColumn + 1 + index }))]
-  // Columns may have been moved or inserted.
-  const indexes = columns.map(({ name, place }, position) => {
-    const moved = header.indexOf(name, position < table.read.length ? 0 : codeColumn)
-    return header[place] === name || moved === -1 ? place : moved
-  })
-  const totalValue = sumDecimals(paymentsByRow.flatMap((payment) => payment?.added[1] ?? []))
-  const totalAmount = sumDecimals(table.rows.map(([, amount]) => amount))
-  const amountColumns = ledgers?.[tables.indexOf(table)]?.amountColumns ?? []
 
-  return rows.flatMap((rowCells, index): ComparedRow | readonly [] => {
+  const columns = locateColumns(table, header, codeColumn)
+  const readCount = table.read.length
+  const amountPositions = ledgers?.[tables.indexOf(table)]?.amountColumns ?? []
+  // Users often add a row with the totals, which is not reported as long as it is correct.
+  const totalValue = sumDecimals(paymentsByRow.flatMap((payment) => payment?.value ?? []))
+  const totalAmount = sumDecimals(table.rows.map(([, amount]) => amount))
+
+  const results: ComparedRow[] = []
+  for (const [index, rowCells] of rows.entries()) {
     const payment = paymentsByRow[index]
     const place = `${sheet.name}, row ${index + 1}`
-    const cells = indexes.map((column) => rowCells[column] ?? null)
-    if (payment !== undefined && missing.delete(payment)) {
-      const differences = describeDifferences(cells, [...payment.read, ...payment.added], columns)
-      return { state: differences === '' ? 'right' : 'changed', place, text: differences || payment.text }
+    const cells = columns.map((column) => rowCells[column.place] ?? null)
+    if (payment !== undefined && missing.has(payment)) {
+      missing.delete(payment)
+      const differences = describeDifferences(cells, payment.expectedCells, columns)
+      if (differences === '') results.push({ state: 'right', place, text: payment.description })
+      else results.push({ state: 'changed', place, text: differences })
+      continue
     }
 
-    const [, value, , reason] = cells.slice(table.read.length)
-    const isDated = /\d/.test(formatCell(cells[0]))
-    const isData = index > headerRow || isDate(cells[0])
-    const amounts = amountColumns.map((position) => cells[position]).filter(isFilled)
+    // In a row without a value, the column for the price id contains the reason instead.
+    const [time] = cells
+    const [, value, , reason] = cells.slice(readCount)
+    const isDated = /\d/.test(formatCell(time))
     const isTotalValue = !isDated && isSameCell(value, totalValue)
-    if (isData && amounts.length > 0 && (!isFilled(value) || isTotalValue)) {
+    const claimsValue = isFilled(value) && !isTotalValue
+    const amounts = amountPositions.map((position) => cells[position]).filter(isFilled)
+    const isData = index > headerRow || isDate(time)
+    if (isData && amounts.length > 0 && !claimsValue) {
       const isTotal = !isDated && (isTotalValue || amounts.every((amount) => isSameCell(amount, totalAmount)))
-      getOrInsert(unvaluedRows, getLayoutKey(table), () => []).push({
-        place,
-        cells: cells.slice(0, table.read.length),
-        isTotal,
-      })
-      return []
+      const unvaluedRows = getOrInsert(unvaluedRowsByLayout, getLayoutKey(table), () => [])
+      unvaluedRows.push({ place, cells: cells.slice(0, readCount), isTotal })
+      continue
     }
-    // A row without a value has a reason in place of the price id.
-    const isAdded = isFilled(value) ? !isTotalValue : isDated && !isFilled(reason)
-    if (index <= headerRow || (headerRow === -1 && !isDated) || !isAdded) return []
-    const text =
-      payment === undefined
-        ? `it is not in the proof, and has ${formatCell(value) || 'no value'}`
-        : `a copy of ${payment.text}`
-    return { state: 'added', place, text }
-  })
+
+    const isInBody = headerRow === -1 ? isDated : index > headerRow
+    const isUnexplained = isDated && !isFilled(value) && !isFilled(reason)
+    if (isInBody && (claimsValue || isUnexplained)) {
+      results.push({ state: 'added', place, text: describeAddedRow(payment, value) })
+    }
+  }
+  return results
 }
 
-function describeDifferences(cells: readonly Cell[], expected: readonly string[], columns: BoundTable['read']): string {
-  const differences = expected.flatMap((text, index) => {
-    if (isSameCell(cells[index], text)) return []
-    const shown = /^-?\d+\.\d+$/.test(text) ? formatGrouped(text) : text
-    return `"${columns[index]?.name}" is ${formatCell(cells[index]) || 'empty'}, but should be ${shown || 'empty'}`
-  })
+/** A table without any payment has no codes, so it has to be recognized by its columns. */
+function findTableByHeader(header: readonly string[], tables: readonly BoundTable[]): BoundTable | undefined {
+  const matching = tables.filter(({ read }) => read.every(({ name, place }) => header[place] === name))
+  return matching.find(({ rows }) => rows.length === 0) ?? matching[0] ?? tables[0]
+}
+
+/** Returns the current positions of the columns that were read and added. The user may have moved or inserted columns. */
+function locateColumns(table: BoundTable, header: readonly string[], codeColumn: number): BoundTable['read'] {
+  function locate(name: string, originalPlace: number, searchFrom: number): BoundTable['read'][number] {
+    const foundPlace = header.indexOf(name, searchFrom)
+    const hasMoved = header[originalPlace] !== name && foundPlace !== -1
+    return { name, place: hasMoved ? foundPlace : originalPlace }
+  }
+
+  const readColumns = table.read.map(({ name, place }) => locate(name, place, 0))
+  const addedColumns = table.added.map((name, index) => locate(name, codeColumn + 1 + index, codeColumn))
+  return [...readColumns, ...addedColumns]
+}
+
+/** @param copiedPayment - the payment whose code the row has, if an earlier row already had that code */
+function describeAddedRow(copiedPayment: ProvenPayment | undefined, value: Cell | undefined): string {
+  if (copiedPayment !== undefined) return `a copy of ${copiedPayment.description}`
+  return `it is not in the proof, and has ${formatCell(value) || 'no value'}`
+}
+
+/** Returns an empty string if all cells are as expected. */
+function describeDifferences(
+  cells: readonly Cell[],
+  expectedCells: readonly string[],
+  columns: BoundTable['read'],
+): string {
+  const differences: string[] = []
+  for (const [index, expected] of expectedCells.entries()) {
+    if (isSameCell(cells[index], expected)) continue
+    const actualText = formatCell(cells[index]) || 'empty'
+    const isDecimal = /^-?\d+\.\d+$/.test(expected)
+    const expectedText = isDecimal ? formatGrouped(expected) : expected || 'empty'
+    differences.push(`"${columns[index]?.name}" is ${actualText}, but should be ${expectedText}`)
+  }
   return differences.join('; ')
 }
 
 /** Compares the rows that have an amount but no value with the proof's ledger. */
-function compareUnvaluedRows({ tables, ledgers, unvaluedRows }: Comparison): readonly ComparedRow[] {
+function compareUnvaluedRows({ tables, ledgers, unvaluedRowsByLayout }: Comparison): readonly ComparedRow[] {
   if (ledgers === undefined) {
-    const text = 'its list of the rows without a value was removed or changed'
-    return tables.some(({ hasLedger }) => hasLedger) ? [{ state: 'missing', place: 'the proof', text }] : []
+    if (!tables.some(({ hasLedger }) => hasLedger)) return []
+    return [
+      { state: 'missing', place: 'the proof', text: 'its list of the rows without a value was removed or changed' },
+    ]
   }
-  const byLayout = Map.groupBy(tables.keys(), (index) => getLayoutKey(tables[index] as BoundTable))
-  const rows: ComparedRow[] = []
-  for (const [layout, indexes] of byLayout) {
-    const [first = 0] = indexes
-    const columns = tables[first]?.read ?? []
-    const boundRows = indexes.flatMap((index) => ledgers[index]?.rows ?? [])
+
+  const tableIndexesByLayout = Map.groupBy(tables.keys(), (index) => getLayoutKey(tables[index] as BoundTable))
+  const results: ComparedRow[] = []
+  for (const [layout, tableIndexes] of tableIndexesByLayout) {
+    const [firstIndex = 0] = tableIndexes
+    const columns = tables[firstIndex]?.read ?? []
+    const amountPositions = ledgers[firstIndex]?.amountColumns ?? []
+    const boundRows = tableIndexes.flatMap((index) => ledgers[index]?.rows ?? [])
     const { changed, added, missing } = matchUnvaluedRows(
-      unvaluedRows.get(layout) ?? [],
+      unvaluedRowsByLayout.get(layout) ?? [],
       boundRows,
-      ledgers[first]?.amountColumns ?? [],
+      amountPositions,
     )
-    for (const [{ place, cells }, [read]] of changed) {
-      rows.push({ state: 'changed', place, text: describeDifferences(cells, read, columns) })
+
+    for (const [{ place, cells }, [expectedCells]] of changed) {
+      results.push({ state: 'changed', place, text: describeDifferences(cells, expectedCells, columns) })
     }
     for (const { place, cells, isTotal } of added) {
-      if (!isTotal) rows.push({ state: 'added', place, text: `it is not in the proof (${formatCells(cells)})` })
+      if (!isTotal) results.push({ state: 'added', place, text: `it is not in the proof (${formatCells(cells)})` })
     }
     for (const [[time, ...cells], reason] of missing) {
-      rows.push({
-        state: 'missing',
-        place: time || 'no time',
-        text: `a row without a value (${formatCells(cells)}): ${reason}`,
-      })
+      const text = `a row without a value (${formatCells(cells)}): ${reason}`
+      results.push({ state: 'missing', place: time || 'no time', text })
     }
   }
-  return rows
+  return results
 }
 
 function formatCells(cells: readonly Cell[]): string {
@@ -261,13 +323,18 @@ function summarizeComparison(
   { payments, ledgers }: Comparison,
   { pair }: PriceList,
 ): string {
-  const byState = Map.groupBy(rows, ({ state }) => state)
-  const counts = Array.from(byState, ([state, same]) => `${same.length} ${state === 'right' ? 'correct' : state}`)
-  const total = `${formatGrouped(sumDecimals(payments.map(({ added }) => added[1] ?? '0')))} ${pair.split('-')[1]}`
+  const [, currency] = pair.split('-')
+  const total = formatGrouped(sumDecimals(payments.map(({ value }) => value ?? '0')))
   const unprovenCount = payments.filter(({ isProven }) => !isProven).length
   const unproven = unprovenCount === 0 ? '' : `, ${unprovenCount} without a proven price`
-  const unvaluedCount = ledgers?.reduce((sum, ledger) => sum + ledger.rows.length, 0) ?? 0
-  let coverage = unvaluedCount === 0 ? '' : ` It also covers ${formatCount(unvaluedCount, 'row')} without a value.`
-  if (ledgers === undefined) coverage = ' It does not cover rows without a value.'
-  return `The proof has ${formatCount(payments.length, 'payment')} worth ${total}${unproven}.${coverage} Rows of the table: ${formatList(counts)}.`
+  const sentences = [`The proof has ${formatCount(payments.length, 'payment')} worth ${total} ${currency}${unproven}.`]
+
+  const unvaluedCount = ledgers?.reduce((sum, ledger) => sum + ledger.rows.length, 0)
+  if (unvaluedCount === undefined) sentences.push('It does not cover rows without a value.')
+  else if (unvaluedCount > 0) sentences.push(`It also covers ${formatCount(unvaluedCount, 'row')} without a value.`)
+
+  const rowsByState = Map.groupBy(rows, ({ state }) => (state === 'right' ? 'correct' : state))
+  const counts = Array.from(rowsByState, ([state, stateRows]) => `${stateRows.length} ${state}`)
+  sentences.push(`Rows of the table: ${formatList(counts)}.`)
+  return sentences.join(' ')
 }

@@ -9,84 +9,130 @@ import { toHex } from '../../protocol/hex.ts'
 import type { MomentProof, MomentsProof, ProvenRounds } from '../../protocol/proofs/verify-moments.ts'
 import { toTimestampsField } from '../../protocol/timestamps/day-timestamps.ts'
 import { findDayOfRound } from '../valuation/day-prices.ts'
-import type { ValuedPayment } from '../valuation/value-payments.ts'
+import type { ValuedPayment } from '../valuation/valued-payment.ts'
+
+const HASH_BYTES = 32
+
+/** The JSON in which the client returns the proof of one day. */
+type DayProofJson = ListedDay & Pick<PriceDayProof, 'signed' | 'stamp'>
 
 /**
- * Proves prices in a file. It lacks moments that nothing proves yet.
+ * Creates the proof of the prices that were used for some payments. It contains no amounts.
+ *
+ * A price from a signed day is proven with that day's record, which also shows that no other price applies. A more recent price
+ * only gets its signatures. A price that has neither, such as the mean of a day that is not signed yet, is left out.
  *
  * @param days - the days that contain the prices, in ascending order
  */
 export function createPaymentsProof(
-  moments: readonly Pick<ValuedPayment, 'rule' | 'price'>[],
+  payments: readonly Pick<ValuedPayment, 'rule' | 'price'>[],
   days: readonly PricesOfDay[],
   { pair, timeZone }: Pick<MomentsProof, 'pair' | 'timeZone'>,
 ): MomentsProof {
-  const needed = new Set<number>()
-  const proofs = moments.flatMap(({ rule, price: { rounds, verifiedPrice: single } }): MomentProof | readonly [] => {
-    const numbers = Array.from({ length: rounds.last - rounds.first + 1 }, (_, index) => rounds.first + index)
-    if (numbers.every((round) => findDayOfRound(days, round)?.proof !== undefined)) {
-      for (const round of numbers) needed.add(round)
-      return rule
+  const neededRounds = new Set<number>()
+  const moments: MomentProof[] = []
+  for (const { rule, price } of payments) {
+    const { first, last } = price.rounds
+    const rounds = Array.from({ length: last - first + 1 }, (_, index) => first + index)
+    const areDaysSigned = rounds.every((round) => findDayOfRound(days, round)?.proof !== undefined)
+    if (areDaysSigned) {
+      for (const round of rounds) neededRounds.add(round)
+      moments.push(rule)
+    } else if (price.verifiedPrice !== undefined && price.verifiedPrice.signatures.length > 0) {
+      const { price: decimal, round, time, source, proposer, signatures } = price.verifiedPrice
+      const signedPrice = { price: decimal, round, observedAt: time.getTime(), source, proposer, signatures }
+      moments.push({ ...rule, signedPrice } as MomentProof)
     }
-    if (single === undefined || single.signatures.length === 0) return []
-    const { price, round, time, source, proposer, signatures } = single
-    const members = { price, round, observedAt: time.getTime(), source, proposer, signatures }
-    return { ...rule, signedPrice: members } as MomentProof
-  })
-  /** By their text, in the order of their places. */
-  const signed = new Map<string, SignedRecord>()
-  const stamps = new Map<DayNumber, TimestampProof>()
-  const byDay = Map.groupBy(needed, (round) => findDayOfRound(days, round) as PricesOfDay)
-  const proven = Array.from(byDay, ([{ proof = '', leaves = new Uint8Array() }, rounds]) => {
-    const { signed: by, stamp, ...listed } = JSON.parse(proof) as ListedDay & Pick<PriceDayProof, 'signed' | 'stamp'>
-    if (stamp !== undefined) stamps.set(listed.record.day, stamp)
-    const record = stripNetwork(by.record)
-    const key = JSON.stringify(record)
-    if (!signed.has(key)) signed.set(key, { record, signatures: by.signatures })
-    return proveRounds(listed, new Set(rounds), { leaves, signedBy: [...signed.keys()].indexOf(key) })
-  })
-  const priced = days.filter(({ prices }) => prices.length > 0)
-  const network = priced[0]?.prices[0]?.network ?? ''
-  const [starts, ends] = [priced.map(({ start }) => start.getTime()), priced.map(({ end }) => end.getTime())]
-  const offsets = listZoneOffsets(timeZone, Math.min(...starts) - DAY_MS, Math.max(...ends) + DAY_MS)
-  const records = [...signed.values()]
+  }
+  const { signedRecords, provenDays, timestamps } = proveDays(neededRounds, days)
+
+  // The proof includes the time zone's offsets, so that it stays valid if the zone's rules change.
+  const daysWithPrices = days.filter(({ prices }) => prices.length > 0)
+  const startMs = Math.min(...daysWithPrices.map(({ start }) => start.getTime()))
+  const endMs = Math.max(...daysWithPrices.map(({ end }) => end.getTime()))
   return {
-    network,
+    network: daysWithPrices[0]?.prices[0]?.network ?? '',
     pair,
     timeZone,
-    offsets,
-    signed: records,
-    days: proven,
-    moments: proofs,
-    ...toTimestampsField(stamps),
+    offsets: listZoneOffsets(timeZone, startMs - DAY_MS, endMs + DAY_MS),
+    signed: signedRecords,
+    days: provenDays,
+    moments,
+    ...toTimestampsField(timestamps),
   }
 }
 
+/** Links each round to a signed record. One signed record covers many earlier days, so each is included only once. */
+function proveDays(
+  neededRounds: ReadonlySet<number>,
+  days: readonly PricesOfDay[],
+): {
+  readonly signedRecords: readonly SignedRecord[]
+  readonly provenDays: readonly ProvenRounds[]
+  readonly timestamps: ReadonlyMap<DayNumber, TimestampProof>
+} {
+  const signedRecords: SignedRecord[] = []
+  const indexesByRecordJson = new Map<string, number>()
+  const provenDays: ProvenRounds[] = []
+  const timestamps = new Map<DayNumber, TimestampProof>()
+
+  const roundsByDay = Map.groupBy(neededRounds, (round) => findDayOfRound(days, round) as PricesOfDay)
+  for (const [{ proof = '', leaves = new Uint8Array() }, rounds] of roundsByDay) {
+    const { signed, stamp: timestamp, ...day } = JSON.parse(proof) as DayProofJson
+    if (timestamp !== undefined) timestamps.set(day.record.day, timestamp)
+
+    const record = stripNetwork(signed.record)
+    const recordJson = JSON.stringify(record)
+    let signedBy = indexesByRecordJson.get(recordJson)
+    if (signedBy === undefined) {
+      signedBy = signedRecords.length
+      indexesByRecordJson.set(recordJson, signedBy)
+      signedRecords.push({ record, signatures: signed.signatures })
+    }
+    provenDays.push(proveRounds(day, new Set(rounds), { leaves, signedBy }))
+  }
+  return { signedRecords, provenDays, timestamps }
+}
+
+/**
+ * Links some rounds of a day to that day's record, in whichever form is smallest.
+ *
+ * `leaves` contains the Merkle leaves of all of the pair's rounds, and `signedBy` is the index of the signed record in the proof.
+ */
 function proveRounds(
-  { record, historyPath, pairPath, rounds: all, others = [] }: ListedDay,
-  needed: ReadonlySet<number>,
+  { record, historyPath, pairPath, rounds: allRounds, others: otherPairs = [] }: ListedDay,
+  neededRounds: ReadonlySet<number>,
   { leaves, signedBy }: { readonly leaves: Uint8Array; readonly signedBy: number },
 ): ProvenRounds {
-  const proof = { record: stripNetwork(record), historyPath, signedBy }
-  const known = new Set<number>(all.map(({ round }) => round))
-  if (Array.from(needed).some((round) => !known.has(round))) {
-    const pairs = others.map(({ pair, rounds }) => ({ pair, rounds: rounds.map(({ round, ids }) => ({ round, ids })) }))
-    return { ...proof, rounds: all, others: pairs }
+  const common = { record: stripNetwork(record), historyPath, signedBy }
+
+  // If the network only had the pair for part of the day, it takes the whole day to show that a round is not in the record.
+  const listedRounds = new Set<number>(allRounds.map(({ round }) => round))
+  const needsUnlistedRound = Array.from(neededRounds).some((round) => !listedRounds.has(round))
+  if (needsUnlistedRound) {
+    const others = otherPairs.map(({ pair, rounds }) => ({
+      pair,
+      rounds: rounds.map(({ round, ids }) => ({ round, ids })),
+    }))
+    return { ...common, rounds: allRounds, others }
   }
-  // The path of a round is as long as a round.
-  if (2 * needed.size > all.length) return { ...proof, rounds: all, pairPath }
-  const hashes = all.map((_, index) => leaves.subarray(32 * index, 32 * (index + 1)))
-  // Paths have most of their hashes in common.
-  const hexOf = memoize(toHex)
-  const rounds = all.flatMap((listed, index) =>
-    needed.has(listed.round)
-      ? { ...listed, path: [...computeMerklePath(hashes, hashes[index] as Uint8Array).map(hexOf), ...pairPath] }
-      : [],
-  )
-  return { ...proof, rounds }
+
+  // A round's Merkle path is about as large as the round itself, so beyond half of the rounds it is cheaper to include them all.
+  if (neededRounds.size > allRounds.length / 2) return { ...common, rounds: allRounds, pairPath }
+
+  const leafHashes = allRounds.map((_, index) => leaves.subarray(HASH_BYTES * index, HASH_BYTES * (index + 1)))
+  // The paths have most of their hashes in common.
+  const toCachedHex = memoize(toHex)
+  const rounds: ProvenRounds['rounds'][number][] = []
+  for (const [index, listed] of allRounds.entries()) {
+    if (!neededRounds.has(listed.round)) continue
+    const pathToPair = computeMerklePath(leafHashes, leafHashes[index] as Uint8Array).map(toCachedHex)
+    rounds.push({ ...listed, path: [...pathToPair, ...pairPath] })
+  }
+  return { ...common, rounds }
 }
 
-/** A record without the name of its network, which the file has once. */
+/** Removes the network's name from a record, because the proof states it only once. */
 function stripNetwork({ day, prices, closes, history }: DayRecord): DayRecord {
   return { day, prices, closes, history } as DayRecord
 }

@@ -10,7 +10,10 @@ export interface MatchedTables {
   readonly unmatched: readonly NamedBytes[]
 }
 
-/** Finds the proofs of each table by the codes in its rows, whatever the files are called, and compares them. */
+/**
+ * Given several valued tables and proofs of payments, works out which belong together, and compares them. A table is recognized by
+ * the proof codes in its rows, so the names of the files don't matter.
+ */
 export async function matchTables(tables: readonly NamedBytes[], proofs: readonly PriceList[]): Promise<MatchedTables> {
   const comparisons = new Map<PriceList, ComparedTables>()
   const unmatched = new Set(tables)
@@ -22,14 +25,16 @@ export async function matchTables(tables: readonly NamedBytes[], proofs: readonl
       matches.set(table, comparison)
       unmatched.delete(table)
     }
-    const [first] = matches.values()
-    if (first === undefined) continue
+
+    const [firstComparison] = matches.values()
+    if (firstComparison === undefined) continue
     // A proof can cover several tables, and a row is only missing if none of them has it.
-    comparisons.set(proof, matches.size === 1 ? first : await compareTables([...matches.keys()], proof))
+    comparisons.set(proof, matches.size === 1 ? firstComparison : await compareTables([...matches.keys()], proof))
   }
   return { comparisons, unmatched: [...unmatched] }
 }
 
+/** Returns undefined if the table doesn't belong to the proof. */
 async function compareIfRelated(table: NamedBytes, proof: PriceList): Promise<ComparedTables | undefined> {
   try {
     const comparison = await compareTables([table], proof)

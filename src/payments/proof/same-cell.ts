@@ -1,40 +1,53 @@
-import { DATE_ORDERS, parseTimeOfDay, parseCellTime } from '../cells/dates.ts'
-import { parseCellDecimal } from '../cells/decimals.ts'
+import { DATE_ORDERS, parseCellTime, parseTimeOfDay } from '../cells/dates.ts'
+import { type Decimal, parseCellDecimal } from '../cells/decimals.ts'
 import { type Cell, formatCell } from '../files/table.ts'
 
-/** Whether a cell still means what it did. Spreadsheets save what they show: fewer digits, other formats, and no seconds. */
+/** A spreadsheet keeps about six significant digits of a number in scientific notation, and about ten otherwise. */
+const SCIENTIFIC_TOLERANCE = 5e-6
+const PLAIN_TOLERANCE = 5e-10
+
+/**
+ * Whether a cell still has the meaning of its original text. Spreadsheets save what they display, so a table that was only opened
+ * and saved may have fewer digits, other number and date formats, and no seconds.
+ */
 export function isSameCell(cell: Cell | undefined, original: string): boolean {
-  // A text that looks like a formula is written with an apostrophe in front.
+  // Text that looks like a formula is written to the valued table with an apostrophe in front.
   const text = formatCell(cell).replace(/^'(?=[=+@-])/, '')
   return text.toLowerCase() === original.toLowerCase() || isSameNumber(cell, original) || isSameTime(cell, original)
 }
 
 function isSameNumber(cell: Cell | undefined, original: string): boolean {
   const isScientific = /\dE[+-]\d/i.test(formatCell(cell))
-  return readBothWays(cell).some((found) =>
-    readBothWays(original).some((expected) => {
-      const size = Math.abs(Number(expected.text))
-      const tolerance = isScientific ? 5e-6 * size : 5e-10 * Math.max(1, size)
-      const isSameUnit = expected.unit === found.unit || expected.unit === '' || found.unit === ''
-      return isSameUnit && Math.abs(Number(found.text) - Number(expected.text)) <= tolerance
-    }),
+  function isClose(actual: Decimal, expected: Decimal): boolean {
+    const size = Math.abs(Number(expected.text))
+    const tolerance = isScientific ? SCIENTIFIC_TOLERANCE * size : PLAIN_TOLERANCE * Math.max(1, size)
+    const areUnitsCompatible = expected.unit === actual.unit || expected.unit === '' || actual.unit === ''
+    return areUnitsCompatible && Math.abs(Number(actual.text) - Number(expected.text)) <= tolerance
+  }
+
+  return listNumberReadings(cell).some((actual) =>
+    listNumberReadings(original).some((expected) => isClose(actual, expected)),
   )
 }
 
-function readBothWays(value: Cell | undefined): readonly { text: string; unit: string }[] {
-  return (['.', ','] as const).flatMap((mark) => parseCellDecimal(value, mark) ?? [])
+/** Reads a cell with both decimal marks, since the spreadsheet may have used either. */
+function listNumberReadings(cell: Cell | undefined): readonly Decimal[] {
+  return [parseCellDecimal(cell, '.'), parseCellDecimal(cell, ',')].filter((number) => number !== undefined)
 }
 
 function isSameTime(cell: Cell | undefined, original: string): boolean {
-  const expected = listTimeReadings(original)
-  return listTimeReadings(cell).some((found) =>
-    expected.some((time) => time === found || `${time.slice(0, -2)}00` === found),
-  )
+  const actualReadings = listTimeReadings(cell)
+  return listTimeReadings(original).some((expected) => {
+    const withoutSeconds = `${expected.slice(0, -2)}00`
+    return actualReadings.includes(expected) || actualReadings.includes(withoutSeconds)
+  })
 }
 
+/** Returns every time that a cell can stand for, in a form such as `+00:00 2026-01-31 14:05:06`. */
 function listTimeReadings(cell: Cell | undefined): readonly string[] {
-  const clock = parseTimeOfDay(cell)
-  const readings =
-    clock === undefined ? DATE_ORDERS.flatMap((order) => parseCellTime(cell, order) ?? []) : [{ ...clock, day: '' }]
+  const timeOfDay = parseTimeOfDay(cell)
+  const readings = timeOfDay
+    ? [{ ...timeOfDay, day: '' }]
+    : DATE_ORDERS.flatMap((order) => parseCellTime(cell, order) ?? [])
   return readings.map(({ day, time = '00:00:00', offset = '+00:00' }) => `${offset} ${day} ${time.slice(0, 8)}`)
 }

@@ -1,64 +1,51 @@
+import { type Cell, formatCell } from '../files/table.ts'
 import type { BoundLedger } from './binding.ts'
 import { isSameCell } from './same-cell.ts'
-import { type Cell, formatCell } from '../files/table.ts'
 
-/** Rows without a value have no code, so they are matched with the proof by their content. */
-
+/** A row as the proof recorded it: its cells, and the reason why it has no value. */
 type BoundRow = BoundLedger['rows'][number]
 
-export interface FoundRow {
-  /** The cells of the columns that were read. */
+/** A row as it is in the user's table now. */
+interface TableRow {
+  /** The cells of the columns that the proof covers. */
   readonly cells: readonly Cell[]
 }
 
-export interface MatchedRows<Found> {
-  /** Each row that differs from a row in the proof, with that row. */
-  readonly changed: readonly (readonly [Found, BoundRow])[]
-  readonly added: readonly Found[]
+interface RowDifferences<Row> {
+  /** Each row that differs from a row of the proof in exactly one cell, together with that original row. */
+  readonly changed: readonly (readonly [Row, BoundRow])[]
+  readonly added: readonly Row[]
   readonly missing: readonly BoundRow[]
 }
 
-/** Comparing every leftover row with every other takes quadratic time. Beyond this many pairs, they are reported as added and missing. */
+/** Comparing all leftover rows with each other takes quadratic time. Beyond this many pairs, they are reported as added and missing. */
 const MAX_PAIRS = 250_000
 
-function findInSet(rows: Iterable<BoundRow> | undefined, test: (row: BoundRow) => boolean): BoundRow | undefined {
-  for (const row of rows ?? []) if (test(row)) return row
-  return undefined
-}
-
-/** Pairs the rows of a table with those of the proof, in any order, and returns what doesn't match. */
-export function matchUnvaluedRows<Found extends FoundRow>(
-  foundRows: readonly Found[],
+/**
+ * Pairs a table's rows without a value with those that a proof of payments recorded, and returns what doesn't match. Unlike valued
+ * rows, they have no proof code, so they are matched by their content, in any order.
+ *
+ * @param amountPositions - the positions of the amounts among a row's cells
+ */
+export function matchUnvaluedRows<Row extends TableRow>(
+  tableRows: readonly Row[],
   boundRows: readonly BoundRow[],
-  amountColumns: readonly number[],
-): MatchedRows<Found> {
+  amountPositions: readonly number[],
+): RowDifferences<Row> {
   const missing = new Set(boundRows)
-  const isSameRow = ({ cells }: Found, [read]: BoundRow): boolean =>
-    read.every((text, index) => isSameCell(cells[index], text))
-  /** Removes the rows that match a missing row with the same key, and returns the rest. */
-  const removeMatches = (rows: readonly Found[], createKey: (cells: readonly Cell[]) => string): readonly Found[] => {
-    const groups = Map.groupBy(missing, ([read]) => createKey(read))
-    const candidates = new Map(Array.from(groups, ([key, group]) => [key, new Set(group)]))
-    return rows.filter((row) => {
-      const group = candidates.get(createKey(row.cells))
-      const match = findInSet(group, (bound) => isSameRow(row, bound))
-      if (match === undefined) return true
-      group?.delete(match)
-      missing.delete(match)
-      return false
-    })
-  }
-  let rest = removeMatches(foundRows, (cells) => cells.map(formatCell).join('\n'))
-  rest = removeMatches(rest, (cells) => amountColumns.map((index) => getLeadingDigits(cells[index])).join())
-  if (rest.length * missing.size > MAX_PAIRS) return { changed: [], added: rest, missing: [...missing] }
-  rest = removeMatches(rest, () => '')
 
-  const changed: (readonly [Found, BoundRow])[] = []
-  const added: Found[] = []
-  for (const row of rest) {
-    const countDifferences = ([read]: BoundRow): number =>
-      read.filter((text, index) => !isSameCell(row.cells[index], text)).length
-    const original = findInSet(missing, (bound) => countDifferences(bound) === 1)
+  // Each pass tolerates more reformatting than the one before, and is slower.
+  let unmatched = removeMatches(tableRows, missing, (cells) => cells.map(formatCell).join('\n'))
+  unmatched = removeMatches(unmatched, missing, (cells) =>
+    amountPositions.map((index) => getLeadingDigits(cells[index])).join(),
+  )
+  if (unmatched.length * missing.size > MAX_PAIRS) return { changed: [], added: unmatched, missing: [...missing] }
+  unmatched = removeMatches(unmatched, missing, () => '')
+
+  const changed: (readonly [Row, BoundRow])[] = []
+  const added: Row[] = []
+  for (const row of unmatched) {
+    const original = findFirst(missing, (boundRow) => countDifferences(row, boundRow) === 1)
     if (original === undefined) {
       added.push(row)
     } else {
@@ -69,11 +56,50 @@ export function matchUnvaluedRows<Found extends FoundRow>(
   return { changed, added, missing: [...missing] }
 }
 
-/** The first digits of an amount survive when a spreadsheet saves it in another format. */
+/**
+ * Looks for each row among the missing rows with the same key, and deletes every match from `missing`.
+ *
+ * @returns the rows that have no match
+ */
+function removeMatches<Row extends TableRow>(
+  rows: readonly Row[],
+  missing: Set<BoundRow>,
+  getKey: (cells: readonly Cell[]) => string,
+): readonly Row[] {
+  const groups = Map.groupBy(missing, ([cells]) => getKey(cells))
+  const candidatesByKey = new Map(Array.from(groups, ([key, group]) => [key, new Set(group)]))
+
+  const unmatched: Row[] = []
+  for (const row of rows) {
+    const candidates = candidatesByKey.get(getKey(row.cells))
+    const match = findFirst(candidates ?? [], (boundRow) => isSameRow(row, boundRow))
+    if (match === undefined) {
+      unmatched.push(row)
+    } else {
+      candidates?.delete(match)
+      missing.delete(match)
+    }
+  }
+  return unmatched
+}
+
+function findFirst(rows: Iterable<BoundRow>, test: (row: BoundRow) => boolean): BoundRow | undefined {
+  for (const row of rows) {
+    if (test(row)) return row
+  }
+  return undefined
+}
+
+function isSameRow({ cells }: TableRow, [originalCells]: BoundRow): boolean {
+  return originalCells.every((original, index) => isSameCell(cells[index], original))
+}
+
+function countDifferences({ cells }: TableRow, [originalCells]: BoundRow): number {
+  return originalCells.filter((original, index) => !isSameCell(cells[index], original)).length
+}
+
+/** Returns the first three significant digits of an amount, which survive when a spreadsheet saves it in another format. */
 function getLeadingDigits(cell: Cell | undefined): string {
-  return formatCell(cell)
-    .replace(/E[+-]\d+|\D/gi, '')
-    .replace(/^0+/, '')
-    .padEnd(3, '0')
-    .slice(0, 3)
+  const digits = formatCell(cell).replace(/E[+-]\d+|\D/gi, '')
+  return digits.replace(/^0+/, '').padEnd(3, '0').slice(0, 3)
 }

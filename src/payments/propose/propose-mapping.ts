@@ -1,23 +1,25 @@
+import { isErr } from '../../lib/result.ts'
 import { formatCount } from '../../lib/text.ts'
-import { addOtherSide, askAboutOtherSide, askAboutUnits } from './asset-questions.ts'
+import { isFeeHeader } from '../cells/vocabulary.ts'
 import { type Sheet, formatRowCells, hasAmounts, requireColumn } from '../files/columns.ts'
-import { inferDecimalMark } from '../cells/decimals.ts'
+import { formatCell, formatRowNumbers } from '../files/table.ts'
 import { findKnownExport } from '../known-exports/known-exports.ts'
-import type { Mapping, RowOverride } from '../mapping/mapping.ts'
 import { type PaymentTable, applyMapping, findRemovalReason } from '../mapping/apply-mapping.ts'
-import { proposeAmounts } from './propose-columns.ts'
-import { proposeRowOverrides } from './propose-rows.ts'
-import { proposeTimeColumns, proposeTimeFormat } from './propose-times.ts'
-import { proposeTypes } from './propose-types.ts'
+import type { Mapping, RowOverride } from '../mapping/mapping.ts'
 import { type Answers, type MappingDraft, type Question, splitEntry } from '../mapping/questions.ts'
 import { type Row, isMainAmount, readRows } from '../mapping/read-rows.ts'
 import { createTimeReader } from '../mapping/read-times.ts'
 import { isEditForSheet, mergeOverrides, parseRowEdit, relocateOverrides } from '../mapping/row-overrides.ts'
-import { formatCell, formatRowNumbers } from '../files/table.ts'
-import { isFeeHeader } from '../cells/vocabulary.ts'
+import { applyOtherSideAnswer, askAboutOtherSide } from './other-side.ts'
+import { proposeAmounts } from './propose-amounts.ts'
+import { inferDecimalMark } from './propose-decimal-mark.ts'
+import { proposeRowOverrides } from './propose-rows.ts'
+import { proposeTimeColumns, proposeTimeFormat } from './propose-times.ts'
+import { proposeTypes } from './propose-types.ts'
+import { askAboutUnits } from './unit-questions.ts'
 
-/** A table, and the mapping that a known export or a mapping file provides for it. */
 export interface SheetWithPreset extends Sheet, Pick<MappingDraft, 'origin'> {
+  /** The mapping that a known export or a mapping file provides for the table, if there is one. */
   readonly preset: Mapping | undefined
 }
 
@@ -30,35 +32,46 @@ export interface MappingProposal {
 }
 
 /**
- * Completes a table's mapping and applies it. The user's answers take precedence over the preset, and whatever both leave open is
- * proposed from the table's content. Anything doubtful becomes a question.
+ * Works out a table's mapping, which specifies how to read its payments, and applies it.
+ *
+ * The user's answers take precedence over the preset. Whatever both leave open is inferred from the table's content, and anything
+ * doubtful becomes a question for the user.
  *
  * @throws {TableError} if the table has no usable columns, or an answer doesn't fit it
  */
 export function proposeMapping(sheet: SheetWithPreset, answers: Answers): MappingProposal {
   const draft: MappingDraft = { ...sheet, answers, questions: [], notes: [] }
   const { questions, notes } = draft
+
+  // Choose the columns, and read the amounts.
   let mapping = proposeLayout(draft, sheet.preset)
   if (mapping.export !== undefined) notes.push(`an export of ${mapping.export}`)
   if (mapping.rows.length > 0) notes.push(`overridden: ${formatRowNumbers(mapping.rows.map(({ row }) => row - 1))}`)
-
   const rows = readRows(draft, mapping)
-  const detected = [...proposeRowOverrides(draft, mapping, rows), ...treatExportRows(draft, mapping, rows)]
-  mapping = { ...mapping, rows: [...mapping.rows, ...detected] }
-  const candidates = selectCandidateRows(rows, mapping, draft)
-  const typedRows = candidates.filter(({ override }) => (override?.treat ?? 'count') === 'count')
-  const { types, values: typeValues } = proposeTypes(draft, mapping, typedRows)
-  mapping = proposeTimeFormat(draft, { ...mapping, types }, candidates)
-  askAboutUnits(draft, mapping, candidates)
 
+  // Set aside single rows, such as totals.
+  const detectedOverrides = [
+    ...proposeRowOverrides(draft, mapping, rows),
+    ...proposeExportOverrides(draft, mapping, rows),
+  ]
+  mapping = { ...mapping, rows: [...mapping.rows, ...detectedOverrides] }
+
+  // Work out the types, the time format and the unit from the remaining rows.
+  const candidateRows = selectCandidateRows(rows, mapping, draft)
+  const rowsDecidedByType = candidateRows.filter(({ override }) => (override?.treat ?? 'count') === 'count')
+  const { types, values: typeValues } = proposeTypes(draft, mapping, rowsDecidedByType)
+  mapping = proposeTimeFormat(draft, { ...mapping, types }, candidateRows)
+  askAboutUnits(draft, mapping, candidateRows)
+
+  // Apply the mapping, and check the result.
   const result = applyMapping(sheet, mapping, attachOverrides(rows, mapping))
   askAboutOtherSide(draft, result)
-  if (result.others.some(({ needsTimeZone }) => needsTimeZone) || needsTimeZoneLater(result, candidates, questions)) {
+  if (needsTimeZone(result, candidateRows, questions)) {
     const text = `"${result.time.name}" has no time zone. Exports often use UTC, and times entered by hand are usually local. Specify the zone`
     questions.push({ option: 'timezone', text, answers: ['UTC', 'Europe/Berlin'], kind: 'examples' })
   }
-  const fees = sheet.columns.find((column) => isFeeHeader(column.normalizedName) && hasAmounts(column))
-  if (fees !== undefined) notes.push(`"${fees.name}" is neither valued nor deducted`)
+  const feeColumn = sheet.columns.find((column) => isFeeHeader(column.normalizedName) && hasAmounts(column))
+  if (feeColumn !== undefined) notes.push(`"${feeColumn.name}" is neither valued nor deducted`)
   return { result: { ...result, notes }, questions, typeValues }
 }
 
@@ -67,17 +80,11 @@ function proposeLayout(draft: MappingDraft, preset: Mapping | undefined): Mappin
   const { columns, table, headerRow, answers } = draft
   const timeSettings = proposeTimeColumns(draft, preset)
   const amounts = proposeAmounts(draft, requireColumn(columns, timeSettings.time), preset?.amounts ?? [])
-  const numberColumns = amounts.filter(isMainAmount).map(({ column }) => requireColumn(columns, column))
-  const edits = (answers.row ?? []).map(parseRowEdit).filter((edit) => isEditForSheet(edit, draft))
+  const mainColumns = amounts.filter(isMainAmount).map(({ column }) => requireColumn(columns, column))
+  const rowEdits = (answers.row ?? []).map(parseRowEdit).filter((edit) => isEditForSheet(edit, draft))
   const aliases = (answers.alias ?? []).map((entry) => splitEntry(entry, 'alias', 'ETH2=ETH'))
-  const savedRows =
-    preset?.rows.filter(({ treat, amount, time }) => treat !== null || (amount ?? time) !== undefined) ?? []
-  const foundRows = relocateOverrides(savedRows, table)
-  if (foundRows.length < savedRows.length) {
-    draft.notes.push(
-      `not applied, because the table has no such row: ${formatCount(savedRows.length - foundRows.length, 'saved row override')}`,
-    )
-  }
+  const savedOverrides = restoreSavedOverrides(draft, preset?.rows ?? [])
+
   const mapping: Mapping = {
     ...preset,
     file: draft.fileName,
@@ -88,56 +95,77 @@ function proposeLayout(draft: MappingDraft, preset: Mapping | undefined): Mappin
     timeZone: answers.timezone ?? preset?.timeZone,
     dates: answers.dates ?? preset?.dates,
     rule: answers.rule ?? preset?.rule,
-    decimal: answers.decimal ?? preset?.decimal ?? inferDecimalMark(numberColumns, draft.questions),
+    decimal: answers.decimal ?? preset?.decimal ?? inferDecimalMark(mainColumns, draft.questions),
     amounts,
     aliases: { ...preset?.aliases, ...Object.fromEntries(aliases) },
     types: preset?.types ?? [],
-    rows: mergeOverrides(foundRows, edits, table),
+    rows: mergeOverrides(savedOverrides, rowEdits, table),
   }
-  return addOtherSide(mapping, draft)
+  return applyOtherSideAnswer(mapping, draft)
 }
 
-/** Returns the rows that have an amount of the base asset, and are not excluded for a reason of their own. */
-function selectCandidateRows(rows: readonly Row[], mapping: Mapping, sheet: Sheet): readonly Row[] {
-  const skipped = new Set(
-    mapping.rows.filter(({ treat }) => treat === 'skip' || treat === null).map(({ row }) => row - 1),
+/** Finds the rows of a mapping file's overrides in the table, and adds a note if some of them are gone. */
+function restoreSavedOverrides({ table, notes }: MappingDraft, saved: readonly RowOverride[]): readonly RowOverride[] {
+  // A refusal that the user hasn't resolved is dropped. It will be detected again if it still applies.
+  const decided = saved.filter(
+    ({ treat, amount, time }) => treat !== null || amount !== undefined || time !== undefined,
   )
+  const restored = relocateOverrides(decided, table)
+  const lostCount = decided.length - restored.length
+  if (lostCount > 0) {
+    notes.push(`not applied, because the table has no such row: ${formatCount(lostCount, 'saved row override')}`)
+  }
+  return restored
+}
+
+/** Returns the rows that may be payments: they have an amount of the base asset, and are not skipped, refused or hidden. */
+function selectCandidateRows(rows: readonly Row[], mapping: Mapping, sheet: Sheet): readonly Row[] {
+  const exclusions = mapping.rows.filter(({ treat }) => treat === 'skip' || treat === null)
+  const excludedIndexes = new Set(exclusions.map(({ row }) => row - 1))
   return rows.filter((row) => {
     const [leg] = row.legs
-    return (
-      leg?.isBase === true &&
-      leg.source.direction !== 'skip' &&
-      !skipped.has(row.index) &&
-      findRemovalReason(row, sheet) === undefined
-    )
+    const hasBaseAmount = leg?.isBase === true && leg.source.direction !== 'skip'
+    return hasBaseAmount && !excludedIndexes.has(row.index) && findRemovalReason(row, sheet) === undefined
   })
 }
 
-/** Detected overrides never change an amount, so the rows don't have to be read again. */
+/** Adds a mapping's overrides to rows that were read without them. Detected overrides never change an amount, so this is enough. */
 function attachOverrides(rows: readonly Row[], mapping: Mapping): readonly Row[] {
-  const overrides = new Map(mapping.rows.map((override) => [override.row - 1, override]))
-  const attach = (row: Row): Row => (overrides.has(row.index) ? { ...row, override: overrides.get(row.index) } : row)
+  const overridesByIndex = new Map(mapping.rows.map((override) => [override.row - 1, override]))
+  function attach(row: Row): Row {
+    const override = overridesByIndex.get(row.index)
+    return override === undefined ? row : { ...row, override }
+  }
   return rows.map(attach)
 }
 
-function treatExportRows(
+/** Applies a known export's special rules for single rows, such as Coinbase's conversions. */
+function proposeExportOverrides(
   { table, columns, base }: MappingDraft,
   mapping: Mapping,
   rows: readonly Row[],
 ): readonly RowOverride[] {
-  const treatRow = mapping.export === undefined ? undefined : findKnownExport(table)?.known.treatRow
+  if (mapping.export === undefined) return []
+  const treatRow = findKnownExport(table)?.known.treatRow
   if (treatRow === undefined) return []
-  const indexes = new Map(columns.map(({ name, index }) => [name, index]))
-  return rows.flatMap(({ index, cells, legs, override }) => {
-    if (legs[0]?.isBase !== true || override !== undefined) return []
-    const decision = treatRow((header) => formatCell(cells[indexes.get(header) ?? -1]), base)
-    return decision === undefined ? [] : { row: index + 1, ...decision }
-  })
+
+  const indexesByHeader = new Map(columns.map(({ name, index }) => [name, index]))
+  const overrides: RowOverride[] = []
+  for (const { index, cells, legs, override } of rows) {
+    if (legs[0]?.isBase !== true || override !== undefined) continue
+    const readCell = (header: string): string => formatCell(cells[indexesByHeader.get(header) ?? -1])
+    const decision = treatRow(readCell, base)
+    if (decision !== undefined) overrides.push({ row: index + 1, ...decision })
+  }
+  return overrides
 }
 
-/** Rows whose type is still open have not had their time read. Looking ahead saves the user a second round of questions. */
-function needsTimeZoneLater(result: PaymentTable, rows: readonly Row[], questions: readonly Question[]): boolean {
+/** Whether the user has to specify a time zone. */
+function needsTimeZone(result: PaymentTable, candidateRows: readonly Row[], questions: readonly Question[]): boolean {
+  if (result.others.some((row) => row.needsTimeZone === true)) return true
   if (questions.length === 0 || result.mapping.timeZone !== undefined) return false
+
+  // The time of a row whose type is still open has not been read yet. Checking it now saves the user a second round of questions.
   const readRowTime = createTimeReader(result, result.mapping)
-  return rows.map(readRowTime).some((time) => 'problem' in time && time.needsTimeZone === true)
+  return candidateRows.map(readRowTime).some((time) => isErr(time) && time.needsTimeZone === true)
 }

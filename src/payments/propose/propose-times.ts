@@ -1,217 +1,303 @@
-import { type Column, mostCellsMatch, getColumnId, requireColumn } from '../files/columns.ts'
-import { DATE_ORDERS, type DateOrder, hasTimeOfDay, isDate, parseTimeOfDay, parseCellTime } from '../cells/dates.ts'
-import type { Mapping } from '../mapping/mapping.ts'
-import { chooseColumn, removeDuplicateColumns } from './propose-columns.ts'
+import { DATE_ORDERS, type DateOrder, hasTimeOfDay, isDate, parseCellTime, parseTimeOfDay } from '../cells/dates.ts'
+import { findZoneInText, parseZone } from '../cells/time-zones.ts'
+import { HEADERS } from '../cells/vocabulary.ts'
+import { type Column, getColumnId, mostCellsMatch, requireColumn } from '../files/columns.ts'
+import { type Cell, type CellWithRow, TableError, describeCell, formatCell, formatRowNumbers } from '../files/table.ts'
+import type { Mapping, RowOverride } from '../mapping/mapping.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
 import type { Row } from '../mapping/read-rows.ts'
 import { hasTimesOfDay, resolveTimeColumns, swapDayAndMonth } from '../mapping/read-times.ts'
-import { type Cell, TableError, describeCell, formatCell, formatRowNumbers } from '../files/table.ts'
-import { HEADERS } from '../cells/vocabulary.ts'
-import { findZoneInText, parseZone } from '../cells/time-zones.ts'
+import { chooseColumn, removeDuplicateColumns } from './choose-column.ts'
 
 type TimeSettings = Pick<Mapping, 'time' | 'clock' | 'zoneColumn' | 'fileTimeZone'>
 
 /**
- * Chooses the columns for the date, the time of day and the time zone. `--time` edits the result.
+ * Chooses a table's columns for the date, the time of day and the time zone. The user's `--time` takes precedence over the preset.
  *
+ * @param preset - the mapping of a known export or a mapping file
  * @throws {TableError} if no column has dates
  */
 export function proposeTimeColumns(draft: MappingDraft, preset: Mapping | undefined): TimeSettings {
-  const { columns, answers, table, headerRow } = draft
+  const { columns, answers } = draft
   const name = answers.time ?? preset?.time
-  const time = name === undefined ? findTimeColumn(draft) : requireColumn(columns, name)
-  const isPreset = preset !== undefined && requireColumn(columns, preset.time) === time
-  if (isPreset && draft.origin === 'mapping file') {
+  const timeColumn = name === undefined ? findTimeColumn(draft) : requireColumn(columns, name)
+
+  // The preset's other time settings only apply to the preset's own time column.
+  const isPresetColumn = preset !== undefined && requireColumn(columns, preset.time) === timeColumn
+  if (isPresetColumn && draft.origin === 'mapping file') {
     return {
       time: preset.time,
       clock: preset.clock,
       zoneColumn: preset.zoneColumn,
-      fileTimeZone: preset.fileTimeZone ?? findHeaderZone(time),
+      fileTimeZone: preset.fileTimeZone ?? findHeaderZone(timeColumn),
     }
   }
 
-  const others = columns.filter((column) => column !== time)
-  const clock = findClockColumn(others, time)
-  const zone = isPreset ? undefined : others.find(isZoneColumn)
-  // A title with a date says when the file was made, not which time zone its rows are in.
-  const titles = table.rows.slice(0, Math.max(0, headerRow)).flat().map(formatCell)
-  const titleZones =
-    zone === undefined ? titles.filter((title) => !/\d{4}|\d:\d\d:/.test(title)).map(findZoneInText) : []
-  const titleZone = titleZones.find((found) => found?.zone !== undefined)?.zone
+  const otherColumns = columns.filter((column) => column !== timeColumn)
+  const clockColumn = findTimeOfDayColumn(otherColumns, timeColumn)
+  const zoneColumn = isPresetColumn ? undefined : otherColumns.find(isZoneColumn)
+  const presetZone = isPresetColumn ? preset.fileTimeZone : undefined
+  const titleZone = zoneColumn === undefined ? findTitleZone(draft) : undefined
   return {
-    time: getColumnId(time, columns),
-    clock: clock && getColumnId(clock, columns),
-    zoneColumn: zone && getColumnId(zone, columns),
-    fileTimeZone:
-      findHeaderZone(time) ?? findHeaderZone(clock) ?? (isPreset ? preset.fileTimeZone : undefined) ?? titleZone,
+    time: getColumnId(timeColumn, columns),
+    clock: clockColumn && getColumnId(clockColumn, columns),
+    zoneColumn: zoneColumn && getColumnId(zoneColumn, columns),
+    fileTimeZone: findHeaderZone(timeColumn) ?? findHeaderZone(clockColumn) ?? presetZone ?? titleZone,
   }
 }
 
 function findHeaderZone(column: Column | undefined): string | undefined {
-  const found = column && findZoneInText(column.name)
-  return found?.zone === '+00:00' ? 'UTC' : (found?.zone ?? found?.abbreviation)
+  if (column === undefined) return undefined
+  const { zone, abbreviation } = findZoneInText(column.name) ?? {}
+  return zone === '+00:00' ? 'UTC' : (zone ?? abbreviation)
+}
+
+/** Finds a time zone in the rows above the header, as in "All times are in UTC". */
+function findTitleZone({ table, headerRow }: MappingDraft): string | undefined {
+  const titles = table.rows.slice(0, Math.max(0, headerRow)).flat().map(formatCell)
+  for (const title of titles) {
+    // A title with a year or a time says when the file was created, not which time zone its rows are in.
+    if (/\d{4}|\d:\d\d:/.test(title)) continue
+    const zone = findZoneInText(title)?.zone
+    if (zone !== undefined) return zone
+  }
+  return undefined
 }
 
 function findTimeColumn(draft: MappingDraft): Column {
-  const dated = draft.columns.filter(({ cells }) => {
-    // Labels of totals and names of accounts can stand between the dates.
-    const withDigits = cells.filter(({ cell }) => /\d/.test(formatCell(cell)))
-    return (
-      mostCellsMatch({ cells: withDigits }, isDate) &&
-      !withDigits.every(({ cell }) => parseTimeOfDay(cell) !== undefined)
-    )
-  })
-  if (dated.length === 0 && draft.columns.some(({ cells }) => cells.length > 1)) {
+  const dateColumns = draft.columns.filter(hasDates)
+  const hasSeveralRows = draft.columns.some(({ cells }) => cells.length > 1)
+  if (dateColumns.length === 0 && hasSeveralRows) {
     throw new TableError('no column contains dates with a day, month and year, such as 2026-11-05 14:05 or 5 Nov 2026')
   }
-  const likely = dated.filter((column) => !HEADERS.dueDate.test(column.normalizedName) && !isNumbering(column))
-  const hasUtc = likely.some(({ normalizedName: plain }) => plain.includes('utc'))
-  const candidates = likely.filter(({ normalizedName: plain }) => !(hasUtc && plain.includes('local')))
-  return chooseColumn(removeDuplicateColumns(candidates.length > 0 ? candidates : dated, normalizeTime), 'time', draft)
+
+  let likely = dateColumns.filter((column) => !HEADERS.dueDate.test(column.normalizedName) && !isNumbering(column))
+  // If a table has both UTC and local times, UTC is better, because it needs no time zone.
+  if (likely.some(({ normalizedName }) => normalizedName.includes('utc'))) {
+    likely = likely.filter(({ normalizedName }) => !normalizedName.includes('local'))
+  }
+  const candidates = likely.length > 0 ? likely : dateColumns
+  return chooseColumn(removeDuplicateColumns(candidates, normalizeTime), 'time', draft)
 }
 
-/** Invoice numbers can look like dates. */
+function hasDates({ cells }: Column): boolean {
+  // Cells without digits are ignored, because labels of totals and names of accounts can appear between the dates.
+  const withDigits = cells.filter(({ cell }) => /\d/.test(formatCell(cell)))
+  if (!mostCellsMatch({ cells: withDigits }, isDate)) return false
+  const areOnlyTimesOfDay = withDigits.every(({ cell }) => parseTimeOfDay(cell) !== undefined)
+  return !areOnlyTimesOfDay
+}
+
+/** Whether a column probably contains invoice numbers, which can look like dates such as `20260131`. */
 function isNumbering(column: Column): boolean {
   return !HEADERS.time.test(column.normalizedName) && mostCellsMatch(column, (cell) => /^\d+$/.test(formatCell(cell)))
 }
 
+/** Converts a time to a form in which the same time in two different formats compares as equal. */
 function normalizeTime(cell: Cell): string {
   const { day, time = '' } = parseCellTime(cell, 'day-first') ?? {}
   return day === undefined ? formatCell(cell) : `${day} ${time.slice(0, 8)}`
 }
 
-/** Finds a column with times of day, if the date column has none. */
-function findClockColumn(columns: readonly Column[], time: Column): Column | undefined {
-  if (time.cells.some(({ cell }) => hasTimeOfDay(cell))) return undefined
-  const clocks = columns.filter((column) => mostCellsMatch(column, (cell) => parseTimeOfDay(cell) !== undefined))
-  return clocks.find(({ index }) => index === time.index + 1) ?? clocks[0]
+/** Finds a column with times of day, if the date column has none. The column right after the dates is preferred. */
+function findTimeOfDayColumn(columns: readonly Column[], dateColumn: Column): Column | undefined {
+  if (dateColumn.cells.some(({ cell }) => hasTimeOfDay(cell))) return undefined
+  const candidates = columns.filter((column) => mostCellsMatch(column, (cell) => parseTimeOfDay(cell) !== undefined))
+  return candidates.find(({ index }) => index === dateColumn.index + 1) ?? candidates[0]
 }
 
 function isZoneColumn(column: Column): boolean {
-  return HEADERS.zone.test(column.normalizedName) || mostCellsMatch(column, (cell) => isZone(formatCell(cell)))
+  return HEADERS.zone.test(column.normalizedName) || mostCellsMatch(column, (cell) => isClearlyZone(formatCell(cell)))
 }
 
-function isZone(text: string): boolean {
+/** Without a header to confirm it, a city or a number such as `+1` is not enough to indicate a time zone. */
+function isClearlyZone(text: string): boolean {
   return /^[A-Z]{3}|[:/]/.test(text) && parseZone(text) !== undefined
 }
 
 /**
- * Works out how the dates are written, and adds a question for whatever they leave open.
+ * Works out how a table's dates are written, and adds a question to the draft for whatever they leave open.
  *
  * @param rows - the rows with an amount of the base asset
  */
 export function proposeTimeFormat(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): Mapping {
-  const { questions, notes, answers } = draft
+  const { notes, answers } = draft
   const columns = resolveTimeColumns(draft, mapping)
-  const { time } = columns
-  const dates = mapping.dates ?? findDateOrder(time, draft)
+  const timeColumn = columns.time
+  const dates = mapping.dates ?? inferDateOrder(timeColumn, draft)
   const hasTimes = hasTimesOfDay(columns, mapping)
-  if (!hasTimes && (mapping.rule ?? 'moment') === 'moment' && time.cells.some(({ cell }) => isDate(cell))) {
-    const text = `"${time.name}" has dates without a time. Choose between each day's last price and its mean`
-    questions.push({ option: 'rule', text, answers: ['close', 'mean'] })
-  }
-  if (mapping.rule === undefined && time.cells.length > 2 && time.cells.every(({ cell }) => isNoon(cell))) {
-    const text = `"${time.name}" says 12:00 in every row. Confirm that these are real times, or choose each day's last price or its mean`
-    questions.push({ option: 'rule', text, answers: ['moment', 'close', 'mean'] })
-  }
-  const isZoneEvident = findHeaderZone(time) !== undefined && answers.timezone === undefined
-  if (hasTimes && mapping.fileTimeZone !== undefined && !isZoneEvident) {
-    notes.push(`the file's times are in ${mapping.fileTimeZone.replace(/^(?=[+-])/, 'UTC')}`)
+  askAboutRule(draft, mapping, { timeColumn, hasTimes })
+
+  const isZoneObvious = findHeaderZone(timeColumn) !== undefined && answers.timezone === undefined
+  if (hasTimes && mapping.fileTimeZone !== undefined && !isZoneObvious) {
+    const isOffset = /^[+-]/.test(mapping.fileTimeZone)
+    notes.push(`the file's times are in ${isOffset ? 'UTC' : ''}${mapping.fileTimeZone}`)
   }
 
-  const undated = listUndatedRows(time, rows)
-  const fillDates = mapping.fillDates ?? (areDatesGrouped(time, undated.length, rows.length) || undefined)
-  if (fillDates === true && undated.length > 0)
-    notes.push(`the date above also applies to ${formatRowNumbers(undated)}`)
-  const swap = mapping.swapDayAndMonth ?? detectSwappedDates(time, dates)
-  if (swap === true) notes.push('day and month are swapped back where Excel had swapped them')
-  if (swap !== 'unclear') return { ...mapping, dates, fillDates, swapDayAndMonth: swap }
+  const undatedRows = listUndatedRows(timeColumn, rows)
+  // A setting that isn't needed stays undefined, so that a saved mapping doesn't rule it out for the next file.
+  let { fillDates } = mapping
+  if (fillDates === undefined && areDatesGrouped(timeColumn, undatedRows.length, rows.length)) fillDates = true
+  if (fillDates === true && undatedRows.length > 0) {
+    notes.push(`the date above also applies to ${formatRowNumbers(undatedRows)}`)
+  }
 
-  const unclearRows = rows.flatMap(({ index, cells, override }) => {
-    const day = formatCell(cells[time.index]).slice(0, 10)
-    const isUnclear = cells[time.index] instanceof Date && day !== swapDayAndMonth(day) && override === undefined
-    return isUnclear ? { row: index + 1, treat: null, reason: 'Excel may have swapped its day and month' } : []
-  })
-  return { ...mapping, dates, fillDates, rows: [...mapping.rows, ...unclearRows] }
+  const isSwapped = mapping.swapDayAndMonth ?? detectSwappedDates(timeColumn, dates)
+  if (isSwapped === 'unclear') {
+    return { ...mapping, dates, fillDates, rows: [...mapping.rows, ...refuseSwappableDates(timeColumn, rows)] }
+  }
+  if (isSwapped === true) notes.push('day and month are swapped back where Excel had swapped them')
+  return { ...mapping, dates, fillDates, swapDayAndMonth: isSwapped }
 }
 
-/** Some programs write a plain date as noon, which is on the same day in most time zones. */
+/** The default rule uses the price at each payment's exact time, so the user has to choose if the table has no real times. */
+function askAboutRule(
+  { questions }: MappingDraft,
+  { rule }: Mapping,
+  { timeColumn, hasTimes }: { readonly timeColumn: Column; readonly hasTimes: boolean },
+): void {
+  const { name, cells } = timeColumn
+  const needsTimes = rule === undefined || rule === 'moment'
+  if (needsTimes && !hasTimes && cells.some(({ cell }) => isDate(cell))) {
+    const text = `"${name}" has dates without a time. Choose between each day's last price and its mean`
+    questions.push({ option: 'rule', text, answers: ['close', 'mean'] })
+  }
+
+  // Some programs write a plain date as noon, which falls on the same day in most time zones.
+  if (rule === undefined && cells.length > 2 && cells.every(({ cell }) => isNoon(cell))) {
+    const text = `"${name}" says 12:00 in every row. Confirm that these are real times, or choose each day's last price or its mean`
+    questions.push({ option: 'rule', text, answers: ['moment', 'close', 'mean'] })
+  }
+}
+
 function isNoon(cell: Cell): boolean {
   return /[ T]12:00(?::00[.0]*Z?)?(?: PM)?$/.test(formatCell(cell))
 }
 
+/** A date cell, and the date that it stands for in each order. The date is undefined if the cell is invalid in that order. */
+interface DateReading {
+  readonly source: CellWithRow
+  readonly days: ReadonlyMap<DateOrder, string | undefined>
+}
+
 /** Returns the order of day and month if the dates reveal it. It adds a question if the order matters and they don't. */
-function findDateOrder({ name, cells }: Column, { questions, notes, nowMs }: MappingDraft): DateOrder | undefined {
-  const nowYear = new Date(nowMs).getUTCFullYear()
-  const readings = cells
-    .filter(({ cell }) => typeof cell === 'string' && !/^\d{4}/.test(cell))
-    .map((placed) => ({
-      placed,
-      days: new Map(DATE_ORDERS.map((order) => [order, parseCellTime(placed.cell, order, nowYear)?.day])),
-    }))
-    .filter(({ days }) => [...days.values()].some((day) => day !== undefined))
-  const findCounterexample = (order: DateOrder): (typeof cells)[number] | undefined =>
-    readings.find(({ days }) => days.get(order) === undefined)?.placed
-  const possible = DATE_ORDERS.filter((order) => findCounterexample(order) === undefined)
-  if (possible.length === 0) {
-    const examples = [...new Set(DATE_ORDERS.flatMap((order) => findCounterexample(order) ?? []))].slice(0, 2)
-    const text = `"${name}" has dates in different orders, such as ${examples.map(describeCell).join(' and ')}`
+function inferDateOrder(column: Column, { questions, notes, nowMs }: MappingDraft): DateOrder | undefined {
+  const readings = listDateReadings(column, new Date(nowMs).getUTCFullYear())
+  const findCounterexample = (order: DateOrder): CellWithRow | undefined =>
+    readings.find(({ days }) => days.get(order) === undefined)?.source
+
+  const possibleOrders = DATE_ORDERS.filter((order) => findCounterexample(order) === undefined)
+  const [firstOrder] = possibleOrders
+  if (firstOrder === undefined) {
+    const counterexamples = new Set(DATE_ORDERS.flatMap((order) => findCounterexample(order) ?? []))
+    const examples = [...counterexamples].slice(0, 2).map(describeCell)
+    const text = `"${column.name}" has dates in different orders, such as ${examples.join(' and ')}`
     questions.push({ option: 'dates', text, answers: ['day-first', 'month-first'] })
     return undefined
   }
-  const ambiguous = readings.find(({ days }) => new Set(possible.map((order) => days.get(order))).size > 1)
+
+  const ambiguous = readings.find(({ days }) =>
+    possibleOrders.some((order) => days.get(order) !== days.get(firstOrder)),
+  )
   if (ambiguous !== undefined) {
-    const text = `"${name}" doesn't show which number is the month, for example ${describeCell(ambiguous.placed)}`
-    questions.push({ option: 'dates', text, answers: possible })
+    const text = `"${column.name}" doesn't show which number is the month, for example ${describeCell(ambiguous.source)}`
+    questions.push({ option: 'dates', text, answers: possibleOrders })
     return undefined
   }
-  const [order] = possible
-  const hasMattered = readings.some(
-    ({ days }) => new Set([days.get('day-first'), days.get('month-first'), undefined]).size === 3,
-  )
-  if (hasMattered) notes.push(`dates have the ${order?.replace('-', ' ')}`)
-  // If day-first is only one of several equivalent readings, the next file may need another one.
-  return possible.length > 1 && order === 'day-first' ? undefined : order
+
+  if (readings.some(dependsOnOrder)) notes.push(`dates have the ${firstOrder.replace('-', ' ')}`)
+  // If day-first is only one of several equivalent orders, it isn't saved, because the next file may need another one.
+  const isUndecided = possibleOrders.length > 1 && firstOrder === 'day-first'
+  return isUndecided ? undefined : firstOrder
 }
 
-function listUndatedRows(time: Column, rows: readonly Row[]): readonly number[] {
-  const datedRows = new Set(time.cells.map(({ row }) => row))
+/** Reads the dates that could be ambiguous, which are the text cells that don't start with a year. */
+function listDateReadings({ cells }: Column, currentYear: number): readonly DateReading[] {
+  const readings: DateReading[] = []
+  for (const source of cells) {
+    const { cell } = source
+    if (typeof cell !== 'string' || /^\d{4}/.test(cell)) continue
+    const days = new Map(DATE_ORDERS.map((order) => [order, parseCellTime(cell, order, currentYear)?.day]))
+    const isValidInSomeOrder = [...days.values()].some((day) => day !== undefined)
+    if (isValidInSomeOrder) readings.push({ source, days })
+  }
+  return readings
+}
+
+/** Whether a cell is a valid date both day-first and month-first, and a different one in each case. */
+function dependsOnOrder({ days }: DateReading): boolean {
+  const dayFirst = days.get('day-first')
+  const monthFirst = days.get('month-first')
+  return dayFirst !== undefined && monthFirst !== undefined && dayFirst !== monthFirst
+}
+
+function listUndatedRows(timeColumn: Column, rows: readonly Row[]): readonly number[] {
+  const datedRows = new Set(timeColumn.cells.map(({ row }) => row))
   return rows.map(({ index }) => index).filter((index) => !datedRows.has(index))
 }
 
-/**
- * Whether a table gives each date only once, for all the rows below it. A few empty cells are dates that someone forgot, and under
- * "Paid on" they are unpaid invoices.
- */
-function areDatesGrouped({ cells, normalizedName: plain }: Column, undatedCount: number, rowCount: number): boolean {
-  if (undatedCount < Math.max(2, rowCount / 5) || /paid|bezahlt/.test(plain)) return false
-  return !cells.some(({ cell }, index) => hasTimeOfDay(cell) || formatCell(cell) === formatCell(cells[index - 1]?.cell))
+/** Whether a table gives each date only once, for all the rows below it. */
+function areDatesGrouped({ cells, normalizedName }: Column, undatedCount: number, rowCount: number): boolean {
+  // If only a few cells are empty, someone forgot those dates.
+  if (undatedCount < Math.max(2, rowCount / 5)) return false
+  // Under a header such as "Paid on", empty cells are unpaid invoices.
+  if (/paid|bezahlt/.test(normalizedName)) return false
+
+  const hasRepeatedDate = cells.some(({ cell }, index) => formatCell(cell) === formatCell(cells[index - 1]?.cell))
+  return !hasRepeatedDate && !cells.some(({ cell }) => hasTimeOfDay(cell))
 }
 
+/** The dates are taken to be correct if swapping day and month makes the gaps between the rows more than this much larger. */
+const CLEAR_DISORDER_FACTOR = 1.5
+
 /**
- * When Excel opens dates from another locale, it leaves those that it can't read as text, and swaps day and month in the others.
- * A date that someone typed as text looks the same, so the order of the rows decides.
+ * Detects that Excel has swapped day and month. When Excel opens dates from another locale, it leaves those that it can't read as
+ * text, and swaps day and month in the others. Correct dates with a few typed as text look the same, so the reading that puts the
+ * rows in better chronological order wins.
+ *
+ * @returns undefined if nothing was swapped
  */
 function detectSwappedDates({ cells }: Column, order: DateOrder = 'day-first'): true | 'unclear' | undefined {
-  const daysOfMonth = cells.flatMap(({ cell }) => (cell instanceof Date ? cell.getUTCDate() : []))
-  if (daysOfMonth.length === 0 || daysOfMonth.some((day) => day > 12) || !cells.some(({ cell }) => isLeftAsText(cell)))
-    return undefined
+  const convertedDates = cells.map(({ cell }) => cell).filter((cell) => cell instanceof Date)
+  const couldAllBeSwapped = convertedDates.length > 0 && !convertedDates.some((date) => date.getUTCDate() > 12)
+  if (!couldAllBeSwapped || !cells.some(({ cell }) => isLeftAsText(cell))) return undefined
 
-  const sumJumps = (isSwapped: boolean): number => {
-    const times = cells.flatMap(({ cell }) => {
+  /** Adds up the gaps between consecutive dates. The sum is smallest if the rows are in chronological order. */
+  function sumGapsMs({ swap }: { readonly swap: boolean }): number {
+    let sumMs = 0
+    let previousMs: number | undefined
+    for (const { cell } of cells) {
       const day = parseCellTime(cell, order)?.day
-      if (day === undefined) return []
-      return Date.parse(isSwapped && cell instanceof Date ? swapDayAndMonth(day) : day)
-    })
-    return times.reduce((sum, time, index) => sum + Math.abs(time - (times[index - 1] ?? time)), 0)
+      if (day === undefined) continue
+      const timeMs = Date.parse(swap && cell instanceof Date ? swapDayAndMonth(day) : day)
+      sumMs += Math.abs(timeMs - (previousMs ?? timeMs))
+      previousMs = timeMs
+    }
+    return sumMs
   }
-  const unswapped = sumJumps(false)
-  const swapped = sumJumps(true)
-  if (unswapped * 1.5 < swapped) return undefined
-  return swapped < unswapped || 'unclear'
+
+  const gapsAsWritten = sumGapsMs({ swap: false })
+  const gapsIfSwapped = sumGapsMs({ swap: true })
+  if (gapsIfSwapped > gapsAsWritten * CLEAR_DISORDER_FACTOR) return undefined
+  return gapsIfSwapped < gapsAsWritten ? true : 'unclear'
 }
 
+/** Whether a cell is a date such as `25/03/2026`, which Excel can't read in the other order and therefore leaves as text. */
 function isLeftAsText(cell: Cell): boolean {
-  const [, first, second] = /^(\d\d?)[-/.](\d\d?)[-/.]\d/.exec(formatCell(cell)) ?? []
+  const { first, second } = /^(?<first>\d\d?)[-/.](?<second>\d\d?)[-/.]\d/.exec(formatCell(cell))?.groups ?? {}
   return Number(first) > 12 || Number(second) > 12
+}
+
+/** Refuses the rows whose date would be different if Excel had swapped its day and month. */
+function refuseSwappableDates(timeColumn: Column, rows: readonly Row[]): readonly RowOverride[] {
+  const refusals: RowOverride[] = []
+  for (const { index, cells, override } of rows) {
+    const cell = cells[timeColumn.index]
+    if (!(cell instanceof Date) || override !== undefined) continue
+    const day = formatCell(cell).slice(0, 10)
+    if (day !== swapDayAndMonth(day)) {
+      refusals.push({ row: index + 1, treat: null, reason: 'Excel may have swapped its day and month' })
+    }
+  }
+  return refusals
 }

@@ -1,26 +1,43 @@
-import { isAsset, isFiatCurrency } from '../cells/assets.ts'
-import { type Column, mostCellsMatch, hasAmounts, getColumnId, requireColumn } from '../files/columns.ts'
 import { isDate } from '../cells/dates.ts'
-import type { Mapping, TypeMapping } from '../mapping/mapping.ts'
 import { sumDecimals } from '../cells/money.ts'
-import { isFeeColumn } from './propose-columns.ts'
-import type { MappingDraft } from '../mapping/questions.ts'
-import { type Row, isMainAmount, resolveAmountColumns } from '../mapping/read-rows.ts'
-import { findFlagLabels, normalizeType } from '../mapping/read-types.ts'
-import { type Cell, formatCell } from '../files/table.ts'
 import { HEADERS, WORDS, compileTerms, findDirection, isFeeHeader, isStatusHeader } from '../cells/vocabulary.ts'
+import { type Column, getColumnId, mostCellsMatch, requireColumn } from '../files/columns.ts'
+import { type Cell, formatCell } from '../files/table.ts'
+import type { Mapping, TypeMapping } from '../mapping/mapping.ts'
+import type { MappingDraft } from '../mapping/questions.ts'
+import type { Row } from '../mapping/read-rows.ts'
+import { findFlagLabels, normalizeType } from '../mapping/read-types.ts'
 
-/** A column that may say something about what the rows are. */
+// Finds the columns of an unknown table that classify its rows, for example as deposits, withdrawals or failed payments.
+
+/**
+ * What a column can reveal about its rows.
+ *
+ * - `status`: whether a payment went through, such as "completed" or "failed".
+ * - `type`: what kind of transaction it is, such as "deposit" or "fee".
+ * - `remark`: free text, which may contain a telling word.
+ * - `hint`: a weak sign that a row is outgoing, such as its sender or a falling balance.
+ */
+export type TypeRole = 'status' | 'type' | 'remark' | 'hint'
+
 export interface TypeCandidate extends TypeMapping {
-  /**
-   * A `status` says what became of a row, and a `type` what it is. A `remark` is free text. A `hint`, such as the sender or a falling
-   * balance, can only suggest that a row is outgoing.
-   */
-  readonly role: 'status' | 'type' | 'remark' | 'hint'
+  readonly role: TypeRole
 }
 
-/** Returns what a normalized value suggests, or undefined if that depends on the program that wrote it. */
-export function findMeaning(value: string): 'doubtful' | 'failed' | 'in' | 'out' | 'paid' | 'side' | undefined {
+/**
+ * What a value in a type column suggests about its row.
+ *
+ * - `failed`: the payment didn't happen.
+ * - `doubtful`: the row may not be a payment, as with "pending".
+ * - `paid`: the payment went through.
+ * - `in` and `out`: the payment's direction.
+ * - `side`: a word such as "debit", whose direction depends on the point of view.
+ */
+type Meaning = 'failed' | 'doubtful' | 'paid' | 'in' | 'out' | 'side'
+
+/** Returns the meaning of a normalized value, or undefined if it is unknown. */
+export function findMeaning(value: string): Meaning | undefined {
+  // The `keyword` reader returns `with …` for a word that is only part of a longer remark.
   if (value.startsWith('with ') || WORDS.doubtfulRemark.test(value) || WORDS.total.test(value)) return 'doubtful'
   // On block explorers, `Error(1)` means that only an inner call failed.
   if (/^error\W*\d+\W*$/.test(value) && value !== 'error(1)') return 'failed'
@@ -31,14 +48,25 @@ export function findMeaning(value: string): 'doubtful' | 'failed' | 'in' | 'out'
 }
 
 /** Returns the role of a type column that a known export or a mapping file already has. */
-export function getTypeRole({ column, read }: TypeMapping, { columns }: MappingDraft): TypeCandidate['role'] {
+export function getTypeRole({ column = '', read }: TypeMapping, { columns }: MappingDraft): TypeRole {
   if (read === 'keyword') return 'remark'
-  if (read !== undefined && read !== 'flag') return 'hint'
-  return read === 'flag' || isStatusHeader(requireColumn(columns, column ?? '').normalizedName) ? 'status' : 'type'
+  if (read === 'flag') return 'status'
+  if (read !== undefined) return 'hint'
+  return isStatusHeader(requireColumn(columns, column).normalizedName) ? 'status' : 'type'
 }
 
+interface TableContext {
+  readonly columns: readonly Column[]
+  /** Whether the table is a double-entry journal, which lists each payment twice with opposite signs. */
+  readonly isJournal: boolean
+  /** Whether the headers are in a language that the vocabulary doesn't cover. */
+  readonly isUnknownLanguage: boolean
+}
+
+type Classification = Pick<TypeCandidate, 'role' | 'read'> & Partial<Pick<TypeCandidate, 'values'>>
+
 /**
- * Finds the columns that the mapping doesn't use yet, and that may say what the rows are.
+ * Finds the columns that the mapping doesn't use yet, and that may classify the rows.
  *
  * @param rows - the rows with an amount of the base asset
  */
@@ -54,27 +82,35 @@ export function findTypeCandidates(
     ...amounts.flatMap(({ column, asset }) => [column, asset]),
     ...mapping.types.map(({ column }) => column),
   ]
-  const used = new Set(usedNames.flatMap((name) => (name === undefined ? [] : requireColumn(columns, name))))
+  const usedColumns = new Set(
+    usedNames.filter((name) => name !== undefined).map((name) => requireColumn(columns, name)),
+  )
+
+  const getHeader = (name: string): string => requireColumn(columns, name).normalizedName
   const hasKnownHeaders =
-    HEADERS.time.test(requireColumn(columns, mapping.time).normalizedName) ||
-    amounts.some(({ column }) => HEADERS.amount.test(requireColumn(columns, column).normalizedName))
-  const context = {
+    HEADERS.time.test(getHeader(mapping.time)) || amounts.some(({ column }) => HEADERS.amount.test(getHeader(column)))
+  const context: TableContext = {
     columns,
     isJournal: rows.length > 1 && sumDecimals(rows.map(({ legs }) => legs[0]?.amount ?? '')) === '0',
-    isForeign: draft.headerRow >= 0 && !hasKnownHeaders,
+    isUnknownLanguage: draft.headerRow >= 0 && !hasKnownHeaders,
   }
-  return columns
-    .filter((column) => !used.has(column))
-    .flatMap((column): TypeCandidate | readonly [] => {
-      const found = classifyColumn(column, context)
-      if (found === undefined) return []
-      const name = getColumnId(column, columns)
-      const { role, read, values = {} } = found
+
+  const candidates: TypeCandidate[] = []
+  for (const column of columns) {
+    if (usedColumns.has(column)) continue
+    const classification = classifyColumn(column, context)
+    if (classification === undefined) continue
+
+    const columnId = getColumnId(column, columns)
+    const { role, read, values = {} } = classification
+    if (draft.origin === 'mapping file' && read === undefined) {
       // A mapping file has already chosen its type columns. The others are only searched for words that cast doubt on it.
-      if (draft.origin === 'mapping file' && read === undefined)
-        return { column: name, role: 'remark', read: 'keyword', values }
-      return { column: name, role, read, values }
-    })
+      candidates.push({ column: columnId, role: 'remark', read: 'keyword', values })
+    } else {
+      candidates.push({ column: columnId, role, read, values })
+    }
+  }
+  return candidates
 }
 
 const VALUE_HEADERS = compileTerms('*value*, *wert*, *total*, *amount*, *betrag*, *usd*, eur*')
@@ -82,100 +118,88 @@ const PAID_STATUSES = compileTerms(
   '=paid, =unpaid, =bezahlt, =paye, =payee, =pagad*, =pagat*, =pago, =paga, =betaald, =opłacon*',
 )
 
-interface TableContext {
-  readonly columns: readonly Column[]
-  /** A journal lists each payment twice, with opposite signs. */
-  readonly isJournal: boolean
-  /** Whether the headers are in a language that the vocabulary doesn't cover. */
-  readonly isForeign: boolean
-}
-
-function classifyColumn(
-  column: Column,
-  { columns, isJournal, isForeign }: TableContext,
-): (Partial<TypeMapping> & Pick<TypeCandidate, 'role'>) | undefined {
-  const { normalizedName: plain, cells } = column
-  const role = isStatusHeader(plain) ? 'status' : 'type'
-  const hasTypeHeader = role === 'status' || (HEADERS.type.test(plain) && !HEADERS.notType.test(plain))
+/** Decides from its header and content how a column should be read. It returns undefined if the column classifies nothing. */
+function classifyColumn(column: Column, context: TableContext): Classification | undefined {
+  const { normalizedName: header, cells } = column
+  const role = isStatusHeader(header) ? 'status' : 'type'
+  const hasTypeHeader = role === 'status' || (HEADERS.type.test(header) && !HEADERS.notType.test(header))
   // An empty column goes into the mapping too, because it may be filled next month.
   if (cells.length === 0) return hasTypeHeader ? { role } : undefined
 
-  if (plain === 'confirmations' || mostCellsMatch(column, (cell) => isFlag(cell) || isDate(cell))) {
-    const labels = findFlagLabels(column)
+  // A date can serve as a flag too: under "Paid on", it means yes.
+  const mayBeFlags = header === 'confirmations' || mostCellsMatch(column, (cell) => isFlag(cell) || isDate(cell))
+  if (mayBeFlags) {
+    const yesLabel = findFlagLabels(column)?.yes
     const hasDates = mostCellsMatch(column, isDate)
-    if (labels?.yes === 'out' && !hasDates && !isFeeHeader(plain)) return { role: 'type', read: 'flag' }
-    if (labels !== undefined && labels.yes !== 'out' && labels.yes !== 'final') return { role: 'status', read: 'flag' }
+    const isDirectionFlag = yesLabel === 'out' && !hasDates && !isFeeHeader(header)
+    if (isDirectionFlag) return { role: 'type', read: 'flag' }
+    // `final` is only meaningful in Kraken's export.
+    const isStatusFlag = yesLabel !== undefined && yesLabel !== 'out' && yesLabel !== 'final'
+    if (isStatusFlag) return { role: 'status', read: 'flag' }
     if (hasDates) return undefined
   }
-  if (HEADERS.sender.test(plain)) return { role: 'hint', read: 'address', values: findOwnAddresses(column, columns) }
 
-  const values = [...new Set(cells.map(({ cell }) => formatCell(cell)))]
-  const hasTypeWords =
-    mostCellsMatch(column, isTypeWord) && values.some((value) => !['payment', '-'].includes(normalizeType(value)))
-  const hasPaidStatus =
-    mostCellsMatch(column, (cell) => !formatCell(cell).includes(' ')) &&
-    values.some((value) => value.length < 12 && PAID_STATUSES.test(normalizeType(value)))
-  // As in a column of arrows, or one called `D/C`.
-  const hasMarks = /^.\/.$/.test(plain) || mostCellsMatch(column, (cell) => /^\p{S}\p{M}?$/u.test(formatCell(cell)))
-  const hasRepeatedWords =
-    values.length < Math.min(6, cells.length) && values.every((value) => /^[\p{L} ]+$/u.test(value))
-  const isJournalAccount = isJournal && /account|konto/.test(plain)
-  if (hasTypeHeader || hasTypeWords || hasPaidStatus || hasMarks || isJournalAccount || (isForeign && hasRepeatedWords))
-    return { role }
+  if (HEADERS.sender.test(header)) {
+    return { role: 'hint', read: 'address', values: findPossibleUserAddresses(column, context.columns) }
+  }
+  if (hasTypeHeader || hasTypeContent(column, context)) return { role }
+  if (HEADERS.balance.test(header)) return { role: 'hint', read: 'balance' }
 
-  if (HEADERS.balance.test(plain)) return { role: 'hint', read: 'balance' }
-  if (VALUE_HEADERS.test(plain) && !isFeeHeader(plain) && mostCellsMatch(column, (cell) => /\d/.test(formatCell(cell))))
+  // A value in another currency may have a minus sign although the amount has none.
+  const isValueHeader = VALUE_HEADERS.test(header) && !isFeeHeader(header)
+  if (isValueHeader && mostCellsMatch(column, (cell) => /\d/.test(formatCell(cell))))
     return { role: 'hint', read: 'sign' }
-  return mostCellsMatch(column, (cell) => /\p{L}{3}/u.test(formatCell(cell)))
-    ? { role: 'remark', read: 'keyword' }
-    : undefined
+
+  const hasWords = mostCellsMatch(column, (cell) => /\p{L}{3}/u.test(formatCell(cell)))
+  return hasWords ? { role: 'remark', read: 'keyword' } : undefined
 }
 
+/** Whether a column's cells look like types or statuses, although its header doesn't say so. */
+function hasTypeContent(column: Column, { isJournal, isUnknownLanguage }: TableContext): boolean {
+  const { normalizedName: header, cells } = column
+  const values = [...new Set(cells.map(({ cell }) => formatCell(cell)))]
+
+  const isInformative = (value: string): boolean => !['payment', '-'].includes(normalizeType(value))
+  if (mostCellsMatch(column, isTypeWord) && values.some(isInformative)) return true
+
+  const hasSingleWords = mostCellsMatch(column, (cell) => !formatCell(cell).includes(' '))
+  if (hasSingleWords && values.some((value) => value.length < 12 && PAID_STATUSES.test(normalizeType(value))))
+    return true
+
+  // Directions can also be arrows or other symbols, or letters under a header such as `D/C`.
+  if (/^.\/.$/.test(header) || mostCellsMatch(column, (cell) => /^\p{S}\p{M}?$/u.test(formatCell(cell)))) return true
+
+  // In a journal, the account tells the two entries of a payment apart.
+  if (isJournal && /account|konto/.test(header)) return true
+
+  // In an unknown language, a few words that keep repeating are the only sign of a type.
+  const hasFewValues = values.length < Math.min(6, cells.length)
+  return isUnknownLanguage && hasFewValues && values.every((value) => /^[\p{L} ]+$/u.test(value))
+}
+
+/** Whether a cell has one or two words with a known meaning. */
 function isTypeWord(cell: Cell): boolean {
   const value = normalizeType(cell)
-  return value.split(' ').length < 3 && findMeaning(value) !== undefined && !WORDS.total.test(value)
+  return value.split(' ').length <= 2 && findMeaning(value) !== undefined && !WORDS.total.test(value)
 }
 
 function isFlag(cell: Cell): boolean {
-  return [WORDS.yes, WORDS.no].some((terms) => terms.test(formatCell(cell).toLowerCase()))
+  const text = formatCell(cell).toLowerCase()
+  return WORDS.yes.test(text) || WORDS.no.test(text)
 }
 
-/** A sender may be the user if it also receives something, or if it sends everything. */
-function findOwnAddresses(senders: Column, columns: readonly Column[]): TypeMapping['values'] {
-  const from = listAddresses(senders)
-  const to = listAddresses(columns.find(({ normalizedName: plain }) => HEADERS.recipient.test(plain)))
-  const own = from.size === 1 && to.size > 1 ? from : [...from].filter((address) => to.has(address))
-  return Object.fromEntries(Array.from(own, (address) => [address, null]))
+/**
+ * Returns the senders that may be the user, each with an open treatment. A sender may be the user if it also receives something,
+ * or if it sends everything to several recipients.
+ */
+function findPossibleUserAddresses(senderColumn: Column, columns: readonly Column[]): TypeMapping['values'] {
+  const senders = listAddresses(senderColumn)
+  const recipients = listAddresses(columns.find(({ normalizedName }) => HEADERS.recipient.test(normalizedName)))
+  const isSoleSender = senders.size === 1 && recipients.size > 1
+  const addresses = [...senders].filter((address) => isSoleSender || recipients.has(address))
+  return Object.fromEntries(addresses.map((address) => [address, null]))
 }
 
 function listAddresses(column: Column | undefined): ReadonlySet<string> {
   return new Set(column?.cells.map(({ cell }) => normalizeType(cell)))
-}
-
-/** Explains why a table's columns look like those of a list of withdrawals or exchanges, if they do. */
-export function findWithdrawalLayout(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): string | undefined {
-  const filled = draft.columns.filter(({ cells }) => cells.length > 0)
-  const amount = resolveAmountColumns(draft, mapping).find(isMainAmount)?.column
-  // In `ETH from customer`, "from" is not a direction.
-  const header = amount?.normalizedName.replace(' from ', ' ') ?? ''
-  const hasOutgoingHeader = HEADERS.outgoing.test(header) && !HEADERS.incoming.test(header)
-  if (hasOutgoingHeader && draft.answers.amount === undefined) return `the amounts are in "${amount?.name}"`
-  const withdrawal = filled.find(({ normalizedName: plain }) => HEADERS.withdrawal.test(plain))
-  if (withdrawal !== undefined) return `there is a column "${withdrawal.name}"`
-  // A second asset in the same row is what the amount was exchanged for, or what it was bought with.
-  const assetColumns = filled.filter(
-    (column) => HEADERS.asset.test(column.normalizedName) && !isFeeColumn(column, draft.columns),
-  )
-  const secondAsset = assetColumns.find(({ index }) =>
-    rows.some(({ cells }) => isOtherTicker(formatCell(cells[index]), draft.base)),
-  )
-  if (secondAsset !== undefined) return `"${secondAsset.name}" names a second asset in the same rows`
-  // Exchanges charge a fee for sending to an address, but not for receiving.
-  const fee = filled.find((column) => isFeeHeader(column.normalizedName) && hasAmounts(column))
-  const address = filled.find(({ normalizedName: plain }) => HEADERS.address.test(plain))
-  return fee && address && `the rows have a fee ("${fee.name}") and an address ("${address.name}")`
-}
-
-function isOtherTicker(text: string, base: string): boolean {
-  return /^[A-Z]{3,6}$/.test(text) && !isFiatCurrency(text) && !isAsset(text, base)
 }

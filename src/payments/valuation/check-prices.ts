@@ -1,139 +1,170 @@
 import { isErr } from '../../lib/result.ts'
-import { requireColumn } from '../files/columns.ts'
-import { type PaymentPriceSource, toMomentRule, fetchDayPrices } from './day-prices.ts'
-import { type DecimalMark, inferDecimalMark, parseCellDecimal } from '../cells/decimals.ts'
-import { VALUATION_RULES, type ValuationRule } from '../mapping/mapping.ts'
+import { type DecimalMark, parseCellDecimal } from '../cells/decimals.ts'
 import { computeMedian } from '../cells/money.ts'
-import type { Payment, PaymentTable } from '../mapping/apply-mapping.ts'
-import { type Answers, type Question, QuestionError } from '../mapping/questions.ts'
-import { getDecimalMark } from '../mapping/read-rows.ts'
+import { requireColumn } from '../files/columns.ts'
 import type { AddedCell, AddedCells } from '../files/table.ts'
+import type { Payment, PaymentTable } from '../mapping/apply-mapping.ts'
+import { VALUATION_RULES, type ValuationRule, getDecimalMark } from '../mapping/mapping.ts'
+import { type Answers, type Question, QuestionError } from '../mapping/questions.ts'
+import { inferDecimalMark } from '../propose/propose-decimal-mark.ts'
+import { type PaymentPriceSource, fetchDayPrices, toMomentRule } from './day-prices.ts'
 
-/** How far prices of other sources may be from ours, as a part: exchanges rarely differ by more. */
+// Implements `gossip-price value --check`, which finds out whether the prices in an existing ledger follow one of the valuation
+// rules: the price at the time of each payment, the day's close, or the day's mean. All differences are fractions, so 0.01 means
+// 1%. The field names of the results appear in the JSON output.
+
+/** A ledger's price matches if it is this close to the network's. The prices of different exchanges rarely differ by more. */
 export const PRICE_TOLERANCE = 0.001
 
-/** By how much the prices of a ledger differ from those of a rule. */
+/** How well one rule explains a ledger's prices. */
 interface RuleCheck {
   readonly rule: ValuationRule
-  /** How many lines can be compared. */
+  /** The number of rows for which the network has a price under this rule. */
   readonly compared: number
-  /** How many are the same, or differ by no more than {@link PRICE_TOLERANCE} from this price and are the same as no other. */
+  /** The number of rows that have this rule in their `explainedBy`. */
   readonly explained: number
-  /** Parts, such as 0.01 for 1 %. */
+  /** The median difference. */
   readonly median: number
+  /** The largest difference. */
   readonly greatest: number
 }
 
 export interface CheckedRow {
+  /** The index of the row in its table. */
   readonly row: number
-  /** In the ledger, for one unit. */
+  /** The ledger's price for one unit. */
   readonly price: number
-  /** Exact decimal text by rule, as far as there are any. */
+  /** The network's price under each rule that has one, as an exact decimal string. */
   readonly prices: Readonly<Partial<Record<ValuationRule, string>>>
-  /** Those that explain the price, the closest first. */
+  /** The rules whose price matches the ledger's, closest first. */
   readonly explainedBy: readonly ValuationRule[]
 }
 
 export interface CheckedPrices {
-  /** Whether the column has values of payments, and not prices. */
+  /** Whether the column turned out to contain the payments' total values, rather than prices per unit. */
   readonly areValues: boolean
   readonly lines: readonly CheckedRow[]
-  /** The rule that explains most lines first. */
+  /** The rule that explains the most rows comes first. */
   readonly rules: readonly RuleCheck[]
-  /** What is added to the table, by row. */
+  /** The cells to append to the table. */
   readonly added: AddedCells
   readonly decimalMark: DecimalMark | undefined
 }
 
 interface LedgerRow extends Pick<CheckedRow, 'row' | 'prices'> {
+  /** The absolute amount of the payment. */
   readonly amount: number
+  /** The absolute value of the checked cell, which is either a price or a value. */
   readonly number: number
-  /** Half of the last digit of the number, which was rounded. */
-  readonly rounding: number
-}
-
-/**
- * Compares the prices in a ledger with those of each rule.
- *
- * @param heading - of the column with prices or values
- * @throws {TableError} when there is no such column
- */
-export async function checkPrices(
-  sheet: PaymentTable,
-  heading: string,
-  source: PaymentPriceSource & Pick<Answers, 'decimal'>,
-): Promise<CheckedPrices> {
-  const { table, headerRow, payments, timeZone } = sheet
-  const column = requireColumn(sheet.columns, heading)
-  const questions: Question[] = []
-  const mark = getDecimalMark({ decimal: source.decimal ?? inferDecimalMark([column], questions) }) ?? sheet.decimalMark
-  if (questions.length > 0) throw new QuestionError(questions)
-  const needed = payments.flatMap((payment) => getApplicableRules(payment).map((rule) => toMomentRule(payment, rule)))
-  const history = await fetchDayPrices(needed, timeZone, source)
-  const ledger = payments.flatMap((payment): LedgerRow | readonly [] => {
-    const { row, amount } = payment
-    const text = parseCellDecimal(table.rows[row]?.[column.index], mark ?? '.')?.text
-    if (text === undefined || Number(text) === 0 || Number(amount) === 0) return []
-    const prices = getApplicableRules(payment).flatMap((rule) => {
-      const found = history.find(toMomentRule(payment, rule))
-      return isErr(found) ? [] : [[rule, found.price] as const]
-    })
-    const rounding = 10 ** -(text.split('.')[1]?.length ?? 0) / 2
-    const [number, size] = [Math.abs(Number(text)), Math.abs(Number(amount))]
-    return { row, amount: size, number, rounding, prices: Object.fromEntries(prices) }
-  })
-  const asPrices = ledger.map((line) => checkRow(line, false))
-  const asValues = ledger.map((line) => checkRow(line, true))
-  const areValues =
-    computeMedian(asValues.map(computeSmallestDifference)) < computeMedian(asPrices.map(computeSmallestDifference))
-  const lines = areValues ? asValues : asPrices
-  const currency = source.pair.split('-')[1] ?? ''
-  const headings = [...VALUATION_RULES.map((rule) => `${RULE_HEADERS[rule]} (${currency})`), 'Explained by'].map(
-    (text) => ({ text }),
-  )
-  const added = new Map<number, readonly AddedCell[]>(lines.map((line) => [line.row, createAddedCells(line)]))
-  if (headerRow >= 0) added.set(headerRow, headings)
-  const rules = VALUATION_RULES.map((rule) => checkRule(lines, rule))
-  rules.sort((a, b) => b.explained - a.explained || a.median - b.median)
-  return { areValues, lines, rules, added, decimalMark: mark }
-}
-
-function createAddedCells({ prices, explainedBy }: CheckedRow): readonly AddedCell[] {
-  const found = VALUATION_RULES.map((rule) => (prices[rule] === undefined ? undefined : { decimal: prices[rule] }))
-  return [...found, { text: explainedBy.join(', ') || 'none' }]
-}
-
-/** Dates without a time have no moment. */
-function getApplicableRules({ hasTime }: Payment): readonly ValuationRule[] {
-  return VALUATION_RULES.filter((rule) => hasTime || rule !== 'moment')
+  /** The most by which rounding can have changed `number`, which is half a unit of its last digit. */
+  readonly roundingError: number
 }
 
 const RULE_HEADERS: Readonly<Record<ValuationRule, string>> = { moment: 'Price', close: 'Close', mean: 'Mean' }
 
-function checkRow({ row, amount, number, rounding, prices }: LedgerRow, areValues: boolean): CheckedRow {
-  const price = areValues ? number / amount : number
-  const line = { row, price, prices }
-  const closestFirst = VALUATION_RULES.toSorted((a, b) => computeDifference(line, a) - computeDifference(line, b))
-  const within = (part: number): readonly ValuationRule[] =>
-    closestFirst.filter((rule) => computeDifference(line, rule) <= part)
-  // Where a price is the same but for its last digit, others that are only close explain nothing.
-  const same = within((1.01 * rounding) / number)
-  return { ...line, explainedBy: same.length > 0 ? same : within(PRICE_TOLERANCE) }
+/**
+ * Compares the prices in a ledger with the network's prices under each rule.
+ *
+ * @param columnName - the header or letter of the column with the ledger's prices or values
+ * @throws {TableError} if there is no such column
+ * @throws {QuestionError} if the column's decimal mark is ambiguous
+ */
+export async function checkPrices(
+  sheet: PaymentTable,
+  columnName: string,
+  source: PaymentPriceSource & Pick<Answers, 'decimal'>,
+): Promise<CheckedPrices> {
+  const { table, headerRow, payments, timeZone } = sheet
+  const column = requireColumn(sheet.columns, columnName)
+  const questions: Question[] = []
+  const decimal = source.decimal ?? inferDecimalMark([column], questions)
+  if (questions.length > 0) throw new QuestionError(questions)
+  const decimalMark = getDecimalMark({ decimal }) ?? sheet.decimalMark
+
+  const momentRules = payments.flatMap((payment) =>
+    getApplicableRules(payment).map((rule) => toMomentRule(payment, rule)),
+  )
+  const history = await fetchDayPrices(momentRules, timeZone, source)
+
+  const ledger: LedgerRow[] = []
+  for (const payment of payments) {
+    const { row } = payment
+    const text = parseCellDecimal(table.rows[row]?.[column.index], decimalMark ?? '.')?.text ?? '0'
+    const number = Math.abs(Number(text))
+    const amount = Math.abs(Number(payment.amount))
+    if (number === 0 || amount === 0) continue
+
+    const prices: Partial<Record<ValuationRule, string>> = {}
+    for (const rule of getApplicableRules(payment)) {
+      const result = history.find(toMomentRule(payment, rule))
+      if (!isErr(result)) prices[rule] = result.price
+    }
+    const decimalPlaces = text.split('.')[1]?.length ?? 0
+    ledger.push({ row, amount, number, roundingError: 10 ** -decimalPlaces / 2, prices })
+  }
+
+  // The column contains whichever is closer to the network's prices: prices per unit, or total values.
+  const asPrices = ledger.map((row) => checkRow(row, row.number))
+  const asValues = ledger.map((row) => checkRow(row, row.number / row.amount))
+  const areValues =
+    computeMedian(asValues.map(computeSmallestDifference)) < computeMedian(asPrices.map(computeSmallestDifference))
+  const rows = areValues ? asValues : asPrices
+
+  const added = new Map(rows.map((row) => [row.row, createAddedCells(row)]))
+  if (headerRow >= 0) added.set(headerRow, createAddedHeaders(source.pair))
+  const rules = VALUATION_RULES.map((rule) => checkRule(rows, rule))
+  rules.sort((a, b) => b.explained - a.explained || a.median - b.median)
+  return { areValues, lines: rows, rules, added, decimalMark }
 }
 
-/** As a part of our price; Infinity without one. */
+/** A payment that only has a date can't be valued at its exact time. */
+function getApplicableRules({ hasTime }: Payment): readonly ValuationRule[] {
+  return VALUATION_RULES.filter((rule) => hasTime || rule !== 'moment')
+}
+
+/** @param price - the price per unit that the ledger's number implies */
+function checkRow({ row, number, roundingError, prices }: LedgerRow, price: number): CheckedRow {
+  const getDifference = (rule: ValuationRule): number => computeDifference({ price, prices }, rule)
+  const closestFirst = VALUATION_RULES.toSorted((a, b) => getDifference(a) - getDifference(b))
+  const listRulesWithin = (tolerance: number): readonly ValuationRule[] =>
+    closestFirst.filter((rule) => getDifference(rule) <= tolerance)
+
+  // If a rule's price is identical apart from rounding, rules that are merely close explain nothing. The extra 1% allows for
+  // floating-point error.
+  const identical = listRulesWithin((1.01 * roundingError) / number)
+  const explainedBy = identical.length > 0 ? identical : listRulesWithin(PRICE_TOLERANCE)
+  return { row, price, prices, explainedBy }
+}
+
+/** Returns the relative difference from a rule's price, or Infinity if the rule has no price. */
 function computeDifference({ price, prices }: Pick<CheckedRow, 'price' | 'prices'>, rule: ValuationRule): number {
-  const own = Number(prices[rule])
-  return Number.isNaN(own) ? Infinity : Math.abs(price - own) / own
+  if (prices[rule] === undefined) return Infinity
+  const networkPrice = Number(prices[rule])
+  return Math.abs(price - networkPrice) / networkPrice
 }
 
-function computeSmallestDifference(line: CheckedRow): number {
-  return Math.min(...VALUATION_RULES.map((rule) => computeDifference(line, rule)))
+function computeSmallestDifference(row: CheckedRow): number {
+  return Math.min(...VALUATION_RULES.map((rule) => computeDifference(row, rule)))
 }
 
-function checkRule(lines: readonly CheckedRow[], rule: ValuationRule): RuleCheck {
-  const differences = lines.map((line) => computeDifference(line, rule)).filter(Number.isFinite)
-  const explained = lines.filter(({ explainedBy }) => explainedBy.includes(rule)).length
-  const [median, greatest] = [computeMedian(differences), Math.max(0, ...differences)]
-  return { rule, compared: differences.length, explained, median, greatest }
+function checkRule(rows: readonly CheckedRow[], rule: ValuationRule): RuleCheck {
+  const differences = rows.map((row) => computeDifference(row, rule)).filter(Number.isFinite)
+  return {
+    rule,
+    compared: differences.length,
+    explained: rows.filter(({ explainedBy }) => explainedBy.includes(rule)).length,
+    median: computeMedian(differences),
+    greatest: Math.max(0, ...differences),
+  }
+}
+
+function createAddedHeaders(pair: string): readonly AddedCell[] {
+  const [, currency = ''] = pair.split('-')
+  const priceHeaders = VALUATION_RULES.map((rule) => ({ text: `${RULE_HEADERS[rule]} (${currency})` }))
+  return [...priceHeaders, { text: 'Explained by' }]
+}
+
+function createAddedCells({ prices, explainedBy }: CheckedRow): readonly AddedCell[] {
+  const priceCells = VALUATION_RULES.map((rule) => (prices[rule] === undefined ? undefined : { decimal: prices[rule] }))
+  return [...priceCells, { text: explainedBy.join(', ') || 'none' }]
 }

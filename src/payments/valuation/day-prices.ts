@@ -1,61 +1,194 @@
 import type { ComputedPrice } from '../../chain/pool-reader.ts'
 import type { PriceOptions, PricesOfDay, VerifiedPrice } from '../../client/client.d.ts'
 import { PriceError, pricesWithProof } from '../../client/index.ts'
-import { type Err, type Result, isErr } from '../../lib/result.ts'
-import { DAY_MS } from '../../lib/time.ts'
 import type { Range } from '../../lib/ranges.ts'
+import { type Err, type Result, isErr } from '../../lib/result.ts'
 import { formatUtcTime } from '../../lib/text.ts'
+import { DAY_MS } from '../../lib/time.ts'
 import { computeFinalTimeMs } from '../../protocol/finality.ts'
-import { type Price, formatPrice, computeMeanPrice } from '../../protocol/price.ts'
+import { type Price, computeMeanPrice, formatPrice } from '../../protocol/price.ts'
 import { MAX_PRICE_AGE_ROUNDS, type MomentRule, getCandidateRounds } from '../../protocol/proofs/verify-moments.ts'
 import { findComputedRoundStartMs } from '../../protocol/uniswap-v3.ts'
-import type { ValuationRule } from '../mapping/mapping.ts'
 import type { Payment } from '../mapping/apply-mapping.ts'
+import type { ValuationRule } from '../mapping/mapping.ts'
 
-/** The price that counts at a moment or for a day. */
+// Finds the price that applies to each payment. A `MomentRule` specifies that price: either the last one before a time, or a day's
+// closing or mean price.
+
+/** The price that applies to a payment. */
 export interface PaymentPrice {
-  /** Times 10^18. */
+  /** The price, scaled by 10^18. */
   readonly value: bigint
-  /** Exact decimal text. */
+  /** The same price as an exact decimal string. */
   readonly price: string
-  /** Undefined for a mean, and if it is computed. */
+  /** The signed price. It is undefined for a mean and for a computed price. */
   readonly verifiedPrice?: VerifiedPrice
-  /** The rounds that show that no other price counts. */
+  /** The rounds that a proof must cover to show that this price, and no other, applies. It is empty for a computed price. */
   readonly rounds: Range
-  /** Of its last round, if nobody has signed it. */
+  /** Set if nobody has signed the price, and it was computed from the chain instead. For a mean, it is the last round's price. */
   readonly computed?: ComputedPrice
 }
 
-/** Computes prices of rounds from a chain. */
+/** Computes the prices of past rounds from a blockchain, for `--rpc`. */
 export interface ChainPrices {
   /** Returns the round length to use. The argument is the network's, or undefined if no network has prices of the pair. */
   chooseIntervalMs(networkIntervalMs: number | undefined): number
-  compute(starts: readonly number[]): Promise<ReadonlyMap<number, ComputedPrice>>
+  /** Returns the prices of rounds, by their start times. */
+  compute(roundStartsMs: readonly number[]): Promise<ReadonlyMap<number, ComputedPrice>>
 }
 
-/** Where prices come from. */
+/** Where the prices for payments come from. */
 export interface PaymentPriceSource {
   readonly pair: string
-  /** Without nodes if only the chain has prices. */
+  /** The nodes or archives to query, and whom to trust. The list of nodes is empty if all prices come from the chain. */
   readonly client: PriceOptions
-  /** For those that the network lacks. */
+  /** A fallback for the prices that the network doesn't have. */
   readonly chain?: ChainPrices | undefined
 }
 
-/** `isLacking`: the network has no price, as far as the nodes know. */
-type NoPrice = Err & { readonly isMissing?: boolean }
-
-function isMissingPriceError(error: unknown): boolean {
-  return error instanceof PriceError && (error.code === 'no-price' || error.code === 'too-old')
+interface DayPrices {
+  /** In ascending order. */
+  readonly days: readonly PricesOfDay[]
+  /** Returns the price for a rule, or the reason why there is none. That reason is written to the user's table and to the proof. */
+  readonly find: (rule: MomentRule) => Result<PaymentPrice>
 }
 
-/** What counts for a payment. */
+interface NoSignedPrice extends Err {
+  /** Whether the network has no such price at all. If it is false, the price may just be unavailable right now. */
+  readonly isMissing?: boolean
+}
+
+/** The signed prices of some days. */
+interface SignedHistory {
+  readonly days: readonly PricesOfDay[]
+  /** The days whose prices could not be read up to the end. */
+  readonly incompleteDays: readonly PricesOfDay[]
+  readonly intervalMs: number
+  readonly timeZone: string
+}
+
+const NO_ROUNDS: Range = { first: 0, last: -1 }
+
 export function toMomentRule({ timeMs, day }: Payment, rule: ValuationRule): MomentRule {
   return rule === 'moment' ? { at: timeMs } : { day, rule }
 }
 
 /**
- * Finds the day of a round by a binary search. An index of all rounds would take several megabytes per year.
+ * Fetches and verifies the prices of all days that some rules need. It requests whole days, so that the nodes don't learn the
+ * times of the payments.
+ *
+ * @param timeZone - the time zone in which the rules' days begin and end
+ * @throws {PriceError} if no node or archive has prices
+ */
+export async function fetchDayPrices(
+  rules: readonly MomentRule[],
+  timeZone: string,
+  source: PaymentPriceSource,
+): Promise<DayPrices> {
+  const { chain } = source
+  const days = await fetchSignedDays(rules, timeZone, source)
+  const networkIntervalMs = days[0]?.intervalMs
+  const history: SignedHistory = {
+    days,
+    incompleteDays: days.filter(({ until, end }) => until < end),
+    // Without any prices, the round length doesn't matter.
+    intervalMs: chain?.chooseIntervalMs(networkIntervalMs) ?? networkIntervalMs ?? DAY_MS,
+    timeZone,
+  }
+  if (chain === undefined) return { days, find: (rule) => findSignedPrice(rule, history) }
+
+  const unsignedRules = rules.filter((rule) => isMissing(findSignedPrice(rule, history)))
+  const computedByStart = await chain.compute(unsignedRules.flatMap((rule) => listRoundsToCompute(rule, history)))
+
+  function find(rule: MomentRule): Result<PaymentPrice> {
+    const signed = findSignedPrice(rule, history)
+    if (!isMissing(signed)) return signed
+
+    const rounds = listRoundsToCompute(rule, history).map((startMs) => computedByStart.get(startMs))
+    const prices = rounds.flatMap((round) => round?.price ?? [])
+    const value = computeMeanPrice(prices)
+    const computed = rounds.at(-1)
+    const isComplete = prices.length === rounds.length
+    if (value === undefined || computed === undefined || !isComplete) return signed
+    return { value, price: formatPrice(value), rounds: NO_ROUNDS, computed }
+  }
+  return { days, find }
+}
+
+async function fetchSignedDays(
+  rules: readonly MomentRule[],
+  timeZone: string,
+  { pair, client, chain }: PaymentPriceSource,
+): Promise<readonly PricesOfDay[]> {
+  if (client.nodes.length === 0) return []
+  const timesAndDays = rules.map((rule) => (rule.rule === undefined ? new Date(rule.at) : rule.day))
+  try {
+    return await pricesWithProof(pair, timesAndDays, { ...client, timeZone })
+  } catch (error) {
+    if (chain !== undefined && isMissingPriceError(error)) return []
+    throw error
+  }
+}
+
+function isMissingPriceError(error: unknown): boolean {
+  return error instanceof PriceError && (error.code === 'no-price' || error.code === 'too-old')
+}
+
+function isMissing(result: PaymentPrice | NoSignedPrice): boolean {
+  return isErr(result) && result.isMissing === true
+}
+
+function findSignedPrice(rule: MomentRule, history: SignedHistory): PaymentPrice | NoSignedPrice {
+  const { days, incompleteDays, intervalMs, timeZone } = history
+  const rounds = getCandidateRounds(rule, { intervalMs, timeZone })
+  const isExactTime = rule.rule === undefined
+
+  // Until the last round is final, a late row can change its price, and an audit would later find a different value.
+  const lastDay = days.findLast((day) => day.start.getTime() <= rounds.last * intervalMs)
+  const finalMs = computeFinalTimeMs(rounds.last, intervalMs, lastDay?.quietPeriodMs)
+  if (finalMs > Date.now()) {
+    const reason = isExactTime ? 'its price can still change' : 'the day has not ended'
+    return { error: `${reason}: try again after ${formatUtcTime(finalMs)}` }
+  }
+
+  const start = new Date(rounds.first * intervalMs)
+  const end = new Date((rounds.last + 1) * intervalMs)
+  const readError = incompleteDays.find((day) => day.until < end && day.end > start)?.error
+  if (readError !== undefined) return { error: readError.message, isMissing: isMissingPriceError(readError) }
+
+  const prices: VerifiedPrice[] = []
+  for (let round = rounds.first; round <= rounds.last; round++) {
+    const price = findRoundPrice(days, round)
+    if (price === undefined) continue
+    const isAfterPayment = isExactTime && price.time.getTime() > rule.at
+    if (!isAfterPayment) prices.push(price)
+  }
+
+  const last = prices.at(-1)
+  const oldestMs = isExactTime ? rule.at - MAX_PRICE_AGE_ROUNDS * intervalMs : 0
+  if (last === undefined || last.time.getTime() < oldestMs) {
+    if (!isExactTime) return { error: 'the day has no price', isMissing: true }
+    return { error: `no price from ${formatUtcTime(oldestMs)} to ${formatUtcTime(rule.at)}`, isMissing: true }
+  }
+
+  if (rule.rule === 'mean') {
+    const value = computeMeanPrice(prices.map((price) => price.value)) as Price
+    return { value, price: formatPrice(value), rounds }
+  }
+  return { value: last.value, price: last.price, verifiedPrice: last, rounds: { first: last.round, last: rounds.last } }
+}
+
+/** Returns the start times of the rounds whose prices have to be computed for a rule. */
+function listRoundsToCompute(rule: MomentRule, { intervalMs, timeZone }: SignedHistory): readonly number[] {
+  if (rule.rule === undefined) return [findComputedRoundStartMs(rule.at, intervalMs)]
+  const { first, last } = getCandidateRounds(rule, { intervalMs, timeZone })
+  if (rule.rule === 'close') return [last * intervalMs]
+  return Array.from({ length: last - first + 1 }, (_, index) => (first + index) * intervalMs)
+}
+
+/**
+ * Finds the day that contains a round. It uses a binary search, because an index of all rounds would take several megabytes per
+ * year.
  *
  * @param days - in ascending order
  */
@@ -65,7 +198,8 @@ export function findDayOfRound(days: readonly PricesOfDay[], round: number): Pri
 }
 
 function findRoundPrice(days: readonly PricesOfDay[], round: number): VerifiedPrice | undefined {
-  const price = findFirstSorted(findDayOfRound(days, round)?.prices ?? [], (each) => each.round >= round)
+  const pricesOfDay = findDayOfRound(days, round)?.prices ?? []
+  const price = findFirstSorted(pricesOfDay, (candidate) => candidate.round >= round)
   return price?.round === round ? price : undefined
 }
 
@@ -79,85 +213,4 @@ function findFirstSorted<Item>(items: readonly Item[], test: (item: Item) => boo
     else low = middle + 1
   }
   return items[low]
-}
-
-/** The prices of the days that some moments need. */
-interface DayPrices {
-  readonly days: readonly PricesOfDay[]
-  /** The price that counts, or why there is none. */
-  readonly find: (rule: MomentRule) => Result<PaymentPrice>
-}
-
-/** @throws {PriceError} when no node or archive has prices */
-export async function fetchDayPrices(
-  rules: readonly MomentRule[],
-  timeZone: string,
-  { pair, client, chain }: PaymentPriceSource,
-): Promise<DayPrices> {
-  const moments = rules.map((rule) => (rule.rule === undefined ? new Date(rule.at) : rule.day))
-  const asked =
-    client.nodes.length === 0 ? Promise.resolve([]) : pricesWithProof(pair, moments, { ...client, timeZone })
-  const days = await asked.catch((error: unknown) => {
-    if (chain === undefined || !isMissingPriceError(error)) throw error
-    return []
-  })
-  const networkIntervalMs = days[0]?.intervalMs
-  const intervalMs = chain?.chooseIntervalMs(networkIntervalMs) ?? networkIntervalMs ?? DAY_MS
-  const incomplete = days.filter(({ until, end }) => until < end)
-
-  function findSigned(rule: MomentRule): PaymentPrice | NoPrice {
-    const range = getCandidateRounds(rule, { intervalMs, timeZone })
-    const isAtMoment = rule.rule === undefined
-    // Until then, a late row can change the price of the last round, and an audit would later find a different value.
-    const lastDay = days.findLast((day) => day.start.getTime() <= range.last * intervalMs)
-    const finalMs = computeFinalTimeMs(range.last, intervalMs, lastDay?.quietPeriodMs)
-    if (finalMs > Date.now()) {
-      const reason = isAtMoment ? 'its price can still change' : 'the day has not ended'
-      return { error: `${reason}: try again after ${formatUtcTime(finalMs)}` }
-    }
-    const [start, end] = [new Date(range.first * intervalMs), new Date((range.last + 1) * intervalMs)]
-    const { error } = incomplete.find((day) => day.until < end && day.end > start) ?? {}
-    if (error !== undefined) return { error: error.message, isMissing: isMissingPriceError(error) }
-
-    const prices: VerifiedPrice[] = []
-    for (let round = range.first; round <= range.last; round++) {
-      const price = findRoundPrice(days, round)
-      if (price !== undefined && !(isAtMoment && price.time.getTime() > rule.at)) prices.push(price)
-    }
-    const last = prices.at(-1)
-    const oldestMs = isAtMoment ? rule.at - MAX_PRICE_AGE_ROUNDS * intervalMs : 0
-    if (last === undefined || last.time.getTime() < oldestMs) {
-      const fault = isAtMoment
-        ? `no price from ${formatUtcTime(oldestMs)} to ${formatUtcTime(rule.at)}`
-        : 'the day has no price'
-      return { error: fault, isMissing: true }
-    }
-    if (rule.rule !== 'mean') {
-      const { value, price } = last
-      return { value, price, verifiedPrice: last, rounds: { first: last.round, last: range.last } }
-    }
-    const value = computeMeanPrice(prices.map((price) => price.value)) as Price
-    return { value, price: formatPrice(value), rounds: range }
-  }
-  if (chain === undefined) return { days, find: findSigned }
-
-  /** Of the rounds that a computed price needs; none unless the network lacks the price. */
-  function startsOf(rule: MomentRule, signed: PaymentPrice | NoPrice): readonly number[] {
-    if (!isErr(signed) || signed.isMissing !== true) return []
-    if (rule.rule === undefined) return [findComputedRoundStartMs(rule.at, intervalMs)]
-    const { first, last } = getCandidateRounds(rule, { intervalMs, timeZone })
-    const length = rule.rule === 'mean' ? last + 1 - first : 1
-    return Array.from({ length }, (_, index) => (last + 1 - length + index) * intervalMs)
-  }
-  const ofChain = await chain.compute(rules.flatMap((rule) => startsOf(rule, findSigned(rule))))
-
-  function find(rule: MomentRule): Result<PaymentPrice> {
-    const signed = findSigned(rule)
-    const rounds = startsOf(rule, signed).map((startMs) => ofChain.get(startMs))
-    const prices = rounds.flatMap((round) => round?.price ?? [])
-    const [value, computed] = [computeMeanPrice(prices), rounds.at(-1)]
-    if (value === undefined || computed === undefined || prices.length < rounds.length) return signed
-    return { value, price: formatPrice(value), rounds: { first: 0, last: -1 }, computed }
-  }
-  return { days, find }
 }

@@ -1,168 +1,262 @@
-import { HOUR_MS } from '../../lib/time.ts'
 import { isErr } from '../../lib/result.ts'
-import type { MomentRule } from '../../protocol/proofs/verify-moments.ts'
+import { HOUR_MS } from '../../lib/time.ts'
 import { findOtherCurrency } from '../cells/assets.ts'
-import type { Column } from '../files/columns.ts'
-import { type PaymentPriceSource, fetchDayPrices } from './day-prices.ts'
 import { parseAnyDecimal, parseCellDecimal } from '../cells/decimals.ts'
 import { computeMedian } from '../cells/money.ts'
-import { QuestionError } from '../mapping/questions.ts'
-import { formatRowNumbers, formatCell } from '../files/table.ts'
-import type { ValuedPayment } from './value-payments.ts'
 import { HEADERS, isFeeHeader } from '../cells/vocabulary.ts'
+import type { Column } from '../files/columns.ts'
+import { formatCell, formatRowNumbers } from '../files/table.ts'
+import type { PaymentTable } from '../mapping/apply-mapping.ts'
+import { QuestionError } from '../mapping/questions.ts'
+import { findNearestColumn } from '../propose/choose-column.ts'
+import { type PaymentPriceSource, fetchDayPrices } from './day-prices.ts'
+import type { ValuedPayment } from './valued-payment.ts'
 
-/** Prices of exchanges differ by less in half of the lines, and by less than twice as much in each. */
+// Many tables already contain a price or a value for each payment. Comparing those with the network's prices catches mistakes
+// that nothing else would reveal, such as a wrong time zone or unit. All differences are fractions, so 0.05 means 5%.
+
+/** The prices of different exchanges differ by less than this in at least half of the rows. */
 const MAX_MEDIAN_DIFFERENCE = 0.05
-/** Prices of the same time differ by less. */
+/** They differ by less than this in every row. */
+const MAX_SINGLE_DIFFERENCE = 0.1
+/** Prices that were taken at the same time usually differ by less than this. */
 const SAME_TIME_TOLERANCE = 0.005
-/** So many lines show whether times are wrong. */
+/** This many rows are enough to show whether the times are wrong. */
 const MAX_SAMPLE_ROWS = 200
 
+/** Matches the header of a price or a value. A header that is just a three-letter code, such as `USD`, counts too. */
 const PRICE_OR_VALUE_HEADER =
   /price|\brate\b|value|worth|total|amount|kurs|preis|wert|betrag|gross|net\b|cours|prix|valeur|fiat|equivalent|^\W*\w{3}\W*$/
-/** Of another time, or of a part. */
+/** Matches the header of a value that is from another time, or that covers only part of a payment. */
 const UNRELATED_HEADER =
   /current|\bnow\b|today|export|cost|gain|profit|tax|vat|steuer|discount|refund|shipping|proceeds|item/
-const SYMBOLS: Readonly<Record<string, string>> = { $: 'USD', '€': 'EUR', '£': 'GBP' }
+/** Matches a header that can only be a value, never the price of one unit. */
+const VALUE_HEADER = /value|total|amount|wert|betrag/
+const CURRENCIES_BY_SYMBOL: Readonly<Record<string, string>> = { $: 'USD', '€': 'EUR', '£': 'GBP' }
 
-/** What a line says that one unit costs, and our price in the same currency. */
+/** The price of one unit according to a row of the user's table, next to the network's price in the same currency. */
 interface FilePrice {
   readonly valued: ValuedPayment
   readonly column: Column
-  readonly price: number
-  readonly ours: number
-  /** As a part of ours, without what rounding explains. */
+  readonly filePrice: number
+  readonly networkPrice: number
+  /** The relative difference between the two, beyond what rounding can explain. */
   readonly difference: number
 }
 
 /**
- * Compares the prices and values that tables have in the same currency with ours. Of several, the closest one of a line counts.
+ * Compares the prices and values that the tables already contain with the network's prices.
  *
- * @returns by how much they differ, for each table that has any
- * @throws {QuestionError} when that is too much, with the likely cause
+ * @returns a note about the largest difference in each table that has such a column
+ * @throws {QuestionError} with the likely cause if the differences are suspicious
  */
 export async function compareFilePrices(
-  valued: readonly ValuedPayment[],
+  allPayments: readonly ValuedPayment[],
   source: PaymentPriceSource,
 ): Promise<readonly string[]> {
   const notes: string[] = []
-  for (const [{ name, columns, amounts }, own] of Map.groupBy(valued, ({ table }) => table)) {
-    const possible = columns.filter(
-      (column) =>
-        PRICE_OR_VALUE_HEADER.test(column.normalizedName) &&
-        !UNRELATED_HEADER.test(column.normalizedName) &&
-        !HEADERS.balance.test(column.normalizedName) &&
-        !isFeeHeader(column.normalizedName) &&
-        !amounts.some((amount) => amount.column === column && amount.direction !== 'opposite'),
-    )
-    const found = possible.flatMap((column) => readFilePrices(column, own, source))
-    const byLine = Map.groupBy(found, (price) => price.valued).values()
-    const lines = Array.from(byLine, (same) => same.reduce((a, b) => (a.difference <= b.difference ? a : b)))
-    const [worst] = lines.toSorted((a, b) => b.difference - a.difference)
+  for (const [table, payments] of Map.groupBy(allPayments, (payment) => payment.table)) {
+    const prices = listClosestFilePrices(table, payments, source.pair)
+    const [worst] = prices.toSorted((a, b) => b.difference - a.difference)
     if (worst === undefined) continue
-    const median = computeMedian(lines.map(({ difference }) => difference))
-    const far = lines.filter(
-      ({ difference }) => difference > (median > MAX_MEDIAN_DIFFERENCE ? 1 : 2) * MAX_MEDIAN_DIFFERENCE,
-    )
-    const sample = (far.length > 0 ? far : median > SAME_TIME_TOLERANCE ? lines : []).slice(0, MAX_SAMPLE_ROWS)
-    const cause = sample.length === 0 ? undefined : await findCause(sample, far.length > 0, source)
-    const place = `${name && `${name}: `}"${worst.column.name}"`
-    notes.push(`${place} differs from the prices of the network by ${formatPercent(worst.difference)} at most`)
-    if (far.length === 0 && cause === undefined) continue
-    const rows = formatRowNumbers((far.length > 0 ? far : lines).map((line) => line.valued.payment.row))
-    const example = `in row ${worst.valued.payment.row + 1}, it makes a price of ${worst.price.toFixed(2)} instead of ${worst.ours.toFixed(2)}`
-    const text = `${place} differs from the network by up to ${formatPercent(worst.difference)}, in ${rows}: ${example}. ${cause ?? 'Check the times, their time zone, and the amounts'}. Only if these are right`
+
+    const median = computeMedian(prices.map(({ difference }) => difference))
+    const limit = median > MAX_MEDIAN_DIFFERENCE ? MAX_MEDIAN_DIFFERENCE : MAX_SINGLE_DIFFERENCE
+    const outliers = prices.filter(({ difference }) => difference > limit)
+    const hasOutliers = outliers.length > 0
+    const suspects = hasOutliers ? outliers : prices
+    // Small differences can still come from wrong times, but they only cause a question if a specific cause is found.
+    const isWorthExplaining = hasOutliers || median > SAME_TIME_TOLERANCE
+    const cause = isWorthExplaining
+      ? await findCause(suspects.slice(0, MAX_SAMPLE_ROWS), hasOutliers, source)
+      : undefined
+
+    const location = table.name === '' ? `"${worst.column.name}"` : `${table.name}: "${worst.column.name}"`
+    const finding = `${location} differs from the network's prices by up to ${formatPercent(worst.difference)}`
+    if (!hasOutliers && cause === undefined) {
+      notes.push(finding)
+      continue
+    }
+
+    const rowNumbers = formatRowNumbers(suspects.map(({ valued }) => valued.payment.row))
+    const example =
+      `For example, in row ${worst.valued.payment.row + 1} it implies a price of ${worst.filePrice.toFixed(2)} ` +
+      `instead of ${worst.networkPrice.toFixed(2)}`
+    const advice = cause ?? 'Check the times, their time zone, and the amounts'
+    const text = `${finding} (${rowNumbers}). ${example}. ${advice}. If the table was read correctly, continue anyway`
     throw new QuestionError([{ option: 'ownPrices', text, answers: ['ignore'] }])
   }
   return notes
 }
 
-function formatPercent(part: number): string {
-  return `${(100 * part).toFixed(1)} %`
+function formatPercent(fraction: number): string {
+  return `${(100 * fraction).toFixed(1)}%`
 }
 
-/** Whether a column has prices or values follows from which are closer to ours. */
+/** Returns one price for each payment that has any. If several columns contain one, it is the closest to the network's. */
+function listClosestFilePrices(
+  table: PaymentTable,
+  payments: readonly ValuedPayment[],
+  pair: string,
+): readonly FilePrice[] {
+  const closestByPayment = new Map<ValuedPayment, FilePrice>()
+  for (const column of table.columns) {
+    if (!mayContainPrices(column, table)) continue
+    for (const price of readFilePrices(column, { table, payments, pair })) {
+      const closest = closestByPayment.get(price.valued)
+      if (closest === undefined || price.difference < closest.difference) closestByPayment.set(price.valued, price)
+    }
+  }
+  return [...closestByPayment.values()]
+}
+
+function mayContainPrices(column: Column, { amounts }: PaymentTable): boolean {
+  const header = column.normalizedName
+  const isOtherNumber = UNRELATED_HEADER.test(header) || HEADERS.balance.test(header) || isFeeHeader(header)
+  const isAmountColumn = amounts.some((amount) => amount.column === column && amount.direction !== 'opposite')
+  return PRICE_OR_VALUE_HEADER.test(header) && !isOtherNumber && !isAmountColumn
+}
+
+/** A number in a column that contains either prices or values. */
+interface FileNumber extends Pick<FilePrice, 'valued' | 'column' | 'networkPrice'> {
+  readonly number: number
+}
+
+/** Reads a column's numbers that are in a currency for which there is a price to compare them with. */
 function readFilePrices(
   column: Column,
-  lines: readonly ValuedPayment[],
-  { pair }: PaymentPriceSource,
+  {
+    table,
+    payments,
+    pair,
+  }: { readonly table: PaymentTable; readonly payments: readonly ValuedPayment[]; readonly pair: string },
 ): readonly FilePrice[] {
-  const [base = '', currency = ''] = pair.split('-')
-  const ofHeading = findOtherCurrency(column.name, base)
-  const { table, columns, amounts, decimalMark = '.' } = (lines[0] as ValuedPayment).table
-  // Without a currency of its own, it is that of the nearest column of currencies.
-  const [beside] = columns
-    .filter(
-      ({ normalizedName: plain, cells }) =>
-        HEADERS.asset.test(plain) && !isFeeHeader(plain) && !parseAnyDecimal(cells[0]?.cell),
-    )
-    .filter((each) => !amounts.some(({ asset, direction }) => asset === each && direction !== 'opposite'))
-    .toSorted((a, b) => Math.abs(a.index - column.index) - Math.abs(b.index - column.index))
-  const read = lines.flatMap((valued) => {
-    const cells = table.rows[valued.payment.row] ?? []
-    const { text = '0', unit = '' } =
-      parseCellDecimal(cells[column.index], decimalMark) ?? parseAnyDecimal(cells[column.index]) ?? {}
-    const ofLine = formatCell(beside && cells[beside.index]).toUpperCase()
-    // Many currencies are written with $.
-    const named = (unit === '$' && ofLine) || unit || ofHeading || ofLine
-    const own = SYMBOLS[named] ?? named.toUpperCase()
-    const rate = own === valued.rate?.currency ? valued.rate.rate : undefined
-    const ours = Number(valued.price.price) / Number(rate ?? 1)
-    const [number, amount] = [Math.abs(Number(text)), Math.abs(Number(valued.payment.amount))]
-    return number === 0 || (own !== currency && rate === undefined) ? [] : { valued, number, amount, ours }
+  const [base = '', quoteCurrency = ''] = pair.split('-')
+  const headerCurrency = findOtherCurrency(column.name, base)
+  const currencyColumn = findCurrencyColumn(column, table)
+
+  const numbers: FileNumber[] = []
+  for (const valued of payments) {
+    const cells = table.table.rows[valued.payment.row] ?? []
+    const cell = cells[column.index]
+    const { text = '0', unit = '' } = parseCellDecimal(cell, table.decimalMark ?? '.') ?? parseAnyDecimal(cell) ?? {}
+    const rowCurrency = formatCell(currencyColumn && cells[currencyColumn.index]).toUpperCase()
+    const currency = chooseCurrency(unit, headerCurrency, rowCurrency)
+
+    const rate = currency === valued.rate?.currency ? valued.rate.rate : undefined
+    const isComparable = currency === quoteCurrency || rate !== undefined
+    const number = Math.abs(Number(text))
+    if (number === 0 || !isComparable) continue
+    numbers.push({ valued, column, number, networkPrice: Number(valued.price.price) / Number(rate ?? 1) })
+  }
+
+  // Unless the header settles it, the column contains whichever is closer to the network: prices per unit, or total values.
+  const asValues = numbers.map((number) => toFilePrice(number, Math.abs(Number(number.valued.payment.amount))))
+  if (VALUE_HEADER.test(column.normalizedName)) return asValues
+  const asPrices = numbers.map((number) => toFilePrice(number, 1))
+  return computeDistance(asPrices) < computeDistance(asValues) ? asPrices : asValues
+}
+
+/** Finds the nearest column that states a currency, other than the asset column of the payments themselves. */
+function findCurrencyColumn(priceColumn: Column, { columns, amounts }: PaymentTable): Column | undefined {
+  const candidates = columns.filter((column) => {
+    const { normalizedName, cells } = column
+    if (!HEADERS.asset.test(normalizedName) || isFeeHeader(normalizedName)) return false
+    const isNumeric = parseAnyDecimal(cells[0]?.cell) !== undefined
+    const isAssetOfAmounts = amounts.some(({ asset, direction }) => asset === column && direction !== 'opposite')
+    return !isNumeric && !isAssetOfAmounts
   })
-  const [prices = [], values = []] = [false, true].map((areValues) =>
-    read.map(({ valued, number, amount, ours }) => {
-      const units = areValues ? amount : 1
-      const rounding = Number.isInteger(number) ? 0.5 : 0.005
-      const difference = Math.max(0, Math.abs(number - ours * units) - rounding) / (ours * units)
-      return { valued, column, price: number / units, ours, difference }
-    }),
-  )
-  const distanceOf = (own: readonly FilePrice[]): number =>
-    computeMedian(own.map(({ price, ours }) => Math.abs(Math.log(price / ours))))
-  const isOfValues = /value|total|amount|wert|betrag/.test(column.normalizedName)
-  return !isOfValues && distanceOf(prices) < distanceOf(values) ? prices : values
+  return findNearestColumn(candidates, priceColumn)
+}
+
+/** A unit in the cell takes precedence over the header, and the header over a currency column. */
+function chooseCurrency(cellUnit: string, headerCurrency: string | undefined, rowCurrency: string): string {
+  // Many currencies are written with `$`, so a currency column is more precise than that symbol.
+  const isAmbiguousDollar = cellUnit === '$' && rowCurrency !== ''
+  const written = isAmbiguousDollar ? rowCurrency : cellUnit || headerCurrency || rowCurrency
+  return CURRENCIES_BY_SYMBOL[written] ?? written.toUpperCase()
+}
+
+/** Interprets a number as the value of `units` units of the asset. */
+function toFilePrice({ valued, column, number, networkPrice }: FileNumber, units: number): FilePrice {
+  const expected = networkPrice * units
+  // The number is assumed to be rounded to whole units or to cents.
+  const roundingError = Number.isInteger(number) ? 0.5 : 0.005
+  const difference = Math.max(0, Math.abs(number - expected) - roundingError) / expected
+  return { valued, column, filePrice: number / units, networkPrice, difference }
+}
+
+/** Measures how far prices are from the network's. It is logarithmic, so that half and double are equally far. */
+function computeDistance(prices: readonly FilePrice[]): number {
+  return computeMedian(prices.map(({ filePrice, networkPrice }) => Math.abs(Math.log(filePrice / networkPrice))))
+}
+
+/** A way in which the times of a table may have been misread. */
+interface TimeMistake {
+  readonly explanation: string
+  readonly correct: (timeMs: number) => number
+}
+
+function listTimeMistakes(): readonly TimeMistake[] {
+  const mistakes: TimeMistake[] = []
+  // Time zones range from UTC-12 to UTC+14.
+  for (let hours = -12; hours <= 14; hours++) {
+    if (hours === 0) continue
+    const shift = `${Math.abs(hours)} h ${hours > 0 ? 'later' : 'earlier'}`
+    mistakes.push({
+      explanation: `The table's prices match those from ${shift}, so --timezone is probably wrong`,
+      correct: (timeMs) => timeMs + hours * HOUR_MS,
+    })
+  }
+  mistakes.push({ explanation: 'Day and month are probably swapped: see --dates', correct: swapUtcDayAndMonth })
+  return mistakes
 }
 
 /**
- * Which other reading of the file explains the prices of some lines.
+ * Looks for a different reading of the table that would explain its prices, and returns advice for the user.
  *
- * @param areFar - otherwise few lines can agree with another time by chance
+ * @param areOutliers - whether the differences are large. Small ones need more rows, since a few can match another time by chance.
  */
 async function findCause(
-  lines: readonly FilePrice[],
-  areFar: boolean,
+  prices: readonly FilePrice[],
+  areOutliers: boolean,
   source: PaymentPriceSource,
 ): Promise<string | undefined> {
-  const ratio = computeMedian(lines.map(({ price, ours }) => price / ours))
-  if (ratio > 5 || ratio < 0.2) return 'The amounts are probably of another unit or currency: see --amount and --unit'
-  const timed = lines.filter(({ valued }) => valued.rule.rule === undefined)
-  if (timed.length < (areFar ? 1 : 3)) return undefined
-  const hours = Array.from({ length: 27 }, (_, index) => index - 12).filter((hour) => hour !== 0)
-  const readings: readonly (readonly [cause: string, (ms: number) => number])[] = [
-    ...hours.map((hour) => {
-      const cause = `Its prices are those of ${Math.abs(hour)} h ${hour > 0 ? 'later' : 'earlier'}: --timezone is probably another one`
-      return [cause, (ms: number) => ms + hour * HOUR_MS] as const
-    }),
-    ['Day and month are probably exchanged: see --dates', swapUtcDayAndMonth],
-  ]
-  const moments = readings.map(([, read]) => timed.map(({ valued: { payment } }) => ({ at: read(payment.timeMs) })))
-  const past = moments.flat().filter(({ at }) => at < Date.now())
-  const history = await fetchDayPrices(past, timed[0]?.valued.table.timeZone ?? 'UTC', source)
-  const differenceAt = ({ price, ours, valued }: FilePrice, moment: MomentRule = valued.rule): number => {
-    const found = history.find(moment)
-    if (isErr(found)) return Infinity
-    const change = Number(found.price) / Number(valued.price.price)
-    return Math.abs(price / (ours * change) - 1)
+  const ratio = computeMedian(prices.map(({ filePrice, networkPrice }) => filePrice / networkPrice))
+  if (ratio > 5 || ratio < 0.2) return 'The amounts are probably in another unit or currency: see --amount and --unit'
+
+  const withTimes = prices.filter(({ valued }) => valued.rule.rule === undefined)
+  const minRows = areOutliers ? 1 : 3
+  if (withTimes.length < minRows) return undefined
+
+  const mistakes = listTimeMistakes()
+  const correctedRules = mistakes.flatMap(({ correct }) =>
+    withTimes.map(({ valued }) => ({ at: correct(valued.payment.timeMs) })),
+  )
+  const pastRules = correctedRules.filter(({ at }) => at < Date.now())
+  const history = await fetchDayPrices(pastRules, withTimes[0]?.valued.table.timeZone ?? 'UTC', source)
+
+  function computeDifferenceAfter({ correct }: TimeMistake, { filePrice, networkPrice, valued }: FilePrice): number {
+    const corrected = history.find({ at: correct(valued.payment.timeMs) })
+    if (isErr(corrected)) return Infinity
+    // Applying only the change keeps the network's price in the currency of the file.
+    const change = Number(corrected.price) / Number(valued.price.price)
+    return Math.abs(filePrice / (networkPrice * change) - 1)
   }
-  const differences = moments.map((list) => computeMedian(timed.map((line, index) => differenceAt(line, list[index]))))
-  const least = Math.min(...differences)
-  const isClear = least < SAME_TIME_TOLERANCE && least < computeMedian(timed.map(({ difference }) => difference)) / 4
-  return isClear ? readings[differences.indexOf(least)]?.[0] : undefined
+
+  const medians = mistakes.map((mistake) =>
+    computeMedian(withTimes.map((price) => computeDifferenceAfter(mistake, price))),
+  )
+  const bestMedian = Math.min(...medians)
+  const currentMedian = computeMedian(withTimes.map(({ difference }) => difference))
+  const isConvincing = bestMedian < SAME_TIME_TOLERANCE && bestMedian < currentMedian / 4
+  return isConvincing ? mistakes[medians.indexOf(bestMedian)]?.explanation : undefined
 }
 
-function swapUtcDayAndMonth(ms: number): number {
-  const date = new Date(ms)
-  return date.getUTCDate() > 12 ? ms : date.setUTCMonth(date.getUTCDate() - 1, date.getUTCMonth() + 1)
+/** A day after the 12th can't be a month, so such a time is returned unchanged. */
+function swapUtcDayAndMonth(timeMs: number): number {
+  const date = new Date(timeMs)
+  const day = date.getUTCDate()
+  const month = date.getUTCMonth() + 1
+  return day > 12 ? timeMs : date.setUTCMonth(day - 1, month)
 }

@@ -1,93 +1,145 @@
+import type { Result } from '../../lib/result.ts'
 import { DAY_MS } from '../../lib/time.ts'
-import { type Result } from '../../lib/result.ts'
 import { type Price, formatPrice, parsePrice } from '../../protocol/price.ts'
 import { parseCellTime } from '../cells/dates.ts'
-import { type NamedBytes, readTextTable } from '../files/table-file.ts'
+import { readCsv } from '../files/csv.ts'
+import type { NamedBytes } from '../files/table-file.ts'
 import { TableError, formatCell } from '../files/table.ts'
 import { type ZipEntry, listZipEntries } from '../files/zip.ts'
 
-/** Banks are closed for less than a week. */
-const MAX_RATE_AGE_DAYS = 7
-const UNIT = 10n ** 18n
+/** The search for the most recent rate covers this many days. Banks are never closed for a whole week. */
+const RATE_SEARCH_DAYS = 7
+const PRICE_SCALE = 10n ** 18n
+const SUNDAY = 0
+const SATURDAY = 6
+
+const DOWNLOAD_ADVICE = "Use the European Central Bank's eurofxref-hist.zip exactly as it was downloaded"
 
 export const USDC_CONVERSION_MESSAGE =
-  'prices in USDC are not converted with rates of the dollar: on 11 March 2023, a USDC was worth 0.88 dollars'
+  'prices in USDC cannot be converted with exchange rates for the US dollar: on 11 March 2023, a USDC was worth 0.88 dollars'
 
-export interface OfficialRate extends Pick<OfficialRates, 'currency' | 'source'> {
-  /** What 1 of the new currency costs in that of the prices: exact decimal text. */
-  readonly rate: string
-  /** On weekends and holidays, that of the last rate before. */
-  readonly day: string
-  convert(price: bigint): bigint
-}
-
-/** The official rates of a currency. */
+/** Daily exchange rates that convert the network's prices to the currency in which the user keeps their books. */
 export interface OfficialRates {
+  /** The user's accounting currency. */
   readonly currency: string
-  /** The name of their file. */
+  /** The name of the file that the rates come from. */
   readonly source: string
+  /** Returns the rate for a day such as `2026-01-31`. An error is written to the user's table and to the proof. */
   findRate(day: string): Result<OfficialRate>
 }
 
+export interface OfficialRate extends Pick<OfficialRates, 'currency' | 'source'> {
+  /** What one unit of the accounting currency costs in the currency of the prices, as an exact decimal string. */
+  readonly rate: string
+  /** The day on which the rate was published. For a weekend or a holiday, that is the last business day before it. */
+  readonly day: string
+  /** Converts a price to the accounting currency. Both prices are scaled by 10^18. */
+  convert(price: bigint): bigint
+}
+
+/** The currency of the prices, and the accounting currency. */
+interface Currencies {
+  readonly from: string
+  readonly to: string
+}
+
+/** What one euro costs in each of the two currencies, scaled by 10^18. */
+interface EuroRates {
+  readonly from: bigint
+  readonly to: bigint
+}
+
 /**
- * Reads daily rates as the European Central Bank has them: dates in the first column, then what a euro costs in each currency.
+ * Reads daily exchange rates in the format of the European Central Bank. The first column contains dates, and each other column
+ * contains what one euro costs in a currency.
  *
- * @param file - CSV, or a `.zip` with it
- * @throws {TableError} when it is another file, or lacks one of the currencies
+ * @param file - a CSV file, or a ZIP archive that contains one
+ * @throws {TableError} if the file has another format, or is missing one of the currencies
  */
-export async function readOfficialRates(
-  { name, bytes }: NamedBytes,
-  { from, to }: { readonly from: string; readonly to: string },
-): Promise<OfficialRates> {
-  if (from === to) throw new TableError(`the prices are in ${to} already: they need no --rates`)
-  const [table] = readTextTable(
-    bytes[0] === 0x50 && bytes[1] === 0x4b ? await unzipFirstFile({ name, bytes }) : bytes,
-  ).tables
-  const [headings = [], ...rows] = (table?.rows ?? []).map((row) => row.map(formatCell))
-  const places = [from, to].map((currency) => (currency === 'EUR' ? 0 : headings.indexOf(currency)))
-  if (from === 'USDC' && !headings.includes(from)) throw new TableError(USDC_CONVERSION_MESSAGE)
-  const example = 'take eurofxref-hist.zip of the European Central Bank, as it was downloaded'
-  const noRates = `${name} has no daily rates of ${from} and ${to}: ${example}`
-  // Other tables may have what a dollar costs, or another currency than the euro.
-  if (headings[0] !== 'Date' || headings.includes('EUR') || places.includes(-1)) throw new TableError(noRates)
-  const byDay = new Map(
-    rows.flatMap((row) => {
-      const [date = ''] = row
-      const day = parseCellTime(date, 'day-first')?.day
-      if (date !== '' && (day === undefined || /^\d\d?[/-]\d/.test(date)))
-        throw new TableError(`${name} has "${date}" for a date: ${example}`)
-      const texts = places.map((place) => (place === 0 ? '1' : (row[place] ?? '').replace(',', '.')))
-      const rates = texts.map(parsePrice).filter((rate) => typeof rate === 'bigint')
-      return rates.length === 2 && day !== undefined ? [[day, rates] as const] : []
-    }),
-  )
-  const newest = [...byDay.keys()].reduce((last, day) => (day > last ? day : last), '')
-  if (newest === '') throw new TableError(noRates)
-  const origin = { currency: to, source: name.replace(/.*[/\\]/, '') }
+export async function readOfficialRates(file: NamedBytes, currencies: Currencies): Promise<OfficialRates> {
+  const { name, bytes } = file
+  const { from, to } = currencies
+  if (from === to) throw new TableError(`the prices are already in ${to}, so --rates is not needed`)
+
+  const isZip = bytes[0] === 0x50 && bytes[1] === 0x4b
+  const ratesByDay = parseRates({ name, bytes: isZip ? await unzipFirstFile(file) : bytes }, currencies)
+  const newestDay = [...ratesByDay.keys()].toSorted().at(-1)
+  if (newestDay === undefined) throw createNoRatesError(name, currencies)
+
+  const source = name.replace(/.*[/\\]/, '')
   return {
-    ...origin,
-    findRate(wanted) {
-      for (let age = 0; age < MAX_RATE_AGE_DAYS; age++) {
-        const time = new Date(Date.parse(wanted) - age * DAY_MS)
-        const day = time.toISOString().slice(0, 10)
-        const [own = 0n, other = 0n] = byDay.get(day) ?? []
-        if (other !== 0n) {
-          const rate = formatPrice(((own * UNIT + other / 2n) / other) as Price)
-          return { ...origin, rate, day, convert: (price) => (price * other + own / 2n) / own }
+    currency: to,
+    source,
+    findRate(wantedDay) {
+      for (let daysBack = 0; daysBack < RATE_SEARCH_DAYS; daysBack++) {
+        const date = new Date(Date.parse(wantedDay) - daysBack * DAY_MS)
+        const day = date.toISOString().slice(0, 10)
+        const euro = ratesByDay.get(day)
+        if (euro !== undefined) {
+          const rate = formatPrice(divideAndRound(euro.from * PRICE_SCALE, euro.to) as Price)
+          return { currency: to, source, rate, day, convert: (price) => divideAndRound(price * euro.to, euro.from) }
         }
-        // A weekday after the last rate has one of its own, which the file does not know yet.
-        if (day > newest && time.getUTCDay() % 6 !== 0) break
+
+        // A weekday after the end of the file is not a holiday. It has its own rate, which the file doesn't include yet.
+        const isWeekend = date.getUTCDay() === SATURDAY || date.getUTCDay() === SUNDAY
+        if (day > newestDay && !isWeekend) break
       }
-      return { error: `${name} has no rate for ${wanted}${wanted > newest ? `: its last one is of ${newest}` : ''}` }
+
+      const error = `${name} has no rate for ${wantedDay}`
+      return { error: wantedDay > newestDay ? `${error}: its last one is of ${newestDay}` : error }
     },
   }
 }
 
-/** Returns the first file of an archive. */
+/** Returns the rates of each day on which the file has both currencies. */
+function parseRates({ name, bytes }: NamedBytes, currencies: Currencies): ReadonlyMap<string, EuroRates> {
+  const [table] = readCsv(bytes).tables
+  const [headers = [], ...rows] = (table?.rows ?? []).map((row) => row.map(formatCell))
+  const hasCurrency = (currency: string): boolean => currency === 'EUR' || headers.includes(currency)
+  if (currencies.from === 'USDC' && !hasCurrency('USDC')) throw new TableError(USDC_CONVERSION_MESSAGE)
+
+  // A table with a column for the euro must be based on another currency, so its rates would be misread.
+  const isEuroBased = headers[0] === 'Date' && !headers.includes('EUR')
+  if (!isEuroBased || !hasCurrency(currencies.from) || !hasCurrency(currencies.to)) {
+    throw createNoRatesError(name, currencies)
+  }
+
+  function readRate(row: readonly string[], currency: string): bigint | undefined {
+    const text = currency === 'EUR' ? '1' : (row[headers.indexOf(currency)] ?? '')
+    const rate = parsePrice(text.replace(',', '.'))
+    return typeof rate === 'bigint' ? rate : undefined
+  }
+
+  const ratesByDay = new Map<string, EuroRates>()
+  for (const row of rows) {
+    const [date = ''] = row
+    if (date === '') continue
+    const day = parseCellTime(date, 'day-first')?.day
+    // A spreadsheet may have saved the dates with either the day or the month first.
+    const isAmbiguous = /^\d\d?[/-]\d/.test(date)
+    if (day === undefined || isAmbiguous) {
+      throw new TableError(`${name} has an invalid or ambiguous date, "${date}". ${DOWNLOAD_ADVICE}`)
+    }
+
+    const from = readRate(row, currencies.from)
+    const to = readRate(row, currencies.to)
+    if (from !== undefined && to !== undefined) ratesByDay.set(day, { from, to })
+  }
+  return ratesByDay
+}
+
+function createNoRatesError(fileName: string, { from, to }: Currencies): TableError {
+  return new TableError(`${fileName} has no daily rates for ${from} and ${to}. ${DOWNLOAD_ADVICE}`)
+}
+
+function divideAndRound(dividend: bigint, divisor: bigint): bigint {
+  return (dividend + divisor / 2n) / divisor
+}
+
 async function unzipFirstFile({ name, bytes }: NamedBytes): Promise<Uint8Array> {
   try {
     return await (listZipEntries(bytes)[0] as ZipEntry).read()
   } catch (cause) {
-    throw new TableError(`${name} is damaged or incomplete: download it again`, { cause })
+    throw new TableError(`${name} is corrupt or incomplete. Download it again`, { cause })
   }
 }

@@ -1,0 +1,172 @@
+import { shortenId } from '../../lib/text.ts'
+import type { MomentsProof } from '../../protocol/proofs/verify-moments.ts'
+import { UNISWAP } from '../../protocol/uniswap-v3.ts'
+import { isDate } from '../cells/dates.ts'
+import { formatLocalDateTime } from '../cells/time-zones.ts'
+import { type Column, requireColumn } from '../files/columns.ts'
+import { type AddedCell, type AddedCells, type Cell, type Table, formatCell, isFilled } from '../files/table.ts'
+import type { PaymentTable } from '../mapping/apply-mapping.ts'
+import type { PaymentPrice } from '../valuation/day-prices.ts'
+import type { OfficialRates } from '../valuation/official-rates.ts'
+import { type UnvaluedRow, type ValuedPayment, getRuleKey } from '../valuation/valued-payment.ts'
+import {
+  type Binding,
+  type BoundLedger,
+  type BoundPayment,
+  type BoundTable,
+  CODE_HEADER,
+  MEAN_PRICE_ID,
+  PROVEN_COLUMN_COUNT,
+  type Sealer,
+} from './binding.ts'
+
+/** The header of the column that contains a price's id, or the reason why a row has no price. */
+const PRICE_ID_HEADER = 'Price id'
+
+interface Valuation {
+  /** The payments of all tables, in the order of the tables. */
+  readonly valued: readonly ValuedPayment[]
+  readonly others: readonly UnvaluedRow[]
+  readonly proof: MomentsProof
+  readonly sealer: Sealer
+  /** The currency of the prices. */
+  readonly currency: string
+  readonly rates: OfficialRates | undefined
+}
+
+/**
+ * Creates the cells that are appended to the user's tables, and the matching record of those tables that is encrypted into the
+ * proof. `compareTables` later checks the one against the other.
+ */
+export function annotateTables(
+  tables: readonly PaymentTable[],
+  { valued, others, proof, sealer, currency, rates }: Valuation,
+): { readonly added: ReadonlyMap<Table, AddedCells>; readonly binding: Binding } {
+  const headers = listAddedHeaders(currency, proof.timeZone, rates)
+  const priceIndexes = new Map(proof.moments.map((moment, index) => [getRuleKey(moment), index]))
+  const added = new Map<Table, AddedCells>()
+  const boundTables: BoundTable[] = []
+  const ledgers: BoundLedger[] = []
+
+  for (const table of tables) {
+    const unvaluedRows = others.filter((row) => row.table === table)
+    const addedCells = createUnvaluedCells(table, unvaluedRows, headers)
+    const columns = listBoundColumns(table)
+    const boundRows: BoundPayment[] = []
+
+    // A payment's code contains its index across all tables.
+    for (const [index, valuedPayment] of valued.entries()) {
+      if (valuedPayment.table !== table) continue
+      const { payment, rule } = valuedPayment
+      const cells = createValuedCells(valuedPayment)
+      addedCells.set(payment.row, [{ text: sealer.createCode(index) }, ...cells])
+
+      // The cells that follow from a proven price are not stored, because the verifier computes them.
+      const priceIndex = priceIndexes.get(getRuleKey(rule)) ?? -1
+      const storedCells = priceIndex === -1 ? cells : cells.slice(PROVEN_COLUMN_COUNT)
+      const readCells = formatBoundCells(table.table.rows[payment.row] ?? [], columns)
+      boundRows.push([priceIndex, payment.amount, readCells, storedCells.map(formatAddedCell)])
+    }
+
+    added.set(table.table, addedCells)
+    const read = columns.map(({ name, index }) => ({ name, place: index }))
+    boundTables.push({ read, added: headers, rows: boundRows, hasLedger: true })
+    ledgers.push(createLedger(table, columns, unvaluedRows))
+  }
+  return { added, binding: { payments: boundTables, ledger: ledgers } }
+}
+
+/** Returns the headers for the cells of {@link createValuedCells}. */
+function listAddedHeaders(currency: string, timeZone: string, rates: OfficialRates | undefined): readonly string[] {
+  const headers = [`Price (${currency})`, `Value (${currency})`, `Price time (${timeZone})`, PRICE_ID_HEADER]
+  if (rates === undefined) return headers
+  return [...headers, `Value (${rates.currency})`, `${currency} per ${rates.currency}`, 'Rate date', 'Rate source']
+}
+
+function createValuedCells({
+  table,
+  payment,
+  rule,
+  price,
+  value,
+  converted,
+  rate,
+}: ValuedPayment): readonly AddedCell[] {
+  const time = rule.rule === 'mean' ? payment.day : formatLocalDateTime(getPriceTimeMs(price), table.timeZone)
+  const cells = [{ decimal: price.price }, { decimal: value }, { time }, { text: formatPriceId(price) }]
+  if (converted === undefined || rate === undefined) return cells
+  return [...cells, { decimal: converted }, { decimal: rate.rate }, { time: rate.day }, { text: rate.source }]
+}
+
+function getPriceTimeMs({ computed, verifiedPrice }: PaymentPrice): number {
+  if (computed !== undefined) return computed.startMs + UNISWAP.delayMs
+  return verifiedPrice?.time.getTime() ?? 0
+}
+
+function formatPriceId({ computed, verifiedPrice }: PaymentPrice): string {
+  if (computed !== undefined) return `${UNISWAP.computedLabel}: block ${computed.block}`
+  return verifiedPrice === undefined ? MEAN_PRICE_ID : shortenId(verifiedPrice.id)
+}
+
+function formatAddedCell(cell: AddedCell): string {
+  if (cell === undefined) return ''
+  if ('decimal' in cell) return cell.decimal
+  return 'time' in cell ? cell.time : cell.text
+}
+
+/** Returns the cells for a table's header row, and for its rows without a value. Those rows only get their reason. */
+function createUnvaluedCells(
+  { headerRow }: PaymentTable,
+  unvaluedRows: readonly UnvaluedRow[],
+  addedHeaders: readonly string[],
+): Map<number, readonly AddedCell[]> {
+  const headerCells = [CODE_HEADER, ...addedHeaders].map((text) => ({ text }))
+  const cellsByRow = new Map<number, readonly AddedCell[]>()
+  if (headerRow >= 0) cellsByRow.set(headerRow, headerCells)
+  for (const { row, reason } of unvaluedRows) {
+    const cells = headerCells.map(({ text }) => (text === PRICE_ID_HEADER ? { text: reason } : undefined))
+    cellsByRow.set(row, cells)
+  }
+  return cellsByRow
+}
+
+/** Returns every column that the mapping reads, starting with the time column. */
+function listBoundColumns({ time, clock, zone, amounts, mapping, columns }: PaymentTable): readonly Column[] {
+  const amountColumns = amounts.flatMap(({ column, asset }) => [column, asset])
+  const typeColumns = mapping.types.map(({ column }) =>
+    column === undefined ? undefined : requireColumn(columns, column),
+  )
+  const distinct = new Set([time, clock, zone, ...amountColumns, ...typeColumns])
+  return [...distinct].filter((column) => column !== undefined)
+}
+
+function formatBoundCells(cells: readonly Cell[], columns: readonly Column[]): readonly string[] {
+  return columns.map(({ index }) => formatCell(cells[index]))
+}
+
+/** Lists the rows that have an amount but no value. It has to select the same rows as `compareTables`. */
+function createLedger(
+  table: PaymentTable,
+  columns: readonly Column[],
+  unvaluedRows: readonly UnvaluedRow[],
+): BoundLedger {
+  const { mapping, amounts, time, headerRow } = table
+  const reasonsByRow = new Map(unvaluedRows.map(({ row, reason }) => [row, reason]))
+  const valuedRows = new Set(table.payments.map(({ row }) => row).filter((row) => !reasonsByRow.has(row)))
+
+  const rows: BoundLedger['rows'][number][] = []
+  for (const [row, cells] of table.table.rows.entries()) {
+    const isData = row > headerRow || isDate(cells[time.index])
+    if (!isData || valuedRows.has(row)) continue
+    const hasAmount = amounts.some(({ column }) => isFilled(cells[column.index]))
+    if (hasAmount) rows.push([formatBoundCells(cells, columns), reasonsByRow.get(row) ?? 'no amount'])
+  }
+
+  // The contents of overridden rows include names, which the user may want to remove from the table before passing it on.
+  const overrides = mapping.rows.map((override) => ({ ...override, content: undefined }))
+  return {
+    mapping: { ...mapping, rows: overrides },
+    amountColumns: amounts.map(({ column }) => columns.indexOf(column)),
+    rows,
+  }
+}

@@ -1,0 +1,66 @@
+import { isFeeHeader } from '../cells/vocabulary.ts'
+import { type Column, formatColumnList } from '../files/columns.ts'
+import { type Cell, TableError, formatCell } from '../files/table.ts'
+import { type MappingDraft, createColumnQuestion } from '../mapping/questions.ts'
+
+// Helpers for choosing among the columns of an unknown table.
+
+/**
+ * Returns the first candidate for a table's time, amount or asset column. If there are several, it also adds a question to the
+ * draft, so the choice is only provisional.
+ *
+ * @throws {TableError} if there is no candidate
+ */
+export function chooseColumn(
+  candidates: readonly Column[],
+  option: 'time' | 'amount' | 'asset',
+  { columns, questions }: MappingDraft,
+): Column {
+  const [column] = candidates
+  if (column === undefined) {
+    const message = `cannot find the column with the ${option}s. Specify it with --${option}`
+    throw new TableError(columns.length === 0 ? message : `${message}. The columns are ${formatColumnList(columns)}`)
+  }
+  if (candidates.length > 1) {
+    questions.push(createColumnQuestion(option, `several columns could contain the ${option}s`, candidates))
+  }
+  return column
+}
+
+/**
+ * Removes the columns whose cells repeat those of an earlier column. Several programs export the same data twice.
+ *
+ * @param normalize - converts a cell to the form in which it is compared
+ */
+export function removeDuplicateColumns(
+  columns: readonly Column[],
+  normalize: (cell: Cell) => string = formatCell,
+): readonly Column[] {
+  function haveSameCells(a: Column, b: Column): boolean {
+    if (a.cells.length !== b.cells.length) return false
+    return a.cells.every(({ row, cell }, index) => {
+      const other = b.cells[index]
+      return other?.row === row && normalize(cell) === normalize(other.cell)
+    })
+  }
+
+  return columns.filter((column, index) => {
+    const earlierColumns = columns.slice(0, index)
+    return !earlierColumns.some((earlier) => haveSameCells(column, earlier))
+  })
+}
+
+/** Whether a column contains fees or their currency, including the second `Currency` in `Amount, Currency, Fee, Currency`. */
+export function isFeeColumn({ index, normalizedName }: Column, columns: readonly Column[]): boolean {
+  if (isFeeHeader(normalizedName)) return true
+
+  const isNameRepeated = columns.filter((other) => other.normalizedName === normalizedName).length > 1
+  const leftNeighbor = columns.find((other) => other.index === index - 1)
+  return isNameRepeated && leftNeighbor !== undefined && isFeeHeader(leftNeighbor.normalizedName)
+}
+
+/** Returns the column that is closest to another one. Of two equally close columns, it returns the first. */
+export function findNearestColumn(candidates: readonly Column[], target: Column): Column | undefined {
+  const getDistance = ({ index }: Column): number => Math.abs(index - target.index)
+  return candidates.toSorted((a, b) => getDistance(a) - getDistance(b))[0]
+}

@@ -1,0 +1,143 @@
+import { isDate } from '../cells/dates.ts'
+import { WORDS, compileTerms, findDirection, normalizeText } from '../cells/vocabulary.ts'
+import type { Column } from '../files/columns.ts'
+import { type Cell, formatCell, isFilled } from '../files/table.ts'
+import type { AmountColumn, Row } from '../mapping/read-rows.ts'
+
+/** How sure it is that a row is a total. A `certain` total is skipped, and the user has to decide about a `possible` one. */
+type Certainty = 'certain' | 'possible'
+
+/** The words that can accompany "total" or "balance" in a label, to give its period or its account. */
+const LABEL_WORDS =
+  compileTerms(`grand, sub, net, opening, closing, starting, beginning, ending, start, end, initial*, inicial, iniziale,
+  final, finale, anterior, current, new, previous, running, account, wallet, all, period, day, daily, week*, month*, quarter*, year*,
+  monat, jahr, neuer, alter, as, for, of, per, am, zum, bis, at, on, in, out, du, de, au, the, b, c, d, f, q, kw, eth, btc, received,
+  sent, deposits, withdrawals, payments, income, expenses, einnahmen, ausgaben, jan, januar*, feb, februar*, mar, march, marz, apr,
+  april, may, mai, jun, june, juni, jul, july, juli, aug, august, sep, sept, september, oct, okt, october, oktober, nov, november,
+  dec, dez, december, dezember`)
+
+/** A text of this length or more is a remark, not a label. */
+const LABEL_LENGTH_LIMIT = 60
+const SUM_FORMULA = /^=(?:SUM|SUBTOTAL)\(/i
+/** Allows for floating-point error when sums are compared. */
+const EPSILON = 1e-9
+
+/** The running sums of the base asset, for incoming and outgoing amounts separately. */
+class RunningSums {
+  readonly incoming = { sum: 0, count: 0 }
+  readonly outgoing = { sum: 0, count: 0 }
+
+  get isEmpty(): boolean {
+    return this.incoming.count + this.outgoing.count === 0
+  }
+
+  add({ legs }: Row): void {
+    for (const { amount, isBase, isOutgoing } of legs) {
+      if (!isBase) continue
+      const side = isOutgoing ? this.outgoing : this.incoming
+      side.sum += Number(amount)
+      side.count++
+    }
+  }
+
+  /** Whether a row's amount equals the sum so far, and that sum covers at least `minCount` rows. */
+  matches({ legs: [leg] }: Row, minCount: number): boolean {
+    const { sum, count } = leg?.isOutgoing === true ? this.outgoing : this.incoming
+    const amount = Number(leg?.amount)
+    return count >= minCount && Math.abs(sum - amount) <= EPSILON * Math.abs(amount)
+  }
+}
+
+/** Finds the rows of a table that contain a balance or the sum of other rows, and must therefore not be counted as payments. */
+export function findTotals(
+  rows: readonly Row[],
+  timeColumn: Column,
+  amounts: readonly AmountColumn[],
+): ReadonlyMap<Row, Certainty> {
+  const totals = new Map<Row, Certainty>()
+  const overallSums = new RunningSums()
+  let sumsSinceLastTotal = new RunningSums()
+  // The fewest filled cells in an ordinary row so far. A total usually has fewer.
+  let minFilledCells = Infinity
+
+  function classify(row: Row, filledCells: number): Certainty | undefined {
+    const { cells } = row
+    const labels = listTotalLabels(cells)
+    const timeCell = cells[timeColumn.index]
+    const hasClearLabel = labels.some(
+      (label) => isPureLabel(label, overallSums.isEmpty) || label === normalizeText(timeCell),
+    )
+    if (hasClearLabel) return 'certain'
+    if (amounts.some(({ column }) => SUM_FORMULA.test(formatCell(cells[column.index])))) return 'certain'
+
+    // Without a label, repeating the amount of a single row means nothing.
+    const hasLabel = labels.length > 0
+    const minCount = hasLabel ? 1 : 2
+    const isSum = overallSums.matches(row, minCount) || sumsSinceLastTotal.matches(row, minCount)
+    if (!hasLabel && !isSum) return undefined
+
+    const isUndated = !isDate(timeCell)
+    const isSparse = filledCells < minFilledCells - 1
+    if (hasLabel) return isSum || (isUndated && isSparse) ? 'certain' : undefined
+
+    const isLast = row === rows.at(-1)
+    if (isUndated) return isSparse || isLast ? 'certain' : 'possible'
+
+    // A dated row can be a real payment of exactly this sum, made by someone who forwards everything that came in.
+    const isSuspicious = filledCells < minFilledCells || (isLast && hasSeveralDecimals(row))
+    return isSuspicious && !hasDirectionWord(row) ? 'possible' : undefined
+  }
+
+  for (const row of rows) {
+    if (row.legs.length === 0) continue
+    const filledCells = row.cells.filter(isFilled).length
+    const certainty = classify(row, filledCells)
+    if (certainty === undefined) {
+      minFilledCells = Math.min(minFilledCells, filledCells)
+      overallSums.add(row)
+      sumsSinceLastTotal.add(row)
+    } else {
+      totals.set(row, certainty)
+      sumsSinceLastTotal = new RunningSums()
+    }
+  }
+
+  const firstRow = rows.find((row) => row.legs[0]?.isBase === true && !totals.has(row))
+  if (firstRow !== undefined && isLeadingTotal(firstRow, overallSums)) totals.set(firstRow, 'possible')
+  return totals
+}
+
+/** A total above its rows has been added to the overall sum like a payment, so it makes up exactly half of that sum. */
+function isLeadingTotal(row: Row, { incoming }: RunningSums): boolean {
+  const isHalfOfSum = incoming.count > 2 && Math.abs(incoming.sum - 2 * Number(row.legs[0]?.amount)) < EPSILON
+  return isHalfOfSum && hasSeveralDecimals(row) && !hasDirectionWord(row)
+}
+
+/** Returns the normalized cells of a row that contain a word such as "total" or "balance". */
+function listTotalLabels(cells: readonly Cell[]): readonly string[] {
+  // Numbers and dates are ruled out first, because that is faster than normalizing them.
+  const texts = cells.filter(
+    (cell) => typeof cell === 'string' && cell.length < LABEL_LENGTH_LIMIT && /[^\d.,: -]{2}/.test(cell),
+  )
+  return texts.map(normalizeText).filter((text) => WORDS.total.test(text))
+}
+
+/** Whether a label can only describe a total, like "Total for March". "Balance of invoice 7" describes a payment. */
+function isPureLabel(label: string, isFirstRow: boolean): boolean {
+  // After the first row, a plain "Balance" may be the remainder that follows a down payment.
+  if (!isFirstRow && ['balance', 'saldo', 'solde'].includes(label)) return false
+
+  const totalWord = WORDS.total.find(label) ?? ''
+  const otherWords = label.replace(totalWord, '').match(/\p{L}+/gu) ?? []
+  return otherWords.every((word) => LABEL_WORDS.test(word))
+}
+
+/** Round amounts often add up by chance, so only an amount with several decimals is suspicious. */
+function hasSeveralDecimals({ legs }: Row): boolean {
+  return /\.\d[1-9]/.test(legs[0]?.amount ?? '')
+}
+
+/** Whether a row has a word such as "deposit" or "sent", which marks it as a real transaction. */
+function hasDirectionWord({ cells }: Row): boolean {
+  return cells.some((cell) => findDirection(normalizeText(cell)) !== undefined)
+}

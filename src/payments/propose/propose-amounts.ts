@@ -1,0 +1,258 @@
+import { findOtherCurrency, findUnit, isAsset, mentionsAsset } from '../cells/assets.ts'
+import { parseAnyDecimal } from '../cells/decimals.ts'
+import { HEADERS, type Terms, isFeeHeader } from '../cells/vocabulary.ts'
+import { type Column, getColumnId, hasAmounts, isNonZero, mostCellsMatch, requireColumn } from '../files/columns.ts'
+import { type Cell, formatCell } from '../files/table.ts'
+import type { AmountMapping } from '../mapping/mapping.ts'
+import { type MappingDraft, createColumnQuestion } from '../mapping/questions.ts'
+import { isMainAmount } from '../mapping/read-rows.ts'
+import { chooseColumn, removeDuplicateColumns } from './choose-column.ts'
+import { findAssetColumn } from './propose-asset-column.ts'
+
+/**
+ * Chooses a table's amount columns and their asset columns. The user's `--amount`, `--out`, `--asset` and `--unit` take
+ * precedence, followed by the preset. Anything else is inferred from the table, and may add questions to the draft.
+ *
+ * @param preset - the amount columns of a known export or a mapping file, or an empty list
+ * @throws {TableError} if no column contains amounts, or if a specified column doesn't exist
+ */
+export function proposeAmounts(
+  draft: MappingDraft,
+  timeColumn: Column,
+  preset: readonly AmountMapping[],
+): readonly AmountMapping[] {
+  const { columns, answers } = draft
+  const toColumnId = (name: string): string => getColumnId(requireColumn(columns, name), columns)
+
+  const chosen: AmountMapping[] = []
+  if (answers.amount !== undefined) chosen.push({ column: toColumnId(answers.amount) })
+  if (answers.out !== undefined) chosen.push({ column: toColumnId(answers.out), direction: 'out' })
+
+  const presetAmounts = preset.map((amount) => ({ ...amount, column: toColumnId(amount.column) }))
+  const defaults = preset.length > 0 ? presetAmounts : inferAmounts(draft, timeColumn, chosen.length > 0)
+  const amounts = chosen.length > 0 ? mergeChosenAmounts(chosen, defaults, draft) : defaults
+  const amountColumns = amounts
+    .filter(({ direction }) => direction !== 'opposite')
+    .map(({ column }) => requireColumn(columns, column))
+  const hasSeveralMainColumns = amounts.filter(isMainAmount).length > 1
+
+  function chooseAsset(amount: AmountMapping, column: Column): string | undefined {
+    if (answers.asset !== undefined) return toColumnId(answers.asset)
+    if (presetAmounts.some((other) => other.column === amount.column)) return amount.asset
+
+    const isOutgoing = [amount, ...defaults].some(
+      (other) => other.column === amount.column && other.direction === 'out',
+    )
+    // Questions about a column that the user left out are discarded.
+    const searchDraft = amount.direction === 'skip' ? { ...draft, questions: [] } : draft
+    const assetColumn = findAssetColumn({ amount: column, amountColumns, isOutgoing }, searchDraft)
+    return assetColumn && getColumnId(assetColumn, columns)
+  }
+
+  function completeAmount(amount: AmountMapping): AmountMapping {
+    if (amount.direction === 'opposite') return amount
+    const column = requireColumn(columns, amount.column)
+    const asset = chooseAsset(amount, column)
+    // If an outgoing column mostly has no minus signs, then a negative amount in it is a refund.
+    const isReversed = amount.direction === 'out' && hasSeveralMainColumns && isMostlyPositive(column)
+    return {
+      ...amount,
+      asset,
+      direction: isReversed ? 'reversed' : amount.direction,
+      unit: answers.unit ?? amount.unit,
+    }
+  }
+
+  return amounts.map(completeAmount)
+}
+
+/**
+ * Infers the amount columns from a table's headers and content. Of two columns, the second is the outgoing one.
+ *
+ * @param hasUserChoice - whether the user has chosen a column. Only an obvious pair is inferred then, and nothing is asked.
+ */
+function inferAmounts(draft: MappingDraft, timeColumn: Column, hasUserChoice: boolean): readonly AmountMapping[] {
+  const { columns, base } = draft
+  const candidates = columns.filter((column) => column !== timeColumn)
+  const numeric = candidates.filter((column) => mostCellsMatch(column, (cell) => parseAnyDecimal(cell) !== undefined))
+
+  let inferred = findInAndOutColumns(candidates, numeric, base)
+  if (inferred.length === 0 && !hasUserChoice) inferred = findAmountColumns(numeric, draft)
+  return inferred.map((column, index) => ({
+    column: getColumnId(column, columns),
+    direction: index === 1 ? 'out' : undefined,
+  }))
+}
+
+function isMostlyPositive({ cells }: Column): boolean {
+  const nonZeroCells = cells.filter(({ cell }) => isNonZero(cell))
+  const amounts = nonZeroCells.flatMap(({ cell }) => parseAnyDecimal(cell)?.text ?? [])
+  const negativeCount = amounts.filter((amount) => amount.startsWith('-')).length
+  return negativeCount < amounts.length / 2
+}
+
+/** Combines the columns that the user chose with the default ones. If the user chose one of a pair, the other is not valued. */
+function mergeChosenAmounts(
+  chosen: readonly AmountMapping[],
+  defaults: readonly AmountMapping[],
+  { origin, answers }: MappingDraft,
+): readonly AmountMapping[] {
+  const findDefault = ({ column }: AmountMapping): AmountMapping | undefined =>
+    defaults.find((amount) => amount.column === column)
+  // The other side of a trade can't be read without its main column, and the defaults already include both.
+  if (chosen.some((amount) => findDefault(amount)?.direction === 'opposite')) return defaults
+
+  // If a preset knows that a column is outgoing, `--amount` doesn't make it incoming, unless `--sent none` says so.
+  const keepsDirection = origin !== 'proposal' && answers.sent !== 'none' && chosen.length === 1
+  const merged = chosen.map((amount) => {
+    const { direction: defaultDirection, ...settings } = findDefault(amount) ?? amount
+    const inheritedDirection = keepsDirection && defaultDirection !== 'skip' ? defaultDirection : undefined
+    return { ...settings, direction: amount.direction ?? inheritedDirection }
+  })
+
+  const areAllDefaults = chosen.every((amount) => findDefault(amount) !== undefined)
+  if (!areAllDefaults) return merged
+  const notChosen = defaults.filter(({ column }) => !chosen.some((amount) => amount.column === column))
+  return [...merged, ...notChosen.map(markAsSkipped)]
+}
+
+function markAsSkipped(amount: AmountMapping): AmountMapping {
+  return isMainAmount(amount) ? { ...amount, direction: 'skip' } : amount
+}
+
+/** Returns false if a column's header shows that it contains something other than amounts of the base asset. */
+function canBeAmount({ name, normalizedName }: Column, base: string): boolean {
+  const otherKinds = [HEADERS.price, HEADERS.balance, HEADERS.otherNumber]
+  const isOtherNumber = isFeeHeader(normalizedName) || otherKinds.some((terms) => terms.test(normalizedName))
+  return !isOtherNumber && findOtherCurrency(name, base) === undefined
+}
+
+/** Returns the columns whose headers most clearly indicate amounts, or all of them if no header does. */
+function findLikeliest(columns: readonly Column[], base: string): readonly Column[] {
+  const tiers = [
+    columns.filter(({ name }) => mentionsAsset(name, base)),
+    columns.filter(({ normalizedName }) => HEADERS.amount.test(normalizedName)),
+    columns.filter(({ normalizedName }) => HEADERS.value.test(normalizedName)),
+  ]
+  return tiers.find((tier) => tier.length > 0) ?? columns
+}
+
+/** Returns the incoming and the outgoing column if the headers indicate exactly one of each. One of them may be empty. */
+function findInAndOutColumns(columns: readonly Column[], numeric: readonly Column[], base: string): readonly Column[] {
+  const possible = columns.filter(
+    (column) => canBeAmount(column, base) && (numeric.includes(column) || column.cells.length === 0),
+  )
+
+  function findOnlyColumn(directionTerms: Terms): Column | undefined {
+    // In `Amount in ETH`, "in" is not a direction.
+    const unitPhrase = ` in ${base.toLowerCase()}`
+    const matching = possible.filter(({ normalizedName }) =>
+      directionTerms.test(normalizedName.replace(unitPhrase, '')),
+    )
+    const likeliest = findLikeliest(matching.filter(hasAmounts), base)
+    if (likeliest.length > 1) return undefined
+    return likeliest[0] ?? matching[0]
+  }
+
+  const incoming = findOnlyColumn(HEADERS.incoming)
+  const outgoing = findOnlyColumn(HEADERS.outgoing)
+  if (incoming === undefined || outgoing === undefined || incoming === outgoing) return []
+
+  const likeliest = findLikeliest(possible.filter(hasAmounts), base)
+  return likeliest.includes(incoming) || likeliest.includes(outgoing) ? [incoming, outgoing] : []
+}
+
+/** Returns the candidates that mostly have their amounts in the rows where a column has none, as credit does for debit. */
+export function findComplementaryColumns(
+  column: Column,
+  candidates: readonly Column[],
+  base: string,
+): readonly Column[] {
+  const rows = new Set(listNonZeroRows(column))
+  return candidates.filter((other) => {
+    if (!canBeAmount(other, base)) return false
+    if (mentionsAsset(column.name, base) && !mentionsAsset(other.name, base)) return false
+    if (!mostCellsMatch(other, (cell) => parseAnyDecimal(cell)?.unit === '')) return false
+
+    // A small overlap is allowed, because rows with totals fill both columns.
+    const otherRows = listNonZeroRows(other)
+    const sharedCount = otherRows.filter((row) => rows.has(row)).length
+    const bothHaveOwnRows = sharedCount < otherRows.length && sharedCount < rows.size
+    return bothHaveOwnRows && sharedCount <= Math.max(1, otherRows.length / 4)
+  })
+}
+
+function listNonZeroRows({ cells }: Column): readonly number[] {
+  return cells.filter(({ cell }) => isNonZero(cell)).map(({ row }) => row)
+}
+
+/** Returns the amount column, or two complementary columns such as debit and credit. It adds a question if it isn't sure. */
+function findAmountColumns(numeric: readonly Column[], draft: MappingDraft): readonly Column[] {
+  const { base, questions } = draft
+  const possible = numeric.filter((column) => canBeAmount(column, base) && hasAmounts(column))
+  const likeliest = findLikeliest(possible, base)
+  // Without any candidate, `chooseColumn` throws the error for the user.
+  const favorite = likeliest[0] ?? chooseColumn([], 'amount', draft)
+
+  const pair = [favorite, ...findComplementaryColumns(favorite, possible, base)]
+  if (pair.length === 2 && likeliest.every((column) => pair.includes(column))) {
+    // Whether debit is incoming depends on whose books they are.
+    questions.push(createColumnQuestion('amount', 'two columns contain amounts. Choose the incoming one', pair))
+    questions.push(createColumnQuestion('out', 'two columns contain amounts. Choose the outgoing one', pair))
+    return pair
+  }
+
+  const rivals = findRivals(favorite, { possible, numeric }, base)
+  const candidates = removeDuplicateColumns([...new Set([...likeliest, ...rivals])])
+  return [chooseColumn(candidates, 'amount', draft)]
+}
+
+/**
+ * Returns the columns that may contain the real amounts although their headers are less likely. The favorite may turn out to be a
+ * running total, the amount that was requested, or the number of items sold.
+ */
+function findRivals(
+  favorite: Column,
+  { possible, numeric }: { readonly possible: readonly Column[]; readonly numeric: readonly Column[] },
+  base: string,
+): readonly Column[] {
+  const hasUnitInHeader = findUnit(favorite.name, base) !== undefined
+  const mayCountItems =
+    !hasUnitInHeader && !hasFractions(favorite) && !/amount|betrag|montant/.test(favorite.normalizedName)
+  const isAmountWithBaseUnit = (cell: Cell): boolean =>
+    /^\P{L}/u.test(formatCell(cell)) && isAsset(parseAnyDecimal(cell)?.unit, base)
+
+  function isRival(column: Column): boolean {
+    if (mostCellsMatch(column, isAmountWithBaseUnit) || isRunningTotal(favorite, column)) return true
+    if (!hasUnitInHeader && /paid|received|actual|^filled$|^executed$/.test(column.normalizedName)) return true
+    return mayCountItems && hasFractions(column) && mostCellsMatch(column, isSmallPlainNumber)
+  }
+
+  if (!mayCountItems) return possible.filter(isRival)
+  // If the favorite counts items, their price may be what was paid.
+  const priceColumns = numeric.filter(
+    ({ name, normalizedName }) => HEADERS.price.test(normalizedName) && findOtherCurrency(name, base) === undefined,
+  )
+  return [...possible, ...priceColumns].filter(isRival)
+}
+
+/** Whether a cell is a number without a unit that is small enough to be an everyday amount of ether or bitcoin. */
+function isSmallPlainNumber(cell: Cell): boolean {
+  const number = parseAnyDecimal(cell)
+  return number?.unit === '' && Number(number.text) < 100
+}
+
+function hasFractions({ cells }: Column): boolean {
+  return cells.some(({ cell }) => /[.,]\d*[1-9]/.test(formatCell(cell)))
+}
+
+/** Whether the first two totals differ by one of the first two amounts. Which amount it is depends on the sort order. */
+function isRunningTotal(totals: Column, amounts: Column): boolean {
+  const [firstTotal = NaN, secondTotal = NaN] = readFirstTwoMagnitudes(totals)
+  const change = Math.abs(secondTotal - firstTotal)
+  return readFirstTwoMagnitudes(amounts).some((amount) => Math.abs(change - amount) < 1e-9)
+}
+
+function readFirstTwoMagnitudes({ cells }: Column): readonly number[] {
+  return cells.slice(0, 2).map(({ cell }) => Math.abs(Number(parseAnyDecimal(cell)?.text)))
+}

@@ -1,0 +1,127 @@
+import { isAsset, isCurrency, isQuotedIn, mentionsAsset } from '../cells/assets.ts'
+import { HEADERS } from '../cells/vocabulary.ts'
+import { type Column, mostCellsMatch } from '../files/columns.ts'
+import { formatCell } from '../files/table.ts'
+import type { MappingDraft } from '../mapping/questions.ts'
+import { chooseColumn, isFeeColumn, removeDuplicateColumns } from './choose-column.ts'
+
+/** An amount column for which the matching asset column is needed. */
+interface AssetSearch {
+  readonly amount: Column
+  /** All of the table's amount columns, including `amount`. */
+  readonly amountColumns: readonly Column[]
+  /** Whether `amount` is the outgoing one of two columns. */
+  readonly isOutgoing: boolean
+}
+
+/** Matches one or two words, a ticker or pair such as `ETH-USD`, or a name that ends like `Ethereum (ETH)`. */
+const ASSET_NAME = /^\p{L}+(?: \p{L}+)?$|^(?=.*\p{L})[\w./-]{2,20}$|\(\w+\)$/u
+/** Matches a chain and a contract address, by which some programs identify a token. */
+const TOKEN_ID = /^\S+:0x\w{40}$/
+
+/**
+ * Finds the column that states the asset of each amount. It looks at the headers first, and then at the content. If several
+ * columns fit, it adds a question to the draft.
+ *
+ * @returns undefined if the table has no such column
+ */
+export function findAssetColumn(search: AssetSearch, draft: MappingDraft): Column | undefined {
+  const { amount } = search
+  const { columns, base } = draft
+  const possible = columns.filter(
+    (column) =>
+      column !== amount && !isFeeColumn(column, columns) && !/fiat|address|native/.test(column.normalizedName),
+  )
+  const byHeader = possible.filter(
+    (column) =>
+      HEADERS.asset.test(column.normalizedName) &&
+      (hasAssetNames(column) || containsAsset(column, base) || hasTokenIds(column)),
+  )
+  const byHeaderWithBase = byHeader.filter((column) => containsAsset(column, base))
+  // With a header such as `Amount (ETH)`, an asset column that never contains ETH must belong to some other amount.
+  if (byHeaderWithBase.length === 0 && mentionsAsset(amount.name, base)) return undefined
+
+  const candidates =
+    byHeader.length > 0
+      ? narrowCandidates(search, byHeader, byHeaderWithBase)
+      : possible.filter((column) => hasAssetContent(column, base))
+  if (candidates.length === 0) return undefined
+  return chooseColumn(removeDuplicateColumns(candidates), 'asset', draft)
+}
+
+/**
+ * Chooses among the columns whose header suggests an asset. The first criterion that singles out one column decides.
+ *
+ * @param withBase - those of the columns that contain the base asset
+ */
+function narrowCandidates(
+  search: AssetSearch,
+  columns: readonly Column[],
+  withBase: readonly Column[],
+): readonly Column[] {
+  const { amount, amountColumns, isOutgoing } = search
+  // `Sent Amount` and `Sent Currency`, for example, share a word.
+  const amountWords = new Set(listHeaderWords(amount).filter((word) => word !== 'amount'))
+  const sharingWord = columns.filter((column) => listHeaderWords(column).some((word) => amountWords.has(word)))
+  const isAdjacent = ({ index }: Column): boolean => Math.abs(index - amount.index) === 1
+
+  if (amountColumns.length <= 1) {
+    const remaining = withBase.length > 0 ? withBase : columns
+    return findSingleMatch([sharingWord, withBase, remaining.filter(isAdjacent)]) ?? remaining
+  }
+
+  // With separate columns for incoming and outgoing amounts, the base asset may appear in only one of their asset columns.
+  const directionTerms = isOutgoing ? HEADERS.outgoing : HEADERS.incoming
+  const sameDirection = columns.filter(({ normalizedName }) => directionTerms.test(normalizedName))
+  const samePrefix = columns.filter(({ normalizedName }) => {
+    const [firstWord = ''] = normalizedName.split(' ')
+    return amount.normalizedName.includes(firstWord)
+  })
+  const onCommonSide = findOnCommonSide(search, columns)
+  return findSingleMatch([sameDirection, sharingWord, columns.filter(isAdjacent), samePrefix, onCommonSide]) ?? columns
+}
+
+function findSingleMatch(matchesByCriterion: readonly (readonly Column[])[]): readonly Column[] | undefined {
+  return matchesByCriterion.find((matches) => matches.length === 1)
+}
+
+/**
+ * Returns the neighbor on the side where every amount column has an asset column. In `Buy, Cur., Sell, Cur.`, both neighbors of
+ * `Sell` could be its asset, but only the right-hand side also works for `Buy`.
+ */
+function findOnCommonSide({ amount, amountColumns }: AssetSearch, assetColumns: readonly Column[]): readonly Column[] {
+  const findNeighbor = (column: Column, offset: number): Column | undefined =>
+    assetColumns.find(({ index }) => index === column.index + offset)
+  const commonOffsets = [-1, 1].filter((offset) =>
+    amountColumns.every((column) => findNeighbor(column, offset) !== undefined),
+  )
+  return commonOffsets.flatMap((offset) => findNeighbor(amount, offset) ?? [])
+}
+
+/** Whether a column's cells look like assets, regardless of its header. */
+function hasAssetContent(column: Column, base: string): boolean {
+  const hasCurrencies = mostCellsMatch(
+    column,
+    (cell) => isCurrency(formatCell(cell)) || isQuotedIn(formatCell(cell), base),
+  )
+  if (hasCurrencies) return true
+  // A wallet or a network can be called "Ethereum" too.
+  return !HEADERS.account.test(column.normalizedName) && hasAssetNames(column) && containsAsset(column, base)
+}
+
+function containsAsset({ cells }: Column, asset: string): boolean {
+  const distinctTexts = new Set(cells.map(({ cell }) => formatCell(cell)))
+  return [...distinctTexts].some((text) => isAsset(text, asset))
+}
+
+function hasAssetNames(column: Column): boolean {
+  return mostCellsMatch(column, (cell) => ASSET_NAME.test(formatCell(cell)))
+}
+
+function hasTokenIds({ cells }: Column): boolean {
+  return cells.some(({ cell }) => TOKEN_ID.test(formatCell(cell)))
+}
+
+function listHeaderWords({ normalizedName }: Column): readonly string[] {
+  return normalizedName.match(/\p{L}+/gu) ?? []
+}

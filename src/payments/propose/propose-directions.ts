@@ -1,0 +1,239 @@
+import { isAsset, isFiatCurrency } from '../cells/assets.ts'
+import { HEADERS, findDirection, isFeeHeader } from '../cells/vocabulary.ts'
+import { hasAmounts } from '../files/columns.ts'
+import { formatCell } from '../files/table.ts'
+import type { Mapping } from '../mapping/mapping.ts'
+import type { MappingDraft, Question } from '../mapping/questions.ts'
+import { type Row, isMainAmount, resolveAmountColumns } from '../mapping/read-rows.ts'
+import { OTHER_VALUE } from '../mapping/read-types.ts'
+import { isFeeColumn } from './choose-column.ts'
+import { findMeaning } from './type-columns.ts'
+import {
+  type OpenValues,
+  type TypeDraft,
+  createTypeQuestion,
+  describeColumn,
+  filterRows,
+  findRowsTreatedAs,
+  isNegative,
+  parseValueList,
+  setDefaultTreatment,
+} from './type-draft.ts'
+
+/** What a table has revealed about the direction of its payments. */
+interface DirectionEvidence {
+  readonly isKnownExport: boolean
+  /** Whether the amount columns determine the direction, as separate columns for incoming and outgoing amounts do. */
+  readonly hasColumnDirections: boolean
+  /** Whether any amount has a minus sign. */
+  readonly hasMinus: boolean
+  readonly skippedRows: ReadonlySet<Row>
+  /** The rows whose type has a clear direction. */
+  readonly directedRows: Set<Row>
+}
+
+/**
+ * Decides which payments were sent rather than received, by giving treatments to the values of the type columns. Many tables list
+ * outgoing amounts without a minus sign. If that may be the case, it applies the user's `--sent`, or adds a question for it.
+ *
+ * @param columns - the table's type columns, one of which reads the title
+ */
+export function decideDirections(columns: readonly TypeDraft[], draft: MappingDraft, mapping: Mapping): void {
+  const { answers, questions, notes } = draft
+  // Every column groups the same rows.
+  const allRows = [...(columns[0]?.rowsByValue.values() ?? [])].flat()
+  const mainAmounts = mapping.amounts.filter(isMainAmount)
+  const evidence: DirectionEvidence = {
+    isKnownExport: mapping.export !== undefined,
+    hasColumnDirections: mainAmounts.length > 1 || mainAmounts[0]?.direction !== undefined,
+    hasMinus: allRows.some(isNegative),
+    skippedRows: findRowsTreatedAs(columns, 'skip'),
+    directedRows: findRowsTreatedAs(columns, 'in', 'out'),
+  }
+
+  // If several columns give a row a direction, the first one decides.
+  for (const column of columns) {
+    if (column.role === 'type' || column.role === 'status') guessDirections(column, evidence)
+  }
+  if (evidence.hasColumnDirections && answers.sent !== 'all') return
+
+  const openValues = columns.flatMap((column) => findPossiblyOutgoing(column, evidence) ?? [])
+
+  // If nothing in the rows suggests a direction, the table as a whole may still look like a list of withdrawals.
+  const hasNoDirection =
+    !evidence.hasMinus && evidence.directedRows.size === 0 && allRows.some((row) => isUnsigned(row, evidence))
+  const title = columns.find(({ read }) => read === 'title') as TypeDraft
+  const isTitleUndecided = !title.isPreset && title.rowsByValue.has(OTHER_VALUE)
+  const shouldCheckLayout =
+    hasNoDirection && openValues.length === 0 && isTitleUndecided && !hasPresetDirections(columns)
+  const layoutReason = shouldCheckLayout ? explainWithdrawalLayout(draft, mapping, allRows) : undefined
+  if (layoutReason !== undefined) {
+    // A decision about the whole table is stored as the treatment of its title.
+    openValues.push({ column: title, rowsByValue: filterRows(title, (_, value) => value === OTHER_VALUE) })
+  }
+
+  if (answers.sent !== undefined) {
+    setDefaultTreatment(openValues, 'as signed')
+    applySentAnswer(columns, answers.sent)
+  } else if (openValues.length > 0) {
+    setDefaultTreatment(openValues, null)
+    questions.push(createSentQuestion(openValues, title, layoutReason))
+  } else if (hasNoDirection && !hasOutgoingRows(columns, allRows)) {
+    // The web page removes the part in parentheses.
+    notes.push('all amounts were taken as received (--sent all changes that)')
+  }
+}
+
+/** Gives a direction to the values whose meaning is clear, such as "withdrawal", and adds their rows to `directedRows`. */
+function guessDirections(column: TypeDraft, evidence: DirectionEvidence): void {
+  const { isKnownExport, hasColumnDirections, hasMinus, skippedRows, directedRows } = evidence
+  const remaining = filterRows(column, (row) => !skippedRows.has(row) && !directedRows.has(row))
+
+  for (const [value, rows] of remaining) {
+    const mayGuess = !column.isPreset && !isKnownExport && !column.treatments.has(value)
+    const hasBaseOnBothSides = rows.some(({ legs }) => legs[1]?.isBase === true)
+    // A transfer with both an incoming and an outgoing amount is a move between the user's own accounts.
+    if (mayGuess && hasBaseOnBothSides && value === 'transfer') column.treatments.set(value, 'skip')
+
+    const direction = findValueDirection(value, column)
+    if (direction === undefined) continue
+    for (const row of rows) directedRows.add(row)
+    if (!mayGuess) continue
+
+    // The direction is only recorded where it adds to what the columns and signs say, and doesn't contradict them.
+    const agreesWithSigns = direction === 'out' && (!hasMinus || rows.every(isNegative))
+    const shouldRecord = hasColumnDirections ? hasBaseOnBothSides : agreesWithSigns
+    if (shouldRecord) column.treatments.set(value, direction)
+  }
+}
+
+function findValueDirection(value: string, { rowsByValue }: TypeDraft): 'in' | 'out' | undefined {
+  const direction = findDirection(value)
+  if (!value.includes('payout')) return direction
+
+  // A mining pool's payout is income, but a shop's payout is a withdrawal. It is only taken as outgoing if the table also has
+  // other types, and none of them already stands for withdrawals.
+  const values = [...rowsByValue.keys()]
+  const hasOtherTypes = values.some((other) => !other.includes('payout'))
+  const hasWithdrawals = values.some((other) => /withdraw|sen[dt]/.test(other))
+  return direction === 'out' && hasOtherTypes && !hasWithdrawals ? 'out' : undefined
+}
+
+/** Whether a row counts, and neither its sign nor its column marks it as outgoing. */
+function isUnsigned(row: Row, { skippedRows }: DirectionEvidence): boolean {
+  return !skippedRows.has(row) && !isNegative(row) && row.legs[0]?.isOutgoing !== true
+}
+
+/** Returns the undecided values of a column whose unsigned rows may be outgoing, or undefined if there are none. */
+function findPossiblyOutgoing(column: TypeDraft, evidence: DirectionEvidence): OpenValues | undefined {
+  const { isKnownExport, hasMinus, skippedRows, directedRows } = evidence
+  // A known export's columns are trusted, but its file name may still reveal that it lists withdrawals.
+  if (column.isPreset || (isKnownExport && column.read !== 'title')) return undefined
+
+  const countedValues = [...filterRows(column, (row) => !skippedRows.has(row)).keys()]
+  const doubtfulValues = new Set(countedValues.filter((value) => mayBeOutgoing(value, column, countedValues)))
+  const rowsByValue = filterRows(column, (row, value) => {
+    const isDecided = (column.treatments.get(value) ?? null) !== null
+    if (isDecided || !isUnsigned(row, evidence)) return false
+    // In a table that uses minus signs, only a contradiction is doubtful. An unsigned refund, for example, may have come in.
+    if (hasMinus) return column.role === 'type' && findDirection(value) === 'out'
+    return !directedRows.has(row) && doubtfulValues.has(value)
+  })
+  return rowsByValue.size === 0 ? undefined : { column, rowsByValue }
+}
+
+/**
+ * Whether a value without a clear direction may still mark its rows as outgoing.
+ *
+ * @param allValues - the column's values in the rows that count
+ */
+function mayBeOutgoing(value: string, { role }: TypeDraft, allValues: readonly string[]): boolean {
+  const meaning = findMeaning(value)
+  switch (role) {
+    case 'status':
+      return false
+    case 'hint':
+      return value !== OTHER_VALUE && meaning !== 'in'
+    case 'remark':
+      return value !== OTHER_VALUE && meaning !== 'doubtful' && meaning !== 'failed'
+    case 'type': {
+      if (allValues.length === 1) return value.includes('payout') || ['sold', 'debit', 'dr'].includes(value)
+      // "Paid" is normally a status, but next to "received" it is the other direction.
+      return meaning !== 'paid' || allValues.some((other) => findMeaning(other) === 'in')
+    }
+  }
+}
+
+/** Whether a mapping file already specifies how to recognize outgoing rows. */
+function hasPresetDirections(columns: readonly TypeDraft[]): boolean {
+  return columns.some(({ isPreset, role, treatments }) => {
+    if (!isPreset || role === 'status') return false
+    return role === 'hint' || treatments.size > 1
+  })
+}
+
+function hasOutgoingRows(columns: readonly TypeDraft[], rows: readonly Row[]): boolean {
+  return findRowsTreatedAs(columns, 'out').size > 0 || rows.some(({ legs }) => legs[0]?.isOutgoing === true)
+}
+
+/** Asks whether the whole table is outgoing if only its title or layout raises the doubt, and otherwise asks about each value. */
+function createSentQuestion(
+  openValues: readonly OpenValues[],
+  title: TypeDraft,
+  layoutReason: string | undefined,
+): Question {
+  const isAboutWholeTable = openValues.every(({ column }) => column === title) && title.rowsByValue.size === 1
+  if (!isAboutWholeTable) {
+    const prompt = 'These amounts have no minus sign. Choose the ones that were sent, or "none"'
+    return createTypeQuestion('sent', prompt, openValues)
+  }
+
+  const [titleKeyword] = title.rowsByValue.keys()
+  const reason = layoutReason ?? `${describeColumn(title)} says "${titleKeyword}"`
+  const text = `the amounts have no sign, but they may be withdrawals, because ${reason}. Choose whether they were sent`
+  return { option: 'sent', text, answers: ['all', 'none'] }
+}
+
+/** Applies `--sent`, which is a list of outgoing values, or `all` or `none` for the whole table. */
+function applySentAnswer(columns: readonly TypeDraft[], answer: string): void {
+  const sentValues = parseValueList(answer)
+  for (const { read, rowsByValue, treatments } of columns) {
+    const coversWholeTable = read === 'title'
+    for (const value of rowsByValue.keys()) {
+      if (treatments.get(value) === 'skip') continue
+      if (sentValues.has(value) || (coversWholeTable && sentValues.has('all'))) treatments.set(value, 'out')
+      else if (coversWholeTable && sentValues.has('none')) treatments.set(value, 'as signed')
+    }
+  }
+}
+
+/** Explains why a table's columns look like a list of withdrawals or trades, or returns undefined if they don't. */
+function explainWithdrawalLayout(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): string | undefined {
+  const { columns, answers, base } = draft
+  const filledColumns = columns.filter(({ cells }) => cells.length > 0)
+
+  const amountColumn = resolveAmountColumns(draft, mapping).find(isMainAmount)?.column
+  // In `ETH from customer`, "from" is not a direction.
+  const amountHeader = amountColumn?.normalizedName.replace(' from ', ' ') ?? ''
+  const isOutgoingHeader = HEADERS.outgoing.test(amountHeader) && !HEADERS.incoming.test(amountHeader)
+  if (isOutgoingHeader && answers.amount === undefined) return `the amounts are in "${amountColumn?.name}"`
+
+  const withdrawalColumn = filledColumns.find(({ normalizedName }) => HEADERS.withdrawal.test(normalizedName))
+  if (withdrawalColumn !== undefined) return `there is a column "${withdrawalColumn.name}"`
+
+  // A second asset in the same row is what the amount was exchanged for, or what it was bought with.
+  const secondAssetColumn = filledColumns
+    .filter((column) => HEADERS.asset.test(column.normalizedName) && !isFeeColumn(column, columns))
+    .find(({ index }) => rows.some(({ cells }) => isOtherCryptoTicker(formatCell(cells[index]), base)))
+  if (secondAssetColumn !== undefined) return `"${secondAssetColumn.name}" names a second asset in the same rows`
+
+  // Exchanges charge a fee for sending to an address, but not for receiving.
+  const feeColumn = filledColumns.find((column) => isFeeHeader(column.normalizedName) && hasAmounts(column))
+  const addressColumn = filledColumns.find(({ normalizedName }) => HEADERS.address.test(normalizedName))
+  if (feeColumn === undefined || addressColumn === undefined) return undefined
+  return `the rows have a fee ("${feeColumn.name}") and an address ("${addressColumn.name}")`
+}
+
+function isOtherCryptoTicker(text: string, base: string): boolean {
+  return /^[A-Z]{3,6}$/.test(text) && !isFiatCurrency(text) && !isAsset(text, base)
+}

@@ -1,0 +1,137 @@
+import { formatList } from '../../lib/text.ts'
+import { mentionsAsset } from '../cells/assets.ts'
+import { HEADERS, normalizeText } from '../cells/vocabulary.ts'
+import { type Sheet, findColumns } from '../files/columns.ts'
+import { type Table, TableError, formatCell } from '../files/table.ts'
+import type { Answers, Question } from '../mapping/questions.ts'
+import { type MappingProposal, type SheetWithPreset, proposeMapping } from './propose-mapping.ts'
+
+// Coordinates the mapping proposals of several tables, which share one set of options and one list of questions for the user.
+
+/**
+ * Decides which of the user's answers apply to which table. A column name applies to the tables that have that column, and a format
+ * or type applies to the tables that ask for it. An answer that fits no table in particular applies to all of them.
+ */
+export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: Answers): ReadonlyMap<Sheet, Answers> {
+  const { time, amount, out, asset, otherSide, unit, dates, decimal, types, sent, ...commonAnswers } = answers
+  const answersBySheet = new Map<Sheet, Answers>(sheets.map((sheet) => [sheet, commonAnswers]))
+
+  function distribute(
+    option: string,
+    answer: string | undefined,
+    appliesTo: (sheet: SheetWithPreset) => boolean,
+  ): void {
+    if (answer === undefined) return
+    const matching = sheets.length === 1 ? sheets : sheets.filter(appliesTo)
+    for (const sheet of matching.length > 0 ? matching : sheets) {
+      answersBySheet.set(sheet, { ...answersBySheet.get(sheet), [option]: answer })
+    }
+  }
+
+  /** Whether a table raises a question for an option, given the answers that it has received so far. */
+  function asksFor(sheet: SheetWithPreset, option: string): boolean {
+    const outcome = tryProposeMapping(sheet, answersBySheet.get(sheet))
+    return !(outcome instanceof TableError) && outcome.questions.some((question) => question.option === option)
+  }
+
+  for (const [option, columnName] of Object.entries({ time, amount, out, asset })) {
+    distribute(
+      option,
+      columnName,
+      ({ origin, columns }) => origin !== 'known export' && findColumns(columns, columnName ?? '').length > 0,
+    )
+  }
+  for (const [option, answer] of Object.entries({ unit, dates, decimal, otherSide, types })) {
+    distribute(option, answer, (sheet) => asksFor(sheet, option))
+  }
+  // A list of types fits every table, but `all` and `none` must not change a table whose direction was never in doubt.
+  const isForWholeTable = sent === 'all' || sent === 'none'
+  distribute('sent', sent, (sheet) => !isForWholeTable || asksFor(sheet, 'sent'))
+  return answersBySheet
+}
+
+function tryProposeMapping(sheet: SheetWithPreset, answers: Answers = {}): MappingProposal | TableError {
+  try {
+    return proposeMapping(sheet, answers)
+  } catch (error) {
+    if (error instanceof TableError) return error
+    throw error
+  }
+}
+
+/**
+ * Proposes a mapping for each sheet of a file. Sheets that can't be read, such as a cover page, are left out.
+ *
+ * @throws {TableError} if an unreadable sheet may contain payments, or if no sheet is left
+ */
+export function proposeForFile(
+  { name, sheets }: { readonly name: string; readonly sheets: readonly SheetWithPreset[] },
+  answersBySheet: ReadonlyMap<Sheet, Answers>,
+): readonly MappingProposal[] {
+  const proposals: MappingProposal[] = []
+  const failures: { readonly sheet: SheetWithPreset; readonly error: TableError }[] = []
+  for (const sheet of sheets) {
+    const outcome = tryProposeMapping(sheet, answersBySheet.get(sheet))
+    if (outcome instanceof TableError) failures.push({ sheet, error: outcome })
+    else proposals.push(outcome)
+  }
+
+  const fatalFailures = failures.filter(({ sheet }) => {
+    const isChosenByUser = answersBySheet.get(sheet)?.sheet !== undefined
+    return (
+      proposals.length === 0 || sheet.preset !== undefined || isChosenByUser || hasAmountColumn(sheet.table, sheet.base)
+    )
+  })
+  // The largest sheet's error is the most likely to be relevant.
+  const [failure] = fatalFailures.toSorted((a, b) => b.sheet.table.rows.length - a.sheet.table.rows.length)
+  if (failure === undefined) {
+    if (proposals.length === 0) throw new TableError(`${name}: it is empty`)
+    return proposals
+  }
+
+  const location = sheets.length > 1 ? `${name}, sheet "${failure.sheet.table.sheet}"` : name
+  const message = `${location}: ${failure.error.message}`
+  if (proposals.length === 0) throw new TableError(message)
+  const readableSheets = proposals.map(({ result }) => result.table.sheet).join()
+  throw new TableError(`${message}. To leave it out: --sheet "${readableSheets}"`)
+}
+
+/** Whether any row of a table has a header for amounts, with numbers somewhere below it. */
+function hasAmountColumn({ rows }: Table, base: string): boolean {
+  function isAmountHeader(text: string): boolean {
+    const normalized = normalizeText(text)
+    if (HEADERS.amount.test(normalized)) return true
+    // A short text such as `ETH paid` is a header for amounts too, unless it is a pair or a price.
+    const isPriceHeader = /[/-]/.test(text) || HEADERS.price.test(normalized)
+    return text.length < 16 && mentionsAsset(text, base) && !isPriceHeader
+  }
+
+  const headerIndex = rows.findIndex((row) => row.map(formatCell).some(isAmountHeader))
+  if (headerIndex === -1) return false
+  return rows.slice(headerIndex + 1).some((row) => row.some((cell) => /\d/.test(formatCell(cell))))
+}
+
+/** Returns each distinct question once, prefixed with the names of the tables that raise it. */
+export function collectQuestions(proposals: readonly MappingProposal[]): readonly Question[] {
+  const distinct = new Map<string, { readonly question: Question; readonly tableNames: Set<string> }>()
+  for (const { result, questions } of proposals) {
+    for (const question of questions) {
+      const key = JSON.stringify(question)
+      const entry = distinct.get(key) ?? { question, tableNames: new Set<string>() }
+      entry.tableNames.add(result.name)
+      distinct.set(key, entry)
+    }
+  }
+
+  const questions = Array.from(distinct.values(), ({ question, tableNames }) => {
+    const names = formatList([...tableNames])
+    return names === '' ? question : { ...question, text: `${names}: ${question.text}` }
+  })
+
+  // All tables share one proof, which has a single time zone.
+  const timeZones = [...new Set(proposals.map(({ result }) => result.timeZone))]
+  if (timeZones.length > 1) {
+    questions.push({ option: 'timezone', text: 'choose the time zone of the result', answers: timeZones })
+  }
+  return questions
+}

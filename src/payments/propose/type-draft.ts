@@ -1,0 +1,91 @@
+import { formatList } from '../../lib/text.ts'
+import { splitList } from '../files/columns.ts'
+import type { Treatment } from '../mapping/mapping.ts'
+import type { Question } from '../mapping/questions.ts'
+import { type Row, isMainAmount } from '../mapping/read-rows.ts'
+import { normalizeType } from '../mapping/read-types.ts'
+import type { TypeCandidate } from './type-columns.ts'
+
+/** The rows of a table, grouped by their value in one type column. */
+export type RowsByValue = ReadonlyMap<string, readonly Row[]>
+
+/**
+ * A type column whose treatments are still being decided. A type column classifies rows with values such as "deposit" or "failed",
+ * and a value's treatment specifies whether its rows count as received, count as sent, or are skipped.
+ */
+export interface TypeDraft extends Pick<TypeCandidate, 'column' | 'read' | 'role'> {
+  /** Whether the column comes from a known export or a mapping file. Its treatments are then never guessed. */
+  readonly isPreset: boolean
+  readonly rowsByValue: RowsByValue
+  /** The decisions so far, by value. Null means that the user is being asked about the value. */
+  readonly treatments: Map<string, Treatment | null>
+}
+
+/** The values of one column that a question is about. */
+export interface OpenValues {
+  readonly column: TypeDraft
+  readonly rowsByValue: RowsByValue
+}
+
+/** A question lists at most this many values per column. */
+const MAX_LISTED_VALUES = 40
+
+/** Parses the comma-separated values of `--types` or `--sent`. */
+export function parseValueList(list: string | undefined): ReadonlySet<string> {
+  const values = splitList(list ?? '').filter((value) => value !== '')
+  return new Set(values.map(normalizeType))
+}
+
+/** Whether a row's main amount has a minus sign. The other side of a trade doesn't count. */
+export function isNegative({ legs }: Row): boolean {
+  return legs.find(({ source }) => isMainAmount(source))?.amount.startsWith('-') === true
+}
+
+/** Returns the rows that have, in any of the columns, a value with one of these treatments. */
+export function findRowsTreatedAs(columns: readonly TypeDraft[], ...wanted: readonly Treatment[]): Set<Row> {
+  const result = new Set<Row>()
+  for (const { rowsByValue, treatments } of columns) {
+    for (const [value, rows] of rowsByValue) {
+      if (!wanted.some((treatment) => treatment === treatments.get(value))) continue
+      for (const row of rows) result.add(row)
+    }
+  }
+  return result
+}
+
+/** Returns a column's rows that pass a test, by value. Values that have no such row are left out. */
+export function filterRows({ rowsByValue }: TypeDraft, test: (row: Row, value: string) => boolean): RowsByValue {
+  const filtered = new Map<string, readonly Row[]>()
+  for (const [value, rows] of rowsByValue) {
+    const passing = rows.filter((row) => test(row, value))
+    if (passing.length > 0) filtered.set(value, passing)
+  }
+  return filtered
+}
+
+/** Gives a treatment to those of the values that don't have one yet. */
+export function setDefaultTreatment(openValues: readonly OpenValues[], treatment: Treatment | null): void {
+  for (const { column, rowsByValue } of openValues) {
+    for (const value of rowsByValue.keys()) {
+      if (!column.treatments.has(value)) column.treatments.set(value, treatment)
+    }
+  }
+}
+
+/** Creates a question that lists some values with their numbers of rows, and lets the user choose several of them. */
+export function createTypeQuestion(
+  option: 'types' | 'sent',
+  prompt: string,
+  openValues: readonly OpenValues[],
+): Question {
+  const descriptions = openValues.map(({ column, rowsByValue }) => {
+    const counts = Array.from(rowsByValue, ([value, rows]) => `${value} (${rows.length})`)
+    return `${describeColumn(column)} has ${formatList(counts, MAX_LISTED_VALUES)}`
+  })
+  const values = new Set(openValues.flatMap(({ rowsByValue }) => [...rowsByValue.keys()]))
+  return { option, text: `${descriptions.join('; ')}. ${prompt}`, answers: [...values], kind: 'several' }
+}
+
+export function describeColumn({ column }: TypeDraft): string {
+  return column === undefined ? 'the title, sheet or file name' : `"${column}"`
+}

@@ -1,0 +1,220 @@
+import { isAsset, isCurrency, isFiatCurrency, isTradingPair, matchAsset, mentionsAsset } from '../cells/assets.ts'
+import { parseAnyDecimal } from '../cells/decimals.ts'
+import { computeMedian } from '../cells/money.ts'
+import { parseZone } from '../cells/time-zones.ts'
+import { HEADERS, compileTerms } from '../cells/vocabulary.ts'
+import { type Column, getColumnId, mostCellsMatch } from '../files/columns.ts'
+import { type CellWithRow, describeCell, formatCell, formatRowNumbers } from '../files/table.ts'
+import type { Mapping } from '../mapping/mapping.ts'
+import { type MappingDraft, type Question, createColumnQuestion } from '../mapping/questions.ts'
+import { type AmountColumn, type Row, isMainAmount, resolveAmountColumns } from '../mapping/read-rows.ts'
+import { isFeeColumn } from './choose-column.ts'
+
+/**
+ * Adds a question to the draft for each amount column that may not be in the base asset, which is the asset being valued. Valuing
+ * dollars or wei as if they were ether would give a wildly wrong result without any error.
+ *
+ * @param rows - the rows whose amount was read as the base asset
+ */
+export function askAboutUnits(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): void {
+  if (mapping.export !== undefined) return
+  const isAmountColumnOpen = draft.questions.some(({ option }) => option === 'amount')
+
+  for (const amount of resolveAmountColumns(draft, mapping).filter(isMainAmount)) {
+    if (amount.unit !== undefined) continue
+    const isAssumed = rows.some(({ legs }) => legs.some((leg) => leg.source.column === amount.column && leg.isAssumed))
+    let question = isAssumed ? checkForOtherAssets(draft, mapping, amount.column) : undefined
+    // The size of the numbers means nothing while the user still has to choose the column.
+    if (question === undefined && !isAmountColumnOpen) question = checkAmountSizes(draft, amount, rows)
+    if (question !== undefined) draft.questions.push(question)
+  }
+}
+
+/** The headers of columns whose short upper-case codes are not tickers. */
+const CODE_HEADERS = compileTerms(
+  '*name*, customer*, client*, kunde*, country, land, code, ref*, by, initials, dep*, project*',
+)
+
+/** Upper-case words that are not tickers. */
+const COMMON_WORDS: ReadonlySet<string> = new Set(['YES', 'TRUE', 'FALSE', 'NONE', 'NULL', 'NET', 'GROSS', 'TOTAL'])
+
+/**
+ * Looks for signs of other assets in a table whose amounts have no stated asset. If the user chose the amount column, it only adds
+ * a note to the draft instead of returning a question.
+ */
+function checkForOtherAssets(draft: MappingDraft, mapping: Mapping, amountColumn: Column): Question | undefined {
+  const { columns, base, answers, notes } = draft
+  const { headerTicker } = /\((?<headerTicker>[A-Z][A-Z\d]{2,5})\)/.exec(amountColumn.name)?.groups ?? {}
+  if (headerTicker !== undefined && mayBeOtherTicker(headerTicker, base) && answers.amount === undefined) {
+    const text = `"${amountColumn.name}" may not be in ${base}. Choose its unit`
+    return { option: 'unit', text, answers: [base, headerTicker] }
+  }
+
+  for (const column of columns) {
+    if (column === amountColumn || isFeeColumn(column, columns) || /fiat|native/.test(column.normalizedName)) continue
+    const example = findKnownOtherAsset(column, amountColumn, base) ?? findUnknownTicker(column, draft, mapping)
+    if (example === undefined) continue
+
+    const finding = `"${column.name}" seems to name other assets, for example ${describeCell(example)}`
+    if (answers.amount !== undefined) {
+      notes.push(`${finding}, but all amounts were taken as ${base} (see --asset)`)
+      return undefined
+    }
+    const text = `${finding}. If all amounts are in ${base} anyway, pass --unit ${base}. Otherwise, choose the column with the assets`
+    return createColumnQuestion('asset', text, [column])
+  }
+  return undefined
+}
+
+/** Finds a cell such as `SOL`, `SOL_USDT` or `3.5 SOL`. A label such as `SOL wallet` only counts if most rows have one. */
+function findKnownOtherAsset(column: Column, amountColumn: Column, base: string): CellWithRow | undefined {
+  function isOtherAsset(text: string): boolean {
+    const isKnownTicker = /^[A-Z\d/_-]{3,}$/.test(text) && (isCurrency(text) || isTradingPair(text))
+    return isKnownTicker && matchAsset(text, base) === 'other'
+  }
+
+  function isTwoWordsWithCoin(text: string): boolean {
+    const words = text.split(' ')
+    return words.length === 2 && words.some((word) => isOtherAsset(word) && !isFiatCurrency(word))
+  }
+
+  const isMostlyFilled = column.cells.length > amountColumn.cells.length / 2
+  const hasCoinLabels = isMostlyFilled && mostCellsMatch(column, (cell) => isTwoWordsWithCoin(formatCell(cell)))
+  return column.cells.find(({ cell }) => {
+    const text = formatCell(cell)
+    if (isOtherAsset(text)) return true
+    return isTwoWordsWithCoin(text) && (hasCoinLabels || parseAnyDecimal(text) !== undefined)
+  })
+}
+
+/** Returns a column's first cell if most of its cells look like tickers, and nothing else explains them. */
+function findUnknownTicker(
+  column: Column,
+  { columns, base }: MappingDraft,
+  { types }: Mapping,
+): CellWithRow | undefined {
+  const { normalizedName, cells } = column
+  const isTypeColumn = types.some((type) => type.column === getColumnId(column, columns))
+  if (isTypeColumn || CODE_HEADERS.test(normalizedName) || HEADERS.zone.test(normalizedName)) return undefined
+  return mostCellsMatch(column, (cell) => mayBeOtherTicker(formatCell(cell), base)) ? cells[0] : undefined
+}
+
+function mayBeOtherTicker(text: string, base: string): boolean {
+  return /^[A-Z]{3,5}$/.test(text) && !COMMON_WORDS.has(text) && !isAsset(text, base) && parseZone(text) === undefined
+}
+
+/** An amount of this size is probably in a smaller unit, such as wei or satoshi. */
+const IMPLAUSIBLE_AMOUNT = 1e6
+
+/** Amounts with at most two decimals look like money if their median is at least this large. */
+const MIN_MONEY_MEDIAN = {
+  /** An asset column states that they are in the base asset. */
+  statedAsset: 100,
+  /** Nothing states their asset, and most of them have exactly two decimals. */
+  centsWithoutAsset: 2,
+  default: 15,
+}
+
+/** A single amount may be money if it is at least `minSize`, and exceeds the usual amount by one of the factors. */
+const OUTLIER = { minSize: 50, factor: 50, factorWithStatedAsset: 500 }
+
+interface AmountSize {
+  readonly rowIndex: number
+  /** The cell as the file has it. */
+  readonly written: string
+  /** The absolute value. */
+  readonly size: number
+  readonly isAssumed: boolean
+}
+
+/**
+ * Returns a question about the unit if the amounts are large enough to be wei, or if some or all of them look like dollars. For a
+ * weaker doubt, it adds a note to the draft.
+ */
+function checkAmountSizes(draft: MappingDraft, source: AmountColumn, rows: readonly Row[]): Question | undefined {
+  const { base, notes } = draft
+  const { column } = source
+  function createQuestion(finding: string, otherUnits: readonly string[] = []): Question {
+    return { option: 'unit', text: `"${column.name}" has ${finding}`, answers: [...otherUnits, base] }
+  }
+
+  const amounts = listAmountSizes(column, rows)
+  const implausible = amounts.find(({ size }) => size >= IMPLAUSIBLE_AMOUNT)
+  if (implausible !== undefined) {
+    const smallerUnits = base === 'BTC' ? ['satoshi'] : ['wei', 'gwei']
+    const finding = `numbers that are too large for ${base}, such as ${implausible.written}. Choose their unit`
+    return createQuestion(finding, smallerUnits)
+  }
+
+  // Amounts with a unit in the cell leave no doubt, and money never has fractions of a cent.
+  const withoutUnit = amounts.filter(({ written }) => !/[\p{L}₿]/u.test(written))
+  const moneyLike = withoutUnit.filter(({ written }) => !hasManyDecimals(written))
+  const isStated = isAssetStated(source, draft)
+  const isBaseInHeader = mentionsAsset(column.name, base)
+  const minMedian = isStated ? MIN_MONEY_MEDIAN.statedAsset : getMinMedianWithoutAssetColumn(column, withoutUnit)
+  const areAllMoneyLike = moneyLike.length === withoutUnit.length
+  if (!isBaseInHeader && areAllMoneyLike && computeMedian(withoutUnit.map(({ size }) => size)) >= minMedian) {
+    return createQuestion(
+      `numbers that look like money, such as ${withoutUnit[0]?.written}. If so, choose another column with --amount. If they are ${base}`,
+    )
+  }
+
+  // Negating twice gives the lower median, so that the smaller of two amounts counts as the usual one.
+  const usualSize = -computeMedian(amounts.map(({ size }) => -size))
+  const factor = isStated || isBaseInHeader ? OUTLIER.factorWithStatedAsset : OUTLIER.factor
+  const outliers = moneyLike.filter(({ size }) => size >= OUTLIER.minSize && size > usualSize * factor)
+  if (outliers.length === 0) return undefined
+
+  const outlierRows = formatRowNumbers(outliers.map(({ rowIndex }) => rowIndex))
+  // Under a header that names the base asset, only an amount with cents is doubtful enough for a question.
+  const doubtful = outliers.find(({ written }) => !isBaseInHeader || hasCents(written))
+  if (doubtful === undefined) {
+    notes.push(`much larger than the others, but taken as ${base}: ${outlierRows}`)
+    return undefined
+  }
+  return createQuestion(
+    `much larger amounts in ${outlierRows}, such as ${doubtful.written}. If that is money, skip or correct it with --row. If it is ${base}`,
+  )
+}
+
+/** Lists a column's amounts of the base asset, except for those that the user has overridden. */
+function listAmountSizes(column: Column, rows: readonly Row[]): readonly AmountSize[] {
+  const sizes: AmountSize[] = []
+  for (const { index, cells, legs, override } of rows) {
+    const leg = legs.find(({ source, isBase, amount }) => source.column === column && isBase && amount !== '')
+    if (leg === undefined || override?.amount !== undefined) continue
+    const written = formatCell(cells[column.index])
+    sizes.push({ rowIndex: index, written, size: Math.abs(Number(leg.amount)), isAssumed: leg.isAssumed })
+  }
+  return sizes
+}
+
+function getMinMedianWithoutAssetColumn(column: Column, amounts: readonly AmountSize[]): number {
+  const areAllAssumed = amounts.every(({ isAssumed }) => isAssumed)
+  const lookLikeCents = areAllAssumed && mostCellsMatch(column, (cell) => hasCents(formatCell(cell)))
+  return lookLikeCents ? MIN_MONEY_MEDIAN.centsWithoutAsset : MIN_MONEY_MEDIAN.default
+}
+
+/** Whether a number has exactly two decimals. */
+function hasCents(written: string): boolean {
+  return /[.,]\d\d\D*$/.test(written)
+}
+
+/** Whether a number has three or more decimals. A number such as `1,250` doesn't count, because that may be a thousands separator. */
+function hasManyDecimals(written: string): boolean {
+  const mayBeThousands = /^\D*\d{1,3}[.,]\d{3}\D*$/.test(written)
+  return /[.,]\d{3,}\D*$/.test(written) && !mayBeThousands
+}
+
+/** Whether an amount has an asset column that really describes it. */
+function isAssetStated({ column, asset }: AmountColumn, { columns }: MappingDraft): boolean {
+  if (asset === undefined) return false
+
+  // The asset column may instead say how someone paid a total that is in another currency.
+  const isPaymentMethod = HEADERS.method.test(asset.normalizedName) && !HEADERS.method.test(column.normalizedName)
+  // The total of a trade is in the pair's quote currency.
+  const isTradeTotal = /pair|market/.test(asset.normalizedName) && /total|value|cost|funds/.test(column.normalizedName)
+  const rightNeighbor = columns.find(({ index }) => index === column.index + 1)
+  const isFollowedByOtherCurrency = rightNeighbor !== asset && isCurrency(formatCell(rightNeighbor?.cells[0]?.cell))
+  return !isPaymentMethod && !isTradeTotal && !isFollowedByOtherCurrency
+}
