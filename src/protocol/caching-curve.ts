@@ -3,14 +3,20 @@ import type { Address } from './address.ts'
 import { toHex } from './hex.ts'
 import type { Curve } from './signature.ts'
 
-/** Recovers each signature once, for those who receive the same ones again and again. @param limit - how many are remembered */
+/**
+ * Wraps a curve so that it recovers the signer of each signature only once. Recovery is expensive, and some callers receive the
+ * same signatures repeatedly.
+ *
+ * @param limit - the number of recent signatures to cache
+ */
 export function createCachingCurve(curve: Curve, limit = 4_096): Curve {
-  const known = new RecentMap<string, Address | undefined>({ limit })
+  const cache = new RecentMap<string, Address | undefined>({ limit })
   return {
     recover(digest, signature) {
       const key = toHex(digest) + toHex(signature)
-      const signer = known.has(key) ? known.get(key) : curve.recover(digest, signature)
-      known.set(key, signer)
+      const signer = cache.has(key) ? cache.get(key) : curve.recover(digest, signature)
+      // Setting the key after a cache hit too marks it as recently used.
+      cache.set(key, signer)
       return signer
     },
   }

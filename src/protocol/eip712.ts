@@ -1,36 +1,44 @@
-import { encodeUtf8 } from '../lib/text.ts'
-import { type Hex, toHex, writeUint64, writeHex } from './hex.ts'
-import { keccak256 } from './keccak.ts'
-
 /**
- * EIP-712 typed data: what wallets sign.
+ * A small implementation of EIP-712, the standard with which Ethereum wallets sign structured data. Everything that a node signs
+ * is a {@link Struct}, so any Ethereum library or contract can verify it.
  *
  * @see https://eips.ethereum.org/EIPS/eip-712
  */
+import { encodeUtf8 } from '../lib/text.ts'
+import { type Hex, toHex, writeHex, writeUint64 } from './hex.ts'
+import { keccak256 } from './keccak.ts'
 
-/** Structs by name, with their members in the order in which they are hashed, as wallet libraries take them. */
+/** Maps struct names to their fields in Solidity syntax, for example `{ Price: 'string pair, uint256 price' }`. */
+type StructDefinitions = Readonly<Record<string, string>>
+
+/** Maps struct names to their fields in the order in which they are hashed. Wallet libraries expect this format. */
 type StructTypes = Readonly<Record<string, readonly { readonly name: string; readonly type: string }[]>>
 
-/** The members of a text such as `string pair, uint256 price`. */
-type MembersOf<Text> = Text extends `${infer First}, ${infer Rest}`
-  ? readonly [...MembersOf<First>, ...MembersOf<Rest>]
-  : Text extends `${infer Type} ${infer Name}`
+type FieldValues = Readonly<Record<string, unknown>>
+
+// The next four types derive a TypeScript type from a definition, so that the compiler checks every value that gets signed.
+
+/** Turns the string type `'string pair, uint256 price'` into a tuple of `{ name, type }`. */
+type ParseFields<Definition> = Definition extends `${infer First}, ${infer Rest}`
+  ? readonly [...ParseFields<First>, ...ParseFields<Rest>]
+  : Definition extends `${infer Type} ${infer Name}`
     ? readonly [{ readonly name: Name; readonly type: Type }]
     : never
 
-/** Structs by name, each with its members written as in Solidity. */
-type StructTexts = Readonly<Record<string, string>>
-type TypesOf<Texts extends StructTexts> = { readonly [Name in keyof Texts]: MembersOf<Texts[Name]> }
-
-/** The values of a struct. */
-type StructValue<Texts extends StructTexts, Name extends keyof Texts> = {
-  readonly [Member in MembersOf<Texts[Name]>[number] as Member['name']]: MemberValue<Texts, Member['type']>
+type ParseDefinitions<Definitions extends StructDefinitions> = {
+  readonly [Name in keyof Definitions]: ParseFields<Definitions[Name]>
 }
 
-type MemberValue<Texts extends StructTexts, Type> = Type extends `${infer Item}[]`
-  ? readonly MemberValue<Texts, Item>[]
-  : Type extends keyof Texts
-    ? StructValue<Texts, Type>
+/** The TypeScript type of an instance of the struct `Name`. */
+type StructValue<Definitions extends StructDefinitions, Name extends keyof Definitions> = {
+  readonly [Field in ParseFields<Definitions[Name]>[number] as Field['name']]: FieldValue<Definitions, Field['type']>
+}
+
+/** The TypeScript type for a Solidity type. */
+type FieldValue<Definitions extends StructDefinitions, Type> = Type extends `${infer Item}[]`
+  ? readonly FieldValue<Definitions, Item>[]
+  : Type extends keyof Definitions
+    ? StructValue<Definitions, Type>
     : Type extends 'string'
       ? string
       : Type extends 'bool'
@@ -39,160 +47,208 @@ type MemberValue<Texts extends StructTexts, Type> = Type extends `${infer Item}[
           ? Hex
           : bigint | number
 
-/** A struct in the domain of a network as wallets and remote signers take it; integers are decimal text. */
+/** The JSON that wallets and remote signers accept for `eth_signTypedData_v4`. Integers are decimal strings. */
 export interface TypedData {
   readonly domain: { readonly name: string; readonly version: string; readonly salt: Hex }
   readonly types: StructTypes
   readonly primaryType: string
-  readonly message: Readonly<Record<string, unknown>>
+  readonly message: FieldValues
 }
 
-/** What is signed: its EIP-712 digest, and what that is the digest of, for keys outside this process. */
+/** A local key signs only the digest. A remote signer needs the typed data, from which it computes the digest itself. */
 export interface DataToSign {
   readonly digest: Hex
   readonly typedData: () => TypedData
 }
 
-/** A type of what is signed. */
-export class Struct<const Texts extends StructTexts, Name extends keyof Texts & string> {
-  readonly types: TypesOf<Texts>
-  readonly #name: Name
-  #hash: ((value: Members) => Uint8Array) | undefined
+/** EIP-712 encodes every field as one word of this size. */
+const WORD_BYTES = 32
 
-  /** @param texts - this struct, and those that it refers to. No struct contains itself */
-  constructor(name: Name, texts: Texts) {
-    const structs = Object.entries(texts).map(([struct, text]) => {
-      const members = text.split(', ').map((member) => member.split(' '))
-      return [struct, members.map(([type, member]) => ({ name: member, type }))]
-    })
-    this.types = Object.fromEntries(structs)
+/** A digest is the hash of this prefix, the domain separator and the struct hash. */
+const DIGEST_PREFIX = [0x19, 0x01]
+const STRUCT_HASH_OFFSET = 2 + WORD_BYTES
+
+/** A type of signed message, such as a price statement. It computes the hashes and the typed data of its instances. */
+export class Struct<const Definitions extends StructDefinitions, Name extends keyof Definitions & string> {
+  readonly types: ParseDefinitions<Definitions>
+  readonly #name: Name
+  #hasher: ((value: FieldValues) => Uint8Array) | undefined
+
+  /** @param definitions - this struct and all structs that it refers to. Recursive structs are not supported. */
+  constructor(name: Name, definitions: Definitions) {
+    const entries = Object.entries(definitions).map(([struct, definition]) => [struct, parseDefinition(definition)])
+    this.types = Object.fromEntries(entries)
     this.#name = name
   }
 
-  /** The struct hash, which is the same in all networks. */
-  hash(value: StructValue<Texts, Name>): Uint8Array {
-    this.#hash ??= createStructHasher(this.types, this.#name)
-    return this.#hash(value)
+  /** Computes the struct hash, which doesn't depend on the network. */
+  hash(value: StructValue<Definitions, Name>): Uint8Array {
+    this.#hasher ??= createStructHasher(this.types, this.#name)
+    return this.#hasher(value)
   }
 
-  /** What is signed in a network: keccak256(0x1901 ‖ domain separator ‖ struct hash). */
-  computeDigest(network: string, value: StructValue<Texts, Name>): Hex {
+  /** Computes the digest that signers sign: keccak256(0x1901 ‖ the network's domain separator ‖ struct hash). */
+  computeDigest(network: string, value: StructValue<Definitions, Name>): Hex {
     const preimage = getPreimageBuffer(network)
-    preimage.set(this.hash(value), 34)
+    preimage.set(this.hash(value), STRUCT_HASH_OFFSET)
     return toHex(keccak256(preimage))
   }
 
-  /** What {@link computeDigest} hashes. */
-  toTypedData(network: string, value: StructValue<Texts, Name>): TypedData {
-    const message = toJsonValue(this.types, this.#name, value) as Members
+  toTypedData(network: string, value: StructValue<Definitions, Name>): TypedData {
     return {
       domain: getDomain(network),
       types: { ...DOMAIN_STRUCT.types, ...this.types },
       primaryType: this.#name,
-      message,
+      message: toJsonValue(this.types, this.#name, value) as FieldValues,
     }
   }
 
-  getDataToSign(network: string, value: StructValue<Texts, Name>): DataToSign {
+  getDataToSign(network: string, value: StructValue<Definitions, Name>): DataToSign {
     return { digest: this.computeDigest(network, value), typedData: () => this.toTypedData(network, value) }
   }
 }
 
-type Members = Readonly<Record<string, unknown>>
+function parseDefinition(definition: string): StructTypes[string] {
+  return definition.split(', ').map((field) => {
+    const [type = '', name = ''] = field.split(' ')
+    return { name, type }
+  })
+}
 
 export const DOMAIN_STRUCT = /* @__PURE__ */ new Struct('EIP712Domain', {
   EIP712Domain: 'string name, string version, bytes32 salt',
 })
 
-/** The domain of a network. Its salt, the keccak256 of the network's name, keeps networks apart. */
+/** Returns a network's EIP-712 domain. Its salt is the hash of the network's name, so a signature is valid in only one network. */
 export function getDomain(network: string): TypedData['domain'] {
   return { name: 'gossip-price', version: '1', salt: toHex(hashString(network)) }
 }
 
+/** Converts integers to decimal strings, and drops any properties that are not fields of the struct. */
 function toJsonValue(types: StructTypes, type: string, value: unknown): unknown {
-  if (type.endsWith('[]'))
-    return (value as readonly unknown[]).map((item) => toJsonValue(types, type.slice(0, -2), item))
-  const members = types[type]?.map((each) => [each.name, toJsonValue(types, each.type, (value as Members)[each.name])])
-  if (members !== undefined) return Object.fromEntries(members)
-  return typeof value === 'number' || typeof value === 'bigint' ? `${value}` : value
+  if (type.endsWith('[]')) {
+    const itemType = type.slice(0, -2)
+    return (value as readonly unknown[]).map((item) => toJsonValue(types, itemType, item))
+  }
+
+  const fields = types[type]
+  if (fields !== undefined) {
+    const values = value as FieldValues
+    return Object.fromEntries(fields.map((field) => [field.name, toJsonValue(types, field.type, values[field.name])]))
+  }
+
+  const isInteger = typeof value === 'number' || typeof value === 'bigint'
+  return isInteger ? `${value}` : value
 }
 
-/** keccak256 of a text in UTF-8. The same few texts recur in nearly all that is hashed. */
+/** Computes the keccak256 hash of a string in UTF-8. It is cached, because nearly every message has the same few strings. */
 export const hashString: (text: string) => Uint8Array = /* @__PURE__ */ memoizeBounded((text) =>
   keccak256(encodeUtf8(text)),
 )
 
-/** What is hashed last for a network: 0x1901, its domain separator, and room for the hash of a struct. */
+/** Returns a reusable buffer that starts with the prefix and a network's domain separator, and has room for a struct hash. */
 const getPreimageBuffer = /* @__PURE__ */ memoizeBounded((network) => {
-  const preimage = new Uint8Array(66)
-  preimage.set([0x19, 0x01])
-  preimage.set(DOMAIN_STRUCT.hash(getDomain(network)), 2)
+  const preimage = new Uint8Array(STRUCT_HASH_OFFSET + WORD_BYTES)
+  preimage.set(DIGEST_PREFIX)
+  preimage.set(DOMAIN_STRUCT.hash(getDomain(network)), DIGEST_PREFIX.length)
   return preimage
 })
 
-/** Peers choose some of the texts, so what is kept is bounded. */
+const MAX_CACHE_ENTRIES = 1_024
+
+/** Caches a function's results. The cache is cleared when it is full, because peers control some of the keys. */
 function memoizeBounded(compute: (text: string) => Uint8Array): (text: string) => Uint8Array {
-  const known = new Map<string, Uint8Array>()
+  const cache = new Map<string, Uint8Array>()
   return (text) => {
-    let result = known.get(text)
+    let result = cache.get(text)
     if (result === undefined) {
       result = compute(text)
-      if (known.size >= 1_024) known.clear()
-      known.set(text, result)
+      if (cache.size >= MAX_CACHE_ENTRIES) cache.clear()
+      cache.set(text, result)
     }
     return result
   }
 }
 
-/** The hash function of a struct: keccak256 of the hash of its type, and of 32 bytes for each member. */
-function createStructHasher(types: StructTypes, name: string): (value: Members) => Uint8Array {
-  const members = (types[name] ?? []).map((member) => ({ name: member.name, write: createWriter(types, member.type) }))
-  // It is used again for the next value, since an array of more than 64 bytes takes V8 as long as a quarter of a hash.
-  const words = new Uint8Array(32 * (members.length + 1))
+/** Creates EIP-712's `hashStruct` for one struct: the keccak256 hash of its type hash, followed by one word per field. */
+function createStructHasher(types: StructTypes, name: string): (value: FieldValues) => Uint8Array {
+  const fields = (types[name] ?? []).map((field) => ({ name: field.name, write: createWordWriter(types, field.type) }))
+  // The buffer is reused, because allocating more than 64 bytes takes V8 a quarter as long as computing a hash.
+  const words = new Uint8Array(WORD_BYTES * (fields.length + 1))
   words.set(computeTypeHash(types, name))
+
   return (value) => {
-    words.fill(0, 32)
-    members.forEach((member, index) => member.write(value[member.name] as never, words, 32 * (index + 1)))
+    // Clear everything after the type hash.
+    words.fill(0, WORD_BYTES)
+    fields.forEach((field, index) => field.write(value[field.name] as never, words, WORD_BYTES * (index + 1)))
     return keccak256(words)
   }
 }
 
-/** keccak256 of `Name(type member,…)`, followed by the structs that it refers to in the order of their names. */
+/** Hashes the struct's signature, followed by the signatures of the structs that it refers to, sorted by name. */
 function computeTypeHash(types: StructTypes, name: string): Uint8Array {
-  const encoded = [name, ...new Set(findReferencedStructs(types, name).toSorted())]
-    .map((struct) => `${struct}(${(types[struct] ?? []).map((member) => `${member.type} ${member.name}`).join(',')})`)
-    .join('')
-  return hashString(encoded)
+  const referencedStructs = new Set(findReferencedStructs(types, name).toSorted())
+  const signatures = [name, ...referencedStructs].map((struct) => formatStructSignature(types, struct))
+  return hashString(signatures.join(''))
+}
+
+/** Returns, for example, `Price(string pair,uint256 price)`. */
+function formatStructSignature(types: StructTypes, name: string): string {
+  const fields = (types[name] ?? []).map((field) => `${field.type} ${field.name}`)
+  return `${name}(${fields.join(',')})`
 }
 
 function findReferencedStructs(types: StructTypes, name: string): readonly string[] {
-  const structs = (types[name] ?? []).map(({ type }) => type.replace('[]', '')).filter((type) => type in types)
+  const fieldTypes = (types[name] ?? []).map(({ type }) => type.replace('[]', ''))
+  const structs = fieldTypes.filter((type) => type in types)
   return [...structs, ...structs.flatMap((struct) => findReferencedStructs(types, struct))]
 }
 
-/** Writes a value to the 32 bytes from `at` on, which are zeros. */
-type Writer = (value: never, target: Uint8Array, at: number) => void
+/** Encodes a value into the word that starts at `offset`. That word must be all zeros beforehand. */
+type WordWriter = (value: never, target: Uint8Array, offset: number) => void
 
-/** Numbers and addresses stand to the right, bytes of a fixed length to the left, and all else is hashed. */
-function createWriter(types: StructTypes, type: string): Writer {
+/** Integers and addresses are right-aligned, and fixed-size bytes are left-aligned. Strings, arrays and structs are hashed. */
+function createWordWriter(types: StructTypes, type: string): WordWriter {
   if (type.endsWith('[]')) {
-    const write = createWriter(types, type.slice(0, -2))
-    return (items: readonly never[], target, at) => {
-      const words = new Uint8Array(32 * items.length)
-      items.forEach((item, index) => write(item, words, 32 * index))
-      target.set(keccak256(words), at)
+    const writeItem = createWordWriter(types, type.slice(0, -2))
+    return (items: readonly never[], target, offset) => {
+      const words = new Uint8Array(WORD_BYTES * items.length)
+      items.forEach((item, index) => writeItem(item, words, WORD_BYTES * index))
+      target.set(keccak256(words), offset)
     }
   }
-  if (type === 'address') return (value, target, at) => writeHex(value, target, at + 12, 20)
-  if (type.startsWith('bytes')) return (value, target, at) => writeHex(value, target, at, Number(type.slice(5)))
-  const hash = type === 'string' ? hashString : type in types ? createStructHasher(types, type) : undefined
-  return hash === undefined ? writeInteger : (value, target, at) => target.set(hash(value), at)
+  if (type === 'address') {
+    // An address has 20 bytes, which leaves 12 bytes of padding.
+    return (value, target, offset) => writeHex(value, target, offset + 12, 20)
+  }
+  if (type.startsWith('bytes')) {
+    const size = Number(type.slice('bytes'.length))
+    return (value, target, offset) => writeHex(value, target, offset, size)
+  }
+  if (type === 'string') {
+    return (value, target, offset) => target.set(hashString(value), offset)
+  }
+  if (type in types) {
+    const hashStruct = createStructHasher(types, type)
+    return (value, target, offset) => target.set(hashStruct(value), offset)
+  }
+  return writeInteger
 }
 
-function writeInteger(value: bigint | number | boolean, target: Uint8Array, at: number): void {
-  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return writeUint64(value, target, at + 32)
+/** Writes an integer or a boolean as a big-endian word. Negative numbers use two's complement. */
+function writeInteger(value: bigint | number | boolean, target: Uint8Array, offset: number): void {
+  let end = offset + WORD_BYTES
+  // Most integers are rounds and times, which can be written without the cost of a BigInt.
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) {
+    writeUint64(value, target, end)
+    return
+  }
+
   const view = new DataView(target.buffer)
-  for (let rest = BigInt.asUintN(256, BigInt(value)), end = at + 32; rest > 0n; end -= 8, rest >>= 64n) {
-    view.setBigUint64(end - 8, BigInt.asUintN(64, rest))
+  let remaining = BigInt.asUintN(256, BigInt(value))
+  while (remaining > 0n) {
+    view.setBigUint64(end - 8, BigInt.asUintN(64, remaining))
+    end -= 8
+    remaining >>= 64n
   }
 }

@@ -1,4 +1,4 @@
-/** The quiet period that readers assume when they don't know a network's: the default of GP_QUIETPERIOD. */
+/** The quiet period to assume for a network whose settings are unknown. It is the default of GP_QUIETPERIOD. */
 export const ASSUMED_QUIET_PERIOD_MS = 30_000
 
 /** How long a row may take to reach the table after its quiet period. Nodes take turns to write, and their clocks differ. */

@@ -3,77 +3,75 @@ import { DAY_MS } from '../lib/time.ts'
 import { type Hex, fromHex, toHex } from './hex.ts'
 import type { Attestation, StatementId } from './statement.ts'
 
-/** Days since the Unix epoch, UTC, of when the price was observed. */
+/** The number of UTC days since the Unix epoch. A statement belongs to the day on which its price was observed. */
 export type UtcDay = number & { readonly __brand: 'Day' }
 
-/** A range of committed history: from the start of a day to a moment, which is not in it. */
+/** A time range that starts at the beginning of a day. */
 export interface HistoryRange {
   readonly fromDay: UtcDay
-  /** Milliseconds since the Unix epoch. */
+  /** The exclusive end of the range, in milliseconds since the Unix epoch. */
   readonly untilMs: number
 }
 
-/** A statement that reached a quorum, as it is hashed. */
+/** The part of a committed statement that goes into the hash of its day. */
 export interface HistoryLeaf {
   readonly id: StatementId
-  /** Whether another statement of its slot reached a quorum, too; which of them came first does not matter. */
+  /** Whether another statement in the same slot also reached a quorum. It doesn't matter which of the two came first. */
   readonly disputed: boolean
 }
 
-/** All leaves of a day in one hash. */
+/** The hash of all leaves of one day. */
 export interface UtcDayHash {
   readonly day: UtcDay
   readonly hash: Hex
+  /** The number of leaves. */
   readonly leaves: number
 }
 
 /**
- * The committed statements of one network in one database, as a Merkle tree: a root over days, a day over its leaves.
- * Two databases that hold the same statements have the same root, whatever signatures they hold over them.
+ * Presents the committed statements in a node's database as a hash tree with two levels: a root over the days, and one hash per
+ * day over that day's statements. Nodes compare these hashes to find the statements that they are missing. Signatures are not
+ * hashed, so two databases with the same statements have the same root.
+ *
+ * All asynchronous methods throw a `TableUnavailableError` if the database can't be read.
  */
 export interface PriceHistory {
-  /**
-   * The days with any leaf in the range, in their order; the last may be cut off by the end of the range.
-   *
-   * @throws {TableUnavailableError} as all asynchronous methods do
-   */
+  /** Reads the hash of each day that has statements in the range, oldest first. The range may end partway through the last day. */
   readDays(range: HistoryRange): Promise<readonly UtcDayHash[]>
-  /** The same from memory; undefined when the database would have to be asked. */
+  /** Like {@link readDays}, but returns undefined if that would require a database query. */
   getCachedDays(range: HistoryRange): readonly UtcDayHash[] | undefined
-  /** When the newest undisputed row was observed, milliseconds since the Unix epoch; undefined until {@link readDays} has read it. */
+  /** When the newest undisputed row was observed, in milliseconds since the Unix epoch. Undefined until {@link readDays} has run. */
   readonly newestObservedMs?: number | undefined
-  /** The leaves of a day that lie in the range, in ascending order of id, the first `limit` of those beyond `after`. */
+  /** Reads one page of a day's leaves within the range, sorted by id. The page starts after the id `after`. */
   readLeaves(
     day: UtcDay,
     range: HistoryRange,
     page: { readonly after?: StatementId | undefined; readonly limit: number },
   ): Promise<readonly HistoryLeaf[]>
-  /** The statements with their signatures, disputed ones too, in no order; missing ones are left out. */
+  /** Reads statements with their signatures, in any order. Disputed statements are included, and unknown ids are skipped. */
   readAttestations(ids: readonly StatementId[]): Promise<readonly Attestation[]>
 }
 
-/** The UTC day of a time, milliseconds since the Unix epoch. */
 export function getUtcDay(timeMs: number): UtcDay {
   return Math.floor(timeMs / DAY_MS) as UtcDay
 }
 
-/** When a day begins, milliseconds since the Unix epoch. */
 export function getUtcDayStartMs(day: UtcDay): number {
   return day * DAY_MS
 }
 
-/** Whether any part of a day lies in the range. */
+/** Returns whether any part of a day lies within the range. */
 export function rangeIncludesDay(range: HistoryRange, day: UtcDay): boolean {
   return day >= range.fromDay && getUtcDayStartMs(day) < range.untilMs
 }
 
-/** The root: SHA-256 over day ‖ hash of all days in ascending order, a day being four bytes, big-endian. */
+/** Computes the history root: the SHA-256 hash of each day's number (4 bytes, big-endian) and hash, oldest day first. */
 export function computeHistoryRoot(days: Iterable<Pick<UtcDayHash, 'day' | 'hash'>>): Hex {
-  const root = sha256.create()
-  const number = new DataView(new ArrayBuffer(4))
+  const hasher = sha256.create()
+  const dayBytes = new DataView(new ArrayBuffer(4))
   for (const { day, hash } of Array.from(days).toSorted((a, b) => a.day - b.day)) {
-    number.setUint32(0, day)
-    root.update(new Uint8Array(number.buffer)).update(fromHex(hash))
+    dayBytes.setUint32(0, day)
+    hasher.update(new Uint8Array(dayBytes.buffer)).update(fromHex(hash))
   }
-  return toHex(root.digest())
+  return toHex(hasher.digest())
 }

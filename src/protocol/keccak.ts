@@ -1,27 +1,33 @@
 import { keccak_256 } from '@noble/hashes/sha3.js'
 import { type IHasher, createKeccak } from 'hash-wasm'
 
-/** Some packages for browsers have a `process` without it. */
+/** Some browser polyfills define a `process` that has no `versions`. */
 interface NodeProcess {
   readonly versions?: { readonly node?: string }
 }
 
-/** It takes a third of the time, and whoever reads a year of prices computes half a million hashes. */
-let webAssembly: IHasher | undefined
+/**
+ * The WebAssembly implementation, once it has loaded. It is three times as fast as JavaScript, which matters because verifying
+ * a year of prices takes half a million hashes.
+ */
+let wasmHasher: IHasher | undefined
 
-// Not in browsers: the policies of many pages refuse WebAssembly, and report each attempt.
-// oxlint-disable-next-line no-restricted-globals -- the result is the same everywhere
-if ((globalThis as { readonly process?: NodeProcess }).process?.versions?.node !== undefined) void loadWebAssembly()
+// oxlint-disable-next-line no-restricted-globals -- both implementations return the same hashes, so this stays deterministic
+const isNodeJs = (globalThis as { readonly process?: NodeProcess }).process?.versions?.node !== undefined
 
-async function loadWebAssembly(): Promise<void> {
+// Browsers always use JavaScript, because many pages have a content security policy that blocks and reports WebAssembly.
+if (isNodeJs) void loadWasmHasher()
+
+async function loadWasmHasher(): Promise<void> {
   try {
-    webAssembly = await createKeccak(256)
+    wasmHasher = await createKeccak(256)
   } catch {
-    // Some hosts of functions allow no code that is created at run time.
+    // Some serverless platforms forbid compiling code at run time. The JavaScript implementation is used there.
   }
 }
 
-/** Ethereum's hash function. */
+/** Computes Ethereum's hash function. */
 export function keccak256(data: Uint8Array): Uint8Array {
-  return webAssembly?.init().update(data).digest('binary') ?? keccak_256(data)
+  if (wasmHasher === undefined) return keccak_256(data)
+  return wasmHasher.init().update(data).digest('binary')
 }

@@ -7,14 +7,31 @@ interface StatementWithId {
 }
 
 /**
- * The statement whose price is that of its round: of the undisputed ones of a pair, each given once, the median, or the
- * lower one of two. Of several sources, the one with the most statements counts.
+ * Selects the statement that sets the price of a round. That is the median, or the lower of the middle two, so the round's price
+ * is always one that was actually signed.
+ *
+ * @param statements - the undisputed statements of one pair in one round, without duplicates
  */
 export function selectMedianStatement<T extends StatementWithId>(statements: readonly T[]): T | undefined {
-  const sources = groupBy(statements, ({ statement }) => statement.source)
-  const [largest] = [...sources].toSorted(([a, first], [b, second]) => second.length - first.length || (a < b ? -1 : 1))
-  const ordered = (largest?.[1] ?? []).toSorted(
-    (a, b) => Number(a.statement.price - b.statement.price) || (a.id < b.id ? -1 : 1),
-  )
-  return ordered[Math.floor((ordered.length - 1) / 2)]
+  const sorted = selectMostCommonSource(statements).toSorted(compareByPriceThenId)
+  return sorted[Math.floor((sorted.length - 1) / 2)]
+}
+
+/** Prices from different sources are never mixed. The source with the most statements wins, or the first by name in a tie. */
+function selectMostCommonSource<T extends StatementWithId>(statements: readonly T[]): readonly T[] {
+  let bestSource = ''
+  let bestGroup: readonly T[] = []
+  for (const [source, group] of groupBy(statements, ({ statement }) => statement.source)) {
+    const winsTie = group.length === bestGroup.length && source < bestSource
+    if (group.length > bestGroup.length || winsTie) {
+      bestSource = source
+      bestGroup = group
+    }
+  }
+  return bestGroup
+}
+
+function compareByPriceThenId(a: StatementWithId, b: StatementWithId): number {
+  if (a.statement.price !== b.statement.price) return Number(a.statement.price - b.statement.price)
+  return a.id < b.id ? -1 : 1
 }

@@ -8,90 +8,92 @@ import { type SignerSet, formatSignerEntry } from './signer-set.ts'
 import { type Round, getRoundAt } from './statement.ts'
 import type { AgreedConstants } from './status.ts'
 
-/** What all nodes of one network must agree on. */
+/** The settings that all nodes of a network must share. The protocol calls them constants. */
 export interface NetworkConstants extends Omit<AgreedConstants, 'signerCount' | 'signersHash'> {
   readonly signers: SignerSet
 }
 
 /**
- * The constants of a network by round. The members of a network can change its pairs, source, quiet period, quorum,
- * deviation and signers while it runs: these are only valid for the round that they were asked for.
+ * Looks up a network's constants for any round. Members can change the pairs, source, quiet period, quorum, deviation and
+ * signers while the network runs, so those values are only valid for the round for which they were looked up.
  */
 export interface ConstantsByRound extends Pick<NetworkConstants, 'network' | 'intervalMs' | 'maximumSigners'> {
-  /**
-   * Its {@link SignerSet.entries} can change; the answers for a past round do not, and neither does whether it is open.
-   */
+  /** The signers of all rounds. Its entries can change, but not for past rounds, and it never changes between open and closed. */
   readonly signers: SignerSet
-  /** A record that never changes, and is the same object for all rounds with these constants. */
+  /** Returns an immutable object. Rounds with the same constants share the same object. */
   at(round: Round): NetworkConstants
-  /** What the network calls a signer: text that others chose. Undefined when it has no name. */
+  /** Returns a signer's display name, if it has one. Other people choose these names, so treat them as untrusted. */
   getSignerName(signer: Address): string | undefined
 }
 
-/** Constants that are the same in every round. */
+/** The unit of `maxDeviation` is parts per billion, so 1% is 10^7. */
+export const DEVIATION_SCALE = 10n ** 9n
+
+/** The name of the built-in price source for trying out the software. */
+export const SIMULATED_SOURCE = 'simulated'
+
+/** The name of a network with simulated prices must end in this suffix, so that they can never be mixed with real prices. */
+export const SIMULATED_SUFFIX = '-simulated'
+
+/** A status message lists all pairs, and this many take up about half of its maximum size. */
+export const MAX_PAIRS = 64
+
+/** The most signatures that a statement can have in any network. More might not fit into a message. */
+export const MAX_SIGNATURES = 64
+
+/** What {@link hashSignerSet} returns for an open network. */
+export const OPEN_SIGNERS_HASH: Hex = ZERO_HASH
+
+/** Creates the lookup for a statically configured network, whose constants are the same in every round. */
 export function createFixedConstants(constants: NetworkConstants): ConstantsByRound {
   const { network, intervalMs, maximumSigners, signers } = constants
   return { network, intervalMs, maximumSigners, signers, at: () => constants, getSignerName: () => undefined }
 }
 
-/** The constants of the round at `wallMs`, milliseconds since the Unix epoch. */
+/** Returns the constants that apply at a wall-clock time, given in milliseconds since the Unix epoch. */
 export function getConstantsAtTime(constants: ConstantsByRound, wallMs: number): NetworkConstants {
   return constants.at(getRoundAt(wallMs, constants.intervalMs))
 }
-
-/**
- * A signer for people: its address, and in quotes what the network calls it, which is text that others chose.
- *
- * @param length - characters of the address. @default all
- */
-export function formatSignerLabel(
-  { getSignerName: nameOf }: Pick<ConstantsByRound, 'getSignerName'>,
-  signer: Address,
-  length: number = signer.length,
-): string {
-  const name = nameOf(signer)
-  return `${signer.slice(0, length)}${name === undefined ? '' : ` ${JSON.stringify(name)}`}`
-}
-
-/** A deviation of 1 is 10^9 parts, so one percent is 10^7 of them. */
-export const DEVIATION_SCALE = 10n ** 9n
-
-/** The built-in price source for trying things out. */
-export const SIMULATED_SOURCE = 'simulated'
-
-/** How the name of a network of simulated prices ends, so that they can never stand beside real ones. */
-export const SIMULATED_SUFFIX = '-simulated'
 
 export function isSimulatedNetwork(network: string): boolean {
   return network.endsWith(SIMULATED_SUFFIX)
 }
 
-/** A status holds no more pairs than these, which take about half of its message. */
-export const MAX_PAIRS = 64
-/** The most signatures of a statement in any network, since more might not fit into a message. */
-export const MAX_SIGNATURES = 64
-
-/** The {@link hashSignerSet} of an open network. */
-export const OPEN_SIGNERS_HASH: Hex = ZERO_HASH
-
 /**
- * One value for all that a signer set says: keccak256 of its entries as {@link formatSignerEntry} writes them, in ascending
- * order, joined by commas.
+ * Formats a signer for messages: its address, followed by its name if it has one. The name is quoted because it is untrusted.
+ *
+ * @param addressLength - the number of characters of the address to show. By default, all of them are shown.
  */
-export function hashSignerSet(signers: SignerSet): Hex {
-  return signers.open
-    ? OPEN_SIGNERS_HASH
-    : toHex(hashString(signers.entries.map(formatSignerEntry).toSorted().join(',')))
+export function formatSignerLabel(
+  { getSignerName }: Pick<ConstantsByRound, 'getSignerName'>,
+  signer: Address,
+  addressLength: number = signer.length,
+): string {
+  const address = signer.slice(0, addressLength)
+  const name = getSignerName(signer)
+  return name === undefined ? address : `${address} ${JSON.stringify(name)}`
 }
 
-/** What a status says of a network's constants; the order in which pairs and signers are written makes no difference. */
+/** Computes the hash with which nodes compare their signer sets: keccak256 of the sorted entries, joined by commas. */
+export function hashSignerSet(signers: SignerSet): Hex {
+  if (signers.open) return OPEN_SIGNERS_HASH
+  const entries = signers.entries.map(formatSignerEntry).toSorted()
+  return toHex(hashString(entries.join(',')))
+}
+
+/** Converts constants to the form that status messages carry. The result doesn't depend on the order of pairs or signers. */
 export const toAgreedConstants = /* @__PURE__ */ memoize((constants: NetworkConstants): AgreedConstants => {
-  const { pairs, signers, ...rest } = constants
-  return { ...rest, pairs: pairs.toSorted(), signerCount: signers.entries.length, signersHash: hashSignerSet(signers) }
+  const { pairs, signers, ...otherConstants } = constants
+  return {
+    ...otherConstants,
+    pairs: pairs.toSorted(),
+    signerCount: signers.entries.length,
+    signersHash: hashSignerSet(signers),
+  }
 })
 
-/** Every constant but the signers, and how an operator writes it. No two values are written alike. */
-const CONSTANT_VARIABLES: readonly (readonly [variable: string, write: (constants: AgreedConstants) => string])[] = [
+/** The environment variable for each constant except the signers. `format` must never give two values the same string. */
+const CONSTANT_VARIABLES: readonly (readonly [variable: string, format: (constants: AgreedConstants) => string])[] = [
   ['GP_NETWORK', ({ network }) => network],
   ['GP_PAIRS', ({ pairs }) => pairs.join(',')],
   ['GP_SOURCE', ({ source }) => source],
@@ -99,34 +101,39 @@ const CONSTANT_VARIABLES: readonly (readonly [variable: string, write: (constant
   ['GP_QUIETPERIOD', ({ quietPeriodMs }) => formatSeconds(quietPeriodMs)],
   ['GP_MINIMUMSIGNERCOUNT', ({ minimumSigners }) => String(minimumSigners)],
   ['GP_MAXIMUMSIGNERCOUNT', ({ maximumSigners }) => String(maximumSigners)],
-  ['GP_MAXDEVIATION', ({ maxDeviation }) => `${formatDecimal(maxDeviation, 7)} %`],
+  // Dividing parts per billion by 10^7 gives a percentage.
+  ['GP_MAXDEVIATION', ({ maxDeviation }) => `${formatDecimal(maxDeviation, 7)}%`],
 ]
 
 /**
- * What differs, for an operator: one phrase a constant, with its variable and both values. Empty exactly when the
- * digests of the constants are equal.
+ * Tells an operator how another node's constants differ from the local ones, with one phrase per variable. The result is empty
+ * if and only if both have the same digest.
  *
- * @param theirs - what a status said; its shape was checked, so that every text in it is safe to print
+ * @param remote - the constants from a status message. That message has been validated, so its strings are safe to print.
  */
-export function describeConstantDifferences(ours: AgreedConstants, theirs: AgreedConstants): readonly string[] {
-  const phrases = CONSTANT_VARIABLES.filter(([, write]) => write(ours) !== write(theirs)).map(
-    ([variable, write]) => `${variable} is ${write(theirs)} there, ${write(ours)} here`,
-  )
-  return [...phrases, ...describeSignerDifferences(ours, theirs)]
+export function describeConstantDifferences(local: AgreedConstants, remote: AgreedConstants): readonly string[] {
+  const differences: string[] = []
+  for (const [variable, format] of CONSTANT_VARIABLES) {
+    const localValue = format(local)
+    const remoteValue = format(remote)
+    if (localValue !== remoteValue) differences.push(`${variable} is ${remoteValue} there, ${localValue} here`)
+  }
+  if (local.signersHash !== remote.signersHash) differences.push(describeSignerDifference(local, remote))
+  return differences
 }
 
-function describeSignerDifferences(ours: AgreedConstants, theirs: AgreedConstants): readonly string[] {
-  if (ours.signersHash === theirs.signersHash) return []
-  if (ours.signerCount === theirs.signerCount) return ['GP_SIGNERS names other signers there']
-  const bothClosed = ours.signerCount > 0 && theirs.signerCount > 0
-  return [
-    `GP_SIGNERS ${describeSignerCount(theirs)} there, ${bothClosed ? ours.signerCount : describeSignerCount(ours)} here`,
-  ]
+/** A status message contains only the number of signers and their hash, so this can't say which signers differ. */
+function describeSignerDifference(local: AgreedConstants, remote: AgreedConstants): string {
+  if (local.signerCount === remote.signerCount) return 'GP_SIGNERS lists different signers there'
+
+  const doBothListSigners = local.signerCount > 0 && remote.signerCount > 0
+  const localCount = doBothListSigners ? local.signerCount : describeSignerCount(local)
+  return `GP_SIGNERS ${describeSignerCount(remote)} there, ${localCount} here`
 }
 
 function describeSignerCount({ signerCount }: AgreedConstants): string {
   if (signerCount === 0) return 'is empty (anyone may sign)'
-  return `names ${formatCount(signerCount, 'signer')}`
+  return `lists ${formatCount(signerCount, 'signer')}`
 }
 
 function formatSeconds(ms: number): string {

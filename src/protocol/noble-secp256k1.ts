@@ -5,15 +5,16 @@ import { publicKeyToAddress } from './address.ts'
 import { recoverAddress } from './recover-address.ts'
 import { type Secp256k1, joinSignature } from './signature.ts'
 
+// The library needs these hash functions for synchronous signing.
 hashes.sha256 = sha256
 hashes.hmacSha256 = (key, message) => hmac(sha256, key, message)
 
-/** The portable reference: `@noble/secp256k1`. */
+/** The pure JavaScript implementation of secp256k1. It runs everywhere, and is the reference for the faster native one. */
 export const nobleSecp256k1: Secp256k1 = {
   implementation: '@noble/secp256k1',
 
   sign(digest, privateKey) {
-    // noble puts the recovery byte first; Ethereum puts it last, plus 27.
+    // The library returns the recovery id as the first byte, followed by r and s.
     const recovered = sign(digest, privateKey, { prehash: false, lowS: true, format: 'recovered' })
     return joinSignature(recovered.subarray(1), recovered[0])
   },
@@ -24,7 +25,7 @@ export const nobleSecp256k1: Secp256k1 = {
     try {
       return publicKeyToAddress(getPublicKey(privateKey, false))
     } catch {
-      // The key is out of range.
+      // The key is zero, or not below the order of the curve.
       return undefined
     }
   },

@@ -1,68 +1,72 @@
+/**
+ * The rules that a price in a table or a proof must follow, apart from having valid signatures. Nodes, commands, clients and web
+ * pages all use them, although each recovers signatures in its own way. `core/gossip/price-validator.ts` applies the same rules
+ * to proposals from peers, with its own error codes.
+ */
 import { InvalidDataError } from '../lib/errors.ts'
+import { formatCount } from '../lib/text.ts'
 import { type Address, isAddress } from './address.ts'
 import type { NetworkConstants } from './network.ts'
-import { isPriceParseError, integerToPrice } from './price.ts'
+import { integerToPrice, isPriceParseError } from './price.ts'
 import type { SignerSet } from './signer-set.ts'
 import {
   type PriceStatement,
-  isNonNegativeInteger,
-  isValidName,
-  isPair,
-  inferIntervalSeconds,
   getRoundAt,
+  inferIntervalSeconds,
+  isNonNegativeInteger,
+  isPair,
+  isValidName,
 } from './statement.ts'
 
-/** A statement that was not validated: each member may be missing, or anything. */
+/** A statement from an untrusted source. Any field may be undefined or have the wrong type. */
 export type UnvalidatedStatement = Readonly<Record<keyof PriceStatement, unknown>>
 
-/** The members that no statement can have: nodes sign each in one form only. */
-export function findInvalidFields(members: UnvalidatedStatement): readonly (keyof PriceStatement)[] {
-  const { price, proposer, network, pair, round, source, observedAt } = members
-  const invalid: (keyof PriceStatement)[] = []
-  if (typeof price !== 'bigint' || isPriceParseError(integerToPrice(price))) invalid.push('price')
-  if (!isAddress(proposer)) invalid.push('proposer')
-  if (!isValidName(network)) invalid.push('network')
-  if (!isPair(pair)) invalid.push('pair')
-  if (!isNonNegativeInteger(round)) invalid.push('round')
-  if (!isValidName(source)) invalid.push('source')
-  if (!isNonNegativeInteger(observedAt)) invalid.push('observedAt')
-  return invalid
+/** Returns the names of the fields that are not in the one form in which nodes sign them. */
+export function findInvalidFields(fields: UnvalidatedStatement): readonly (keyof PriceStatement)[] {
+  const { price, proposer, network, pair, round, source, observedAt } = fields
+  const invalidFields: (keyof PriceStatement)[] = []
+  if (typeof price !== 'bigint' || isPriceParseError(integerToPrice(price))) invalidFields.push('price')
+  if (!isAddress(proposer)) invalidFields.push('proposer')
+  if (!isValidName(network)) invalidFields.push('network')
+  if (!isPair(pair)) invalidFields.push('pair')
+  if (!isNonNegativeInteger(round)) invalidFields.push('round')
+  if (!isValidName(source)) invalidFields.push('source')
+  if (!isNonNegativeInteger(observedAt)) invalidFields.push('observedAt')
+  return invalidFields
 }
 
-/** @throws {InvalidDataError} when a member is invalid */
-export function parseStatement(members: UnvalidatedStatement): PriceStatement {
-  const [invalid] = findInvalidFields(members)
-  if (invalid !== undefined) throw new InvalidDataError(`its ${invalid} is invalid`)
-  return members as PriceStatement
+/** @throws {InvalidDataError} if any field is invalid */
+export function parseStatement(fields: UnvalidatedStatement): PriceStatement {
+  const [invalidField] = findInvalidFields(fields)
+  if (invalidField !== undefined) throw new InvalidDataError(`its ${invalidField} is invalid`)
+  return fields as PriceStatement
 }
 
-/** What the prices of a network must comply with in a round. What is left out is not checked. */
+/** The conditions that a network's prices must meet in one round. A rule that is left out is not checked. */
 export interface PriceRules {
-  /** What the network has prices of, and from where. */
+  /** The pairs that the network signs, and the source of their prices. */
   readonly feed?: Pick<NetworkConstants, 'pairs' | 'source'> | undefined
-  /** The length of a round, milliseconds. @default any whole number of seconds with which the round fits the time */
+  /** The length of a round. By default, any whole number of seconds is accepted that fits the price's round and time. */
   readonly intervalMs?: number | undefined
-  /** Whose signatures count. @default everybody's */
+  /** The trusted signers. By default, anyone may sign. */
   readonly signers?: SignerSet | undefined
-  /** How many of them make a quorum. @default 1 */
+  /** The quorum, which defaults to 1. */
   readonly minimumSigners?: number | undefined
 }
 
-/** What a reader expects of the prices of a round; undefined for another network. */
+/** Returns the rules for a price's round, or undefined if the price is from an unexpected network. */
 export type PriceRulesLookup = (price: Pick<PriceStatement, 'network' | 'round'>) => PriceRules | undefined
 
+type PriceTiming = Pick<NetworkConstants, 'intervalMs' | 'quietPeriodMs'>
+
+/** The timing of a network with default settings, whose newest price can be up to 15 minutes old. */
+const DEFAULT_TIMING: PriceTiming = { intervalMs: 600_000, quietPeriodMs: 30_000 }
+
 /**
- * How old the newest price of a network can be, milliseconds: one and a half rounds, since the next one is overdue then. A
- * long quiet period takes more.
- *
- * @param timing - of the network. @default that of a network with default settings, where the age is 15 minutes
+ * Returns how old a network's newest price can be before it is stale. The next price is overdue after one and a half rounds, or
+ * later if the quiet period is long.
  */
-export function getMaxPriceAgeMs(
-  { intervalMs, quietPeriodMs }: Pick<NetworkConstants, 'intervalMs' | 'quietPeriodMs'> = {
-    intervalMs: 600_000,
-    quietPeriodMs: 30_000,
-  },
-): number {
+export function getMaxPriceAgeMs({ intervalMs, quietPeriodMs }: PriceTiming = DEFAULT_TIMING): number {
   return Math.max(1.5 * intervalMs, intervalMs + 2 * quietPeriodMs)
 }
 
@@ -72,45 +76,72 @@ export interface PriceProblem {
 }
 
 /**
- * All that keeps a price in a table or proof from being valid, apart from its signatures. Nodes, commands, clients and pages use
- * it, and recover signatures in their own ways. What nodes propose to each other is validated by the same rules in
- * core/gossip/price-validator.ts, with a code for each.
+ * Returns every rule that a price breaks.
  *
- * @param signers - who signed it. Nodes store no signature of others than {@link PriceRules.signers}, so that these are
- *   faults; whoever trusts only some signers of a network leaves out the others. Undefined: only the statement is checked
+ * @param signers - the addresses that signed the price, or undefined to check only the statement. An address that is not in
+ *   `rules.signers` is reported as a problem, because nodes never store such signatures. A caller that trusts only some of a
+ *   network's signers must therefore filter out the others first.
  */
 export function findPriceProblems(
   statement: PriceStatement,
   signers: Iterable<Address> | undefined,
   rules: PriceRules,
 ): readonly PriceProblem[] {
-  const { pair, source, round, observedAt, proposer } = statement
-  const { feed, intervalMs, minimumSigners = 1 } = rules
-  const faults: PriceProblem[] = []
-  const note = (code: PriceProblem['code'], message: string): unknown => faults.push({ code, message })
+  const problems: PriceProblem[] = []
 
-  if (feed !== undefined && !(feed.pairs.includes(pair) && feed.source === source)) {
-    const had = `${feed.pairs.join(', ')} from ${feed.source}`
-    note('other-feed', `in round ${round} the network has ${had}, not ${pair} from ${source}`)
-  }
+  const feedProblem = findFeedProblem(statement, rules)
+  if (feedProblem !== undefined) problems.push(feedProblem)
+
+  const roundProblem = findRoundProblem(statement, rules)
+  if (roundProblem !== undefined) problems.push(roundProblem)
+
+  if (signers !== undefined) problems.push(...findSignerProblems(statement, new Set(signers), rules))
+  return problems
+}
+
+function findFeedProblem({ pair, source, round }: PriceStatement, { feed }: PriceRules): PriceProblem | undefined {
+  if (feed === undefined) return undefined
+  if (feed.pairs.includes(pair) && feed.source === source) return undefined
+
+  const expected = `${feed.pairs.join(', ')} from ${feed.source}`
+  return { code: 'other-feed', message: `in round ${round} the network signs ${expected}, not ${pair} from ${source}` }
+}
+
+/** Checks that the price was observed during the round that it claims to belong to. */
+function findRoundProblem({ round, observedAt }: PriceStatement, { intervalMs }: PriceRules): PriceProblem | undefined {
   if (intervalMs === undefined) {
-    const [shortest, longest] = inferIntervalSeconds(round, observedAt)
-    if (shortest > longest) {
-      note('wrong-round', `its round ${round} and its time contradict each other`)
-    }
-  } else {
-    const due = getRoundAt(observedAt, intervalMs)
-    if (round !== due) note('wrong-round', `it was observed in round ${due}, not ${round}`)
+    const [minSeconds, maxSeconds] = inferIntervalSeconds(round, observedAt)
+    const isContradictory = minSeconds > maxSeconds
+    if (!isContradictory) return undefined
+    return { code: 'wrong-round', message: `its round ${round} and its time contradict each other` }
   }
 
-  if (signers === undefined) return faults
-  const distinct = new Set(signers)
-  const others = [...distinct].filter((signer) => rules.signers?.allows(signer, round) === false)
-  for (const signer of others) note('signer-not-allowed', `${signer} is not in the signer set of its round`)
-  const count = distinct.size - others.length
-  if (count < minimumSigners) {
-    note('below-threshold', `${count} of the signers have signed it, not ${minimumSigners}`)
+  const actualRound = getRoundAt(observedAt, intervalMs)
+  if (actualRound === round) return undefined
+  return { code: 'wrong-round', message: `it was observed in round ${actualRound}, not ${round}` }
+}
+
+function findSignerProblems(
+  { round, proposer }: PriceStatement,
+  signers: ReadonlySet<Address>,
+  { signers: trustedSigners, minimumSigners = 1 }: PriceRules,
+): readonly PriceProblem[] {
+  const problems: PriceProblem[] = []
+  let trustedCount = 0
+  for (const signer of signers) {
+    if (trustedSigners === undefined || trustedSigners.allows(signer, round)) {
+      trustedCount += 1
+    } else {
+      problems.push({ code: 'signer-not-allowed', message: `${signer} is not in the signer set of its round` })
+    }
   }
-  if (!distinct.has(proposer)) note('proposer-missing', 'its proposer is not one of the signers')
-  return faults
+
+  if (trustedCount < minimumSigners) {
+    const message = `it is signed by ${formatCount(trustedCount, 'trusted signer')}, but needs ${minimumSigners}`
+    problems.push({ code: 'below-threshold', message })
+  }
+  if (!signers.has(proposer)) {
+    problems.push({ code: 'proposer-missing', message: 'its proposer is not one of the signers' })
+  }
+  return problems
 }

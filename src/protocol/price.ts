@@ -1,79 +1,91 @@
 /**
- * A price: an integer count of 10^-18 quote units. Never a JavaScript number, whose 53 bits cannot hold it.
- * At least 1 and below {@link PRICE_LIMIT}.
+ * A price as a fixed-point integer with 18 decimals, so 1 USD is 10^18. A JavaScript number has only 53 bits, and could not hold
+ * it exactly. A price is at least 1 and below {@link PRICE_LIMIT}.
  */
 export type Price = bigint & { readonly __brand: 'Price' }
 
 export const PRICE_DECIMALS = 18
 const ONE = 10n ** BigInt(PRICE_DECIMALS)
 
-/** Prices stay below 10^18 whole units, which `numeric(38,18)` holds with room to spare. */
+/** Prices stay below 10^18 whole units, so they fit easily into the column type `numeric(38,18)`. */
 export const PRICE_LIMIT = 10n ** 18n * ONE
 
+/**
+ * Why a string is not a price. The parsers return this code directly instead of a `Result`, because the frozen readers of proof
+ * files depend on that.
+ */
 export type PriceParseError = 'not-decimal' | 'too-precise' | 'zero' | 'too-large'
 
-// Longer texts cannot be a price in range; refusing them first keeps the cost of a hostile answer bounded.
+/** No valid price needs a longer string. Rejecting such strings first limits the work that a hostile response can cause. */
 const MAX_PRICE_LENGTH = 64
-const DECIMAL = /^(\d+)(?:\.(\d+))?$/
+const DECIMAL_PATTERN = /^(?<whole>\d+)(?:\.(?<fraction>\d+))?$/
+
+/** A price that this node fetched from its source. */
+export interface Observation {
+  readonly pair: string
+  readonly price: Price
+  /** The wall-clock time at which the source's response arrived, in milliseconds since the Unix epoch. */
+  readonly observedAtMs: number
+}
 
 /**
- * Reads decimal text exactly.
+ * Parses a decimal string without any loss of precision.
  *
- * @param text - plain digits with at most one point and digits on both sides of it; no sign, exponent or space
- * @returns the price, or why `text` is none: more than 18 places, zero, or 10^18 and above
+ * @param text - digits, optionally followed by a point and more digits. Signs, exponents and spaces are not allowed.
  */
 export function parsePrice(text: string): Price | PriceParseError {
-  const [, whole, places = ''] = (text.length > MAX_PRICE_LENGTH ? null : DECIMAL.exec(text)) ?? []
+  if (text.length > MAX_PRICE_LENGTH) return 'not-decimal'
+
+  const { whole, fraction = '' } = DECIMAL_PATTERN.exec(text)?.groups ?? {}
   if (whole === undefined) return 'not-decimal'
-  if (places.length > PRICE_DECIMALS) return 'too-precise'
-  return integerToPrice(BigInt(whole + places.padEnd(PRICE_DECIMALS, '0')))
+  if (fraction.length > PRICE_DECIMALS) return 'too-precise'
+  return integerToPrice(BigInt(whole + fraction.padEnd(PRICE_DECIMALS, '0')))
 }
 
 /**
- * Reads what a price source gives: like {@link parsePrice}, with the places beyond the 18th cut off. They are never
- * rounded, so that all nodes read the same price from the same text.
+ * Parses a price from a price source. Unlike {@link parsePrice}, it accepts more than 18 decimals. The extra decimals are
+ * truncated rather than rounded, so that all nodes get the same price from the same string.
  */
 export function parseTruncatedPrice(text: string): Price | Exclude<PriceParseError, 'too-precise'> {
-  const cut = text.length > MAX_PRICE_LENGTH ? text : text.replace(/(\.\d{18})\d+$/, '$1')
-  return parsePrice(cut) as Price | Exclude<PriceParseError, 'too-precise'>
-}
+  if (text.length > MAX_PRICE_LENGTH) return 'not-decimal'
 
-/** The price that counts `value` units of 10^-18, or why there is none. */
-export function integerToPrice(value: bigint): Price | 'zero' | 'too-large' {
-  if (value < 1n) return 'zero'
-  if (value >= PRICE_LIMIT) return 'too-large'
-  return value as Price
-}
-
-/** The shortest decimal text of a price: `3021.455`, `1`, `0.000000000000000001`. */
-export function formatPrice(price: Price): string {
-  return formatDecimal(price, PRICE_DECIMALS)
-}
-
-/** `value`, which is not negative, divided by 10^places, exactly. */
-export function formatDecimal(value: bigint, places: number): string {
-  const digits = value.toString().padStart(places + 1, '0')
-  const point = digits.length - places
-  let end = digits.length
-  while (end > point && digits[end - 1] === '0') end--
-  return end === point ? digits.slice(0, point) : `${digits.slice(0, point)}.${digits.slice(point, end)}`
-}
-
-/** The mean of prices, rounded to 18 decimals; undefined without one. */
-export function computeMeanPrice(prices: readonly bigint[]): Price | undefined {
-  const count = BigInt(prices.length)
-  const sum = prices.reduce((total, price) => total + price, 0n)
-  return count === 0n ? undefined : (((2n * sum + count) / (2n * count)) as Price)
+  const truncated = text.replace(/(?<keptDecimals>\.\d{18})\d+$/, '$<keptDecimals>')
+  return parsePrice(truncated) as Price | Exclude<PriceParseError, 'too-precise'>
 }
 
 export function isPriceParseError(result: Price | PriceParseError): result is PriceParseError {
   return typeof result === 'string'
 }
 
-/** A price as this node saw it. */
-export interface Observation {
-  readonly pair: string
-  readonly price: Price
-  /** Wall clock when the answer arrived, milliseconds since the Unix epoch. */
-  readonly observedAtMs: number
+/** Checks that a fixed-point integer is within the range of valid prices. */
+export function integerToPrice(value: bigint): Price | 'zero' | 'too-large' {
+  if (value < 1n) return 'zero'
+  if (value >= PRICE_LIMIT) return 'too-large'
+  return value as Price
+}
+
+/** Formats a price exactly and without trailing zeros, for example `3021.455`, `1` or `0.000000000000000001`. */
+export function formatPrice(price: Price): string {
+  return formatDecimal(price, PRICE_DECIMALS)
+}
+
+/** Formats a non-negative fixed-point integer that has the given number of decimals, without trailing zeros. */
+export function formatDecimal(value: bigint, decimals: number): string {
+  const digits = value.toString().padStart(decimals + 1, '0')
+  const pointIndex = digits.length - decimals
+  let end = digits.length
+  while (end > pointIndex && digits[end - 1] === '0') end--
+
+  const whole = digits.slice(0, pointIndex)
+  return end === pointIndex ? whole : `${whole}.${digits.slice(pointIndex, end)}`
+}
+
+/** Computes the mean, rounded half up to 18 decimals. Returns undefined for an empty list. */
+export function computeMeanPrice(prices: readonly bigint[]): Price | undefined {
+  if (prices.length === 0) return undefined
+
+  const count = BigInt(prices.length)
+  const sum = prices.reduce((total, price) => total + price, 0n)
+  // This is sum / count + 1/2, which the integer division then rounds down.
+  return ((2n * sum + count) / (2n * count)) as Price
 }

@@ -2,16 +2,20 @@ import * as noble from '@noble/secp256k1'
 import { type Address, publicKeyToAddress } from './address.ts'
 import type { Signature } from './statement.ts'
 
-/** `recover` of `Secp256k1`, apart from its other functions: pages that only verify are smaller without them. */
+/**
+ * Returns the address that signed a digest, or undefined if no key could have made the signature. It is kept apart from
+ * `nobleSecp256k1` so that web pages that only verify signatures don't bundle the code for signing.
+ */
 export function recoverAddress(digest: Uint8Array, signature: Signature): Address | undefined {
-  // noble puts the recovery byte first; Ethereum puts it last, plus 27.
-  const recovered = new Uint8Array(65)
-  recovered[0] = (signature[64] ?? 0) - 27
-  recovered.set(signature.subarray(0, 64), 1)
+  // Ethereum's format is r‖s‖v, where v is the recovery id plus 27. The library expects the recovery id first, followed by r‖s.
+  const nobleSignature = new Uint8Array(65)
+  nobleSignature[0] = (signature[64] ?? 0) - 27
+  nobleSignature.set(signature.subarray(0, 64), 1)
   try {
-    return publicKeyToAddress(noble.recoverPublicKey(recovered, digest, { prehash: false, isCompressed: false }))
+    const publicKey = noble.recoverPublicKey(nobleSignature, digest, { prehash: false, isCompressed: false })
+    return publicKeyToAddress(publicKey)
   } catch {
-    // r is not that of any point.
+    // No point on the curve has r as its x coordinate.
     return undefined
   }
 }

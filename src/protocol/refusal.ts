@@ -1,7 +1,7 @@
 import type { Price } from './price.ts'
-import type { VerifiedSignature, StatementId } from './statement.ts'
+import type { StatementId, VerifiedSignature } from './statement.ts'
 
-/** Why a signer does not co-sign a statement, as published to the network. */
+/** The reasons that a signer can publish for not co-signing a statement. docs/protocol.md explains each of them. */
 export const REFUSAL_REASONS = [
   'deviation',
   'outside-window',
@@ -19,20 +19,20 @@ export function isRefusalReason(text: string): text is RefusalReason {
   return (REFUSAL_REASONS as readonly string[]).includes(text)
 }
 
-/** What a signer says, and signs, when it does not co-sign a statement. */
+/** A signed message that explains why a signer didn't co-sign a statement. It only informs operators, and has no other effect. */
 export interface Refusal {
   readonly network: string
   readonly statement: StatementId
   readonly reason: RefusalReason
-  /** The price that the signer saw itself; undefined unless the reason is `deviation`. */
+  /** The price that the refusing signer fetched itself. Only set if the reason is `deviation`. */
   readonly ownPrice: Price | undefined
-  /** The statement of the slot that it has signed; undefined unless the reason is `slot-signed`. */
+  /** The statement that it has already signed in the same slot. Only set if the reason is `slot-signed`. */
   readonly signedInstead: StatementId | undefined
-  /** Milliseconds since the Unix epoch, on the signer's clock. */
+  /** Milliseconds since the Unix epoch, according to the refusing signer's clock. */
   readonly refusedAt: number
 }
 
-/** A refusal whose signature was checked. */
+/** A refusal whose signature has been verified. */
 export interface SignedRefusal extends VerifiedSignature {
   readonly refusal: Refusal
 }

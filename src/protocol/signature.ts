@@ -1,79 +1,90 @@
-import { type Err } from '../lib/result.ts'
+/** ECDSA signatures on the curve secp256k1, in Ethereum's format: 32 bytes of r, 32 bytes of s, and one byte v. */
+import { type Err, type Result, isErr } from '../lib/result.ts'
 import type { Address } from './address.ts'
 import { type Hex, fromHex, toHex } from './hex.ts'
 import type { Signature } from './statement.ts'
 
 export const SIGNATURE_BYTES = 65
 
-/** Elliptic-curve arithmetic, behind a port: whatever library does it must pass the same vectors. */
-export interface Secp256k1 {
-  /** What does the arithmetic, for the log. */
-  readonly implementation: string
-  /**
-   * Signs a digest with an RFC 6979 nonce.
-   *
-   * @param digest - 32 bytes
-   * @param privateKey - 32 bytes
-   * @returns 65 bytes r‖s‖v, s in the lower half of the order, v 27 or 28
-   * @throws when the bytes are no private key: zero, or not below the group order
-   */
-  sign(digest: Uint8Array, privateKey: Uint8Array): Signature
-  /**
-   * The address whose key made a signature over a digest; undefined when no key can have.
-   *
-   * @param signature - 65 bytes for which {@link validateSignatureFormat} is undefined
-   */
-  recover(digest: Uint8Array, signature: Signature): Address | undefined
-  /** The address of a private key (32 bytes); undefined when it is zero or not below the group order. */
-  getAddress(privateKey: Uint8Array): Address | undefined
-}
-
-/** All that it takes to verify signatures. */
-export type Curve = Pick<Secp256k1, 'recover'>
-
-export type SignatureFault = 'signature-length' | 'signature-v' | 'signature-range' | 'high-s'
+const R_OFFSET = 0
+const S_OFFSET = 32
+const V_OFFSET = 64
 
 const CURVE_ORDER = 0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141n
 
-/**
- * What can be said against a signature without any arithmetic: its length, v, r or s outside 1 … n − 1, s in the upper
- * half. For every signature (r, s, v) the twin (r, n − s, v′) recovers to the same signer; one spelling must be the
- * only one, and no library checks it while recovering.
- */
-export function validateSignatureFormat(signature: Uint8Array): Err<SignatureFault> | undefined {
-  if (signature.length !== SIGNATURE_BYTES) return { error: 'signature-length' }
-  if (signature[64] !== 27 && signature[64] !== 28) return { error: 'signature-v' }
-  const [r, s] = [readUint256(signature, 0), readUint256(signature, 32)]
-  if (r === 0n || r >= CURVE_ORDER || s === 0n || s >= CURVE_ORDER) return { error: 'signature-range' }
-  return s > CURVE_ORDER / 2n ? { error: 'high-s' } : undefined
+/** The elliptic curve operations. There is a native and a JavaScript implementation, and both must pass the same test vectors. */
+export interface Secp256k1 {
+  /** The name of the library, for the log. */
+  readonly implementation: string
+  /**
+   * Signs a digest deterministically, with the nonce of RFC 6979.
+   *
+   * @param digest - 32 bytes
+   * @param privateKey - 32 bytes
+   * @returns a canonical signature: s is in the lower half of the curve order, and v is 27 or 28
+   * @throws if the private key is zero or not below the curve order
+   */
+  sign(digest: Uint8Array, privateKey: Uint8Array): Signature
+  /**
+   * Returns the address that signed a digest, or undefined if no key could have made the signature.
+   *
+   * @param signature - must already have passed {@link validateSignatureFormat}
+   */
+  recover(digest: Uint8Array, signature: Signature): Address | undefined
+  /** Returns the address of a 32-byte private key, or undefined if the key is zero or not below the curve order. */
+  getAddress(privateKey: Uint8Array): Address | undefined
 }
 
-/** A signature, and the digest that was signed. */
+/** The only operation that is needed to verify signatures. */
+export type Curve = Pick<Secp256k1, 'recover'>
+
+export type SignatureFormatError = 'signature-length' | 'signature-v' | 'signature-range' | 'high-s'
+
+/** Why a signature is invalid. `unrecoverable` means that its format is valid, but no key could have made it. */
+export type SignatureError = SignatureFormatError | 'unrecoverable'
+
+/**
+ * Checks everything about a signature that needs no curve arithmetic.
+ *
+ * Anyone can turn a signature (r, s) into a second one, (r, n − s), that recovers to the same signer. We accept only the
+ * canonical one, with the lower s. The libraries don't check this when they recover a signer.
+ */
+export function validateSignatureFormat(signature: Uint8Array): Err<SignatureFormatError> | undefined {
+  if (signature.length !== SIGNATURE_BYTES) return { error: 'signature-length' }
+
+  const v = signature[V_OFFSET]
+  if (v !== 27 && v !== 28) return { error: 'signature-v' }
+
+  const r = readUint256(signature, R_OFFSET)
+  const s = readUint256(signature, S_OFFSET)
+  if (r === 0n || r >= CURVE_ORDER || s === 0n || s >= CURVE_ORDER) return { error: 'signature-range' }
+  if (s > CURVE_ORDER / 2n) return { error: 'high-s' }
+  return undefined
+}
+
 export interface SignedDigest {
+  /** The digest that was signed. */
   readonly id: Hex
   readonly signature: Signature
 }
 
-/**
- * Who signed, or why nobody did: the whole check of one signature.
- *
- * @returns the signer's address, a {@link SignatureFault}, or `unrecoverable`
- */
+/** Validates the format of an untrusted signature, and recovers its signer. */
 export function recoverSigner(
   curve: Curve,
-  signed: SignedDigest,
-): { readonly signer: Address } | Err<SignatureFault | 'unrecoverable'> {
-  const formatError = validateSignatureFormat(signed.signature)
+  { id, signature }: SignedDigest,
+): Result<{ readonly signer: Address }, SignatureError> {
+  const formatError = validateSignatureFormat(signature)
   if (formatError !== undefined) return formatError
-  const signer = curve.recover(fromHex(signed.id), signed.signature)
+
+  const signer = curve.recover(fromHex(id), signature)
   return signer === undefined ? { error: 'unrecoverable' } : { signer }
 }
 
 /**
- * The only valid form of a signature that may have s in the upper half and no v, as cloud key stores make them.
+ * Converts a signature from a cloud key store, which may have a high s and no v, to the canonical form.
  *
- * @param signed - `signature`: r‖s, and what follows does not matter
- * @returns undefined when it is not a signature of `signer`
+ * @param signed - only the first 64 bytes of its `signature`, r and s, are used
+ * @returns undefined if the signature was not made by `signer`
  */
 export function toCanonicalSignature(
   curve: Secp256k1,
@@ -81,25 +92,30 @@ export function toCanonicalSignature(
 ): Signature | undefined {
   const { id, signer } = signed
   const signature = new Uint8Array(SIGNATURE_BYTES)
-  signature.set(signed.signature.subarray(0, 64))
-  const s = readUint256(signature, 32)
-  if (s > CURVE_ORDER / 2n && s < CURVE_ORDER)
-    signature.set(fromHex(`0x${(CURVE_ORDER - s).toString(16).padStart(64, '0')}`), 32)
+  signature.set(signed.signature.subarray(0, V_OFFSET))
+
+  const s = readUint256(signature, S_OFFSET)
+  if (s > CURVE_ORDER / 2n && s < CURVE_ORDER) {
+    const lowS = (CURVE_ORDER - s).toString(16).padStart(64, '0')
+    signature.set(fromHex(`0x${lowS}`), S_OFFSET)
+  }
+
+  // The only way to find v is to try both values.
   for (const v of [27, 28]) {
-    signature[64] = v
+    signature[V_OFFSET] = v
     const recovered = recoverSigner(curve, { id, signature })
-    if ('signer' in recovered && recovered.signer === signer) return signature
+    if (!isErr(recovered) && recovered.signer === signer) return signature
   }
   return undefined
 }
 
-/** A signature from what the libraries give: r‖s, and the recovery id. */
-export function joinSignature(compact: Uint8Array, recovery: number | undefined): Signature {
-  // 2 and 3 mean that r was reduced by the group order: once in 2^127 signatures, and not expressible as v.
-  if (recovery !== 0 && recovery !== 1) throw new RangeError('this digest cannot be signed with v 27 or 28')
-  return Uint8Array.of(...compact, 27 + recovery)
+/** Builds an Ethereum signature from what the libraries return: the 64 bytes of r and s, and a recovery id. */
+export function joinSignature(compactSignature: Uint8Array, recoveryId: number | undefined): Signature {
+  // The ids 2 and 3 mean that r overflowed the curve order. That happens once in 2^127 signatures, and v can't express it.
+  if (recoveryId !== 0 && recoveryId !== 1) throw new RangeError('this digest cannot be signed with v 27 or 28')
+  return Uint8Array.of(...compactSignature, 27 + recoveryId)
 }
 
-function readUint256(bytes: Uint8Array, from: number): bigint {
-  return BigInt(toHex(bytes.subarray(from, from + 32)))
+function readUint256(bytes: Uint8Array, offset: number): bigint {
+  return BigInt(toHex(bytes.subarray(offset, offset + 32)))
 }

@@ -2,107 +2,134 @@ import { groupBy } from '../lib/group-by.ts'
 import { type Address, parseAddress } from './address.ts'
 import type { Round } from './statement.ts'
 
-/** One allowed signer, and the rounds in which it is allowed. */
+/** A signer, and the range of rounds in which it may sign. Both ends of the range are inclusive. */
 export interface SignerEntry {
   readonly address: Address
-  /** First round in which it may sign; undefined: since ever. */
+  /** Undefined if it could sign from the start. */
   readonly fromRound: Round | undefined
-  /** Last round in which it may sign; undefined: for ever. */
+  /** Undefined if it has not left. */
   readonly toRound: Round | undefined
 }
 
-/** Whose signatures count. */
+/** The addresses whose signatures count in a network, by round. An address can have several entries if it left and rejoined. */
 export interface SignerSet {
-  /** True when nobody is named: then every key may sign. */
+  /** True if the set has no entries, which means that anyone may sign. */
   readonly open: boolean
   readonly entries: readonly SignerEntry[]
   allows(address: Address, round: Round): boolean
-  /** How many may sign in a round; Infinity in an open network. */
+  /** Returns the number of signers in a round, or Infinity if the set is open. */
   getSizeAt(round: Round): number
-  /** Who may sign in a round, each once; empty in an open network. */
+  /** Returns the signers of a round, without duplicates. The list is empty if the set is open. */
   getSignersAt(round: Round): readonly Address[]
 }
 
-/** The set of `entries`; an open one when there are none. */
 export function createSignerSet(entries: readonly SignerEntry[]): SignerSet {
   const open = entries.length === 0
-  const byAddress = groupBy(entries, ({ address }) => address)
-  let latest: { readonly round: Round; readonly signers: readonly Address[] } | undefined
-  const signersAt = (round: Round): readonly Address[] => {
-    if (latest?.round === round) return latest.signers
-    const covering = [...byAddress].filter(([, own]) => own.some((entry) => coversRound(entry, round)))
-    latest = { round, signers: covering.map(([address]) => address) }
-    return latest.signers
-  }
-  return {
-    open,
-    entries,
-    allows: (address, round) => open || (byAddress.get(address)?.some((entry) => coversRound(entry, round)) ?? false),
-    getSizeAt: (round) => (open ? Infinity : signersAt(round).length),
-    getSignersAt: signersAt,
-  }
-}
+  const entriesByAddress = groupBy(entries, ({ address }) => address)
+  // Callers usually look up the same round many times in a row.
+  let cached: { readonly round: Round; readonly signers: readonly Address[] } | undefined
 
-/** The set from the texts that a node reports, in order of address; invalid ones are ignored. @param signers - null: open */
-export function parseReportedSigners(signers: readonly string[] | null): SignerSet {
-  const entries = (signers ?? []).toSorted().map(parseSignerEntry)
-  return createSignerSet(entries.filter((entry) => 'address' in entry))
-}
-
-/** The most signers that are allowed in any one round from `first` on; Infinity in an open network. */
-export function getMaxSignerCount(signers: SignerSet, first = 0): number {
-  if (signers.open) return Infinity
-  const present = signers.entries.filter(({ toRound = Infinity }) => toRound >= first)
-  const changes = present.flatMap(({ address, fromRound = 0, toRound = Infinity }) => [
-    { address, round: fromRound, by: 1 },
-    { address, round: toRound + 1, by: -1 },
-  ])
-  const ranges = new Map<Address, number>()
-  let largest = 0
-  for (const { address, by } of changes.toSorted((a, b) => a.round - b.round || a.by - b.by)) {
-    const left = (ranges.get(address) ?? 0) + by
-    if (left === 0) ranges.delete(address)
-    else ranges.set(address, left)
-    largest = Math.max(largest, ranges.size)
+  function allows(address: Address, round: Round): boolean {
+    if (open) return true
+    return entriesByAddress.get(address)?.some((entry) => coversRound(entry, round)) ?? false
   }
-  return largest
+
+  function getSignersAt(round: Round): readonly Address[] {
+    if (cached?.round === round) return cached.signers
+    const signers = [...entriesByAddress.keys()].filter((address) => allows(address, round))
+    cached = { round, signers }
+    return signers
+  }
+
+  function getSizeAt(round: Round): number {
+    return open ? Infinity : getSignersAt(round).length
+  }
+
+  return { open, entries, allows, getSizeAt, getSignersAt }
 }
 
 /**
- * Whether two statements of one slot could both reach quorum, although every honest signer signs one: two quorums then
- * share a single signer, the proposer, who need not be honest.
- */
-export function isDisputePossible(minimumSigners: number, size: number): boolean {
-  return 2 * minimumSigners <= size + 1
-}
-
-const ENTRY = /^([^@]*)(?:@(\d{0,15})-(\d{0,15}))?$/
-
-/**
- * Reads `ADDRESS` or `ADDRESS@FROM-TO`; both rounds belong to the range, and either may be left out.
+ * Parses the list of signers that a node's API reports. The entries are sorted by address, and invalid ones are ignored.
  *
- * @returns the entry, or what is expected in place of `text`
+ * @param signers - null for an open network
+ */
+export function parseReportedSigners(signers: readonly string[] | null): SignerSet {
+  const results = (signers ?? []).toSorted().map(parseSignerEntry)
+  return createSignerSet(results.filter((result) => 'address' in result))
+}
+
+/** Returns the highest number of signers in any single round from `firstRound` onward, or Infinity if the set is open. */
+export function getMaxSignerCount(signers: SignerSet, firstRound = 0): number {
+  if (signers.open) return Infinity
+
+  // Replay the starts and ends of all entries in order. Within a round, ends come before starts.
+  const relevantEntries = signers.entries.filter(({ toRound = Infinity }) => toRound >= firstRound)
+  const changes = relevantEntries.flatMap(({ address, fromRound = 0, toRound = Infinity }) => [
+    { address, round: fromRound, delta: 1 },
+    { address, round: toRound + 1, delta: -1 },
+  ])
+  changes.sort((a, b) => a.round - b.round || a.delta - b.delta)
+
+  const activeEntryCounts = new Map<Address, number>()
+  let maxSignerCount = 0
+  for (const { address, delta } of changes) {
+    const entryCount = (activeEntryCounts.get(address) ?? 0) + delta
+    if (entryCount === 0) activeEntryCounts.delete(address)
+    else activeEntryCounts.set(address, entryCount)
+    maxSignerCount = Math.max(maxSignerCount, activeEntryCounts.size)
+  }
+  return maxSignerCount
+}
+
+/**
+ * Returns whether a dishonest proposer could get a quorum for two statements in the same slot, although each honest signer signs
+ * only one of them. That is possible if two quorums can have just one signer in common, the proposer itself.
+ */
+export function isDisputePossible(minimumSigners: number, signerCount: number): boolean {
+  return 2 * minimumSigners <= signerCount + 1
+}
+
+const ENTRY_PATTERN = /^(?<addressText>[^@]*)(?:@(?<from>\d{0,15})-(?<to>\d{0,15}))?$/
+
+/**
+ * Parses `ADDRESS` or `ADDRESS@FROM-TO`. The range includes both rounds, and either one of them may be left out.
+ *
+ * @returns the entry, or a phrase that can follow the word "expected"
  */
 export function parseSignerEntry(text: string): SignerEntry | { readonly expected: string } {
-  const match = ENTRY.exec(text)
-  const address = parseAddress(match?.[1] ?? text)
-  if (match === null) return { expected: 'ADDRESS or ADDRESS@FROM-TO, FROM and TO being rounds' }
-  if (address === undefined) return { expected: addressFault(match[1] ?? '') }
-  const fromRound = parseRound(match[2])
-  const toRound = parseRound(match[3])
+  const { addressText, from, to } = ENTRY_PATTERN.exec(text)?.groups ?? {}
+  if (addressText === undefined) return { expected: 'ADDRESS or ADDRESS@FROM-TO, where FROM and TO are round numbers' }
+
+  const address = parseAddress(addressText)
+  if (address === undefined) return { expected: describeExpectedAddress(addressText) }
+
+  const fromRound = parseOptionalRound(from)
+  const toRound = parseOptionalRound(to)
   if (text.includes('@') && fromRound === undefined && toRound === undefined) {
     return { expected: 'a round on at least one side of the hyphen' }
   }
-  if ((fromRound ?? 0) > (toRound ?? Infinity)) return { expected: 'FROM not to be after TO' }
+  if ((fromRound ?? 0) > (toRound ?? Infinity)) return { expected: 'a range in which FROM is not after TO' }
   return { address, fromRound, toRound }
 }
 
-/** The text that {@link parseSignerEntry} reads as `entry`. */
-export function formatSignerEntry({ address, fromRound, toRound }: SignerEntry): string {
-  return fromRound === undefined && toRound === undefined ? address : `${address}@${fromRound ?? ''}-${toRound ?? ''}`
+function parseOptionalRound(digits: string | undefined): Round | undefined {
+  if (digits === undefined || digits === '') return undefined
+  return Number(digits) as Round
 }
 
-/** Whether two entries name one address for a round that both cover. */
+function describeExpectedAddress(invalidAddress: string): string {
+  const hasAddressFormat = /^0x[0-9a-fA-F]{40}$/.test(invalidAddress)
+  if (hasAddressFormat) return 'an address with a correct EIP-55 checksum, or in lowercase (check it for a typo)'
+  return 'an address: 0x and 40 hexadecimal digits'
+}
+
+/** The inverse of {@link parseSignerEntry}. */
+export function formatSignerEntry({ address, fromRound, toRound }: SignerEntry): string {
+  if (fromRound === undefined && toRound === undefined) return address
+  return `${address}@${fromRound ?? ''}-${toRound ?? ''}`
+}
+
+/** Returns whether two entries have the same address and at least one round in common. */
 export function entriesOverlap(a: SignerEntry, b: SignerEntry): boolean {
   return (
     a.address === b.address &&
@@ -111,32 +138,29 @@ export function entriesOverlap(a: SignerEntry, b: SignerEntry): boolean {
   )
 }
 
-/** Those of `entries` that {@link entriesOverlap} with one before them. Without them, no two overlap. */
+/** Returns the entries to remove so that no two overlap. Of two overlapping entries, it picks the one that is listed later. */
 export function findOverlappingEntries(entries: readonly SignerEntry[]): ReadonlySet<SignerEntry> {
-  const found = new Set<SignerEntry>()
-  const placed = entries.map((entry, place) => ({ entry, place }))
-  for (const own of Map.groupBy(placed, ({ entry }) => entry.address).values()) {
-    own.sort((a, b) => (a.entry.fromRound ?? 0) - (b.entry.fromRound ?? 0))
-    own.reduce((last, next) => {
-      if (!entriesOverlap(last.entry, next.entry)) return next
-      const [kept, other] = last.place < next.place ? [last, next] : [next, last]
-      found.add(other.entry)
-      return kept
-    })
+  const overlapping = new Set<SignerEntry>()
+  const indexedEntries = entries.map((entry, index) => ({ entry, index }))
+
+  for (const group of Map.groupBy(indexedEntries, ({ entry }) => entry.address).values()) {
+    // Once an address's entries are sorted by their first round, each one only needs to be compared with the last one we kept.
+    group.sort((a, b) => (a.entry.fromRound ?? 0) - (b.entry.fromRound ?? 0))
+    let kept: (typeof group)[number] | undefined
+    for (const candidate of group) {
+      if (kept === undefined || !entriesOverlap(kept.entry, candidate.entry)) {
+        kept = candidate
+      } else if (kept.index < candidate.index) {
+        overlapping.add(candidate.entry)
+      } else {
+        overlapping.add(kept.entry)
+        kept = candidate
+      }
+    }
   }
-  return found
+  return overlapping
 }
 
 function coversRound({ fromRound, toRound }: SignerEntry, round: Round): boolean {
   return round >= (fromRound ?? 0) && round <= (toRound ?? Infinity)
-}
-
-function parseRound(digits: string | undefined): Round | undefined {
-  return digits === undefined || digits === '' ? undefined : (Number(digits) as Round)
-}
-
-function addressFault(text: string): string {
-  return /^0x[0-9a-fA-F]{40}$/.test(text)
-    ? 'an address whose capital letters are a correct EIP-55 checksum, or no capitals (a digit is mistyped)'
-    : 'an address: 0x and 40 hexadecimal digits'
 }

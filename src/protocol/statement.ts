@@ -1,104 +1,111 @@
+/** The core types of the protocol: the price statement that signers sign, and the signatures that are collected for it. */
 import type { Address } from './address.ts'
 import { type Hex, isHash, toHex } from './hex.ts'
 import type { Price } from './price.ts'
 
-/** The EIP-712 digest of a price statement: `0x` and 64 lower-case hexadecimal digits. */
+/** The EIP-712 digest of a price statement: `0x` followed by 64 lowercase hexadecimal digits. */
 export type StatementId = Hex & { readonly __brand: 'StatementId' }
 
-/** Whether `text` has the form of an id. */
-export function isStatementId(text: string): text is StatementId {
-  return isHash(text)
-}
-
-/** floor(observedAt / fetch interval). */
+/** A round number: the Unix time divided by the round length, rounded down. All nodes agree on it without communicating. */
 export type Round = number & { readonly __brand: 'Round' }
 
-/** What is signed. Immutable: another price, time or proposer is another statement. */
+/** The data that signers sign. Changing any field results in a different statement, with a different id. */
 export interface PriceStatement {
   readonly network: string
-  /** BASE-QUOTE, as `ETH-USD`. */
+  /** BASE-QUOTE, for example `ETH-USD`. */
   readonly pair: string
   readonly price: Price
   readonly round: Round
-  /** Milliseconds since the Unix epoch, on the proposer's clock. */
+  /** When the proposer fetched the price, in milliseconds since the Unix epoch according to its own clock. */
   readonly observedAt: number
-  /** Where the price comes from, as `coinbase`. */
+  /** Where the price came from, for example `coinbase`. */
   readonly source: string
-  /** The signer that made the statement, and its first signer. */
+  /** The signer that created the statement and signed it first. */
   readonly proposer: Address
 }
 
-/** 65 bytes r‖s‖v; s in the lower half of the group order, v 27 or 28. */
+/** The 65 bytes r‖s‖v of a canonical signature: s is in the lower half of the curve order, and v is 27 or 28. */
 export type Signature = Uint8Array
 
-/** A signature that was checked, and who made it. */
+/** A signature that has been verified, and the address that made it. */
 export interface VerifiedSignature {
   readonly signer: Address
   readonly signature: Signature
 }
 
-/** Signatures over one statement, keyed by who made them; grows only. */
+/** The signatures of one statement, keyed by signer. Signatures are only ever added. */
 export type SignatureSet = ReadonlyMap<Address, Signature>
 
-/** A statement with signatures over it, each of them checked. */
+/** A signature in the JSON format of rows and proofs. */
+export interface ListedSignature {
+  readonly signer: Address
+  readonly signature: Hex
+}
+
+/** A statement with the verified signatures that have been collected for it so far. */
 export interface Attestation {
   readonly id: StatementId
   readonly statement: PriceStatement
   readonly signatures: SignatureSet
 }
 
-/** An honest proposer makes one statement a slot, an honest signer signs one. */
+/** An honest proposer creates at most one statement per slot, and an honest signer signs at most one statement per slot. */
 export type Slot = Pick<PriceStatement, 'network' | 'pair' | 'round' | 'proposer'>
 
-export function getSlotKey(statement: Slot): string {
-  return `${statement.network}/${statement.pair}/${statement.round}/${statement.proposer}`
+/** Returns a string that identifies a slot, for use as a map key. */
+export function getSlotKey(slot: Slot): string {
+  return `${slot.network}/${slot.pair}/${slot.round}/${slot.proposer}`
 }
 
-/** @param intervalMs - the network's fetch interval in milliseconds */
+/** Returns the round that contains a time, given in milliseconds since the Unix epoch. */
 export function getRoundAt(timeMs: number, intervalMs: number): Round {
   return Math.floor(timeMs / intervalMs) as Round
 }
 
 /**
- * The whole numbers of seconds that rounds can last if one has this number at this time. None fits if the shortest is longer
- * than the longest.
+ * Infers a network's round length from one of its rounds and a time within that round.
+ *
+ * @returns the range of lengths that fit, in whole seconds. Usually only one length fits. If `min > max`, none does.
  */
-export function inferIntervalSeconds(round: Round, timeMs: number): readonly [shortest: number, longest: number] {
-  return [Math.floor(timeMs / (1_000 * (round + 1))) + 1, Math.floor(timeMs / (1_000 * round))]
+export function inferIntervalSeconds(round: Round, timeMs: number): readonly [min: number, max: number] {
+  const min = Math.floor(timeMs / (1_000 * (round + 1))) + 1
+  const max = Math.floor(timeMs / (1_000 * round))
+  return [min, max]
 }
 
-/** A quorum is at least `minimum` distinct signers, and holds the proposer. */
+/** A quorum consists of at least `minimumSigners` different signers, one of whom is the proposer. */
 export function isQuorum(signatures: SignatureSet, statement: PriceStatement, minimumSigners: number): boolean {
   return signatures.size >= minimumSigners && signatures.has(statement.proposer)
 }
 
-/** A whole number from 0 to 2^53 − 1, as rounds and times are. */
+/** Converts signatures to their JSON format, sorted by signer address. */
+export function listSignatures(signatures: SignatureSet): readonly ListedSignature[] {
+  const listed = Array.from(signatures, ([signer, signature]) => ({ signer, signature: toHex(signature) }))
+  return listed.toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
+}
+
+/** Checks only the format of the id, not whether such a statement exists. */
+export function isStatementId(text: string): text is StatementId {
+  return isHash(text)
+}
+
+/** Returns whether a value is an integer from 0 to 2^53 − 1, as all rounds and times must be. */
 export function isNonNegativeInteger(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0
 }
 
-const PAIR = /^[A-Z0-9]{1,16}-[A-Z0-9]{1,16}$/
-const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/
+const PAIR_PATTERN = /^[A-Z0-9]{1,16}-[A-Z0-9]{1,16}$/
+const NAME_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/
 
-/** BASE-QUOTE: two names of 1 to 16 capital letters or digits, joined by a hyphen. */
+/** Returns whether a value is a pair: two symbols of 1 to 16 capital letters or digits, joined by a hyphen. */
 export function isPair(value: unknown): boolean {
-  return typeof value === 'string' && PAIR.test(value)
+  return typeof value === 'string' && PAIR_PATTERN.test(value)
 }
 
-/** Network and source names: 1 to 64 of `A–Z a–z 0–9 . _ -`, the first a letter or digit. */
+/**
+ * Returns whether a value is a valid name for a network or a source. A name has 1 to 64 letters, digits, dots, underscores or
+ * hyphens, and starts with a letter or a digit.
+ */
 export function isValidName(value: unknown): boolean {
-  return typeof value === 'string' && NAME.test(value)
-}
-
-/** A signature as rows and proofs have it: r, s, v. */
-export interface ListedSignature {
-  readonly signer: Address
-  readonly signature: Hex
-}
-
-/** In ascending order of signer. */
-export function listSignatures(signatures: SignatureSet): readonly ListedSignature[] {
-  return Array.from(signatures, ([signer, signature]) => ({ signer, signature: toHex(signature) })).toSorted((a, b) =>
-    a.signer < b.signer ? -1 : 1,
-  )
+  return typeof value === 'string' && NAME_PATTERN.test(value)
 }

@@ -1,82 +1,81 @@
+/** The status message that every node signs and publishes regularly. It contains the node's settings and diagnostic data. */
 import type { Address } from './address.ts'
 import type { Hex } from './hex.ts'
 import type { VerifiedSignature } from './statement.ts'
 
-/** The constants of a network as a status carries them: what all its nodes must agree on. */
+/** The settings that all nodes of a network must share, in the form that a status carries them. */
 export interface AgreedConstants {
   readonly network: string
-  /** BASE-QUOTE, as `ETH-USD`; no two alike. In ascending order in a status. */
+  /** The pairs as BASE-QUOTE, for example `ETH-USD`, without duplicates. A status lists them in ascending order. */
   readonly pairs: readonly string[]
-  /** Where prices come from, as `coinbase`. */
+  /** Where prices come from, for example `coinbase`. */
   readonly source: string
-  /** Milliseconds between fetches; also the length of a round. */
+  /** The length of a round, which is also the time between two fetches. */
   readonly intervalMs: number
-  /** Milliseconds without a new signature before a quorum is committed. */
+  /** How long a statement with a quorum must go without a new signature before it is committed. */
   readonly quietPeriodMs: number
-  /** Distinct signers that make a quorum; at least 1. */
+  /** The quorum: the number of different signers that a statement needs. At least 1. */
   readonly minimumSigners: number
-  /** Signatures at which a set closes; at least the minimum. */
+  /** The number of signatures after which a statement accepts no more. At least `minimumSigners`. */
   readonly maximumSigners: number
-  /** How far a price may be from what a co-signer sees, in parts of DEVIATION_SCALE: exact, as prices are. */
+  /** How far a proposed price may be from a co-signer's own price, in parts per billion. It is an integer, to be exact. */
   readonly maxDeviation: bigint
-  /** Entries of the signer set; 0 in an open network. */
+  /** The number of entries in the signer set, or 0 in an open network. */
   readonly signerCount: number
-  /** 32 bytes: what the signer set hashes to, zeros in an open network; see `hashSignerSet`. */
+  /** The hash of the signer set, or all zeros in an open network. See `hashSignerSet`. */
   readonly signersHash: Hex
 }
 
-/** Statuses come this often, milliseconds, and less often the more nodes there are: so is their sum bounded. */
+/** The time between two statuses from a node. It grows with the number of nodes, which limits the total rate of statuses. */
 export const STATUS_INTERVAL_MS = 15_000
 export const STATUS_INTERVAL_PER_NODE_MS = 300
 
-/** Peers that a report names, and signers that it counts, at most. */
+/** The most entries that {@link NodeReport.peers} and {@link NodeReport.received} can have. */
 export const MAX_REPORTED_PEERS = 32
 export const MAX_REPORTED_SIGNERS = 32
 
-/** What a node received from others of one signer since its process began, each the first time only. */
+/** How much a node has received from one signer since the node started. Duplicates are not counted. */
 export interface ReceivedCount {
   readonly signer: Address
-  /** Statements that the signer made. */
+  /** The number of statements that the signer proposed. */
   readonly statements: number
-  /** Its signatures, over statements of its own and of others. */
+  /** The number of signatures by the signer, both on its own proposals and on those of others. */
   readonly signatures: number
 }
 
-/** How a node is. Whole numbers; what is undefined it does not know. */
+/** The diagnostic part of a status. All numbers are integers, and a field is undefined if the node doesn't know its value. */
 export interface NodeReport {
-  /** Milliseconds since its process began. */
   readonly uptimeMs: number
-  /** The libp2p peer ids it is connected to, in ascending order: at most {@link MAX_REPORTED_PEERS}, signers first. */
+  /** The ids of the connected libp2p peers, in ascending order. If there are too many to list, signers take precedence. */
   readonly peers: readonly string[]
-  /** How far the clocks of others are ahead of its own, milliseconds. */
+  /** How far the other nodes' clocks are ahead of this node's clock. */
   readonly clockOffsetMs: number | undefined
-  /** In ascending order of signer; the {@link MAX_REPORTED_SIGNERS} of whom it received most. */
+  /** The counts for the signers from which the node has received the most, sorted by address. */
   readonly received: readonly ReceivedCount[]
-  /** Rows that wait for its database. */
+  /** The number of rows that are waiting to be written to the node's database. */
   readonly outbox: number
-  /** When the newest row that it knows to be in its table was observed, milliseconds since the Unix epoch. */
+  /** The observation time of the newest row that the node knows to be in its table, in milliseconds since the Unix epoch. */
   readonly lastCommittedAtMs: number | undefined
-  /** The Merkle root over its history, as it knew it last. */
+  /** The node's most recently computed history root. See `history.ts`. */
   readonly historyRoot: Hex | undefined
 }
 
-/** What a node says of itself, and signs, every now and then. */
 export interface NodeStatus {
-  /** The libp2p peer id that the signer speaks from. */
+  /** The node's libp2p peer id. The signature on the status links this id to a signer. */
   readonly peerId: string
-  /** 16 random bytes, made anew by every process. */
+  /** 16 random bytes that are generated at startup, to tell apart processes that use the same key. */
   readonly instance: Hex
-  /** Grows with every status of a signer; of two the larger counts. */
+  /** Increases with every status from a signer. A status with a higher number replaces one with a lower number. */
   readonly sequence: number
-  /** Milliseconds since the Unix epoch, on the node's clock. */
+  /** Milliseconds since the Unix epoch, according to the node's clock. */
   readonly sentAt: number
-  /** The software, as `gossip-price/0.1.0`. */
+  /** The node's software and version, for example `gossip-price/0.1.0`. */
   readonly agent: string
   readonly constants: AgreedConstants
   readonly report: NodeReport
 }
 
-/** A status whose signature was checked. */
+/** A status whose signature has been verified. */
 export interface SignedStatus extends VerifiedSignature {
   readonly status: NodeStatus
 }

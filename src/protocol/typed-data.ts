@@ -1,16 +1,16 @@
-import { type DataToSign, type DOMAIN_STRUCT, Struct, type TypedData } from './eip712.ts'
+/** The EIP-712 definitions of price statements, refusals and statuses, and the conversions to and from them. */
+import { type DOMAIN_STRUCT, type DataToSign, Struct, type TypedData } from './eip712.ts'
 import { type Hex, ZERO_HASH, toHex } from './hex.ts'
 import type { UnvalidatedStatement } from './price-rules.ts'
 import type { Refusal } from './refusal.ts'
 import type { PriceStatement, StatementId } from './statement.ts'
 import type { AgreedConstants, NodeStatus } from './status.ts'
 
-/** A price statement. */
 export const PRICE_STRUCT = /* @__PURE__ */ new Struct('Price', {
   Price: 'string pair, uint256 price, uint64 round, uint64 observedAt, string source, address proposer',
 })
 
-/** A refusal; `ownPrice` and `signedInstead` are 0 where the refusal has none. */
+/** EIP-712 has no optional fields, so `ownPrice` and `signedInstead` are zero if the refusal doesn't have them. */
 export const REFUSAL_STRUCT = /* @__PURE__ */ new Struct('Refusal', {
   Refusal: 'bytes32 statement, string reason, uint256 ownPrice, bytes32 signedInstead, uint64 refusedAt',
 })
@@ -20,8 +20,8 @@ const CONSTANTS_FIELDS =
 const CONSTANTS_STRUCT = /* @__PURE__ */ new Struct('Constants', { Constants: CONSTANTS_FIELDS })
 
 /**
- * A status. Times are in milliseconds, the deviation in parts of 10^9. EIP-712 has no optional members:
- * where `clockKnown` is false `clockOffset` is 0, and where `lastCommitted` or `historyRoot` is not known it is 0.
+ * Times are in milliseconds, and the deviation is in parts per billion. EIP-712 has no optional fields, so `clockOffset`,
+ * `lastCommitted` and `historyRoot` are zero if they are unknown. An offset can really be zero, which is why `clockKnown` exists.
  */
 export const STATUS_STRUCT = /* @__PURE__ */ new Struct('Status', {
   Status:
@@ -32,29 +32,35 @@ export const STATUS_STRUCT = /* @__PURE__ */ new Struct('Status', {
     'uint64 uptime, string[] peers, bool clockKnown, int64 clockOffset, Received[] received, uint64 outbox, uint64 lastCommitted, bytes32 historyRoot',
 })
 
-/** The id of a statement: the EIP-712 digest that its signers sign. */
+/** Computes a statement's id, which is the EIP-712 digest that its signers sign. */
 export function computeStatementId(statement: PriceStatement): StatementId {
   return PRICE_STRUCT.computeDigest(statement.network, statement) as StatementId
 }
 
-/** What the signer of a refusal signs. */
 export function getRefusalDataToSign(refusal: Refusal): DataToSign {
   const { ownPrice = 0n, signedInstead = ZERO_HASH } = refusal
   return REFUSAL_STRUCT.getDataToSign(refusal.network, { ...refusal, ownPrice, signedInstead })
 }
 
-/** What the signer of a status signs, in the domain of the network that its constants name. */
+/** A status is signed in the domain of the network that its own constants specify. */
 export function getStatusDataToSign({ constants, report, ...status }: NodeStatus): DataToSign {
-  const { uptimeMs: uptime, clockOffsetMs, lastCommittedAtMs: lastCommitted = 0, historyRoot = ZERO_HASH } = report
-  const clock = { clockKnown: clockOffsetMs !== undefined, clockOffset: clockOffsetMs ?? 0 }
   return STATUS_STRUCT.getDataToSign(constants.network, {
     ...status,
     constants: toConstantsStruct(constants),
-    report: { ...report, ...clock, uptime, lastCommitted, historyRoot },
+    report: {
+      uptime: report.uptimeMs,
+      peers: report.peers,
+      clockKnown: report.clockOffsetMs !== undefined,
+      clockOffset: report.clockOffsetMs ?? 0,
+      received: report.received,
+      outbox: report.outbox,
+      lastCommitted: report.lastCommittedAtMs ?? 0,
+      historyRoot: report.historyRoot ?? ZERO_HASH,
+    },
   })
 }
 
-/** The digest of a network's constants: the EIP-712 struct hash that a status holds of them. */
+/** Computes the hash with which nodes compare their constants. It is the EIP-712 struct hash of the constants in a status. */
 export function computeConstantsDigest(constants: AgreedConstants): Hex {
   return toHex(CONSTANTS_STRUCT.hash(toConstantsStruct(constants)))
 }
@@ -71,7 +77,7 @@ function toConstantsStruct(constants: AgreedConstants): Parameters<typeof CONSTA
   }
 }
 
-/** A price statement as wallets, viem, ethers and `cast` take it; integers are decimal text. */
+/** A price statement in the format that wallets, viem, ethers and `cast` accept. Integers are decimal strings. */
 export interface PriceTypedData {
   readonly domain: TypedData['domain']
   readonly types: typeof DOMAIN_STRUCT.types & typeof PRICE_STRUCT.types
@@ -79,17 +85,18 @@ export interface PriceTypedData {
   readonly message: Readonly<Record<(typeof PRICE_STRUCT.types.Price)[number]['name'], string>>
 }
 
-/** The statement of typed data, not validated. */
+/** Converts the `message` of untrusted typed data to the fields of a statement. Pass the result to `parseStatement`. */
 export function messageToStatementFields(
   network: unknown,
   message: Readonly<Record<keyof PriceTypedData['message'], unknown>>,
 ): UnvalidatedStatement {
   const { pair, round, observedAt, source, proposer } = message
-  const price = /^\d+$/.test(String(message.price)) ? BigInt(String(message.price)) : undefined
+  const priceDigits = String(message.price)
+  const price = /^\d+$/.test(priceDigits) ? BigInt(priceDigits) : undefined
   return { network, pair, price, round: Number(round), observedAt: Number(observedAt), source, proposer }
 }
 
-/** All that `eth_signTypedData_v4` would have signed. */
+/** Returns the typed data for which `eth_signTypedData_v4` would produce the statement's signatures. */
 export function toPriceTypedData(statement: PriceStatement): PriceTypedData {
   return PRICE_STRUCT.toTypedData(statement.network, statement) as PriceTypedData
 }

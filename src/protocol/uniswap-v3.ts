@@ -1,60 +1,80 @@
 import type { NetworkConstants } from './network.ts'
 
-/** The source `uniswap-v3`, as docs/protocol.md defines it. Another pool or window needs another name. */
+/**
+ * The parameters of the price source `uniswap-v3`, which docs/protocol.md specifies. Signed prices include the name of their
+ * source, so a different pool or window would need a new name.
+ */
 export const UNISWAP = {
   source: 'uniswap-v3',
   pair: 'ETH-USDC',
   chainId: 1n,
-  /** USDC/WETH with a fee of 0.05 %. */
+  /** The USDC/WETH pool with a fee of 0.05%. */
   pool: '0x88e6A0c2dDD26FEEb64F039a2c41296FcB3f5640',
   /** The pool was created in block 12,376,729, at 2021-05-05T21:42:11Z. */
   createdMs: 1_620_250_931_000,
-  /** The price of a round is a mean over this time before its start. */
+  /** The price of a round is the time-weighted average over a window of this length, which ends when the round starts. */
   windowMs: 300_000,
-  /** It counts when a block is this long after the start: three blocks in a row are hardly ever replaced. */
+  /** A price is confirmed by a block that is this much later than the round's start. Three blocks are almost never reorganized. */
   confirmationMs: 36_000,
-  /** Nodes usually have it by then: the next block takes up to 12 s, and some more to reach a server. */
+  /**
+   * How long after a round's start nodes usually have its price. The confirming block takes up to 12 s longer than
+   * `confirmationMs`, and a few more seconds to reach the RPC endpoint.
+   */
   delayMs: 52_000,
   minIntervalMs: 60_000,
-  /** Marks a price that a command has computed itself. */
+  /** The label for a price that a command computed from the chain itself. */
   computedLabel: 'computed, not signed',
 } as const
 
 /**
- * Returns the start of the round whose computed price applies at a time. A signed price applies from when it was observed, so a
- * computed price applies from when nodes usually observe it, and both give the same result.
+ * Returns the start of the round whose computed price applies at a given time. A signed price applies from when it was observed.
+ * To give the same result, a computed price applies from when nodes usually observe it.
  */
 export function findComputedRoundStartMs(timeMs: number, intervalMs: number): number {
   return Math.floor((timeMs - UNISWAP.delayMs) / intervalMs) * intervalMs
 }
 
-/** The decimal places of powers: enough that no valid price differs from the exact one. */
+/** The number 1 in fixed point with 90 decimals. With that many, rounding errors never affect a valid price. */
 const ONE = 10n ** 90n
 
-/** floor(10^30 / 1.0001^tick), a count of 10^-18 USDC. */
+/**
+ * Converts a tick, which is Uniswap's logarithmic unit for prices, to the price of one ether in USDC with 18 decimals. The
+ * formula is floor(10^30 / 1.0001^tick).
+ */
 export function computePriceAtTick(tick: number): bigint {
+  // Compute 1.0001^|tick| by repeated squaring.
   let power = ONE
-  let factor = (ONE * 10_001n) / 10_000n
-  for (let left = Math.abs(tick); left > 0; left = Math.floor(left / 2)) {
-    if (left % 2 === 1) power = (power * factor) / ONE
-    factor = (factor * factor) / ONE
+  let base = (ONE * 10_001n) / 10_000n
+  for (let exponent = Math.abs(tick); exponent > 0; exponent = Math.floor(exponent / 2)) {
+    if (exponent % 2 === 1) power = (power * base) / ONE
+    base = (base * base) / ONE
   }
-  return tick > 0 ? (10n ** 30n * ONE) / power : (10n ** 30n * power) / ONE
+
+  if (tick > 0) return (10n ** 30n * ONE) / power
+  return (10n ** 30n * power) / ONE
 }
 
-/** What a network with this source needs, and these constants lack. @returns texts that follow "expected" */
-export function findUniswapProblems({
-  pairs = [],
-  intervalMs = Infinity,
-}: Partial<Pick<NetworkConstants, 'pairs' | 'intervalMs'>>): readonly {
+interface UniswapProblem {
+  /** The setting that has to change. */
   readonly key: 'pairs' | 'intervalMs'
+  /** A phrase that can follow the word "expected". */
   readonly expected: string
-}[] {
-  const { source, pair, minIntervalMs: shortestRoundMs } = UNISWAP
-  const onlyPair = `only the pair ${pair}, since ${source} has no other: its prices are in USDC, not in dollars`
-  const longer = `rounds of at least ${shortestRoundMs / 1_000} s, since a price of ${source} takes almost that long`
-  return [
-    ...(pairs.some((each) => each !== pair) ? [{ key: 'pairs', expected: onlyPair } as const] : []),
-    ...(intervalMs < shortestRoundMs ? [{ key: 'intervalMs', expected: longer } as const] : []),
-  ]
+}
+
+/** Returns the settings of a network that are incompatible with this source. Settings that are left out are not checked. */
+export function findUniswapProblems(
+  settings: Partial<Pick<NetworkConstants, 'pairs' | 'intervalMs'>>,
+): readonly UniswapProblem[] {
+  const { pairs = [], intervalMs = Infinity } = settings
+  const { source, pair: supportedPair, minIntervalMs } = UNISWAP
+  const problems: UniswapProblem[] = []
+  if (pairs.some((pair) => pair !== supportedPair)) {
+    const expected = `only the pair ${supportedPair}, because ${source} supports no other: its prices are in USDC, not in dollars`
+    problems.push({ key: 'pairs', expected })
+  }
+  if (intervalMs < minIntervalMs) {
+    const expected = `rounds of at least ${minIntervalMs / 1_000} s, because a price from ${source} takes almost that long to confirm`
+    problems.push({ key: 'intervalMs', expected })
+  }
+  return problems
 }

@@ -1,129 +1,148 @@
+/**
+ * The file format of signed days. A day's files never change and carry their own proof, so any web server can host them as an
+ * archive. Nodes serve the same files at the same paths, so a client doesn't need to know which of the two it is reading from.
+ */
+import * as v from 'valibot'
 import { InvalidDataError } from '../../lib/errors.ts'
+import { isObject } from '../../lib/json.ts'
+import { formatUtcTime, parseIsoTime } from '../../lib/text.ts'
 import { DAY_MS } from '../../lib/time.ts'
-import { parseIsoTime, formatUtcTime } from '../../lib/text.ts'
 import { isHash } from '../hex.ts'
+import { NetworkNameSchema, PairSchema, getJsonFields } from '../json-schemas.ts'
 import { isSimulatedNetwork } from '../network.ts'
-import { isNonNegativeInteger, isValidName, isPair, listSignatures } from '../statement.ts'
+import { isNonNegativeInteger, listSignatures } from '../statement.ts'
 import { parseDayRecord } from './day-json.ts'
 import type { SignedRecord } from './day-proof.ts'
 import { type DayNumber, type DayRecordId, type SignedDay, computeRecordsRoot } from './day-record.ts'
 import type { ListedDay } from './verify-day.ts'
 
-/**
- * Signed days as files. They never change, and prove themselves, so any web server can have them: an archive. Nodes have the
- * same files at the same addresses, and whoever reads one does not need to know which of the two it is.
- */
-
-/** Which days there are, and what proves them: a {@link DayIndex}. */
+/** The path of the {@link DayIndex}. */
 export const DAY_INDEX_PATH = 'v1/days/index.json'
-/** Has a directory with the files of each pair. */
+/** Contains one directory per pair, with one {@link DayFile} per day. */
 export const DAYS_DIRECTORY = 'v1/days'
-/** The signed versions of the network. */
+/** The path of the list of signed network versions. */
 export const VERSIONS_PATH = 'v1/network/versions'
 
-/** The prices of a pair in a day: a {@link DayFile}. */
+/** The prices of one pair on one day, with the day's record. The {@link DayIndex} proves that the record was signed. */
+export type DayFile = Pick<ListedDay, 'record' | 'pairPath' | 'rounds'>
+
+/** Lists all signed days of a network, together with the signatures that prove them. */
+export interface DayIndex {
+  readonly network: string
+  readonly intervalMs: number
+  /** Every pair that the network had on any of the days, in ascending order. */
+  readonly pairs: readonly string[]
+  /** The newest record, and the records that its `history` doesn't cover, newest first. */
+  readonly signed: readonly SignedRecord[]
+  /** The id of every record, keyed by day number. The records that are not in `signed` make up the newest record's `history`. */
+  readonly days: Readonly<Record<string, DayRecordId>>
+}
+
+/** Returns the path of a {@link DayFile}. */
 export function getDayFilePath(pair: string, day: DayNumber, network: string): string {
   return `v1/days/${pair}/${formatDayName(day, network)}.json`
 }
 
-/** The date of a day. Days of simulated prices are shorter, and have their number. */
+/** Returns the name of a day in file paths. It is the date, except in simulated networks, whose short days use their number. */
 export function formatDayName(day: DayNumber, network: string): string {
   return isSimulatedNetwork(network) ? String(day) : formatUtcTime(day * DAY_MS).slice(0, 10)
 }
 
-/** The day with this name; undefined if there is none. */
+/** The inverse of {@link formatDayName}. Returns undefined for any name that it would not produce. */
 export function parseDayName(name: string, network: string): DayNumber | undefined {
-  const timeMs = parseIsoTime(`${name}T00:00:00.000Z`) ?? Number.NaN
-  const day = (isSimulatedNetwork(network) ? Number(name) : timeMs / DAY_MS) as DayNumber
-  return isNonNegativeInteger(day) && formatDayName(day, network) === name ? day : undefined
+  const midnightMs = parseIsoTime(`${name}T00:00:00.000Z`) ?? Number.NaN
+  const day = (isSimulatedNetwork(network) ? Number(name) : midnightMs / DAY_MS) as DayNumber
+  const isCanonicalName = isNonNegativeInteger(day) && formatDayName(day, network) === name
+  return isCanonicalName ? day : undefined
 }
 
-/** What the record of a day says of a pair. The {@link DayIndex} proves the record. */
-export type DayFile = Pick<ListedDay, 'record' | 'pairPath' | 'rounds'>
-
-/** The text of a file: equal files have equal bytes, whoever wrote them. */
+/** Writes the fields in a fixed order, so that every node produces the same bytes for the same file. */
 export function serializeDayFile({ record, pairPath, rounds }: DayFile): string {
   return JSON.stringify({ record, pairPath, rounds })
 }
 
-export interface DayIndex {
-  readonly network: string
-  readonly intervalMs: number
-  /** In ascending order; a pair need not have been there on all days. */
-  readonly pairs: readonly string[]
-  /** The newest record, and those that its `history` does not contain, newest first. */
-  readonly signed: readonly SignedRecord[]
-  /** The ids of all records by day. Those that are not in `signed` are the `history` of the newest one. */
-  readonly days: Readonly<Record<string, DayRecordId>>
-}
-
-/** @returns undefined if there is no signed day, or one is missing that the newest record contains */
-export function createDayIndex(
-  days: readonly SignedDay[],
-  { network, intervalMs, pairs }: Pick<DayIndex, 'network' | 'intervalMs' | 'pairs'>,
-): DayIndex | undefined {
-  const newestFirst = days.toSorted((a, b) => b.record.day - a.record.day)
-  const history = new Set(newestFirst[0]?.historyDays)
-  const signed = newestFirst.filter(({ record }) => !history.has(record.day))
-  const index: DayIndex = {
-    network,
-    intervalMs,
-    pairs: [...new Set(pairs)].toSorted(),
-    signed: signed.map(({ record, signatures }) => ({ record, signatures: listSignatures(signatures) })),
-    days: Object.fromEntries(newestFirst.toReversed().map(({ id, record }) => [record.day, id])),
-  }
-  return newestFirst[0]?.record.history === computeRecordsRoot(getHistoryRecordIds(index)) ? index : undefined
-}
-
-/** The signed days, in ascending order. */
-export function getIndexDays({ days }: Pick<DayIndex, 'days'>): readonly DayNumber[] {
-  return Object.keys(days).map(Number) as DayNumber[]
-}
-
-/** The ids of the records that the newest one contains. */
-export function getHistoryRecordIds(index: Pick<DayIndex, 'signed' | 'days'>): readonly DayRecordId[] {
-  return Object.values(getHistoryByDay(index))
-}
-
-export function getHistoryByDay({ signed, days }: Pick<DayIndex, 'signed' | 'days'>): DayIndex['days'] {
-  const own = new Set(signed.map(({ record }) => String(record.day)))
-  return Object.fromEntries(Object.entries(days).filter(([day]) => !own.has(day)))
-}
-
-/** The text of an index: see {@link serializeDayFile}. */
+/** Writes the fields in a fixed order, so that every node produces the same bytes for the same index. */
 export function serializeDayIndex({ network, intervalMs, pairs, signed, days }: DayIndex): string {
   return JSON.stringify({ network, intervalMs, pairs, signed, days })
 }
 
 /**
- * Reads an index without what else is in the JSON. Its signatures are not verified.
+ * Creates the index of the given days.
  *
- * @param network - whose records they must be. @default what the index says
- * @throws {InvalidDataError} when it is malformed
+ * @returns undefined if there are no days, or if one of the days in the newest record's `history` is missing
  */
-export function parseDayIndex(json: unknown, network?: string): DayIndex {
-  const { network: ownNetwork, intervalMs, pairs, signed, days } = (json ?? {}) as DayIndex
-  const name = network ?? ownNetwork
-  const isValid =
-    isValidName(name) &&
-    isNonNegativeInteger(intervalMs) &&
-    intervalMs > 0 &&
-    Array.isArray(pairs) &&
-    pairs.every(isPair) &&
-    Array.isArray(signed) &&
-    signed.length > 0 &&
-    typeof days === 'object' &&
-    days !== null &&
-    Object.entries(days).every(([day, id]) => /^\d{1,9}$/.test(day) && isHash(id))
-  if (!isValid) throw new InvalidDataError('it is no list of signed days')
-  const records = signed.map((each: SignedRecord | null) => {
-    return { record: parseDayRecord(each?.record, name), signatures: each?.signatures ?? [] }
+export function createDayIndex(
+  days: readonly SignedDay[],
+  { network, intervalMs, pairs }: Pick<DayIndex, 'network' | 'intervalMs' | 'pairs'>,
+): DayIndex | undefined {
+  const newestFirst = days.toSorted((a, b) => b.record.day - a.record.day)
+  const [newest] = newestFirst
+  if (newest === undefined) return undefined
+
+  const historyDays = new Set(newest.historyDays)
+  const daysOutsideHistory = newestFirst.filter(({ record }) => !historyDays.has(record.day))
+  const index: DayIndex = {
+    network,
+    intervalMs,
+    pairs: [...new Set(pairs)].toSorted(),
+    signed: daysOutsideHistory.map(({ record, signatures }) => ({ record, signatures: listSignatures(signatures) })),
+    days: Object.fromEntries(newestFirst.toReversed().map(({ id, record }) => [record.day, id])),
+  }
+
+  const hasWholeHistory = newest.record.history === computeRecordsRoot(getHistoryRecordIds(index))
+  return hasWholeHistory ? index : undefined
+}
+
+/** Returns all days in an index, in ascending order. */
+export function getIndexDays({ days }: Pick<DayIndex, 'days'>): readonly DayNumber[] {
+  return Object.keys(days).map(Number) as DayNumber[]
+}
+
+/** Returns the ids of the records that make up the newest record's `history`. */
+export function getHistoryRecordIds(index: Pick<DayIndex, 'signed' | 'days'>): readonly DayRecordId[] {
+  return Object.values(getHistoryByDay(index))
+}
+
+/** Like {@link getHistoryRecordIds}, but keyed by day number. */
+export function getHistoryByDay({ signed, days }: Pick<DayIndex, 'signed' | 'days'>): DayIndex['days'] {
+  const daysOutsideHistory = new Set(signed.map(({ record }) => String(record.day)))
+  return Object.fromEntries(Object.entries(days).filter(([day]) => !daysOutsideHistory.has(day)))
+}
+
+const DayIndexSchema = v.object({
+  network: NetworkNameSchema,
+  intervalMs: v.pipe(v.number(), v.safeInteger(), v.minValue(1)),
+  pairs: v.array(PairSchema),
+  signed: v.pipe(v.array(v.unknown()), v.nonEmpty()),
+  // `v.record` would silently drop keys such as `constructor` instead of rejecting them.
+  days: v.custom<DayIndex['days']>(isRecordIdsByDay),
+})
+
+function isRecordIdsByDay(json: unknown): boolean {
+  return isObject(json) && Object.entries(json).every(([day, id]) => /^\d{1,9}$/.test(day) && isHash(id))
+}
+
+/**
+ * Parses an untrusted index and drops unknown fields. It does not verify the signatures.
+ *
+ * @param expectedNetwork - the network that the records must belong to. By default, the index's own `network` field is used.
+ * @throws {InvalidDataError} if the index is malformed
+ */
+export function parseDayIndex(json: unknown, expectedNetwork?: string): DayIndex {
+  const fields = getJsonFields(json)
+  const result = v.safeParse(DayIndexSchema, { ...fields, network: expectedNetwork ?? fields['network'] })
+  if (!result.success) throw new InvalidDataError('it is not a valid index of signed days')
+
+  const { network, intervalMs, pairs, signed, days } = result.output
+  const signedRecords = signed.map((entry): SignedRecord => {
+    const { record, signatures } = getJsonFields(entry)
+    return { record: parseDayRecord(record, network), signatures: (signatures ?? []) as SignedRecord['signatures'] }
   })
   return {
-    network: name,
+    network,
     intervalMs,
-    pairs: [...new Set<string>(pairs)].toSorted(),
-    signed: records.toSorted((a, b) => b.record.day - a.record.day),
+    pairs: [...new Set(pairs)].toSorted(),
+    signed: signedRecords.toSorted((a, b) => b.record.day - a.record.day),
     days,
   }
 }

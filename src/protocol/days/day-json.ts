@@ -1,6 +1,12 @@
+/** Converts signed days to and from the JSON that nodes exchange and store. All input to the parsers is untrusted. */
+import * as v from 'valibot'
 import { InvalidDataError } from '../../lib/errors.ts'
-import { unwrap } from '../../lib/result.ts'
 import { type JsonObject, isStringArray } from '../../lib/json.ts'
+import { isErr } from '../../lib/result.ts'
+import { HashSchema, PairSchema, RoundSchema, StatementIdSchema } from '../json-schemas.ts'
+import { parseAndVerifySignatures } from '../members/version-json.ts'
+import type { Curve } from '../signature.ts'
+import { type StatementId, isNonNegativeInteger, listSignatures } from '../statement.ts'
 import {
   type DayNumber,
   type DayRecord,
@@ -9,18 +15,35 @@ import {
   computePricesRoot,
   computeRecordId,
 } from './day-record.ts'
-import { isHash } from '../hex.ts'
-import type { Curve } from '../signature.ts'
-import { isNonNegativeInteger, isPair, isStatementId, listSignatures } from '../statement.ts'
-import { parseAndVerifySignatures } from '../members/version-json.ts'
 
-/** Earlier days in a record: more than a year in networks with simulated prices every ten seconds. */
+/** The most days that a record's `history` may cover. That is over a year even for a simulated network with 10-second rounds. */
 export const MAX_HISTORY_DAYS = 65_536
 
-/** A complete record, with what its root is of. */
+/** A signed day together with the rounds from which its `prices` root was computed. */
 export interface StoredDay extends SignedDay {
   readonly rounds: readonly RoundContent[]
 }
+
+const DayNumberSchema = v.custom<DayNumber>(isNonNegativeInteger)
+const DayNumbersSchema = v.pipe(v.array(DayNumberSchema), v.maxLength(MAX_HISTORY_DAYS))
+
+const DayRecordSchema = v.object({
+  day: DayNumberSchema,
+  prices: HashSchema,
+  closes: v.array(StatementIdSchema),
+  history: HashSchema,
+})
+
+const RoundContentSchema = v.object({
+  pair: PairSchema,
+  round: RoundSchema,
+  // A day has many thousands of ids. Hashing a round rejects malformed ones, so they don't need to be checked twice.
+  ids: v.custom<readonly StatementId[]>(isStringArray),
+})
+const RoundContentsSchema = v.pipe(v.array(RoundContentSchema), v.nonEmpty())
+
+/** Otherwise valibot would collect an issue for each item of a long, malformed list from a peer. */
+const STOP_AT_FIRST_ISSUE = { abortEarly: true }
 
 export function toSignedDayJson({ record, historyDays, signatures }: SignedDay): JsonObject {
   return { record, historyDays, signatures: listSignatures(signatures) }
@@ -30,52 +53,57 @@ export function toStoredDayJson(day: StoredDay): JsonObject {
   return { ...toSignedDayJson(day), rounds: day.rounds }
 }
 
-/** @throws when it is malformed, or a signature is invalid */
+/**
+ * Parses a signed day and verifies each of its signatures. It does not check who the signers are, or how many.
+ *
+ * @throws {InvalidDataError} if the day is malformed or any signature is invalid
+ */
 export function parseSignedDay(curve: Curve, json: JsonObject, network: string): SignedDay {
   const record = parseDayRecord(json['record'], network)
   const id = computeRecordId(record)
-  const signatures = unwrap(parseAndVerifySignatures(curve, id, json['signatures']))
+  const signatures = parseAndVerifySignatures(curve, id, json['signatures'])
+  if (isErr(signatures)) throw new InvalidDataError(signatures.error)
   return { id, record, historyDays: parseDayNumbers(json['historyDays']), signatures }
 }
 
-/** @throws {InvalidDataError} when it is malformed */
-export function parseDayRecord(json: unknown, network: string): DayRecord {
-  const { day, prices, closes, history } = (json ?? {}) as DayRecord
-  if (
-    isNonNegativeInteger(day) &&
-    isHash(prices) &&
-    isHash(history) &&
-    Array.isArray(closes) &&
-    closes.every(isStatementId)
-  ) {
-    return { network, day, prices, closes, history }
-  }
-  throw new InvalidDataError('the record of a day is malformed')
-}
-
-/** @throws also when its rounds are not those that were signed */
+/**
+ * Like {@link parseSignedDay}, but also parses the day's rounds.
+ *
+ * @throws {InvalidDataError} if the day is malformed, any signature is invalid, or the rounds don't match the record
+ */
 export function parseStoredDay(curve: Curve, json: JsonObject, network: string): StoredDay {
-  const signed = parseSignedDay(curve, json, network)
+  const signedDay = parseSignedDay(curve, json, network)
   const rounds = parseRoundContents(json['rounds'])
-  const { day, prices } = signed.record
-  if (computePricesRoot(rounds) !== prices) throw new Error(`the rounds of day ${day} are not those that were signed`)
-  return { ...signed, rounds }
+  const { day, prices } = signedDay.record
+  if (computePricesRoot(rounds) !== prices) {
+    throw new InvalidDataError(`the rounds of day ${day} do not match its signed record`)
+  }
+  return { ...signedDay, rounds }
 }
 
-/** The ids can be any text: hashing the rounds refuses those that are no hashes. @throws when they are malformed */
+/**
+ * Parses a day's record. Its `network` field is ignored in favor of the expected network, so the signatures of a record from
+ * another network will fail to verify.
+ *
+ * @throws {InvalidDataError} if the record is malformed
+ */
+export function parseDayRecord(json: unknown, network: string): DayRecord {
+  const result = v.safeParse(DayRecordSchema, json, STOP_AT_FIRST_ISSUE)
+  if (!result.success) throw new InvalidDataError('the record of a day is malformed')
+  const { day, prices, closes, history } = result.output
+  return { network, day, prices, closes, history }
+}
+
+/** @throws {InvalidDataError} if the list is empty or malformed */
 export function parseRoundContents(json: unknown): readonly RoundContent[] {
-  const rounds = json as readonly RoundContent[]
-  const isList =
-    Array.isArray(rounds) &&
-    rounds.length > 0 &&
-    rounds.every(({ pair, round, ids }) => isPair(pair) && isNonNegativeInteger(round) && isStringArray(ids))
-  if (!isList) throw new Error('the rounds of a day are malformed')
-  return rounds.map(({ pair, round, ids }) => ({ pair, round, ids }))
+  const result = v.safeParse(RoundContentsSchema, json, STOP_AT_FIRST_ISSUE)
+  if (!result.success) throw new InvalidDataError('the rounds of a day are malformed')
+  return result.output
 }
 
-/** @throws when it is malformed */
-export function parseDayNumbers(list: unknown): readonly DayNumber[] {
-  if (Array.isArray(list) && list.length <= MAX_HISTORY_DAYS && list.every(isNonNegativeInteger))
-    return list as DayNumber[]
-  throw new Error('a list of days is malformed')
+/** @throws {InvalidDataError} if the list is too long or malformed */
+export function parseDayNumbers(json: unknown): readonly DayNumber[] {
+  const result = v.safeParse(DayNumbersSchema, json, STOP_AT_FIRST_ISSUE)
+  if (!result.success) throw new InvalidDataError('a list of days is malformed')
+  return result.output
 }

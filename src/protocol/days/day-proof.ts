@@ -1,156 +1,183 @@
+/**
+ * Proofs that are based on signed days. Such a proof has up to three links: a Merkle path from a price to the record of its
+ * day, a Merkle path from that record to the `history` of a later record, and the signatures over that later record. It
+ * therefore stays valid after everyone who originally signed the price has left the network.
+ *
+ * The interfaces in this file describe JSON in API responses and proof files, so their field names can't change.
+ */
+import * as v from 'valibot'
 import { InvalidDataError } from '../../lib/errors.ts'
-import { type Err } from '../../lib/result.ts'
+import type { Err } from '../../lib/result.ts'
+import { formatCount } from '../../lib/text.ts'
 import type { Address } from '../address.ts'
+import { type Hex, fromHex, toHex } from '../hex.ts'
+import { HashSchema, StatementIdSchema, getJsonFields } from '../json-schemas.ts'
+import { collectValidSignatures } from '../members/version-json.ts'
+import type { Curve } from '../signature.ts'
+import type { ListedSignature, PriceStatement, StatementId } from '../statement.ts'
 import { parseDayRecord } from './day-json.ts'
 import {
   type DayNumber,
   type DayRecord,
   type DayRules,
+  computeRecordId,
+  getDaySigners,
+  getMedianId,
   hasEnoughCurrentSigners,
   hashRecordLeaf,
   hashRoundLeaf,
-  getMedianId,
-  computeRecordId,
-  getDaySigners,
 } from './day-record.ts'
-import { type Hex, fromHex, isHash, toHex } from '../hex.ts'
 import { computeRootFromPath } from './merkle-tree.ts'
-import type { Curve } from '../signature.ts'
-import { type ListedSignature, type PriceStatement, type StatementId, isStatementId } from '../statement.ts'
-import { collectValidSignatures } from '../members/version-json.ts'
 
-/** A complete record with the signatures that make it so. */
+/** A day's record with its signatures. */
 export interface SignedRecord {
   readonly record: DayRecord
   readonly signatures: readonly ListedSignature[]
 }
 
-/** The record of a day, and why it counts: present signers have signed it, or a later one that contains it. */
+/** Proves a day's record. Current signers have signed either that record itself, or a later one whose `history` includes it. */
 export interface DayProof {
   readonly record: DayRecord
-  /** The hashes that lead from it to the `history` of `signed`; empty if that is the same record. */
+  /** The Merkle path from `record` to the `history` of `signed`. Empty if they are the same record. */
   readonly historyPath: readonly Hex[]
   readonly signed: SignedRecord
 }
 
-/** A {@link DayProof} in a list of days, which has each signed record once. */
+/** A {@link DayProof} in a document with several days. The days share one list of signed records, to avoid repeating them. */
 export interface ListedDayProof extends Omit<DayProof, 'signed'> {
-  /** The place of `signed` among them. */
+  /** The index of the signed record in the shared list. */
   readonly signedBy: number
 }
 
-/** What the record of its day says of a price. */
+/** Proves that a price is included in the record of its day. */
 export interface PriceDayProof extends DayProof {
-  /** The undisputed statements of its round, in order of price and id. */
+  /** The ids of all undisputed statements in the price's round, sorted by price and then by id. */
   readonly ids: readonly StatementId[]
-  /** The hashes that lead from its round to the `prices` of the record. */
+  /** The Merkle path from the round's leaf to the record's `prices`. */
   readonly path: readonly Hex[]
   readonly stamp?: TimestampProof
 }
 
-/** The timestamp of a signed record. */
+/** An RFC 3161 timestamp of a signed record. */
 export interface DayTimestamp {
-  /** What was stamped: a `SignedRecord` as JSON. */
+  /** The exact text that was timestamped: a {@link SignedRecord} as JSON. */
   readonly text: string
-  /** The answer of the authority, in base64. */
+  /** The timestamp authority's response, in base64. */
   readonly token: string
 }
 
-/** The stamp of the earliest stamped record that is that of a day, or contains it. */
+/** The earliest timestamp that covers a day's record, either directly or through the `history` of a later record. */
 export interface TimestampProof extends DayTimestamp {
-  /** The hashes that lead from the record of the day to the `history` of the stamped one; empty if that is the same. */
+  /** The Merkle path from the day's record to the `history` of the timestamped record. Empty if they are the same record. */
   readonly historyPath: readonly Hex[]
 }
 
-/** A {@link TimestampProof} in a file with several days, which has each stamp once. */
+/** A timestamp in a document with several days. It appears only once, with a Merkle path for each day that it covers. */
 export interface ListedTimestamp extends DayTimestamp {
   readonly days: readonly { readonly day: DayNumber; readonly historyPath: readonly Hex[] }[]
 }
 
-/** A signed record, with valid signatures of anybody. */
+/** A record and the addresses that have validly signed it. Nobody has checked yet whether those addresses are trusted. */
 export interface RecordWithSigners {
   readonly record: DayRecord
   readonly signers: ReadonlySet<Address>
 }
 
+const MerklePathSchema = v.array(HashSchema)
+const StatementIdsSchema = v.array(StatementIdSchema)
+
 /**
- * Reads a record and who has signed it. Whether it counts for a reader depends on them: see {@link validateDaySigners}.
+ * Parses a signed record and recovers its signers, ignoring invalid signatures. Use {@link validateDaySigners} to find out
+ * whether those signers are sufficient.
  *
- * @param json - a {@link SignedRecord}: nothing of it is trusted
- * @param areEnough - ends it when these have signed, since each signature takes milliseconds. @default all signatures are read
- * @throws {InvalidDataError} when it was changed or damaged
+ * @param json - an untrusted {@link SignedRecord}
+ * @param hasEnoughSigners - stops the verification early by returning true, because each signature takes milliseconds
+ * @throws {InvalidDataError} if the record is malformed or has no valid signature
  */
 export function parseSignedRecord(
   curve: Curve,
   json: unknown,
   network: string,
-  areEnough?: (signers: Iterable<Address>) => boolean,
+  hasEnoughSigners?: (signers: Iterable<Address>) => boolean,
 ): RecordWithSigners {
-  const { record: text, signatures: listed } = (json ?? {}) as SignedRecord
-  const record = parseDayRecord(text, network)
-  const signers = new Set(collectValidSignatures(curve, computeRecordId(record), listed, areEnough).keys())
-  if (signers.size === 0) throw new InvalidDataError('nobody has signed the record of a day')
-  return { record, signers }
+  const fields = getJsonFields(json)
+  const record = parseDayRecord(fields['record'], network)
+  const signatures = collectValidSignatures(curve, computeRecordId(record), fields['signatures'], hasEnoughSigners)
+  if (signatures.size === 0) throw new InvalidDataError('the record of a day has no valid signature')
+  return { record, signers: new Set(signatures.keys()) }
 }
 
-/**
- * Verifies that a record is, or is contained in, one that was verified. Then all who signed it may have left since.
- *
- * @param json - a {@link DayProof}, without `signed`: nothing of it is trusted
- * @throws {InvalidDataError} when it is not
- */
-export function verifyRecordInclusion(signed: DayRecord, json: unknown): DayRecord {
-  const { record: text, historyPath } = (json ?? {}) as DayProof
-  const record = parseDayRecord(text, signed.network)
-  const id = computeRecordId(record)
-  if (id !== computeRecordId(signed) && computeRootFromHexPath(hashRecordLeaf(id), historyPath) !== signed.history) {
-    throw new InvalidDataError('the signed record does not contain that of its day')
-  }
-  return record
-}
-
-/** Such a record counts once a later one contains it. */
+/** A record with this error is not necessarily forged. It becomes valid once the `history` of a later record includes it. */
 export const ONLY_FORMER_SIGNERS = 'only former signers have signed the record of a day'
 
-/** Why the signatures of these signers do not make a record count. */
+/** Checks that enough of the day's signers have signed its record, and that enough of those are still signers today. */
 export function validateDaySigners(
   { day }: Pick<DayRecord, 'day'>,
   signers: Iterable<Address>,
   rules: DayRules,
 ): Err | undefined {
-  const { isSigner: has, requiredSignatures: needed } = getDaySigners(day, rules)
-  const counted = Array.from(signers).filter(has)
-  if (counted.length < needed)
-    return { error: `${counted.length} of the signers have signed the record of a day, not ${needed}` }
-  return hasEnoughCurrentSigners(counted, rules) ? undefined : { error: ONLY_FORMER_SIGNERS }
+  const { isSigner, requiredSignatures } = getDaySigners(day, rules)
+  const trustedSigners = Array.from(signers).filter(isSigner)
+  if (trustedSigners.length < requiredSignatures) {
+    const signedBy = formatCount(trustedSigners.length, 'trusted signer')
+    return { error: `the record of a day is signed by ${signedBy}, but needs ${requiredSignatures}` }
+  }
+  if (!hasEnoughCurrentSigners(trustedSigners, rules)) return { error: ONLY_FORMER_SIGNERS }
+  return undefined
 }
 
 /**
- * Verifies what the record of a day says of a price.
+ * Verifies that the record in a proof is either `signedRecord` itself or part of its `history`. In the second case, it doesn't
+ * matter who signed the older record.
  *
- * @param signed - the record that proves it, which was verified
- * @param json - a {@link PriceDayProof}: nothing of it is trusted
- * @returns `price`: it is the price of its round; `proposal`: the price is another one of its statements
- * @throws {InvalidDataError} when the record does not contain the price
+ * @param signedRecord - a record whose signatures the caller verifies
+ * @param json - an untrusted {@link DayProof}, whose `signed` field is ignored
+ * @returns the record in the proof
+ * @throws {InvalidDataError} if the proof is malformed or doesn't lead to `signedRecord`
+ */
+export function verifyRecordInclusion(signedRecord: DayRecord, json: unknown): DayRecord {
+  const fields = getJsonFields(json)
+  const record = parseDayRecord(fields['record'], signedRecord.network)
+  const id = computeRecordId(record)
+  if (id === computeRecordId(signedRecord)) return record
+
+  if (computeRootFromHexPath(hashRecordLeaf(id), fields['historyPath']) !== signedRecord.history) {
+    throw new InvalidDataError('the signed record does not contain the record of its day')
+  }
+  return record
+}
+
+/**
+ * Verifies that a price is included in the record of its day, and that `signedRecord` proves that record.
+ *
+ * @param signedRecord - a record whose signatures the caller verifies
+ * @param json - an untrusted {@link PriceDayProof}
+ * @returns `price` if it is the price of its round (the median), or `proposal` if it is one of the round's other statements
+ * @throws {InvalidDataError} if the proof is malformed or the record doesn't contain the price
  */
 export function verifyPriceInclusion(
-  signed: DayRecord,
+  signedRecord: DayRecord,
   { id, statement }: { readonly id: StatementId; readonly statement: Pick<PriceStatement, 'pair' | 'round'> },
   json: unknown,
 ): 'price' | 'proposal' {
-  const { ids, path } = (json ?? {}) as PriceDayProof
-  const record = verifyRecordInclusion(signed, json)
+  const record = verifyRecordInclusion(signedRecord, json)
+  const { ids, path } = getJsonFields(json)
   const { pair, round } = statement
-  const isListed = Array.isArray(ids) && ids.every(isStatementId) && ids.includes(id)
-  if (!isListed || computeRootFromHexPath(hashRoundLeaf({ pair, round, ids }), path) !== record.prices) {
-    throw new InvalidDataError('the record of its day does not contain it')
-  }
+
+  const isIncluded =
+    v.is(StatementIdsSchema, ids) &&
+    ids.includes(id) &&
+    computeRootFromHexPath(hashRoundLeaf({ pair, round, ids }), path) === record.prices
+  if (!isIncluded) throw new InvalidDataError('the record of its day does not contain it')
   return getMedianId(ids) === id ? 'price' : 'proposal'
 }
 
-/** The root to which a path leads that is not trusted. @throws {InvalidDataError} when it is malformed */
+/**
+ * Follows an untrusted Merkle path from a hash, and returns the root that it leads to.
+ *
+ * @throws {InvalidDataError} if the path is not an array of hashes
+ */
 export function computeRootFromHexPath(hash: Uint8Array, path: unknown): Hex {
-  if (!Array.isArray(path) || !path.every(isHash))
-    throw new InvalidDataError('a path to the record of its day is malformed')
+  if (!v.is(MerklePathSchema, path)) throw new InvalidDataError('a Merkle path to the record of its day is malformed')
   return toHex(computeRootFromPath(hash, path.map(fromHex)))
 }

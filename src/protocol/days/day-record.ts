@@ -1,12 +1,16 @@
+/**
+ * The record that signers sign after each day. It commits to all of the day's prices and to the earlier records, so no price can
+ * be added, removed or changed later without it being noticed. This file defines the record, which rounds belong to a day, who
+ * must sign the record, and how its Merkle trees are built. "Signed days" in docs/protocol.md is the specification.
+ */
 import { groupBy } from '../../lib/group-by.ts'
 import { memoize } from '../../lib/memoize.ts'
-import { DAY_MS } from '../../lib/time.ts'
 import { formatUtcTime } from '../../lib/text.ts'
+import { DAY_MS } from '../../lib/time.ts'
 import type { Address } from '../address.ts'
 import { type DataToSign, Struct, hashString } from '../eip712.ts'
-import { type Hex, ZERO_HASH, fromHex, toHex, writeUint64, writeHex } from '../hex.ts'
+import { type Hex, ZERO_HASH, fromHex, toHex, writeHex, writeUint64 } from '../hex.ts'
 import { keccak256 } from '../keccak.ts'
-import { hashLeaf, computeMerklePath, computeMerkleRoot } from './merkle-tree.ts'
 import { type ConstantsByRound, type NetworkConstants, isSimulatedNetwork } from '../network.ts'
 import {
   type PriceStatement,
@@ -15,38 +19,40 @@ import {
   type StatementId,
   inferIntervalSeconds,
 } from '../statement.ts'
+import { computeMerklePath, computeMerkleRoot, hashLeaf } from './merkle-tree.ts'
 
-/** A day of a network, counted since 1970. */
+/** The number of days since the Unix epoch. Days are UTC days, except in simulated networks, where they last 60 rounds. */
 export type DayNumber = number & { readonly __brand: 'DayNumber' }
+
 /** The EIP-712 digest of a {@link DayRecord}. */
 export type DayRecordId = Hex & { readonly __brand: 'DayRecordId' }
 
-/** The `history` of a record contains records up to so many days before it: they can get no more signatures. */
+/** A record's `history` covers only records that are at least this many days older, because those can gain no more signatures. */
 export const HISTORY_DELAY_DAYS = 8
 
-/** What the signers of a network sign after a day: which prices it had, and no others. */
 export interface DayRecord {
   readonly network: string
   readonly day: DayNumber
-  /** Merkle root over all rounds of all pairs. */
+  /** The Merkle root of all of the day's rounds, for all pairs. */
   readonly prices: Hex
-  /** The last price of each pair that has one, in order of pair. */
+  /** The id of the day's last price for each pair that had a price, sorted by pair. */
   readonly closes: readonly StatementId[]
-  /** Merkle root over the ids of earlier records; zeros when there is none. */
+  /** The Merkle root of the ids of earlier records, or all zeros if there are none. */
   readonly history: Hex
 }
 
-/** The undisputed statements of a pair in a round, in order of price and id. */
+/** The undisputed statements of one pair in one round. Each of these is a leaf in the day's Merkle tree. */
 export interface RoundContent {
   readonly pair: string
   readonly round: Round
+  /** Sorted by price and then by id. Empty if the round has no price. */
   readonly ids: readonly StatementId[]
 }
 
 export interface UnsignedDay {
   readonly id: DayRecordId
   readonly record: DayRecord
-  /** The days whose records are in `history`, in ascending order. */
+  /** The days whose records are in the record's `history`, in ascending order. */
   readonly historyDays: readonly DayNumber[]
 }
 
@@ -54,250 +60,294 @@ export interface SignedDay extends UnsignedDay {
   readonly signatures: ReadonlyMap<Address, Signature>
 }
 
-const DAY = /* @__PURE__ */ new Struct('Day', {
+// What gets signed
+
+const DAY_STRUCT = /* @__PURE__ */ new Struct('Day', {
   Day: 'uint64 day, bytes32 prices, bytes32[] closes, bytes32 history',
+})
+const ANNOUNCEMENT_STRUCT = /* @__PURE__ */ new Struct('DayAnnouncement', {
+  DayAnnouncement: 'uint64 day, bytes32 record',
+})
+const CONFIRMATION_STRUCT = /* @__PURE__ */ new Struct('DayConfirmation', {
+  DayConfirmation: 'uint64 day, bytes32 record',
 })
 
 export function getDayDataToSign(record: DayRecord): DataToSign {
-  return DAY.getDataToSign(record.network, record)
+  return DAY_STRUCT.getDataToSign(record.network, record)
 }
 
-/** The digest of {@link getDayDataToSign}. */
 export const computeRecordId: (record: DayRecord) => DayRecordId = /* @__PURE__ */ memoize(
-  (record) => DAY.computeDigest(record.network, record) as DayRecordId,
+  (record) => DAY_STRUCT.computeDigest(record.network, record) as DayRecordId,
 )
 
-const ANNOUNCEMENT = /* @__PURE__ */ new Struct('DayAnnouncement', { DayAnnouncement: 'uint64 day, bytes32 record' })
-const CONFIRMATION = /* @__PURE__ */ new Struct('DayConfirmation', { DayConfirmation: 'uint64 day, bytes32 record' })
-
-/** What a signer says that it has computed: it may sign another record of the day. */
+/** An announcement tells peers which record a signer has computed. It is not binding: the signer may still sign a different one. */
 export function getAnnouncementDataToSign(network: string, day: DayNumber, record: DayRecordId): DataToSign {
-  return ANNOUNCEMENT.getDataToSign(network, { day, record })
+  return ANNOUNCEMENT_STRUCT.getDataToSign(network, { day, record })
 }
 
-/** What a signer of today says of the complete record of a day whose signers have left: it knew the record in time. */
+/**
+ * With a confirmation, a current signer vouches for a record whose signers have left the network. It states that it already knew
+ * the record while they were still signers.
+ */
 export function getConfirmationDataToSign(network: string, day: DayNumber, record: DayRecordId): DataToSign {
-  return CONFIRMATION.getDataToSign(network, { day, record })
+  return CONFIRMATION_STRUCT.getDataToSign(network, { day, record })
 }
 
-/** In networks of simulated prices, a "day" has so many rounds, so that its end can be seen. */
+// Days and rounds
+
+/** Simulated networks have short days, so that someone who tries out the software soon sees a day being signed. */
 const ROUNDS_PER_SIMULATED_DAY = 60
 
-type DayTiming = Pick<ConstantsByRound, 'network' | 'intervalMs'>
+/** The settings that determine which rounds belong to a day. */
+export type DayTiming = Pick<ConstantsByRound, 'network' | 'intervalMs'>
 
 function getDayLengthMs({ network, intervalMs }: DayTiming): number {
   return isSimulatedNetwork(network) ? ROUNDS_PER_SIMULATED_DAY * intervalMs : DAY_MS
 }
 
-/** The day in which a round begins. */
-export function getDayOfRound(round: Round, constants: DayTiming): DayNumber {
-  return Math.floor((round * constants.intervalMs) / getDayLengthMs(constants)) as DayNumber
+/** A round belongs to the day on which it starts. */
+export function getDayOfRound(round: Round, timing: DayTiming): DayNumber {
+  return Math.floor((round * timing.intervalMs) / getDayLengthMs(timing)) as DayNumber
 }
 
-/** When a day begins, milliseconds since the Unix epoch. */
-export function getDayStartMs(day: number, constants: DayTiming): number {
-  return day * getDayLengthMs(constants)
+/** Returns the start of a day, in milliseconds since the Unix epoch. */
+export function getDayStartMs(day: number, timing: DayTiming): number {
+  return day * getDayLengthMs(timing)
 }
 
-/** The first round that begins in a day. */
-export function getFirstRoundOfDay(day: number, constants: DayTiming): Round {
-  return Math.ceil(getDayStartMs(day, constants) / constants.intervalMs) as Round
+/** Returns the first round that starts on or after the start of a day. */
+export function getFirstRoundOfDay(day: number, timing: DayTiming): Round {
+  return Math.ceil(getDayStartMs(day, timing) / timing.intervalMs) as Round
 }
 
-/** The days between the first and the last of these that are not among them. @param days - in ascending order */
+/** Returns the gaps in an ascending list of days: the days between its first and last entry that it doesn't contain. */
 export function findMissingDays(days: readonly DayNumber[]): readonly DayNumber[] {
-  const [first = 0, known] = [days[0], new Set(days)]
-  const all = Array.from({ length: (days.at(-1) ?? 0) - first }, (_, index) => (first + index) as DayNumber)
-  return all.filter((day) => !known.has(day))
+  const first = days[0] ?? 0
+  const last = days.at(-1) ?? 0
+  const listedDays = new Set(days)
+  const allDays = Array.from({ length: last - first }, (_, index) => (first + index) as DayNumber)
+  return allDays.filter((day) => !listedDays.has(day))
 }
 
-/** The day in words: its date in UTC, or its rounds in a network of simulated prices. */
+/** Formats a day for messages: as its UTC date, or as its range of rounds in a simulated network. */
 export function formatDay(day: DayNumber, network: string): string {
   if (!isSimulatedNetwork(network)) return formatUtcTime(day * DAY_MS).slice(0, 10)
-  return `rounds ${day * ROUNDS_PER_SIMULATED_DAY} to ${(day + 1) * ROUNDS_PER_SIMULATED_DAY - 1}`
+
+  const firstRound = day * ROUNDS_PER_SIMULATED_DAY
+  const lastRound = (day + 1) * ROUNDS_PER_SIMULATED_DAY - 1
+  return `rounds ${firstRound} to ${lastRound}`
 }
 
 /**
- * As {@link formatDay}, but a day of simulated prices is named by the time at which it begins.
+ * Like {@link formatDay}, but labels a simulated day with its start time.
  *
- * @param price - one of the network: the length of its rounds follows from it
+ * @param samplePrice - any price from the same network, from which the round length is inferred
  */
 export function formatDayLabel(
   day: DayNumber,
-  price: Pick<PriceStatement, 'network' | 'round' | 'observedAt'>,
+  samplePrice: Pick<PriceStatement, 'network' | 'round' | 'observedAt'>,
 ): string {
-  const { network, round, observedAt } = price
-  const [seconds, longest] = inferIntervalSeconds(round, observedAt)
-  if (!isSimulatedNetwork(network) || seconds !== longest) return formatDay(day, network)
-  return formatUtcTime(getDayStartMs(day, { network, intervalMs: 1_000 * seconds })).replace(':00Z', 'Z')
+  const { network, round, observedAt } = samplePrice
+  const [minSeconds, maxSeconds] = inferIntervalSeconds(round, observedAt)
+  const isIntervalKnown = minSeconds === maxSeconds
+  if (!isSimulatedNetwork(network) || !isIntervalKnown) return formatDay(day, network)
+
+  const startMs = getDayStartMs(day, { network, intervalMs: 1_000 * minSeconds })
+  // A simulated day always starts on a full minute, so the seconds are left out.
+  return formatUtcTime(startMs).replace(':00Z', 'Z')
 }
 
-/** Who signs a day. */
-export interface DaySigners {
-  readonly isSigner: (signer: Address) => boolean
-  /** Signatures that make a record complete: more than two thirds of the signers, and the quorum of the network. */
-  readonly requiredSignatures: number
-}
+// Who signs a day
 
-/** Whose signatures count, by round. */
+/** Provides the signers and the quorum that apply in each round of a network. */
 export interface DayRules extends DayTiming {
   readonly at: (round: Round) => Pick<NetworkConstants, 'signers' | 'minimumSigners'>
 }
 
-/** The signers of the first round after the day: they have seen all of it. Where anybody may sign, only the quorum counts. */
+export interface DaySigners {
+  readonly isSigner: (address: Address) => boolean
+  /** The number of signatures that make a record complete. See {@link getRequiredDaySignatures}. */
+  readonly requiredSignatures: number
+}
+
+/** A round that is later than any real one. The signers of this round are those that have not left: the current signers. */
+export const MAX_ROUND = Number.MAX_SAFE_INTEGER as Round
+
+/** A day is signed by the signers of the first round after it, because by then they have seen the whole day. */
 export function getDaySigners(day: DayNumber, rules: DayRules): DaySigners {
   return getDaySignersAtRound(getFirstRoundOfDay(day + 1, rules), rules)
 }
 
 function getDaySignersAtRound(round: Round, rules: DayRules): DaySigners {
   const { signers, minimumSigners } = rules.at(round)
-  const size = signers.open ? 0 : signers.getSizeAt(round)
+  // An open network has no fixed number of signers, so only the quorum applies.
+  const signerCount = signers.open ? 0 : signers.getSizeAt(round)
   return {
-    isSigner: (signer) => signers.allows(signer, round),
-    requiredSignatures: getRequiredDaySignatures(size, minimumSigners),
+    isSigner: (address) => signers.allows(address, round),
+    requiredSignatures: getRequiredDaySignatures(signerCount, minimumSigners),
   }
 }
 
-/** How many signatures complete a record: more than two thirds of the signers, and at least the quorum. */
+/** A record is complete once more than two thirds of the signers, and at least a quorum, have signed it. */
 export function getRequiredDaySignatures(signerCount: number, quorum: number): number {
   return Math.max(quorum, Math.floor((2 * signerCount) / 3) + 1)
 }
 
-/** Later than every round that anybody names. */
-export const MAX_ROUND = Number.MAX_SAFE_INTEGER as Round
-
 /**
- * Whether more than a third of the present signers are among these, so that one of them is honest and signed in time: former
- * signers can sign a day of their time today.
+ * Returns whether the given addresses include more than a third of the current signers. At least one of those is honest, so the
+ * record was not backdated. This check is needed because former signers can still sign a record for a day on which they were
+ * signers.
  *
- * @param round - the present one. @default the signers without a last round are present
+ * @param currentRound - by default, the current signers are those that have no last round
  */
 export function hasEnoughCurrentSigners(
   signers: Iterable<Address>,
   rules: DayRules,
-  round: Round = MAX_ROUND,
+  currentRound: Round = MAX_ROUND,
 ): boolean {
-  const { isSigner: has, requiredSignatures: needed } = getDaySignersAtRound(round, rules)
-  return Array.from(signers).filter(has).length >= needed / 2
+  const { isSigner, requiredSignatures } = getDaySignersAtRound(currentRound, rules)
+  const currentSigners = Array.from(signers).filter(isSigner)
+  return currentSigners.length >= requiredSignatures / 2
 }
 
+// Building a record
+
 /**
- * The record of a day.
+ * Computes the record of a day.
  *
- * @param contents - all rounds of the day for all pairs of the network, also those without a price
- * @param history - the complete records of {@link UnsignedDay.historyDays}
+ * @param rounds - every round of the day for every pair of the network, including the rounds without a price
+ * @param earlierRecords - the complete records that go into the record's `history`
  */
 export function createUnsignedDay(
   { network, day }: Pick<DayRecord, 'network' | 'day'>,
-  contents: readonly RoundContent[],
-  history: readonly DayRecord[],
+  rounds: readonly RoundContent[],
+  earlierRecords: readonly DayRecord[],
 ): UnsignedDay {
   const record = {
     network,
     day,
-    prices: computePricesRoot(contents),
-    closes: findClosingIds(contents),
-    history: computeRecordsRoot(history.map(computeRecordId)),
+    prices: computePricesRoot(rounds),
+    closes: findClosingIds(rounds),
+    history: computeRecordsRoot(earlierRecords.map(computeRecordId)),
   }
-  const historyDays = history.map((each) => each.day).toSorted((a, b) => a - b)
+  const historyDays = earlierRecords.map((earlier) => earlier.day).toSorted((a, b) => a - b)
   return { id: computeRecordId(record), record, historyDays }
 }
 
+/** Returns the id of each pair's last price, sorted by pair. */
+function findClosingIds(rounds: readonly RoundContent[]): readonly StatementId[] {
+  const lastRoundByPair = new Map<string, RoundContent>()
+  for (const content of rounds) {
+    const lastRound = lastRoundByPair.get(content.pair)?.round ?? 0
+    if (content.ids.length > 0 && content.round >= lastRound) lastRoundByPair.set(content.pair, content)
+  }
+
+  const lastRounds = [...lastRoundByPair.values()].toSorted((a, b) => (a.pair < b.pair ? -1 : 1))
+  return lastRounds.map(({ ids }) => getMedianId(ids) as StatementId)
+}
+
+/** Returns the id of a round's price: the middle one of its sorted ids, or the lower of the middle two. */
+export function getMedianId(ids: RoundContent['ids']): StatementId | undefined {
+  return ids[(ids.length - 1) >> 1]
+}
+
 /**
- * Whether a day has a record that counts, as two later ones show: the `history` of the second one is the first that can contain
- * it.
+ * Infers whether a day has a record, from the `history` of two other records. The day's record would first appear in a `history`
+ * {@link HISTORY_DELAY_DAYS} later. So if the `history` is the same before and after that point, the day has no record.
  *
- * @param before - undefined for the days before the first record
- * @returns undefined if they do not show it
+ * @param before - a record from before that point, or undefined if there is none
+ * @param after - a record from that point or later
+ * @returns undefined if the two records are inconclusive
  */
 export function inferRecordExists(
   day: number,
   before: Pick<DayRecord, 'day' | 'history'> | undefined,
   after: Pick<DayRecord, 'day' | 'history'>,
 ): boolean | undefined {
-  const settled = day + HISTORY_DELAY_DAYS
-  if (after.day < settled) return undefined
+  const inclusionDay = day + HISTORY_DELAY_DAYS
+  if (after.day < inclusionDay) return undefined
   if (before === undefined) return after.history === ZERO_HASH ? false : undefined
-  if (before.day >= settled) return undefined
+  if (before.day >= inclusionDay) return undefined
   if (before.history === after.history) return false
-  // Otherwise, they can differ by the record of another day.
-  return before.day === settled - 1 && after.day === settled ? true : undefined
+
+  // Unless the two records are from consecutive days, their histories could differ by the record of some other day.
+  const areConsecutive = before.day === inclusionDay - 1 && after.day === inclusionDay
+  return areConsecutive ? true : undefined
 }
 
-/** The Merkle root over the ids of earlier records. */
+// The `history` tree, whose leaves are the ids of earlier records
+
+/** Computes a record's `history`. */
 export const computeRecordsRoot = /* @__PURE__ */ memoize((ids: readonly DayRecordId[]): Hex => {
   return ids.length === 0 ? ZERO_HASH : toHex(computeMerkleRoot(hashRecordLeaves(ids)))
 })
 
-/** The hashes that lead from one of these records to the root over all of them. */
+/** Computes the Merkle path from the record `id` to the root of `ids`. */
 export function computeRecordsPath(ids: readonly DayRecordId[], id: DayRecordId): readonly Uint8Array[] {
   return computeMerklePath(hashRecordLeaves(ids), hashRecordLeaf(id))
 }
 
 const hashRecordLeaves = /* @__PURE__ */ memoize((ids: readonly DayRecordId[]) => ids.map(hashRecordLeaf))
 
-/** The leaf of a record in the `history` of later ones. */
 export function hashRecordLeaf(id: DayRecordId): Uint8Array {
   return hashLeaf(fromHex(id))
 }
 
-/** The Merkle root over all rounds of a day. Those of each pair have a tree of their own, so that a pair can be proven alone. */
-export function computePricesRoot(contents: readonly RoundContent[]): Hex {
-  return toHex(computeMerkleRoot(computePairRoots(contents)))
+// The `prices` tree. Each pair has its own subtree of rounds, so that one pair can be proven without the others.
+
+/** Computes a record's `prices` from the rounds of all pairs. */
+export function computePricesRoot(rounds: readonly RoundContent[]): Hex {
+  return toHex(computeMerkleRoot(computePairRoots(rounds)))
 }
 
-/** The root over all rounds of one pair. */
-export function computePairRoot(contents: readonly RoundContent[]): Uint8Array {
-  return computeMerkleRoot(hashRoundLeaves(contents))
-}
-
-/** The hashes that lead from one of these rounds of a pair to the root over them. */
-export function computeRoundPath(contents: readonly RoundContent[], round: RoundContent): readonly Uint8Array[] {
-  return computeMerklePath(hashRoundLeaves(contents), hashRoundLeaf(round))
-}
-
-/** The hashes that lead from the root over all rounds of a pair to `prices`. */
-export function computePairPath(contents: readonly RoundContent[], pair: string): readonly Uint8Array[] {
-  return computeMerklePath(computePairRoots(contents), computePairRoot(contents.filter((each) => each.pair === pair)))
-}
-
-/** The roots over all rounds of each pair, of which `prices` is the root. */
-export const computePairRoots = /* @__PURE__ */ memoize((contents: readonly RoundContent[]): readonly Uint8Array[] => {
-  return Array.from(groupBy(contents, ({ pair }) => pair).values(), computePairRoot)
+/** Computes the root of each pair's subtree from the rounds of all pairs. */
+export const computePairRoots = /* @__PURE__ */ memoize((rounds: readonly RoundContent[]): readonly Uint8Array[] => {
+  const roundsByPair = groupBy(rounds, ({ pair }) => pair)
+  return Array.from(roundsByPair.values(), computePairRoot)
 })
 
-const hashRoundLeaves = /* @__PURE__ */ memoize((contents: readonly RoundContent[]) => contents.map(hashRoundLeaf))
-
-/** The leaf of a round: `abi.encode(keccak256(pair), round, keccak256(ids))`. */
-export function hashRoundLeaf({ pair, round, ids }: RoundContent): Uint8Array {
-  const hash = hashStatementIds(ids)
-  roundWords.set(hashString(pair))
-  writeUint64(round, roundWords, 64)
-  roundWords.set(hash, 64)
-  return hashLeaf(roundWords)
+/** Computes the root of one pair's subtree. */
+export function computePairRoot(pairRounds: readonly RoundContent[]): Uint8Array {
+  return computeMerkleRoot(hashRoundLeaves(pairRounds))
 }
 
-const roundWords = new Uint8Array(96)
+/** Computes the Merkle path from one round to the root of its pair's subtree. */
+export function computeRoundPath(pairRounds: readonly RoundContent[], round: RoundContent): readonly Uint8Array[] {
+  return computeMerklePath(hashRoundLeaves(pairRounds), hashRoundLeaf(round))
+}
 
+/** Computes the Merkle path from the root of a pair's subtree to the record's `prices`. */
+export function computePairPath(rounds: readonly RoundContent[], pair: string): readonly Uint8Array[] {
+  const pairRounds = rounds.filter((content) => content.pair === pair)
+  return computeMerklePath(computePairRoots(rounds), computePairRoot(pairRounds))
+}
+
+const hashRoundLeaves = /* @__PURE__ */ memoize((rounds: readonly RoundContent[]) => rounds.map(hashRoundLeaf))
+
+// These buffers are reused, because allocating an array of this size takes a quarter as long as computing a hash.
+/** The three 32-byte words of a round's leaf. */
+const roundBuffer = new Uint8Array(96)
+/** Room for 16 ids, which is enough for most rounds. */
+const idsBuffer = new Uint8Array(512)
+
+/** Computes the leaf of a round, from `abi.encode(keccak256(pair), round, keccak256(ids))`. */
+export function hashRoundLeaf({ pair, round, ids }: RoundContent): Uint8Array {
+  const idsHash = hashStatementIds(ids)
+  roundBuffer.set(hashString(pair))
+  // The round number ends at byte 64, and the hash of the ids starts there.
+  writeUint64(round, roundBuffer, 64)
+  roundBuffer.set(idsHash, 64)
+  return hashLeaf(roundBuffer)
+}
+
+/**
+ * Computes the keccak256 hash of the concatenated ids.
+ *
+ * @throws {InvalidDataError} if an id is malformed
+ */
 export function hashStatementIds(ids: readonly StatementId[]): Uint8Array {
   const size = 32 * ids.length
-  const joined = size > idWords.length ? new Uint8Array(size) : idWords.subarray(0, size)
-  ids.forEach((id, index) => writeHex(id, joined, 32 * index, 32))
-  return keccak256(joined)
-}
-
-/** Room for the ids of most rounds, since new arrays of this size take as long as a quarter of a hash. */
-const idWords = new Uint8Array(512)
-
-function findClosingIds(contents: readonly RoundContent[]): readonly StatementId[] {
-  const last = new Map<string, RoundContent>()
-  for (const content of contents) {
-    if (content.ids.length > 0 && content.round >= (last.get(content.pair)?.round ?? 0)) last.set(content.pair, content)
-  }
-  return [...last].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, { ids }]) => getMedianId(ids) as StatementId)
-}
-
-/** The statement whose price is that of its round: the middle one, or the lower one of the middle two. */
-export function getMedianId(ids: RoundContent['ids']): StatementId | undefined {
-  return ids[(ids.length - 1) >> 1]
+  const concatenated = size > idsBuffer.length ? new Uint8Array(size) : idsBuffer.subarray(0, size)
+  ids.forEach((id, index) => writeHex(id, concatenated, 32 * index, 32))
+  return keccak256(concatenated)
 }

@@ -1,69 +1,83 @@
+/**
+ * Merkle trees that contracts can verify with OpenZeppelin's `MerkleProof`. Leaves are hashed twice and sorted. The two children
+ * of a node are also sorted before they are hashed, so a path doesn't need to specify left or right.
+ */
 import { InvalidDataError } from '../../lib/errors.ts'
 import { memoize } from '../../lib/memoize.ts'
 import { equalBytes } from '../hex.ts'
 import { keccak256 } from '../keccak.ts'
 
-/**
- * Merkle trees as `MerkleProof` of OpenZeppelin verifies them in contracts: leaves are hashed twice and in ascending order,
- * and so are the two hashes below each node.
- */
+const HASH_BYTES = 32
 
-/** @param value - ABI-encoded */
-export function hashLeaf(value: Uint8Array): Uint8Array {
-  // V8 would have to move a new array to a buffer of its own first, which takes half as long as a hash.
-  leaf.set(keccak256(value))
-  return keccak256(leaf)
+// These buffers are reused. V8 would first have to move a new array off the heap, which takes half as long as computing a hash.
+const leafBuffer = new Uint8Array(HASH_BYTES)
+const pairBuffer = new Uint8Array(2 * HASH_BYTES)
+
+/** Computes the leaf for an ABI-encoded value. */
+export function hashLeaf(encodedValue: Uint8Array): Uint8Array {
+  leafBuffer.set(keccak256(encodedValue))
+  return keccak256(leafBuffer)
 }
 
-const leaf = new Uint8Array(32)
-
-/** The root over some hashes, in any order; at least one. */
-export function computeMerkleRoot(hashes: readonly Uint8Array[]): Uint8Array {
-  return buildTree(hashes).at(-1) as Uint8Array
+/** Computes the root of one or more leaves. Their order doesn't matter. */
+export function computeMerkleRoot(leaves: readonly Uint8Array[]): Uint8Array {
+  return buildTree(leaves).at(-1) as Uint8Array
 }
 
 /**
- * The hashes that lead from one of these hashes to their root: see {@link computeRootFromPath}.
+ * Computes the Merkle path of a leaf: the sibling hashes that {@link computeRootFromPath} needs to get from it to the root.
  *
- * @throws {InvalidDataError} when it is none of them
+ * @throws {InvalidDataError} if `leaf` is not one of `leaves`
  */
-export function computeMerklePath(hashes: readonly Uint8Array[], from: Uint8Array): readonly Uint8Array[] {
-  const nodes = buildTreeCached(hashes)
+export function computeMerklePath(leaves: readonly Uint8Array[], leaf: Uint8Array): readonly Uint8Array[] {
+  const nodes = buildTreeCached(leaves)
+  let index = nodes.findIndex((node) => equalBytes(node, leaf))
+  if (index === -1 || index >= leaves.length) throw new InvalidDataError('the tree does not contain this hash')
+
   const path: Uint8Array[] = []
-  let index = nodes.findIndex((node) => equalBytes(node, from))
-  if (index === -1 || index >= hashes.length) throw new InvalidDataError('the tree does not contain this hash')
-  for (; index < nodes.length - 1; index = hashes.length + (index >> 1)) path.push(nodes[index ^ 1] as Uint8Array)
+  const rootIndex = nodes.length - 1
+  while (index < rootIndex) {
+    const siblingIndex = index ^ 1
+    path.push(nodes[siblingIndex] as Uint8Array)
+    // Move up to the parent.
+    index = leaves.length + (index >> 1)
+  }
   return path
 }
 
-/** The root of a tree that contains a hash. */
-export function computeRootFromPath(hash: Uint8Array, path: readonly Uint8Array[]): Uint8Array {
-  return path.reduce(hashPair, hash)
+/** Follows a Merkle path from a leaf, and returns the root that it leads to. */
+export function computeRootFromPath(leaf: Uint8Array, path: readonly Uint8Array[]): Uint8Array {
+  return path.reduce(hashPair, leaf)
 }
 
-/** First the given hashes, then the hash of each two in turn, until one is left: the root. */
-function buildTree(hashes: readonly Uint8Array[]): readonly Uint8Array[] {
-  const nodes = hashes.toSorted(compareHashes)
+/**
+ * Returns all nodes of a tree in one array. It starts with the sorted leaves. The parent of each two consecutive nodes is then
+ * appended, until only one node has no parent. That last node is the root.
+ */
+function buildTree(leaves: readonly Uint8Array[]): readonly Uint8Array[] {
+  const nodes = leaves.toSorted(compareHashes)
   for (let index = 0; index < nodes.length - 1; index += 2) {
     nodes.push(hashPair(nodes[index] as Uint8Array, nodes[index + 1] as Uint8Array))
   }
   return nodes
 }
 
-/** Only for paths: V8 frees the values of a `WeakMap` late, and most trees are needed once, for their root. */
+/** Only paths use the cache. Most trees are built just once to get their root, and V8 is slow to free a `WeakMap`'s values. */
 const buildTreeCached = /* @__PURE__ */ memoize(buildTree)
 
 function hashPair(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const isAscending = compareHashes(a, b) < 0
-  joined.set(isAscending ? a : b)
-  joined.set(isAscending ? b : a, 32)
-  return keccak256(joined)
+  if (compareHashes(a, b) < 0) {
+    pairBuffer.set(a)
+    pairBuffer.set(b, HASH_BYTES)
+  } else {
+    pairBuffer.set(b)
+    pairBuffer.set(a, HASH_BYTES)
+  }
+  return keccak256(pairBuffer)
 }
 
-const joined = new Uint8Array(64)
-
 function compareHashes(a: Uint8Array, b: Uint8Array): number {
-  for (let index = 0; index < 32; index++) {
+  for (let index = 0; index < HASH_BYTES; index++) {
     const difference = (a[index] ?? 0) - (b[index] ?? 0)
     if (difference !== 0) return difference
   }

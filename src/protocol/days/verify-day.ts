@@ -1,136 +1,151 @@
+/** Verifies all prices that one pair had on one day against that day's record. This needs only hashes, and no signatures. */
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isStringArray } from '../../lib/json.ts'
 import { isAscending } from '../../lib/lists.ts'
-import { type ListedDayProof, type SignedRecord, computeRootFromHexPath } from './day-proof.ts'
-import {
-  type DayRecord,
-  type RoundContent,
-  getFirstRoundOfDay,
-  hashRoundLeaf,
-  computePairRoot,
-  getMedianId,
-} from './day-record.ts'
 import { type Hex, toHex } from '../hex.ts'
-import { computeMerkleRoot } from './merkle-tree.ts'
 import { parseStatement } from '../price-rules.ts'
 import { type PriceStatement, type StatementId, isNonNegativeInteger } from '../statement.ts'
 import { type PriceTypedData, computeStatementId, messageToStatementFields } from '../typed-data.ts'
+import { type ListedDayProof, type SignedRecord, computeRootFromHexPath } from './day-proof.ts'
+import {
+  type DayRecord,
+  type DayTiming,
+  type RoundContent,
+  computePairRoot,
+  getFirstRoundOfDay,
+  getMedianId,
+  hashRoundLeaf,
+} from './day-record.ts'
+import { computeMerkleRoot } from './merkle-tree.ts'
 
-/** Days as `/v1/rounds/signed` returns them. Nothing of it is trusted. */
+/** The response of `/v1/rounds/signed`. It is untrusted until it has been verified. */
 export interface ListedDays {
   /** Newest first. */
   readonly days: readonly ListedDay[]
   readonly signed: readonly SignedRecord[]
+  /** The cursor of the next page, or null on the last page. */
   readonly next: string | null
 }
 
+/** The rounds of one pair on one day, with their proof. */
 export interface ListedDay extends ListedDayProof {
-  /** The other pairs, if this one can lack rounds of the day. */
+  /** The rounds of the other pairs. They are included if this pair may cover only part of the day. */
   readonly others?: readonly PairRounds[]
-  /** The hashes that lead from the rounds of the pair to the `prices` of the record. */
+  /** The Merkle path from the root of this pair's rounds to the record's `prices`. */
   readonly pairPath: readonly Hex[]
-  readonly rounds: readonly (Pick<RoundContent, 'round' | 'ids'> & {
-    readonly price: Partial<PriceTypedData['message']> | null
-  })[]
+  readonly rounds: readonly ListedRound[]
 }
 
-export interface ProvenPrice {
-  readonly id: StatementId
-  readonly statement: PriceStatement
+export interface ListedRound extends Pick<RoundContent, 'round' | 'ids'> {
+  /** The signed fields of the round's median statement, or null if the round has no price. */
+  readonly price: Partial<PriceTypedData['message']> | null
 }
 
-/** They take a few milliseconds in a browser. */
-const ROUNDS_PER_YIELD = 48
-
-interface VerifyDayOptions {
-  readonly pair: string
-  /** Called after some rounds, so that long calculations can be interrupted. */
-  readonly yieldToEventLoop?: () => Promise<void>
-  /** An empty list, which gets the leaf of each round. */
-  readonly leaves?: Uint8Array[]
-}
-
-/**
- * Verifies the prices of a pair by the record of their day.
- *
- * @returns the price of each round that has one, in ascending order. They can be a part of the day: see {@link hasAllRoundsOfDay}
- * @throws {InvalidDataError} when they are not what was signed
- */
-export async function verifyDay(
-  { network, prices }: Pick<DayRecord, 'network' | 'prices'>,
-  { rounds, pairPath }: Pick<ListedDay, 'rounds' | 'pairPath'>,
-  { pair, yieldToEventLoop: endTurn, leaves = [] }: VerifyDayOptions,
-): Promise<readonly ProvenPrice[]> {
-  const found: ProvenPrice[] = []
-  for (const listed of rounds) {
-    const { leaf, price } = parseListedRound(listed, { network, pair })
-    leaves.push(leaf)
-    if (price !== undefined) found.push(price)
-    if (leaves.length % ROUNDS_PER_YIELD === 0) await endTurn?.()
-  }
-  if (computeRootFromHexPath(computeMerkleRoot(leaves), pairPath) === prices) return found
-  throw new InvalidDataError('its rounds are not those that were signed')
-}
-
-/**
- * Reads a round of a pair.
- *
- * @param json - nothing of it is trusted
- * @returns its leaf in the tree of its day, and its price, if it has one
- * @throws {InvalidDataError} when the price is not that of the round
- */
-export function parseListedRound(
-  json: ListedDay['rounds'][number] | null,
-  { network, pair }: Pick<PriceStatement, 'network' | 'pair'>,
-): { readonly leaf: Uint8Array; readonly price: ProvenPrice | undefined } {
-  const { round, ids, price } = json ?? {}
-  if (!isNonNegativeInteger(round) || !isStringArray(ids)) throw new InvalidDataError('a round is malformed')
-  // Throws if a text is no id.
-  const leaf = hashRoundLeaf({ pair, round, ids })
-  const id = getMedianId(ids)
-  if (id === undefined) return { leaf, price: undefined }
-  const { price: value, observedAt, source, proposer } = price ?? {}
-  const statement = parseStatement(
-    messageToStatementFields(network, { pair, price: value, round, observedAt, source, proposer }),
-  )
-  if (computeStatementId(statement) !== id)
-    throw new InvalidDataError(`the price of round ${round} is not what was signed`)
-  return { leaf, price: { id, statement } }
-}
-
-/** The rounds of a pair in a day. */
+/** The rounds of one pair on one day, without their prices. */
 export interface PairRounds {
   readonly pair: string
   readonly rounds: readonly Pick<RoundContent, 'round' | 'ids'>[]
 }
 
-/**
- * Whether these are all prices of a day: its pairs together give `prices` of its record, each pair once, with its rounds in
- * ascending order. Then a pair that is not among them had no price.
- *
- * If {@link hasAllRoundsOfDay a pair has all rounds}, the others need not be read.
- */
-export function matchesPricesRoot(prices: Hex, files: readonly PairRounds[]): boolean {
-  const pairs = files.filter(({ rounds }) => rounds.length > 0)
-  const isEachOnce = new Set(pairs.map(({ pair }) => pair)).size === pairs.length
-  const areAscending = pairs.every(({ rounds }) => isAscending(rounds, (a, b) => a.round < b.round))
-  if (pairs.length === 0 || !isEachOnce || !areAscending) return false
-  const roots = pairs.map(({ pair, rounds }) => computePairRoot(rounds.map(({ round, ids }) => ({ pair, round, ids }))))
-  return toHex(computeMerkleRoot(roots)) === prices
+/** A statement, and the id that was computed from it. */
+export interface ProvenPrice {
+  readonly id: StatementId
+  readonly statement: PriceStatement
+}
+
+/** A browser needs a few milliseconds to verify this many rounds. */
+const ROUNDS_PER_YIELD = 48
+
+interface VerifyDayOptions {
+  readonly pair: string
+  /** Called regularly, so that a long verification doesn't block a page and can be aborted. */
+  readonly yieldToEventLoop?: () => Promise<void>
+  /** Pass an empty array to receive the Merkle leaf of each round. */
+  readonly leaves?: Uint8Array[]
 }
 
 /**
- * Whether these are all rounds of a day. Otherwise, either the network had the pair only then, or somebody conceals the others:
- * their tree can be a part of the one that was signed. {@link matchesPricesRoot} tells which.
+ * Verifies that a pair's rounds are included in a day's record. This doesn't prove that no rounds were left out, which is what
+ * {@link hasAllRoundsOfDay} checks.
+ *
+ * @returns the price of each round that has one, in the order of the rounds
+ * @throws {InvalidDataError} if the rounds are malformed or don't match the record
  */
-export function hasAllRoundsOfDay(
-  day: number,
-  rounds: PairRounds['rounds'],
-  network: Parameters<typeof getFirstRoundOfDay>[1],
-): boolean {
-  const first = getFirstRoundOfDay(day, network)
-  return (
-    rounds.length === getFirstRoundOfDay(day + 1, network) - first &&
-    rounds.every(({ round }, index) => round === first + index)
-  )
+export async function verifyDay(
+  record: Pick<DayRecord, 'network' | 'prices'>,
+  { rounds, pairPath }: Pick<ListedDay, 'rounds' | 'pairPath'>,
+  { pair, yieldToEventLoop, leaves = [] }: VerifyDayOptions,
+): Promise<readonly ProvenPrice[]> {
+  const prices: ProvenPrice[] = []
+  for (const listedRound of rounds) {
+    const { leaf, price } = parseListedRound(listedRound, { network: record.network, pair })
+    leaves.push(leaf)
+    if (price !== undefined) prices.push(price)
+    if (leaves.length % ROUNDS_PER_YIELD === 0) await yieldToEventLoop?.()
+  }
+
+  const pairRoot = computeMerkleRoot(leaves)
+  if (computeRootFromHexPath(pairRoot, pairPath) !== record.prices) {
+    throw new InvalidDataError('its rounds do not match the signed record')
+  }
+  return prices
+}
+
+/**
+ * Parses an untrusted round, and verifies that its price is the median of its ids. This runs for every round in a year of
+ * prices, so it checks the fields directly instead of using a schema.
+ *
+ * @returns the round's Merkle leaf, and its price if it has one
+ * @throws {InvalidDataError} if the round is malformed, or its price doesn't hash to the median id
+ */
+export function parseListedRound(
+  json: ListedRound | null,
+  { network, pair }: Pick<PriceStatement, 'network' | 'pair'>,
+): { readonly leaf: Uint8Array; readonly price: ProvenPrice | undefined } {
+  const { round, ids, price: signedFields } = json ?? {}
+  if (!isNonNegativeInteger(round) || !isStringArray(ids)) throw new InvalidDataError('a round is malformed')
+
+  // Hashing throws if any of the strings is not a valid id.
+  const leaf = hashRoundLeaf({ pair, round, ids })
+  const id = getMedianId(ids)
+  if (id === undefined) return { leaf, price: undefined }
+
+  const { price, observedAt, source, proposer } = signedFields ?? {}
+  const fields = messageToStatementFields(network, { pair, price, round, observedAt, source, proposer })
+  const statement = parseStatement(fields)
+  if (computeStatementId(statement) !== id) {
+    throw new InvalidDataError(`the price of round ${round} is not what was signed`)
+  }
+  return { leaf, price: { id, statement } }
+}
+
+/**
+ * Returns whether the given pairs make up the whole of a day: their rounds hash to the record's `prices`, no pair is repeated,
+ * and each pair's rounds are in ascending order. If so, any other pair had no price on that day.
+ *
+ * This is only needed for a pair that fails {@link hasAllRoundsOfDay}.
+ */
+export function matchesPricesRoot(pricesRoot: Hex, allPairs: readonly PairRounds[]): boolean {
+  const pairs = allPairs.filter(({ rounds }) => rounds.length > 0)
+  const arePairsUnique = new Set(pairs.map(({ pair }) => pair)).size === pairs.length
+  const areRoundsAscending = pairs.every(({ rounds }) => isAscending(rounds, (a, b) => a.round < b.round))
+  if (pairs.length === 0 || !arePairsUnique || !areRoundsAscending) return false
+
+  const pairRoots = pairs.map(({ pair, rounds }) => {
+    const contents = rounds.map(({ round, ids }) => ({ pair, round, ids }))
+    return computePairRoot(contents)
+  })
+  return toHex(computeMerkleRoot(pairRoots)) === pricesRoot
+}
+
+/**
+ * Returns whether a pair's rounds are exactly the rounds of a day, in order.
+ *
+ * If they aren't, either the network had the pair for only part of the day, or someone is hiding rounds by presenting a subtree
+ * of the signed tree. {@link matchesPricesRoot} distinguishes the two cases.
+ */
+export function hasAllRoundsOfDay(day: number, rounds: PairRounds['rounds'], timing: DayTiming): boolean {
+  const firstRound = getFirstRoundOfDay(day, timing)
+  const roundCount = getFirstRoundOfDay(day + 1, timing) - firstRound
+  return rounds.length === roundCount && rounds.every(({ round }, index) => round === firstRound + index)
 }

@@ -9,7 +9,7 @@ export interface SinglePrice {
   readonly price: SignedPrice
 }
 
-/** The daily closes of a date range, or the prices at the times of some payments. */
+/** The daily closes of a date range (`closes`), or the prices at the times of some payments (`moments`). */
 export interface SeveralPrices {
   readonly kind: 'closes' | 'moments'
   readonly list: PriceList

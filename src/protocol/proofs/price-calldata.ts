@@ -1,6 +1,7 @@
-import { type Result } from '../../lib/result.ts'
+/** Encodes prices and their proofs in the ABI format that the contracts in `contracts/` accept. */
+import type { Result } from '../../lib/result.ts'
 import type { PriceDayProof } from '../days/day-proof.ts'
-import { hashStatementIds, getMedianId } from '../days/day-record.ts'
+import { getMedianId, hashStatementIds } from '../days/day-record.ts'
 import { hashString } from '../eip712.ts'
 import { type Hex, toHex } from '../hex.ts'
 import {
@@ -11,74 +12,97 @@ import {
   listSignatures,
 } from '../statement.ts'
 
-/** The function of `contracts/GossipPriceFeed.sol` that stores a price. Its selector is the first 4 bytes of the hash. */
-const SUBMIT = 'submit(uint256,uint256,address,(bytes32,bytes32)[])'
+/** The signature of the function in `contracts/GossipPriceFeed.sol` that stores a price. */
+const SUBMIT_FUNCTION = 'submit(uint256,uint256,address,(bytes32,bytes32)[])'
 
-/** An attestation, as far as the function takes it. */
+/** The parts of an attestation that `submit` needs. */
 interface SubmittedPrice {
   readonly statement: Pick<PriceStatement, 'price' | 'observedAt' | 'proposer'>
   readonly signatures: SignatureSet
 }
 
-/** The data of a transaction that submits a price to a feed contract: the ABI encoding of a call to `submit`. */
+/** Encodes the data of a transaction that submits a price to a feed contract. */
 export function encodeSubmitCalldata({ statement, signatures }: SubmittedPrice): Hex {
   const { price, observedAt, proposer } = statement
-  const compact = listSignatures(signatures).map(toCompactSignature)
-  return `${toHex(hashString(SUBMIT).subarray(0, 4))}${abiEncode([price, observedAt, proposer, compact])}`
+  const selector = toHex(hashString(SUBMIT_FUNCTION).subarray(0, 4))
+  const compactSignatures = listSignatures(signatures).map(toCompactSignature)
+  return `${selector}${abiEncode([price, observedAt, proposer, compactSignatures])}`
 }
 
 /**
- * What `pastPrice` of `contracts/GossipPrice.sol` takes; or why it would not take this price.
+ * Creates the argument for `pastPrice` in `contracts/GossipPrice.sol`, which proves that a statement was the price of its round
+ * on a signed day. Returns an error if the contract would reject it.
  *
- * @param day - what the record of its day says of the price; undefined without one
+ * @param dayProof - undefined if no signed record includes the price
  */
 export function createPastPriceProof(
   { id, statement }: Pick<Attestation, 'id' | 'statement'>,
-  day: PriceDayProof | undefined,
+  dayProof: PriceDayProof | undefined,
 ): Result<Hex> {
-  if (day === undefined) {
-    return { error: 'no signed record contains this price: it is of today, disputed, or older than the first record' }
+  if (dayProof === undefined) {
+    return { error: 'no signed record contains this price: it is from today, disputed, or older than the first record' }
   }
-  const price = getMedianId(day.ids)
-  if (price !== id) return { error: `this is another proposal of its round, whose price is ${price}` }
-  return encodePastPrice(statement, day)
+  const medianId = getMedianId(dayProof.ids)
+  if (medianId !== id) return { error: `this is only a proposal, and the price of its round is ${medianId}` }
+  return encodePastPrice(statement, dayProof)
 }
 
-/** The ABI encoding of the members of a `PastPrice`. */
+/** Encodes the fields of the contract's `PastPrice` struct, in the order in which the struct declares them. */
 export function encodePastPrice(
   { price, round, observedAt, source, proposer }: PriceStatement,
   { ids, path, record, historyPath, signed }: PriceDayProof,
 ): Hex {
-  const ofPrice = [price, round, observedAt, toHex(hashString(source)), proposer]
-  const ofDay = [ids, path, record.day, toHex(hashStatementIds(record.closes)), record.history]
-  const ofSigned = [signed.record.day, signed.record.prices, toHex(hashStatementIds(signed.record.closes))]
-  const compact = signed.signatures.map(toCompactSignature)
-  return `0x${abiEncode([...ofPrice, ...ofDay, historyPath, ...ofSigned, compact])}`
+  const statementFields = [price, round, observedAt, toHex(hashString(source)), proposer]
+  const dayRecordFields = [ids, path, record.day, toHex(hashStatementIds(record.closes)), record.history]
+  const signedRecordFields = [
+    historyPath,
+    signed.record.day,
+    signed.record.prices,
+    toHex(hashStatementIds(signed.record.closes)),
+    signed.signatures.map(toCompactSignature),
+  ]
+  return `0x${abiEncode([...statementFields, ...dayRecordFields, ...signedRecordFields])}`
 }
 
-/** The ABI encoding, without `0x`, of numbers and of lists whose items are encoded. */
-function abiEncode(members: readonly (bigint | number | Hex | readonly Hex[])[]): string {
-  let lists = ''
-  const words = members.map((member) => {
-    if (typeof member !== 'object') return encodeWord(member)
-    const offset = members.length * 32 + lists.length / 2
-    lists += encodeWord(member.length) + member.map((item) => item.slice(2)).join('')
-    return encodeWord(offset)
-  })
-  return words.join('') + lists
+type AbiWord = bigint | number | Hex
+
+/**
+ * ABI-encodes a tuple, and returns it without `0x`. The head has one word per value. For an array, that word is the offset at
+ * which the array's length and items follow in the tail.
+ *
+ * @param values - the items of arrays must already be encoded
+ */
+function abiEncode(values: readonly (AbiWord | readonly Hex[])[]): string {
+  const headBytes = 32 * values.length
+  let head = ''
+  let tail = ''
+  for (const value of values) {
+    if (typeof value === 'object') {
+      const tailBytes = tail.length / 2
+      head += encodeWord(headBytes + tailBytes)
+      tail += encodeWord(value.length) + value.map((item) => item.slice(2)).join('')
+    } else {
+      head += encodeWord(value)
+    }
+  }
+  return head + tail
 }
 
-/** Without `0x`. */
-function encodeWord(value: bigint | number | Hex): string {
+/** Encodes a value as 64 hexadecimal digits, without `0x`. */
+function encodeWord(value: AbiWord): string {
   return BigInt(value).toString(16).padStart(64, '0')
 }
 
 /**
- * The 64 bytes of ERC-2098: v, 27 or 28, becomes the highest bit of s, which is 0 in valid signatures.
+ * Shortens a signature to the 64 bytes of ERC-2098. The highest bit of a canonical s is always 0, so it can store whether v is
+ * 27 or 28.
  *
  * @see https://eips.ethereum.org/EIPS/eip-2098
  */
 function toCompactSignature({ signature }: ListedSignature): Hex {
-  const [r, s, v] = [signature.slice(0, 66), signature.slice(66, 130), signature.slice(130)]
-  return `${r as Hex}${encodeWord(BigInt(`0x${s}`) | (v === '1c' ? 1n << 255n : 0n))}`
+  const r = signature.slice(0, 66) as Hex
+  const s = BigInt(`0x${signature.slice(66, 130)}`)
+  const isV28 = signature.slice(130) === '1c'
+  const parityBit = isV28 ? 1n << 255n : 0n
+  return `${r}${encodeWord(s | parityBit)}`
 }

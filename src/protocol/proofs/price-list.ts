@@ -1,5 +1,13 @@
+/**
+ * The parts that files of daily closes and proofs of payments have in common. Each of them proves a list of prices for one pair.
+ *
+ * As with a single price, there are two steps. `verifyClosesProof` or `verifyMomentsProof` checks the hashes and signatures, and
+ * returns a {@link PriceList}. {@link evaluatePriceList} then compares the signers with those that the reader trusts.
+ */
+import * as v from 'valibot'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { memoize } from '../../lib/memoize.ts'
+import type { Err } from '../../lib/result.ts'
 import type { Address } from '../address.ts'
 import {
   type ListedDayProof,
@@ -10,14 +18,16 @@ import {
   verifyRecordInclusion,
 } from '../days/day-proof.ts'
 import { type DayRecord, computeRecordId } from '../days/day-record.ts'
-import { parsePrice } from '../price.ts'
-import { parseStatement } from '../price-rules.ts'
-import { recoverAddress } from '../recover-address.ts'
-import { type PriceStatement, isValidName, isPair } from '../statement.ts'
 import type { ProvenPrice } from '../days/verify-day.ts'
+import { NetworkNameSchema, PairSchema, getJsonFields } from '../json-schemas.ts'
+import { parseStatement } from '../price-rules.ts'
+import { parsePrice } from '../price.ts'
+import { recoverAddress } from '../recover-address.ts'
+import type { PriceStatement } from '../statement.ts'
 import { computeStatementId } from '../typed-data.ts'
 import {
   FORMER_SIGNERS_NOTE,
+  type PriceVerdict,
   type ReaderRules,
   type RecordEvidence,
   type SignedPrice,
@@ -25,89 +35,119 @@ import {
   evaluatePrice,
 } from './verify-price.ts'
 
-/** What all files with several prices of a pair have. */
+/** The JSON fields that every proof of a list of prices has. */
 export interface ListProof {
   readonly network: string
   readonly pair: string
-  /** The records that prove those of all days, each once. */
+  /** The signed records that prove the records of all days in the file. Days refer to them by index. */
   readonly signed: readonly SignedRecord[]
   readonly stamps?: readonly ListedTimestamp[]
 }
 
-/** The members of a statement, with the price as decimal text. */
+/** A statement as JSON, without its network and pair. The price is a decimal string. */
 export type PriceFields = Pick<PriceStatement, 'round' | 'observedAt' | 'source' | 'proposer'> & {
   readonly price: string
 }
 
-/** The prices of a file, with valid signatures and hashes. */
+/** The prices in a file whose hashes and signatures are valid. Nobody has checked yet whether the signers are trusted. */
 export interface PriceList extends Pick<ListProof, 'network' | 'pair'> {
-  /** What the file shows above the prices, after the pair and network. */
+  /** The values that the file displays after the pair and the network: its first and last day, or its time zone. */
   readonly about: readonly string[]
+  /** One entry for each day or time that the file lists. */
   readonly prices: readonly ListedPrice[]
-  /** Those of its time zone, which nobody has signed; empty if it has none. */
+  /** A description of the UTC offsets that the file assumes for its time zone, or an empty string. They are not signed. */
   readonly offsets: string
-  /** What it says of payments at these times: only their table has the key. */
+  /** The encrypted payments that these prices apply to. The key is in the table of payments, not in the file. */
   readonly payments?: string | undefined
-  /** The mappings and the rows without a value, encrypted with the same key. */
+  /** The mappings and the rows that have no value, encrypted with the same key as `payments`. */
   readonly ledger?: string | undefined
   /** Earlier days, for which files written by release 0.3 state that the absence of a price is not proven. */
   readonly unprovenBefore?: readonly string[]
 }
 
-/** A time or day of a file. */
+/** One entry of a list: the price at a time, or the closing or mean price of a day. */
 export interface ListedPrice extends FoundPrice {
-  /** What the file shows of it: the time or day, the price, and the time of that. */
+  /** The cells that the file displays for this entry. They start with the time or day, the price, and when it was observed. */
   readonly texts: readonly [at: string, price: string, ...others: string[]]
-  /** The time, milliseconds since the Unix epoch, or the day. */
+  /** A time in milliseconds since the Unix epoch, or the label of a day. */
   readonly at: number | string
+  /** Which price applies: the last one at the given time (`moment`), or the day's last or mean price. */
   readonly rule: 'moment' | 'close' | 'mean'
 }
 
-/** What a file proves of a time or day. */
+/** What a file proves about one of its entries. */
 export interface FoundPrice {
-  /** The price that counts, or those of which it is the mean; none without one. */
+  /** The entry's price, or all the prices that make up its mean. Empty if there is no price. */
   readonly prices: readonly SignedPrice[]
-  /** Whether this price counts, or there is none. `signed`: another one can count until the day is signed. */
+  /**
+   * - `proven`: signed records prove that this is the right price.
+   * - `no-price`: a signed record proves that there was no price.
+   * - `no-record`: later records prove that the day has no record, so its last price can never be proven.
+   * - `signed`: the price is signed, but another one may replace it until its day is signed.
+   * - `unproven`: nothing proves that this is the right price, or that there was none.
+   */
   readonly shown: 'proven' | 'no-price' | 'no-record' | 'signed' | 'unproven'
-  /** The records that show it. */
+  /** The records on which `shown` is based. */
   readonly provenBy: readonly RecordEvidence[]
 }
 
-/** A record, and why it counts. */
+/** A day's record, and the evidence that it was signed. */
 export interface ProvenRecord {
   readonly record: DayRecord
   readonly evidence: RecordEvidence
 }
 
+const ListProofSchema = v.object({ network: NetworkNameSchema, pair: PairSchema, signed: v.array(v.unknown()) })
+
 /**
- * Reads the signed records of a file.
+ * Recovers the signers of all signed records in an untrusted proof.
  *
- * @returns what reads those that they prove
- * @throws {InvalidDataError} when the file was changed or damaged
+ * @returns a function that verifies the record of one day against those signed records
+ * @throws {InvalidDataError} if the proof was modified or is corrupt. The returned function throws this too.
  */
-export function createRecordVerifier({
-  network,
-  pair,
-  signed,
-  stamps,
-}: ListProof): (proof: ListedDayProof) => ProvenRecord {
-  if (!isValidName(network) || !isPair(pair) || !Array.isArray(signed)) throw new InvalidDataError('it is incomplete')
-  const records = signed.map((each) => parseSignedRecord({ recover: recoverAddress }, each, network))
-  const stampOfDay = new Map<unknown, object>()
-  // A price is valid whatever its stamp is.
-  for (const stamp of [stamps ?? []].flat()) {
-    for (const each of [stamp?.days ?? []].flat()) stampOfDay.set(each?.day, { ...stamp, ...each })
-  }
-  return (proof) => {
-    const by = records[proof.signedBy]
-    if (by === undefined) throw new InvalidDataError('a signed record is missing')
-    const record = verifyRecordInclusion(by.record, proof)
-    const own = { day: record.day, id: computeRecordId(record), stamp: stampOfDay.get(record.day) }
-    return { record, evidence: { ...own, role: 'price', signedDay: by.record.day, signers: by.signers } }
+export function createRecordVerifier(listProof: ListProof): (dayProof: ListedDayProof) => ProvenRecord {
+  if (!v.is(ListProofSchema, listProof)) throw new InvalidDataError('it is incomplete')
+
+  const { network, signed, stamps } = listProof
+  const signedRecords = signed.map((json) => parseSignedRecord({ recover: recoverAddress }, json, network))
+  const timestampsByDay = indexTimestampsByDay(stamps)
+
+  return (dayProof) => {
+    const signedRecord = signedRecords[dayProof.signedBy]
+    if (signedRecord === undefined) throw new InvalidDataError('a signed record is missing')
+
+    const record = verifyRecordInclusion(signedRecord.record, dayProof)
+    const evidence: RecordEvidence = {
+      day: record.day,
+      id: computeRecordId(record),
+      stamp: timestampsByDay.get(record.day),
+      role: 'price',
+      signedDay: signedRecord.record.day,
+      signers: signedRecord.signers,
+    }
+    return { record, evidence }
   }
 }
 
-/** @throws {InvalidDataError} when a member is invalid */
+/**
+ * Expands untrusted {@link ListedTimestamp}s into one `TimestampProof` per day. It tolerates any malformed input, because a bad
+ * timestamp must not invalidate the prices.
+ */
+function indexTimestampsByDay(json: unknown): ReadonlyMap<unknown, object> {
+  const timestampsByDay = new Map<unknown, object>()
+  for (const timestamp of toArray(json).map(getJsonFields)) {
+    for (const coveredDay of toArray(timestamp['days']).map(getJsonFields)) {
+      timestampsByDay.set(coveredDay['day'], { ...timestamp, ...coveredDay })
+    }
+  }
+  return timestampsByDay
+}
+
+function toArray(json: unknown): readonly unknown[] {
+  return Array.isArray(json) ? json : [json]
+}
+
+/** @throws {InvalidDataError} if any field is invalid */
 export function parsePriceFields(
   { price, round, observedAt, source, proposer }: PriceFields,
   { network, pair }: Pick<ListProof, 'network' | 'pair'>,
@@ -116,82 +156,116 @@ export function parsePriceFields(
   return { id: computeStatementId(statement), statement }
 }
 
-/** Who has signed prices of a file, or records that have them. */
-export function getListSigners({ prices }: PriceList): ReadonlySet<Address> {
-  const signed = prices.flatMap((each) => [...each.prices, ...each.provenBy])
-  return new Set(signed.flatMap(({ signers }) => Array.from(signers)))
+/** Returns every address that signed one of a list's prices, or one of the records that prove them. */
+export function getListSigners(list: PriceList): ReadonlySet<Address> {
+  const pricesAndRecords = list.prices.flatMap((entry) => [...entry.prices, ...entry.provenBy])
+  return new Set(pricesAndRecords.flatMap(({ signers }) => Array.from(signers)))
 }
 
-/** What it proves to a reader. */
-export type ListedResult = ListedPrice['shown'] | 'fault'
+/** What an entry proves to a particular reader. `invalid` means that the reader doesn't trust enough of its signers. */
+export type ListedResult = ListedPrice['shown'] | 'invalid'
 
-/** Which prices of a file count for a reader. */
+/** The outcome of comparing a list's signers with those that the reader trusts. */
 export interface ListVerdict {
-  /** Of each time or day. */
+  /** The result of each entry, in the same order as the list. */
   readonly results: readonly ListedResult[]
-  /** Those of the reader's signers who confirm a price. */
+  /** The trusted signers that vouch for at least one of the prices. */
   readonly signers: readonly Address[]
-  /** The fewest that confirm one. */
+  /** The lowest number of trusted signers that vouch for any one price. */
   readonly minSignerCount: number
-  /** Why some do not count; undefined if all do. */
+  /** A message about the invalid entries, or undefined if there are none. */
   readonly problem: string | undefined
-  /** The days whose last price could be another one, or that could have one; undefined without any. */
+  /** A message about the days whose last price is not proven, or undefined if there are none. */
   readonly unproven: string | undefined
-  /** What a reader has to know of others. */
+  /** Caveats about the remaining entries. */
   readonly notes: readonly string[]
 }
 
-export function evaluatePriceList(
-  { prices: listed, unprovenBefore = [] }: PriceList,
-  rulesAt: ReaderRules,
-): ListVerdict {
-  const verdictOf = memoize((price: SignedPrice) => evaluatePrice(price, rulesAt))
-  const prices = [...new Set(listed.flatMap((each) => each.prices))]
-  const rules = prices[0] && createDayRules(prices[0].statement, rulesAt)
-  const recordFault = memoize(({ signedDay, signers }: RecordEvidence) =>
-    rules === undefined
-      ? 'no price shows the length of rounds'
-      : validateDaySigners({ day: signedDay }, signers, rules)?.error,
-  )
-  const judged = listed.map(({ texts: [at], prices: own, shown, provenBy }) => {
-    const unproven = provenBy.map(recordFault).find((fault) => fault !== undefined)
-    const ofPrice = own.map((price) => verdictOf(price).problem?.message).find((fault) => fault !== undefined)
-    // A later round without a price has to be proven, too.
-    const reason = ofPrice ?? (shown === 'proven' ? unproven : undefined)
-    const counted = unproven === undefined ? shown : 'unproven'
-    return { at, reason, result: reason === undefined ? counted : ('fault' as const), own }
-  })
-  const note = (text: string, result: ListedResult): string | undefined =>
-    formatNote(
-      text,
-      judged.flatMap((each) => (each.result === result ? each.at : [])),
-    )
-  const ofFormer = judged.flatMap(({ at, own }) => (own.some((price) => verdictOf(price).note !== undefined) ? at : []))
-  const fault = note('prices that are not proven', 'fault')
+interface EvaluatedEntry {
+  /** The entry's time or day, as the file displays it. */
+  readonly label: string
+  readonly result: ListedResult
+  /** Why the entry is invalid, if it is. */
+  readonly reason: string | undefined
+  /** Whether the verdict of any of its prices has a note. */
+  readonly hasNote: boolean
+}
+
+/** Decides for each entry of a list whether a reader with the given rules can rely on it. */
+export function evaluatePriceList(list: PriceList, getRules: ReaderRules): ListVerdict {
+  // Many entries can share the same price or the same record, so each of those is evaluated only once.
+  const prices = [...new Set(list.prices.flatMap((entry) => entry.prices))]
+  const getVerdict = memoize((price: SignedPrice) => evaluatePrice(price, getRules))
+  const validateRecord = createRecordValidator(prices[0], getRules)
+  const entries = list.prices.map((entry) => evaluateEntry(entry, getVerdict, validateRecord))
+
+  const getLabels = (result: ListedResult): readonly string[] =>
+    entries.filter((entry) => entry.result === result).map(({ label }) => label)
+  const labelsWithNotes = entries.filter(({ hasNote }) => hasNote).map(({ label }) => label)
   const notes = [
-    formatNote('it does not prove that these days had no price', unprovenBefore),
-    note('no price', 'no-price'),
-    note('the day has no signed record, so that nothing proves its last price', 'no-record'),
-    note('signed, but another price can count until the day is signed', 'signed'),
-    formatNote(FORMER_SIGNERS_NOTE, ofFormer),
+    formatNote('it does not prove that these days had no price', list.unprovenBefore ?? []),
+    formatNote('no price', getLabels('no-price')),
+    formatNote('the day has no signed record, so its last price cannot be proven', getLabels('no-record')),
+    formatNote('signed, but another price may replace it until the day is signed', getLabels('signed')),
+    formatNote(FORMER_SIGNERS_NOTE, labelsWithNotes),
   ]
-  const verdicts = prices.map(verdictOf)
-  const confirming = verdicts.map(({ role, signers, recordSigners }) => (role === undefined ? signers : recordSigners))
+
+  const invalidEntries = formatNote('prices that are not proven', getLabels('invalid'))
+  const firstReason = entries.find(({ reason }) => reason !== undefined)?.reason
+  const signersPerPrice = prices.map((price) => getVouchingSigners(getVerdict(price)))
   return {
-    results: judged.map(({ result }) => result),
-    signers: [...new Set(confirming.flat())],
-    minSignerCount: Math.min(...confirming.map(({ length }) => length)),
-    problem: fault && `${fault} (${judged.find(({ reason }) => reason !== undefined)?.reason})`,
-    unproven: note('it does not prove the last price of these days', 'unproven'),
-    notes: notes.filter((each) => each !== undefined),
+    results: entries.map(({ result }) => result),
+    signers: [...new Set(signersPerPrice.flat())],
+    minSignerCount: Math.min(...signersPerPrice.map((signers) => signers.length)),
+    problem: invalidEntries === undefined ? undefined : `${invalidEntries} (${firstReason})`,
+    unproven: formatNote('it does not prove the last price of these days', getLabels('unproven')),
+    notes: notes.filter((note) => note !== undefined),
   }
 }
 
-function formatNote(text: string, found: readonly string[]): string | undefined {
-  if (found.length === 0) return undefined
-  const range = `${found.length} ${found[0]?.includes(' ') ? 'times' : 'days'} from ${found[0]} to ${found.at(-1)}`
-  return `${text}: ${found.length > MAX_LISTED_LABELS ? range : found.join(', ')}`
+type RecordValidator = (record: RecordEvidence) => Err | undefined
+
+/** @param samplePrice - any price in the list. It reveals the round length, which determines the signers of each day. */
+function createRecordValidator(samplePrice: SignedPrice | undefined, getRules: ReaderRules): RecordValidator {
+  if (samplePrice === undefined) return () => ({ error: 'the round length is unknown, because there is no price' })
+
+  const dayRules = createDayRules(samplePrice.statement, getRules)
+  return memoize(({ signedDay, signers }: RecordEvidence) => validateDaySigners({ day: signedDay }, signers, dayRules))
 }
 
-/** Times and days that are named one by one. */
+function evaluateEntry(
+  entry: ListedPrice,
+  getVerdict: (price: SignedPrice) => PriceVerdict,
+  validateRecord: RecordValidator,
+): EvaluatedEntry {
+  const [label] = entry.texts
+  const recordError = entry.provenBy.map(validateRecord).find(Boolean)
+  const verdicts = entry.prices.map(getVerdict)
+  const priceProblem = verdicts.find(({ problem }) => problem !== undefined)?.problem
+  const hasNote = verdicts.some(({ note }) => note !== undefined)
+
+  if (priceProblem !== undefined) return { label, result: 'invalid', reason: priceProblem.message, hasNote }
+  if (recordError === undefined) return { label, result: entry.shown, reason: undefined, hasNote }
+  // A valid price is not enough for a `proven` entry. Its records must also prove that the later rounds had no price.
+  if (entry.shown === 'proven') return { label, result: 'invalid', reason: recordError.error, hasNote }
+  return { label, result: 'unproven', reason: undefined, hasNote }
+}
+
+/** A price is vouched for by the signers of its record if that record was accepted, and by its own signers otherwise. */
+function getVouchingSigners({ role, signers, recordSigners }: PriceVerdict): readonly Address[] {
+  return role === undefined ? signers : recordSigners
+}
+
+/** A note lists up to this many times or days individually, and otherwise gives their range. */
 const MAX_LISTED_LABELS = 3
+
+/** Appends the affected times or days to a message. Returns undefined if there are none. */
+function formatNote(message: string, labels: readonly string[]): string | undefined {
+  const [first] = labels
+  if (first === undefined) return undefined
+  if (labels.length <= MAX_LISTED_LABELS) return `${message}: ${labels.join(', ')}`
+
+  // The label of a time has a space between its date and its time of day.
+  const unit = first.includes(' ') ? 'times' : 'days'
+  return `${message}: ${labels.length} ${unit} from ${first} to ${labels.at(-1)}`
+}

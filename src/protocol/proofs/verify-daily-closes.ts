@@ -1,12 +1,13 @@
+/** Verifies a file of daily closes, which proves the last price that a pair had on each day of a date range. */
 import { InvalidDataError } from '../../lib/errors.ts'
 import { formatUtcTime } from '../../lib/text.ts'
 import type { ListedDayProof } from '../days/day-proof.ts'
 import {
   type DayNumber,
   HISTORY_DELAY_DAYS,
+  formatDay,
   formatDayLabel,
   getDayOfRound,
-  formatDay,
   inferRecordExists,
 } from '../days/day-record.ts'
 import type { ProvenPrice } from '../days/verify-day.ts'
@@ -15,137 +16,183 @@ import {
   type ListedSignature,
   type PriceStatement,
   type Round,
-  isNonNegativeInteger,
   inferIntervalSeconds,
+  isNonNegativeInteger,
 } from '../statement.ts'
 import {
   type FoundPrice,
   type ListProof,
   type ListedPrice,
-  type PriceList,
   type PriceFields,
+  type PriceList,
   type ProvenRecord,
-  parsePriceFields,
   createRecordVerifier,
+  parsePriceFields,
 } from './price-list.ts'
 import { verifySignedPrice } from './verify-price.ts'
 
-/** The last price of each day of a pair with its proof, as files have it. */
+/** The JSON in a file of daily closes. */
 export interface ClosesProof extends ListProof {
-  /** All days of a range, in ascending order. */
+  /** Every day in the range, in ascending order. */
   readonly days: readonly CloseProof[]
 }
 
 export interface CloseProof {
   readonly day: DayNumber
-  /** Null without a price. */
+  /** The day's last price, or null if it has none. */
   readonly close: PriceFields | null
-  /** Undefined if the day is not signed. */
+  /** The proof of the day's record. Undefined if the day is not signed. */
   readonly proof?: ListedDayProof | undefined
-  /** All `closes` of its record, if none is of the pair. */
+  /** For a signed day without a close: the closes of all other pairs, which show that the record has none for this pair. */
   readonly others?: readonly (PriceFields & Pick<PriceStatement, 'pair'>)[] | undefined
-  /** Two records that show that the day has none, see {@link inferRecordExists}. */
+  /** For an unsigned day: two later records that show that it will never have a record. See {@link inferRecordExists}. */
   readonly unsigned?: readonly ListedDayProof[] | undefined
-  /** Those of the close if the day is not signed. */
+  /** For an unsigned day: the signatures of its close. */
   readonly signatures?: readonly ListedSignature[] | undefined
-  /** Whether the day has a price that nothing proves: it is not signed, and who signed the price has left. */
+  /** True if the day had a price that can't be proven, because the day is not signed and the price's signers have left. */
   readonly isUnproven?: boolean | undefined
 }
 
-/** A day whose price was read. */
-interface ReadDay extends Omit<CloseProof, 'close'> {
-  readonly name: string
+/** A day whose close has been parsed, but not yet compared with any record. */
+interface ParsedDay extends Omit<CloseProof, 'close'> {
+  /** The day as it appears in the file and in messages. */
+  readonly label: string
   readonly pair: string
   readonly close: ProvenPrice | undefined
 }
 
 /**
- * Reads the closes of a file, and verifies all signatures and hashes.
+ * Verifies all hashes and signatures in a proof of daily closes. It does not check whether the signers are trusted.
  *
- * @param json - a {@link ClosesProof}: nothing of it is trusted
- * @throws {InvalidDataError} when it was changed or damaged
+ * @param json - an untrusted {@link ClosesProof}
+ * @throws {InvalidDataError} if the proof was modified or is corrupt
+ * @throws {TypeError} if a nested field has the wrong type
  */
 export function verifyClosesProof(json: unknown): PriceList {
   const proof = (json ?? {}) as ClosesProof
-  const readRecord = createRecordVerifier(proof)
+  const verifyRecord = createRecordVerifier(proof)
+  const days = parseDays(proof)
+
+  const records = days.flatMap(listRecordProofs).map(verifyRecord)
+  const recordsByDay = new Map(records.map((proven) => [proven.record.day, proven]))
+
+  const prices = days.map((day) => {
+    const record = recordsByDay.get(day.day)
+    if (record === undefined) return toListedPrice(day, verifyUnsignedDay(day, [...recordsByDay.values()]))
+    return toListedPrice(day, verifySignedDay(day, record))
+  })
+
+  const firstAndLastDay = [days[0]?.label ?? '', days.at(-1)?.label ?? '']
+  return { network: proof.network, pair: proof.pair, about: firstAndLastDay, prices, offsets: '' }
+}
+
+/** Checks that the days are consecutive, and parses their closes. */
+function parseDays(proof: ClosesProof): readonly ParsedDay[] {
   const { network, pair, days } = proof
   if (!Array.isArray(days) || days.length === 0) throw new InvalidDataError('it has no days')
-  const closes = days.map((each: CloseProof | null, index) => {
-    if (!isNonNegativeInteger(each?.day) || each.day !== days[0].day + index)
+
+  const closes = days.map((entry: CloseProof | null, index) => {
+    if (!isNonNegativeInteger(entry?.day) || entry.day !== days[0].day + index) {
       throw new InvalidDataError('a day is missing')
-    return each.close === null ? undefined : parsePriceFields(each.close, proof)
+    }
+    return entry.close === null ? undefined : parsePriceFields(entry.close, proof)
   })
-  const any = closes.find((close) => close !== undefined)?.statement
-  const nameOf = (day: DayNumber): string => (any === undefined ? formatDay(day, network) : formatDayLabel(day, any))
-  const proofs = days.flatMap(({ proof: own, unsigned = [] }: CloseProof) => (own === undefined ? unsigned : [own]))
-  const records = new Map(proofs.map(readRecord).map((found) => [found.record.day, found]))
 
-  const prices = days.map((each: CloseProof, index): ListedPrice => {
-    const day = { ...each, name: nameOf(each.day), pair, close: closes[index] }
-    const own = records.get(each.day)
-    const found = own === undefined ? findUnsigned(day, [...records.values()]) : findSigned(day, own)
-    const price = found.prices[0]?.statement
-    const texts =
-      price === undefined
-        ? ([each.isUnproven === true ? 'not signed' : 'no price', '–'] as const)
-        : ([formatPrice(price.price), formatUtcTime(price.observedAt).slice(11, 19)] as const)
-    const { shown, provenBy } = found
-    return { prices: found.prices, shown, provenBy, at: day.name, rule: 'close', texts: [day.name, ...texts] }
-  })
-  const about = [prices[0], prices.at(-1)].map((each) => each?.texts[0] ?? '')
-  return { network, pair, about, prices, offsets: '' }
-}
-
-/** @param own - the record of the day */
-function findSigned({ name, pair, close, others = [] }: ReadDay, { record, evidence: by }: ProvenRecord): FoundPrice {
-  if (close === undefined) {
-    const ids = others.map((each) => each.pair !== pair && parsePriceFields(each, { ...record, pair: each.pair }).id)
-    if (ids.join() === record.closes.join()) return { prices: [], shown: 'no-price', provenBy: [by] }
-    throw new InvalidDataError(`the record of ${name} does not show that it had no price`)
+  const samplePrice = closes.find((close) => close !== undefined)?.statement
+  const toParsedDay = (entry: CloseProof, index: number): ParsedDay => {
+    const label = samplePrice === undefined ? formatDay(entry.day, network) : formatDayLabel(entry.day, samplePrice)
+    return { ...entry, label, pair, close: closes[index] }
   }
-  if (!record.closes.includes(close.id))
-    throw new InvalidDataError(`the price of ${name} is not the last one in its record`)
-  return { prices: [{ ...close, signers: [], record: by }], shown: 'proven', provenBy: [by] }
+  return days.map(toParsedDay)
 }
 
-/** @param records - of other days; some of them can show that this day has none, or that the file conceals it */
-function findUnsigned({ day, name, close, signatures = [] }: ReadDay, records: readonly ProvenRecord[]): FoundPrice {
+/** Returns the proof of the day's own record, or else the proofs of the records that show that it has none. */
+function listRecordProofs({ proof, unsigned = [] }: ParsedDay): readonly ListedDayProof[] {
+  return proof === undefined ? unsigned : [proof]
+}
+
+/** The reader for the files of earlier releases compares these `texts` with their pages, so the wording must not change. */
+function toListedPrice({ label, isUnproven }: ParsedDay, found: FoundPrice): ListedPrice {
+  const entry = { ...found, at: label, rule: 'close' } as const
+  const statement = found.prices[0]?.statement
+  if (statement === undefined) return { ...entry, texts: [label, isUnproven === true ? 'not signed' : 'no price', '–'] }
+
+  const timeOfDay = formatUtcTime(statement.observedAt).slice(11, 19)
+  return { ...entry, texts: [label, formatPrice(statement.price), timeOfDay] }
+}
+
+/** Verifies that a day's record lists its close, or lists no close for this pair. */
+function verifySignedDay(day: ParsedDay, { record, evidence }: ProvenRecord): FoundPrice {
+  const { label, pair, close, others = [] } = day
+  if (close !== undefined) {
+    if (!record.closes.includes(close.id)) {
+      throw new InvalidDataError(`the price of ${label} is not the last one in its record`)
+    }
+    return { prices: [{ ...close, signers: [], record: evidence }], shown: 'proven', provenBy: [evidence] }
+  }
+
+  // An id doesn't reveal its pair, so the file has to show that every close in the record belongs to some other pair.
+  const otherIds = others
+    .filter((other) => other.pair !== pair)
+    .map((other) => parsePriceFields(other, { network: record.network, pair: other.pair }).id)
+  const areAllOtherPairs = otherIds.length === others.length
+  if (!areAllOtherPairs || otherIds.join() !== record.closes.join()) {
+    throw new InvalidDataError(`the record of ${label} does not show that the day had no price`)
+  }
+  return { prices: [], shown: 'no-price', provenBy: [evidence] }
+}
+
+/**
+ * Verifies a day for which the file has no record.
+ *
+ * @param records - the file's records of other days. They may prove that this day has no record, or that the file hides it.
+ */
+function verifyUnsignedDay(parsedDay: ParsedDay, records: readonly ProvenRecord[]): FoundPrice {
+  const { day, label, close, signatures = [] } = parsedDay
   const { exists, around } = findSurroundingRecords(day, records)
-  // Files written by release 0.3 omit the records of days without a price.
+  // A missing record is only an error for a day with a price, because release 0.3 left out the records of the other days.
   if (exists === true && close !== undefined) {
-    throw new InvalidDataError(`the record of ${name} is missing, which those of later days contain`)
+    throw new InvalidDataError(`the record of ${label} is missing, although later records show that it exists`)
   }
-  const provenBy = exists === false ? around.map(({ evidence: by }) => by) : []
-  const shown = exists === false ? 'no-record' : 'unproven'
-  if (close === undefined) return { prices: [], shown, provenBy }
-  const { statement } = close
-  if (!isOfDay(statement, day)) throw new InvalidDataError(`the price of ${name} is of another day`)
-  // When the file was made, the day was perhaps not signed yet. Only other prices of the last round can then replace this one.
-  const isLast = !isOfDay(statement, day, statement.round + 1)
-  const prices = [verifySignedPrice({ ...close, signatures })]
-  return { prices, shown: shown === 'unproven' && isLast ? 'signed' : shown, provenBy }
+  if (close !== undefined && !canStartOnDay(close.statement.round, day, close.statement)) {
+    throw new InvalidDataError(`the price of ${label} is from another day`)
+  }
+
+  const prices = close === undefined ? [] : [verifySignedPrice({ ...close, signatures })]
+  if (exists === false) return { prices, shown: 'no-record', provenBy: around.map(({ evidence }) => evidence) }
+
+  // The file may have been created before the day was signed. If its price is from the day's last round, then only another
+  // price from that same round can replace it.
+  const isFromLastRound = close !== undefined && !canStartOnDay(close.statement.round + 1, day, close.statement)
+  return { prices, shown: isFromLastRound ? 'signed' : 'unproven', provenBy: [] }
 }
 
-/** Whether a day has a record, and those among these that show it: see {@link inferRecordExists}. */
+/**
+ * Finds the two records that can show whether a day has a record of its own. See {@link inferRecordExists}.
+ *
+ * @returns those records as `around`, and their conclusion as `exists`, which is undefined if they are inconclusive
+ */
 export function findSurroundingRecords<Proof extends Pick<ProvenRecord, 'record'>>(
   day: DayNumber,
   records: readonly Proof[],
 ): { readonly exists: boolean | undefined; readonly around: readonly Proof[] } {
+  const inclusionDay = day + HISTORY_DELAY_DAYS
   const ascending = records.toSorted((a, b) => a.record.day - b.record.day)
-  const before = ascending.findLast(({ record }) => record.day < day + HISTORY_DELAY_DAYS)
-  const after = ascending.find(({ record }) => record.day >= day + HISTORY_DELAY_DAYS)
-  const around = [before, after].filter((each) => each !== undefined)
-  return { exists: after && inferRecordExists(day, before?.record, after.record), around }
+  const before = ascending.findLast(({ record }) => record.day < inclusionDay)
+  const after = ascending.find(({ record }) => record.day >= inclusionDay)
+
+  const exists = after === undefined ? undefined : inferRecordExists(day, before?.record, after.record)
+  return { exists, around: [before, after].filter((proof) => proof !== undefined) }
 }
 
 /**
- * Whether a round begins in a day. Its length follows from the price, unless rounds last half a day or longer.
- *
- * @param any - the round. @default that of the price
+ * Returns whether a round can start on a day. The round length is inferred from a price. That gives an exact result unless
+ * rounds last half a day or more, in which case every length that fits the price is allowed.
  */
-function isOfDay({ network, round, observedAt }: PriceStatement, day: DayNumber, any: number = round): boolean {
-  const [first, last] = inferIntervalSeconds(round, observedAt).map((seconds) =>
-    getDayOfRound(any as Round, { network, intervalMs: 1_000 * seconds }),
-  ) as [DayNumber, DayNumber]
-  return first <= day && day <= last
+function canStartOnDay(round: number, day: DayNumber, samplePrice: PriceStatement): boolean {
+  const { network } = samplePrice
+  const [minSeconds, maxSeconds] = inferIntervalSeconds(samplePrice.round, samplePrice.observedAt)
+  const earliestDay = getDayOfRound(round as Round, { network, intervalMs: 1_000 * minSeconds })
+  const latestDay = getDayOfRound(round as Round, { network, intervalMs: 1_000 * maxSeconds })
+  return earliestDay <= day && day <= latestDay
 }

@@ -1,254 +1,349 @@
+/**
+ * Verifies the prices in a proof of payments. The file format calls its entries "moments". A moment is either a time, at which
+ * the most recent price applies, or a local day, for which the closing or the mean price applies.
+ */
+import * as v from 'valibot'
 import { InvalidDataError } from '../../lib/errors.ts'
+import type { Range } from '../../lib/ranges.ts'
+import { formatUtcTime, shortenId } from '../../lib/text.ts'
 import {
+  DAY_MS,
   type TimeZone,
   type ZoneOffset,
-  DAY_MS,
   formatLocalDay,
-  hasEverHadOffset,
   formatLocalTime,
   getNextDay,
   getStartOfDay,
+  hasEverHadOffset,
 } from '../../lib/time.ts'
-import type { Range } from '../../lib/ranges.ts'
-import { shortenId, formatUtcTime } from '../../lib/text.ts'
 import { type ListedDayProof, computeRootFromHexPath } from '../days/day-proof.ts'
+import { type DayRecord, getDayOfRound } from '../days/day-record.ts'
 import { computeMerkleRoot } from '../days/merkle-tree.ts'
-import { getDayOfRound as dayOfRound } from '../days/day-record.ts'
 import {
-  type ListedDay,
+  type ListedRound,
   type PairRounds,
   type ProvenPrice,
   matchesPricesRoot,
   parseListedRound,
 } from '../days/verify-day.ts'
 import type { Hex } from '../hex.ts'
-import { formatPrice, computeMeanPrice } from '../price.ts'
+import { computeMeanPrice, formatPrice } from '../price.ts'
 import {
   type ListedSignature,
   type PriceStatement,
   type Round,
-  inferIntervalSeconds,
   getRoundAt,
+  inferIntervalSeconds,
 } from '../statement.ts'
 import {
   type FoundPrice,
   type ListProof,
   type ListedPrice,
-  type PriceList,
   type PriceFields,
-  parsePriceFields,
+  type PriceList,
+  type ProvenRecord,
   createRecordVerifier,
+  parsePriceFields,
 } from './price-list.ts'
 import { formatUtcOffset } from './readable-text.ts'
 import { type RecordEvidence, type SignedPrice, verifySignedPrice } from './verify-price.ts'
 
-/** The prices of a pair at some moments and days, with their proof, as files have them. It does not say what they are for. */
+/** The price at a time may be at most this many rounds old, so that nobody can pick a much earlier price from before a gap. */
+export const MAX_PRICE_AGE_ROUNDS = 2
+
+/** The JSON in a proof of payments. It reveals which prices were looked up, but not what they were used for. */
 export interface MomentsProof extends ListProof {
-  /** Of all times that the file shows, and of its days. */
+  /** The time zone of all times and days in the file. */
   readonly timeZone: string
   /** The time zone's UTC offsets when the file was created. Missing in files written by release 0.4. */
   readonly offsets?: readonly ZoneOffset[]
+  /** The rounds from which the prices of the moments follow, grouped by signed day. */
   readonly days: readonly ProvenRounds[]
   readonly moments: readonly MomentProof[]
-  /** The payments at these moments, encrypted: see `src/payments/proof/compare-tables.ts`. */
+  /** The encrypted payments. See `src/payments/proof/compare-tables.ts`. */
   readonly payments?: string
   /** The mappings and the rows without a value, encrypted like `payments`. Missing in files written before release 1.0. */
   readonly ledger?: string
 }
 
-/** Some rounds of a UTC day, with what the record of the day says of them. */
+/**
+ * Some or all of a pair's rounds on one signed day. They are linked to the day's record in one of three ways: by `others`, by
+ * `pairPath`, or by a `path` for each round.
+ */
 export interface ProvenRounds extends ListedDayProof {
-  readonly rounds: readonly (ListedDay['rounds'][number] & {
-    /** The hashes that lead to the `prices` of the record; none if all rounds of the pair are there. */
+  readonly rounds: readonly (ListedRound & {
+    /** The Merkle path from this round to the record's `prices`. Used if the file includes only some of the pair's rounds. */
     readonly path?: readonly Hex[]
   })[]
-  /** Leads from all rounds of the pair to the `prices` of the record. */
+  /** The Merkle path from the root of the pair's rounds to the record's `prices`. Used if the file includes all of them. */
   readonly pairPath?: readonly Hex[]
-  /** The other pairs, if the network had this one for a part of the day: they show that there are no other rounds. */
+  /** The rounds of all other pairs. Used if the network had this pair for only part of the day, to prove that none are hidden. */
   readonly others?: readonly PairRounds[]
 }
 
-/** Which price counts: the last one before or at a time, or the last one or the mean of a day. */
+/** Selects a price: the last one observed at or before the time `at`, or the closing or mean price of a local `day`. */
 export type MomentRule =
   | { readonly at: number; readonly rule?: undefined }
   | { readonly day: string; readonly rule: 'close' | 'mean' }
 
 export type MomentProof = MomentRule & {
-  /** The price and who has signed it, if the records do not show yet which price counts. */
-  readonly signedPrice?: PriceFields & { readonly signatures: readonly ListedSignature[] }
+  /** The price with its own signatures. Only present if no signed record proves yet which price applies. */
+  readonly signedPrice?: SignedPriceFields
 }
 
-/** A round of a signed day. */
-interface KnownRound {
+type SignedPriceFields = PriceFields & { readonly signatures: readonly ListedSignature[] }
+
+/** A round that the record of its day proves. */
+interface VerifiedRound {
+  /** Undefined if the round had no price. */
   readonly price: SignedPrice | undefined
-  readonly record: RecordEvidence
+  readonly evidence: RecordEvidence
 }
 
-/** What a file proves of its pair. */
-interface Feed extends Pick<ListProof, 'network' | 'pair'> {
+interface VerifiedDays {
+  readonly rounds: ReadonlyMap<number, VerifiedRound>
+  /** The days for which the file lists every round that exists, by day number. Their other rounds had no price. */
+  readonly exhaustiveDays: ReadonlyMap<number, RecordEvidence>
+}
+
+/** Everything that is needed to look up the price of a moment. */
+interface PairHistory extends VerifiedDays, Pick<ListProof, 'network' | 'pair'> {
   readonly timeZone: TimeZone
   readonly intervalMs: number
-  readonly rounds: ReadonlyMap<number, KnownRound>
-  /** The records of days of which all rounds are known. */
-  readonly complete: ReadonlyMap<number, RecordEvidence>
 }
 
+/** The price of a moment, with the cells that the file displays for it. */
+type MomentPrice = FoundPrice & { readonly texts: readonly [price: string, time: string, id: string] }
+
+const MomentsProofSchema = v.object({ timeZone: v.string(), days: v.array(v.unknown()), moments: v.array(v.unknown()) })
+
+const MomentRuleSchema = v.union([
+  v.object({ at: v.pipe(v.number(), v.safeInteger()) }),
+  v.object({
+    day: v.custom<string>((day) => /^\d{4}-\d\d-\d\d$/.test(String(day))),
+    rule: v.picklist(['close', 'mean']),
+  }),
+])
+
 /**
- * Reads the prices of a file, and verifies all signatures and hashes.
+ * Verifies all hashes and signatures in a proof of payments, and determines the price of each moment. It does not check whether
+ * the signers are trusted.
  *
- * @param json - a {@link MomentsProof}: nothing of it is trusted
- * @throws {InvalidDataError} when it was changed or damaged
+ * @param json - an untrusted {@link MomentsProof}
+ * @throws {InvalidDataError} if the proof was modified or is corrupt
+ * @throws {TypeError} if a nested field has the wrong type
  */
 export function verifyMomentsProof(json: unknown): PriceList {
   const proof = (json ?? {}) as MomentsProof
-  const readRecord = createRecordVerifier(proof)
-  const { network, pair, timeZone, offsets, days, moments, payments, ledger } = proof
-  if (typeof timeZone !== 'string' || !Array.isArray(days) || !Array.isArray(moments)) {
-    throw new InvalidDataError('it is incomplete')
-  }
-  const rounds = new Map<number, KnownRound>()
-  const complete = new Map<number, RecordEvidence>()
-  for (const day of days) {
-    const { record, evidence: by } = readRecord(day)
-    if (day.others !== undefined) complete.set(record.day, by)
-    for (const [round, price] of readRounds(day, { ...record, pair })) {
-      rounds.set(round, { price: price && { ...price, signers: [], record: by }, record: by })
+  const verifyRecord = createRecordVerifier(proof)
+  if (!v.is(MomentsProofSchema, json)) throw new InvalidDataError('it is incomplete')
+
+  const { network, pair, moments, payments, ledger } = proof
+  const days = verifyDays(proof, verifyRecord)
+  const timeZone = resolveTimeZone(proof)
+  const history: PairHistory = { ...days, network, pair, timeZone, intervalMs: inferIntervalMs(days.rounds.values()) }
+
+  const prices = moments.map((moment) => verifyMoment(moment, history))
+  const offsets = typeof timeZone === 'string' ? '' : formatOffsets(timeZone)
+  return { network, pair, about: [proof.timeZone], prices, offsets, payments, ledger }
+}
+
+/** Verifies the rounds of each day against that day's record. */
+function verifyDays(proof: MomentsProof, verifyRecord: (day: ListedDayProof) => ProvenRecord): VerifiedDays {
+  const { network, pair } = proof
+  const rounds = new Map<number, VerifiedRound>()
+  const exhaustiveDays = new Map<number, RecordEvidence>()
+
+  for (const day of proof.days) {
+    const { record, evidence } = verifyRecord(day)
+    const parsedRounds = day.rounds.map((listed) => ({ ...listed, ...parseListedRound(listed, { network, pair }) }))
+    if (!areRoundsInRecord(day, parsedRounds, record, pair)) {
+      throw new InvalidDataError('the rounds of a day do not match its signed record')
+    }
+
+    if (day.others !== undefined) exhaustiveDays.set(record.day, evidence)
+    for (const { round, price } of parsedRounds) {
+      // The record proves the price, so the price needs no signatures of its own.
+      rounds.set(round, { price: price && { ...price, signers: [], record: evidence }, evidence })
     }
   }
-  const clock = offsets === undefined || timeZone === 'UTC' ? timeZone : readOffsets(offsets, timeZone)
-  const feed = { network, pair, timeZone: clock, intervalMs: intervalOf(rounds.values()), rounds, complete }
-  const prices = moments.map((moment) => readMoment(moment, feed))
-  const zone = typeof clock === 'string' ? '' : offsetsText(clock)
-  return { network, pair, about: [timeZone], prices, offsets: zone, payments, ledger }
+  return { rounds, exhaustiveDays }
 }
 
-/** Nobody has signed them. @throws {InvalidDataError} when the time zone never had one */
-function readOffsets(json: readonly ZoneOffset[], timeZone: string): readonly ZoneOffset[] {
-  for (const offset of new Set(json.map((each) => each.offset))) {
-    if (!hasEverHadOffset(timeZone, offset))
-      throw new InvalidDataError(`${timeZone} never was ${formatUtcOffset(offset)}, as far as is known here`)
-  }
-  return json
-}
-
-function offsetsText(offsets: readonly ZoneOffset[]): string {
-  const changes = offsets.filter(({ offset }, index) => offset !== offsets[index - 1]?.offset)
-  return changes
-    .map(
-      ({ from, offset }, index) => `${index === 0 ? '' : `from ${formatUtcTime(from)} on `}${formatUtcOffset(offset)}`,
-    )
-    .join(', ')
-}
-
-/** @param record - of their day */
-function readRounds(
+/** Checks whichever of the three links between rounds and record the day uses. See {@link ProvenRounds}. */
+function areRoundsInRecord(
   { rounds, pairPath, others }: ProvenRounds,
-  record: Pick<ListProof, 'network' | 'pair'> & { readonly prices: Hex },
-): readonly (readonly [round: number, price: ProvenPrice | undefined])[] {
-  const read = rounds.map((listed) => ({ ...listed, ...parseListedRound(listed, record) }))
-  const leadsToRecord =
-    others !== undefined
-      ? matchesPricesRoot(record.prices, [{ pair: record.pair, rounds }, ...others])
-      : pairPath === undefined
-        ? read.every(({ leaf, path }) => computeRootFromHexPath(leaf, path) === record.prices)
-        : computeRootFromHexPath(computeMerkleRoot(read.map(({ leaf }) => leaf)), pairPath) === record.prices
-  if (!leadsToRecord) throw new InvalidDataError('the rounds of a day are not those that were signed')
-  return read.map(({ round, price }) => [round, price])
+  hashedRounds: readonly { readonly leaf: Uint8Array; readonly path?: unknown }[],
+  record: DayRecord,
+  pair: string,
+): boolean {
+  if (others !== undefined) return matchesPricesRoot(record.prices, [{ pair, rounds }, ...others])
+
+  if (pairPath !== undefined) {
+    const pairRoot = computeMerkleRoot(hashedRounds.map(({ leaf }) => leaf))
+    return computeRootFromHexPath(pairRoot, pairPath) === record.prices
+  }
+
+  return hashedRounds.every(({ leaf, path }) => computeRootFromHexPath(leaf, path) === record.prices)
 }
 
-function readMoment(moment: MomentProof, feed: Feed): ListedPrice {
+/**
+ * Returns the UTC offsets that the file stores for its time zone, or the time zone's name if there are none. The offsets are not
+ * signed, so this checks that they are at least plausible.
+ *
+ * @throws {InvalidDataError} if the time zone has never had one of the offsets
+ */
+function resolveTimeZone({ timeZone, offsets }: MomentsProof): TimeZone {
+  if (offsets === undefined || timeZone === 'UTC') return timeZone
+
+  for (const offset of new Set(offsets.map((period) => period.offset))) {
+    if (hasEverHadOffset(timeZone, offset)) continue
+    throw new InvalidDataError(
+      `${timeZone} has never been ${formatUtcOffset(offset)}, according to this computer's time zone data`,
+    )
+  }
+  return offsets
+}
+
+/** Returns, for example, `UTC+01:00, from 2026-03-29T01:00:00Z on UTC+02:00`. */
+function formatOffsets(offsets: readonly ZoneOffset[]): string {
+  const changes = offsets.filter(({ offset }, index) => offset !== offsets[index - 1]?.offset)
+  const phrases = changes.map(({ from, offset }, index) => {
+    if (index === 0) return formatUtcOffset(offset)
+    return `from ${formatUtcTime(from)} on ${formatUtcOffset(offset)}`
+  })
+  return phrases.join(', ')
+}
+
+/**
+ * Infers the round length from the first round that has a price.
+ *
+ * @throws {InvalidDataError} unless exactly one length fits that price
+ */
+function inferIntervalMs(rounds: Iterable<VerifiedRound>): number {
+  for (const { price } of rounds) {
+    if (price === undefined) continue
+    const [minSeconds, maxSeconds] = inferIntervalSeconds(price.statement.round, price.statement.observedAt)
+    if (minSeconds !== maxSeconds) throw new InvalidDataError('the length of its rounds cannot be determined')
+    return 1_000 * minSeconds
+  }
+  // If no round has a price, then every lookup in the rounds fails, so the length doesn't matter.
+  return DAY_MS
+}
+
+function verifyMoment(moment: MomentProof, history: PairHistory): ListedPrice {
   const { signedPrice } = moment
-  const rule = ruleOf(moment)
-  const findProven = rule.rule === 'mean' ? findMean : findLast
-  const found = signedPrice === undefined ? findProven(rule, feed) : readSigned(signedPrice, rule, feed)
-  if (rule.rule !== undefined) return { ...found, at: rule.day, rule: rule.rule, texts: [rule.day, ...found.texts] }
-  return { ...found, at: rule.at, rule: 'moment', texts: [formatLocalTime(rule.at, feed.timeZone), ...found.texts] }
+  const rule = parseMomentRule(moment)
+  const price = findMomentPrice(rule, signedPrice, history)
+
+  if (rule.rule === undefined) {
+    const localTime = formatLocalTime(rule.at, history.timeZone)
+    return { ...price, at: rule.at, rule: 'moment', texts: [localTime, ...price.texts] }
+  }
+  return { ...price, at: rule.day, rule: rule.rule, texts: [rule.day, ...price.texts] }
 }
 
-type Found = FoundPrice & { readonly texts: readonly [price: string, time: string, id: string] }
-
-function readSigned(text: NonNullable<MomentProof['signedPrice']>, rule: MomentRule, feed: Feed): Found {
-  const price = parsePriceFields(text, feed)
-  if (!isPossible(price.statement, rule, feed)) throw new InvalidDataError('a price is of another time')
-  const prices = [verifySignedPrice({ ...price, signatures: text.signatures })]
-  return { texts: textsOf(price, feed), prices, shown: rule.rule === undefined ? 'signed' : 'unproven', provenBy: [] }
+function parseMomentRule(json: unknown): MomentRule {
+  const result = v.safeParse(MomentRuleSchema, json)
+  if (!result.success) throw new InvalidDataError('a time is malformed')
+  return result.output
 }
 
-/** Whether a price can be the one that counts, as far as its time shows. */
-function isPossible({ round, observedAt }: PriceStatement, rule: MomentRule, { timeZone }: Feed): boolean {
-  if (rule.rule !== undefined) return rule.rule === 'close' && formatLocalDay(observedAt, timeZone) === rule.day
-  const [, seconds] = inferIntervalSeconds(round, observedAt)
-  return observedAt <= rule.at && observedAt >= rule.at - MAX_PRICE_AGE_ROUNDS * 1_000 * seconds
+function findMomentPrice(
+  rule: MomentRule,
+  signedPrice: SignedPriceFields | undefined,
+  history: PairHistory,
+): MomentPrice {
+  if (signedPrice !== undefined) return verifyPriceWithoutRecord(signedPrice, rule, history)
+  if (rule.rule === 'mean') return findMeanPrice(rule, history)
+  return findLastPrice(rule, history)
 }
 
-/** The last price of some rounds: all later ones have none, or only one after the moment. */
-function findLast(rule: MomentRule, feed: Feed): Found {
-  const { first, last } = getCandidateRounds(rule, feed)
-  const endMs = rule.rule === undefined ? rule.at : Infinity
+/** Verifies a price that has only its own signatures. Nothing proves that a different price doesn't apply instead. */
+function verifyPriceWithoutRecord(fields: SignedPriceFields, rule: MomentRule, history: PairHistory): MomentPrice {
+  const price = parsePriceFields(fields, history)
+  if (!canPriceApply(price.statement, rule, history.timeZone)) {
+    throw new InvalidDataError('a price was not observed at the time for which it is listed')
+  }
+
+  const signedPrice = verifySignedPrice({ ...price, signatures: fields.signatures })
+  const shown = rule.rule === undefined ? 'signed' : 'unproven'
+  return { texts: formatPriceCells(price, history.timeZone), prices: [signedPrice], shown, provenBy: [] }
+}
+
+/** Returns whether a price was observed at a time at which the rule could select it. */
+function canPriceApply({ round, observedAt }: PriceStatement, rule: MomentRule, timeZone: TimeZone): boolean {
+  if (rule.rule === undefined) {
+    const [, maxIntervalSeconds] = inferIntervalSeconds(round, observedAt)
+    const maxAgeMs = MAX_PRICE_AGE_ROUNDS * 1_000 * maxIntervalSeconds
+    return observedAt <= rule.at && observedAt >= rule.at - maxAgeMs
+  }
+  // A single price can be a day's close, but never its mean.
+  return rule.rule === 'close' && formatLocalDay(observedAt, timeZone) === rule.day
+}
+
+/**
+ * Searches backward for the last price at a time or on a day. Each round that it skips must be proven to have no price, or a
+ * price that was observed too late.
+ */
+function findLastPrice(rule: MomentRule, history: PairHistory): MomentPrice {
+  const { first, last } = getCandidateRounds(rule, history)
+  const latestObservedMs = rule.rule === undefined ? rule.at : Infinity
   const provenBy = new Set<RecordEvidence>()
+
   for (let round = last; round >= first; round--) {
-    const { price, record } = knownRound(round, feed)
-    provenBy.add(record)
-    if (price === undefined || price.statement.observedAt > endMs) continue
-    return { texts: textsOf(price, feed), prices: [price], shown: 'proven', provenBy: [...provenBy] }
+    const { price, evidence } = getVerifiedRound(round, history)
+    provenBy.add(evidence)
+    if (price === undefined || price.statement.observedAt > latestObservedMs) continue
+
+    const texts = formatPriceCells(price, history.timeZone)
+    return { texts, prices: [price], shown: 'proven', provenBy: [...provenBy] }
   }
   throw new InvalidDataError('there is no price at one of its times')
 }
 
-function findMean(rule: MomentRule, feed: Feed): Found {
-  const { first, last } = getCandidateRounds(rule, feed)
-  const rounds = Array.from({ length: last + 1 - first }, (_, index) => knownRound(first + index, feed))
+function findMeanPrice(rule: MomentRule, history: PairHistory): MomentPrice {
+  const { first, last } = getCandidateRounds(rule, history)
+  const rounds = Array.from({ length: last + 1 - first }, (_, index) => getVerifiedRound(first + index, history))
   const prices = rounds.flatMap(({ price }) => price ?? [])
+
   const mean = computeMeanPrice(prices.map(({ statement }) => statement.price))
   if (mean === undefined) throw new InvalidDataError('a day has no price')
-  const provenBy = [...new Set(rounds.map(({ record }) => record))]
+
+  const provenBy = [...new Set(rounds.map(({ evidence }) => evidence))]
   return { texts: [formatPrice(mean), 'mean', '–'], prices, shown: 'proven', provenBy }
 }
 
-function textsOf({ id, statement: { price, observedAt } }: ProvenPrice, { timeZone }: Feed): Found['texts'] {
-  return [formatPrice(price), formatLocalTime(observedAt, timeZone), shortenId(id)]
+function formatPriceCells({ id, statement }: ProvenPrice, timeZone: TimeZone): MomentPrice['texts'] {
+  return [formatPrice(statement.price), formatLocalTime(statement.observedAt, timeZone), shortenId(id)]
 }
 
-function knownRound(round: number, feed: Feed): KnownRound {
-  const record = feed.complete.get(dayOfRound(round as Round, feed))
-  const known = feed.rounds.get(round) ?? (record && { price: undefined, record })
-  if (known === undefined) throw new InvalidDataError(`round ${round} is missing, which can have another price`)
-  const { round: of = round, observedAt = round * feed.intervalMs } = known.price?.statement ?? {}
-  if (getRoundAt(observedAt, feed.intervalMs) !== of) throw new InvalidDataError('its rounds have different lengths')
-  return known
+/** @throws {InvalidDataError} if the file doesn't prove what the round contains */
+function getVerifiedRound(round: number, history: PairHistory): VerifiedRound {
+  const verified = history.rounds.get(round)
+  if (verified === undefined) {
+    const evidence = history.exhaustiveDays.get(getDayOfRound(round as Round, history))
+    if (evidence === undefined) throw new InvalidDataError(`round ${round} is missing, and could have another price`)
+    return { price: undefined, evidence }
+  }
+
+  const statement = verified.price?.statement
+  if (statement !== undefined && getRoundAt(statement.observedAt, history.intervalMs) !== statement.round) {
+    throw new InvalidDataError('its rounds have different lengths')
+  }
+  return verified
 }
 
-/** The price at a moment is not older: nobody can choose an early one after a gap. */
-export const MAX_PRICE_AGE_ROUNDS = 2
-
-/** The rounds whose price can be the one that counts. */
+/** Returns the range of rounds whose prices a rule can select. Both ends are inclusive. */
 export function getCandidateRounds(
   rule: MomentRule,
-  { intervalMs, timeZone }: Pick<Feed, 'intervalMs' | 'timeZone'>,
+  { intervalMs, timeZone }: Pick<PairHistory, 'intervalMs' | 'timeZone'>,
 ): Range {
   if (rule.rule === undefined) {
-    const first = getRoundAt(Math.max(0, rule.at - MAX_PRICE_AGE_ROUNDS * intervalMs), intervalMs)
-    return { first, last: getRoundAt(rule.at, intervalMs) }
+    const earliestMs = Math.max(0, rule.at - MAX_PRICE_AGE_ROUNDS * intervalMs)
+    return { first: getRoundAt(earliestMs, intervalMs), last: getRoundAt(rule.at, intervalMs) }
   }
-  const firstOn = (day: string): number => Math.ceil(getStartOfDay(day, timeZone) / intervalMs)
-  return { first: firstOn(rule.day), last: firstOn(getNextDay(rule.day)) - 1 }
-}
 
-function ruleOf(moment: MomentProof): MomentRule {
-  if ('at' in moment && Number.isSafeInteger(moment.at)) return { at: moment.at }
-  if ('day' in moment && /^\d{4}-\d\d-\d\d$/.test(moment.day) && ['close', 'mean'].includes(moment.rule)) {
-    return { day: moment.day, rule: moment.rule }
-  }
-  throw new InvalidDataError('a time is malformed')
-}
-
-/** The length of a round, which follows from the number and time of any. @throws {InvalidDataError} when it does not */
-function intervalOf(rounds: Iterable<KnownRound>): number {
-  for (const { price } of rounds) {
-    if (price === undefined) continue
-    const [shortest, longest] = inferIntervalSeconds(price.statement.round, price.statement.observedAt)
-    if (shortest === longest) return 1_000 * shortest
-    throw new InvalidDataError('the length of its rounds cannot be calculated')
-  }
-  return DAY_MS
+  const getFirstRound = (day: string): number => Math.ceil(getStartOfDay(day, timeZone) / intervalMs)
+  return { first: getFirstRound(rule.day), last: getFirstRound(getNextDay(rule.day)) - 1 }
 }

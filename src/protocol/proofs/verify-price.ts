@@ -1,10 +1,18 @@
+/**
+ * Verifies the proof of a single price, in two steps:
+ *
+ * 1. {@link verifySignedPrice} checks the hashes and signatures. Its result is the same for everyone.
+ * 2. {@link evaluatePrice} compares the signers with those that the reader trusts. The reader is whoever checks the proof.
+ */
 import { InvalidDataError } from '../../lib/errors.ts'
 import { tryParseJson } from '../../lib/text.ts'
 import type { Address } from '../address.ts'
 import { parseDayRecord } from '../days/day-json.ts'
-import { type PriceDayProof, parseSignedRecord, validateDaySigners, verifyPriceInclusion } from '../days/day-proof.ts'
+import { parseSignedRecord, validateDaySigners, verifyPriceInclusion } from '../days/day-proof.ts'
 import { type DayNumber, type DayRules, MAX_ROUND, computeRecordId, getDaySigners } from '../days/day-record.ts'
 import type { ProvenPrice } from '../days/verify-day.ts'
+import { getJsonFields } from '../json-schemas.ts'
+import { collectValidSignatures } from '../members/version-json.ts'
 import {
   type PriceProblem,
   type PriceRules,
@@ -13,22 +21,21 @@ import {
   parseStatement,
 } from '../price-rules.ts'
 import { recoverAddress } from '../recover-address.ts'
-import { collectValidSignatures } from '../members/version-json.ts'
 import { createSignerSet } from '../signer-set.ts'
-import type { UndatedRecord } from '../timestamps/verify-timestamps.ts'
 import { type PriceStatement, type Round, inferIntervalSeconds } from '../statement.ts'
+import type { UndatedRecord } from '../timestamps/verify-timestamps.ts'
 import { computeStatementId } from '../typed-data.ts'
 
-/** A price with its proof, as pages and files have it: not verified. */
+/** A price and its proof, as read from a file or an API response. */
 export interface UnverifiedPrice {
   readonly id: string
   readonly statement: UnvalidatedStatement
   readonly signatures: readonly { readonly signer: string; readonly signature: string }[]
-  /** What the record of its day says of it, see `PriceDayProof`, or the text of this JSON; empty without one. */
+  /** A `PriceDayProof`, either as an object or as a JSON string. Undefined, null or an empty string if there is none. */
   readonly signedDay?: unknown
 }
 
-/** What the record of its day shows of a price. */
+/** Whether a statement was the price of its round (the median), or only one of the round's other proposals. */
 export type PriceRole = 'price' | 'proposal'
 
 export const ROLE_DESCRIPTIONS: Readonly<Record<PriceRole, string>> = {
@@ -36,112 +43,153 @@ export const ROLE_DESCRIPTIONS: Readonly<Record<PriceRole, string>> = {
   proposal: 'it was one of the proposals of its round, not its price',
 }
 
-/** A record that contains a price, with valid signatures of anybody. */
+/** Evidence that the record of `day` includes a price. Its signatures are valid, but its signers may not be trusted. */
 export interface RecordEvidence extends UndatedRecord {
   readonly role: PriceRole
-  /** The day of the record that proves it, which is the same or a later one. */
+  /** The day of the record that carries the signatures. That is either `day` itself, or a later day whose `history` includes it. */
   readonly signedDay: DayNumber
+  /** The addresses that signed the record of `signedDay`. */
   readonly signers: ReadonlySet<Address>
 }
 
-/** A price with valid signatures of anybody. */
+/** A price whose hashes and signatures are valid. Its signers may not be trusted. */
 export interface SignedPrice extends ProvenPrice {
-  /** Each once. */
+  /** The addresses that signed the price itself, without duplicates. */
   readonly signers: readonly Address[]
-  /** Undefined if nobody has delivered the record of its day. */
+  /** Undefined if the proof doesn't include the record of the price's day. */
   readonly record: RecordEvidence | undefined
 }
 
-/** What a reader knows of a network, by round. Signers without a last round are present. */
+/** Returns the rules that the reader expects for a round. The signers that have no last round are the current signers. */
 export type ReaderRules = (round: Round) => PriceRules
 
-/** Whether a price counts for a reader, and why. */
+/** Whether the reader can rely on a price, and on what basis. */
 export interface PriceVerdict {
-  /** Why it does not count; undefined if it does. */
-  readonly problem: { readonly code: PriceProblem['code']; readonly message: string } | undefined
-  /** Those who have signed it and are signers of its round for the reader. */
+  /** Why the price is invalid, or undefined if it is valid. */
+  readonly problem: PriceProblem | undefined
+  /** The trusted signers that signed the price itself. */
   readonly signers: readonly Address[]
-  /** Those who have signed the record that contains it, and are signers for the reader. */
+  /** The trusted signers that signed the record that proves the price. */
   readonly recordSigners: readonly Address[]
-  /** What the record of its day shows; undefined without one that counts. With it, the price counts whoever has signed it. */
+  /** Only set if the record of the price's day was accepted. The price is then valid regardless of its own signatures. */
   readonly role: PriceRole | undefined
-  /** What a reader has to know of a price that counts. */
+  /** A caveat about a valid price. */
   readonly note: string | undefined
 }
 
+export const FORMER_SIGNERS_NOTE = 'signers who have since left could have backdated it'
+
+const OPEN_SIGNER_SET = /* @__PURE__ */ createSignerSet([])
+
 /**
- * Reads a price and who has signed it, and verifies all hashes: what is wrong was changed or damaged. It does not show whether
- * the signers can be trusted: see {@link evaluatePrice}.
+ * Verifies all hashes in a price's proof, and recovers its signers. Invalid signatures are ignored. Use {@link evaluatePrice} to
+ * find out whether the signers are trusted.
  *
- * @throws {InvalidDataError}
+ * @throws {InvalidDataError} if the proof was modified or is corrupt
  */
-export function verifySignedPrice({ id, statement: members, signatures, signedDay }: UnverifiedPrice): SignedPrice {
-  const statement = parseStatement(members)
-  const digest = computeStatementId(statement)
-  if (digest !== id) throw new InvalidDataError('its price, time or other data is not what was signed')
-  const signers = [...collectValidSignatures({ recover: recoverAddress }, digest, signatures).keys()]
-  const record = verifyRecordEvidence({ id: digest, statement }, signedDay)
-  if (signers.length === 0 && record === undefined) throw new InvalidDataError('none of its signatures is valid')
-  const [fault] = findPriceProblems(statement, undefined, {})
-  if (fault !== undefined) throw new InvalidDataError(fault.message)
-  return { id: digest, statement, signers, record }
+export function verifySignedPrice(unverified: UnverifiedPrice): SignedPrice {
+  const statement = parseStatement(unverified.statement)
+  const id = computeStatementId(statement)
+  if (id !== unverified.id) throw new InvalidDataError('its price, time or other data is not what was signed')
+
+  const signatures = collectValidSignatures({ recover: recoverAddress }, id, unverified.signatures)
+  const record = verifyRecordEvidence({ id, statement }, unverified.signedDay)
+  if (signatures.size === 0 && record === undefined) throw new InvalidDataError('none of its signatures is valid')
+
+  // Without any rules, this checks only that the statement's round and time are consistent.
+  const [problem] = findPriceProblems(statement, undefined, {})
+  if (problem !== undefined) throw new InvalidDataError(problem.message)
+  return { id, statement, signers: [...signatures.keys()], record }
 }
 
-/** @throws {InvalidDataError} when it was changed or damaged */
+/** @throws {InvalidDataError} if there is a proof of the price's day, but it was modified or is corrupt */
 function verifyRecordEvidence(price: ProvenPrice, signedDay: unknown): RecordEvidence | undefined {
   if (signedDay === undefined || signedDay === null || signedDay === '') return undefined
-  const proof = typeof signedDay === 'string' ? tryParseJson(signedDay) : signedDay
-  if (proof === undefined) throw new InvalidDataError('the record of its day is malformed')
-  const { record, signed: json, stamp } = (proof ?? {}) as PriceDayProof
-  const { record: signed, signers } = parseSignedRecord({ recover: recoverAddress }, json, price.statement.network)
-  const role = verifyPriceInclusion(signed, price, proof)
-  const id = computeRecordId(parseDayRecord(record, signed.network))
-  return { role, day: record.day, id, stamp, signedDay: signed.day, signers }
+
+  const dayProof = typeof signedDay === 'string' ? tryParseJson(signedDay) : signedDay
+  if (dayProof === undefined) throw new InvalidDataError('the record of its day is malformed')
+
+  const { network } = price.statement
+  const fields = getJsonFields(dayProof)
+  const signedRecord = parseSignedRecord({ recover: recoverAddress }, fields['signed'], network)
+  const role = verifyPriceInclusion(signedRecord.record, price, dayProof)
+  const record = parseDayRecord(fields['record'], network)
+  return {
+    role,
+    day: record.day,
+    id: computeRecordId(record),
+    stamp: fields['stamp'],
+    signedDay: signedRecord.record.day,
+    signers: signedRecord.signers,
+  }
 }
 
 /**
- * Whether a price counts for a reader: by its own signatures, or by the record of its day. The record has to be of present
- * signers, since former ones can sign a price, and a day, of their time today.
+ * Decides whether the reader can rely on a price. It is valid if the record of its day is accepted, or else if a quorum of
+ * trusted signers signed the price itself.
+ *
+ * A record is accepted only if current signers signed it, because former signers can still sign, and thereby backdate, both
+ * prices and records from their time as signers.
  */
-export function evaluatePrice({ statement, signers: all, record }: SignedPrice, rulesAt: ReaderRules): PriceVerdict {
-  const { round } = statement
-  const rules = rulesAt(round)
-  const signers = all.filter((signer) => rules.signers?.allows(signer, round) ?? true)
-  const days = createDayRules(statement, rulesAt)
-  const recordSigners =
-    record === undefined ? [] : [...record.signers].filter(getDaySigners(record.signedDay, days).isSigner)
-  const verdict = { problem: undefined, signers, recordSigners, role: undefined, note: undefined }
-  const [invalid] = findPriceProblems(statement, undefined, rules)
-  if (invalid !== undefined) return { ...verdict, problem: invalid }
+export function evaluatePrice(price: SignedPrice, getRules: ReaderRules): PriceVerdict {
+  const { statement, record } = price
+  const rules = getRules(statement.round)
+  const dayRules = createDayRules(statement, getRules)
+  const signers = filterTrustedSigners(price.signers, rules, statement.round)
+  const recordSigners = getTrustedRecordSigners(record, dayRules)
+  const verdict: PriceVerdict = { problem: undefined, signers, recordSigners, role: undefined, note: undefined }
 
-  const recordFault = record && validateDaySigners({ day: record.signedDay }, recordSigners, days)?.error
-  if (record !== undefined && recordFault === undefined) return { ...verdict, role: record.role }
+  // Not even a signed record makes up for the wrong pair, source or round.
+  const [statementProblem] = findPriceProblems(statement, undefined, rules)
+  if (statementProblem !== undefined) return { ...verdict, problem: statementProblem }
 
-  const [fault] = findPriceProblems(statement, signers, rules)
-  const also = recordFault === undefined ? '' : `, and ${recordFault}`
-  if (fault !== undefined) return { ...verdict, problem: { ...fault, message: `${fault.message}${also}` } }
-  const { signers: presentSet } = rulesAt(MAX_ROUND)
-  const present = signers.filter((signer) => presentSet?.allows(signer, MAX_ROUND) ?? true)
-  if (present.length < (rules.minimumSigners ?? 1)) return { ...verdict, note: `${FORMER_SIGNERS_NOTE}${also}` }
-  return { ...verdict, note: recordFault && `the record of its day does not count: ${recordFault}` }
+  let recordError: string | undefined
+  if (record !== undefined) {
+    const invalid = validateDaySigners({ day: record.signedDay }, recordSigners, dayRules)
+    if (invalid === undefined) return { ...verdict, role: record.role }
+    recordError = invalid.error
+  }
+
+  // There is no acceptable record, so the price depends on its own signatures.
+  const recordSuffix = recordError === undefined ? '' : `, and ${recordError}`
+  const [signerProblem] = findPriceProblems(statement, signers, rules)
+  if (signerProblem !== undefined) {
+    return { ...verdict, problem: { code: signerProblem.code, message: signerProblem.message + recordSuffix } }
+  }
+
+  const currentSigners = filterTrustedSigners(signers, getRules(MAX_ROUND), MAX_ROUND)
+  const hasQuorumOfCurrentSigners = currentSigners.length >= (rules.minimumSigners ?? 1)
+  if (!hasQuorumOfCurrentSigners) return { ...verdict, note: FORMER_SIGNERS_NOTE + recordSuffix }
+  if (recordError !== undefined) return { ...verdict, note: `the record of its day was not accepted: ${recordError}` }
+  return verdict
 }
 
-export const FORMER_SIGNERS_NOTE = 'signers who have left since could have signed it today'
+function filterTrustedSigners(signers: readonly Address[], rules: PriceRules, round: Round): readonly Address[] {
+  return signers.filter((signer) => rules.signers?.allows(signer, round) ?? true)
+}
 
-/** The days of the network of a price, as a reader knows it. */
+function getTrustedRecordSigners(record: RecordEvidence | undefined, dayRules: DayRules): readonly Address[] {
+  if (record === undefined) return []
+  const { isSigner } = getDaySigners(record.signedDay, dayRules)
+  return [...record.signers].filter(isSigner)
+}
+
+/**
+ * Converts the reader's rules for prices to rules for signed days.
+ *
+ * @param samplePrice - any price from the network. The round length is inferred from it if the reader hasn't specified one.
+ */
 export function createDayRules(
-  { network, round, observedAt }: Pick<PriceStatement, 'network' | 'round' | 'observedAt'>,
-  rulesAt: ReaderRules,
+  samplePrice: Pick<PriceStatement, 'network' | 'round' | 'observedAt'>,
+  getRules: ReaderRules,
 ): DayRules {
-  const [seconds] = inferIntervalSeconds(round, observedAt)
+  const [inferredSeconds] = inferIntervalSeconds(samplePrice.round, samplePrice.observedAt)
   return {
-    network,
-    intervalMs: rulesAt(round).intervalMs ?? 1_000 * seconds,
-    at(any) {
-      const { signers = OPEN_SIGNER_SET, minimumSigners = 1 } = rulesAt(any)
+    network: samplePrice.network,
+    intervalMs: getRules(samplePrice.round).intervalMs ?? 1_000 * inferredSeconds,
+    at(round) {
+      const { signers = OPEN_SIGNER_SET, minimumSigners = 1 } = getRules(round)
       return { signers, minimumSigners }
     },
   }
 }
-
-const OPEN_SIGNER_SET = /* @__PURE__ */ createSignerSet([])

@@ -10,7 +10,7 @@ import {
   readMagnitude,
   readOid,
 } from './asn1.ts'
-import { UnsupportedAlgorithmError } from './timestamp-error.ts'
+import { UnverifiedTimestampError, isUnsupportedAlgorithmError } from './timestamp-error.ts'
 
 /** Maps the algorithm identifiers of timestamps and certificates to Web Crypto, which both Node.js and browsers provide. */
 
@@ -92,7 +92,7 @@ export function readAlgorithmIdentifier(element: Asn1Element | undefined): Algor
 /**
  * Returns Web Crypto's name for a hash algorithm.
  *
- * @throws {UnsupportedAlgorithmError}
+ * @throws {UnverifiedTimestampError} if the algorithm is not supported
  */
 export function getHashName({ algorithm }: AlgorithmIdentifier): string {
   return HASHES[algorithm] ?? rejectAlgorithm(algorithm)
@@ -103,9 +103,9 @@ export async function computeDigest(subtle: SubtleCrypto, hashName: string, data
 }
 
 /**
- * Returns whether the owner of a key has signed a message.
+ * Returns whether a message was signed with the given key.
  *
- * @throws {UnsupportedAlgorithmError} if that can't be determined
+ * @throws {UnverifiedTimestampError} if that can't be determined, because the algorithm is not supported
  */
 export async function verifySignature(
   subtle: SubtleCrypto,
@@ -115,7 +115,7 @@ export async function verifySignature(
   try {
     return await verifyWithAlgorithm(subtle, key, signed)
   } catch (error) {
-    if (error instanceof UnsupportedAlgorithmError) throw error
+    if (isUnsupportedAlgorithmError(error)) throw error
     // The key, the parameters or the signature is malformed. Web Crypto's error types for this differ between platforms.
     return false
   }
@@ -130,7 +130,8 @@ async function verifyWithAlgorithm(
   const keyType = key.algorithm.algorithm
   if (algorithm === RSASSA_PSS) {
     const pss = { name: 'RSA-PSS', ...readPssParameters(parameters) }
-    return (keyType === RSA_ENCRYPTION || keyType === RSASSA_PSS) && verifyRsa(subtle, key, signed, pss)
+    const isRsaKey = keyType === RSA_ENCRYPTION || keyType === RSASSA_PSS
+    return isRsaKey && verifyRsa(subtle, key, signed, pss)
   }
 
   const { scheme, hash: impliedHash } = SIGNATURE_ALGORITHMS[algorithm] ?? rejectAlgorithm(algorithm)
@@ -140,7 +141,9 @@ async function verifyWithAlgorithm(
   return keyType === RSA_ENCRYPTION && verifyRsa(subtle, key, signed, { name: scheme, hash })
 }
 
-/** Reads RSASSA-PSS-params (RFC 4055, section 3.1). Both hashes default to SHA-1. */
+const DEFAULT_PSS_SALT_BYTES = 20
+
+/** Reads RSASSA-PSS-params (RFC 4055, section 3.1). Both hashes default to SHA-1, which we don't support. */
 function readPssParameters(parameters: Asn1Element | undefined): {
   readonly hash: string
   readonly saltLength: number
@@ -154,8 +157,8 @@ function readPssParameters(parameters: Asn1Element | undefined): {
   if (maskGenAlgorithm.algorithm !== MGF1) rejectAlgorithm(maskGenAlgorithm.algorithm)
   const maskHash = getHashName(readAlgorithmIdentifier(maskGenAlgorithm.parameters))
   // Web Crypto always uses the same hash for the message and the mask.
-  if (maskHash !== hash) throw new UnsupportedAlgorithmError(`RSA-PSS with ${hash} and a ${maskHash} mask`)
-  return { hash, saltLength: saltLength === undefined ? 20 : readCount(saltLength) }
+  if (maskHash !== hash) throw createUnsupportedError(`RSA-PSS with ${hash} and a ${maskHash} mask`)
+  return { hash, saltLength: saltLength === undefined ? DEFAULT_PSS_SALT_BYTES : readCount(saltLength) }
 }
 
 async function verifyRsa(
@@ -177,7 +180,7 @@ async function verifyEcdsa(
   { message, signature }: SignedMessage,
   hash: string,
 ): Promise<boolean> {
-  if (parameters?.tag === TAG.sequence) throw new UnsupportedAlgorithmError('ECDSA with explicit curve parameters')
+  if (parameters?.tag === TAG.sequence) throw createUnsupportedError('ECDSA with explicit curve parameters')
   const curveId = readOid(parameters)
   const { namedCurve, scalarBytes } = CURVES[curveId] ?? rejectAlgorithm(curveId)
 
@@ -189,7 +192,11 @@ async function verifyEcdsa(
   return subtle.verify(algorithm, key, rawSignature, message as BufferSource)
 }
 
-/** @throws {InvalidDataError} if the number doesn't fit into `size` bytes */
+/**
+ * Reads an integer, and pads it with leading zeros to `size` bytes.
+ *
+ * @throws {RangeError} if the integer doesn't fit
+ */
 function readScalar(element: Asn1Element | undefined, size: number): Uint8Array {
   const magnitude = readMagnitude(element)
   const scalar = new Uint8Array(size)
@@ -207,5 +214,9 @@ function toBase64Url(bytes: Uint8Array): string {
 }
 
 function rejectAlgorithm(oid: string): never {
-  throw new UnsupportedAlgorithmError(UNSUPPORTED_NAMES[oid] ?? `OID ${oid}`)
+  throw createUnsupportedError(UNSUPPORTED_NAMES[oid] ?? `OID ${oid}`)
+}
+
+function createUnsupportedError(algorithm: string): UnverifiedTimestampError {
+  return new UnverifiedTimestampError('unsupported-algorithm', `it uses an unsupported algorithm: ${algorithm}`)
 }

@@ -30,8 +30,13 @@ export const TAG = {
   set: 0x31,
 } as const
 
-const CONSTRUCTED = 0x20
+// The bits of a tag byte.
+const CLASS_MASK = 0xc0
 const CONTEXT_SPECIFIC = 0x80
+const CONSTRUCTED = 0x20
+const TAG_NUMBER_MASK = 0x1f
+
+/** A length byte with this value means that the content ends with a marker. A higher value gives the size of the length field. */
 const INDEFINITE_LENGTH = 0x80
 /** Limits the recursion for elements of indefinite length. Real timestamps nest fewer than ten of them. */
 const MAX_DEPTH = 32
@@ -53,17 +58,26 @@ export function parseElement(bytes: Uint8Array, depth = 0): Asn1Element {
     if ((tag & CONSTRUCTED) === 0) throw createCorruptError()
     // The content ends with two zero bytes.
     let end = 2
-    while (bytes[end] !== 0 || bytes[end + 1] !== 0) end += parseElement(bytes.subarray(end), depth + 1).encoded.length
+    while (bytes[end] !== 0 || bytes[end + 1] !== 0) {
+      const child = parseElement(bytes.subarray(end), depth + 1)
+      end += child.encoded.length
+    }
     return { tag, encoded: bytes.subarray(0, end + 2), content: bytes.subarray(2, end) }
   }
 
-  const isLongForm = lengthByte > INDEFINITE_LENGTH
-  const start = isLongForm ? 2 + lengthByte - INDEFINITE_LENGTH : 2
-  const end = start + (isLongForm ? decodeUnsigned(bytes.subarray(2, start)) : lengthByte)
+  // The tag and the length byte take two bytes. In the long form, they are followed by the actual length.
+  let start = 2
+  let length = lengthByte
+  if (lengthByte > INDEFINITE_LENGTH) {
+    start += lengthByte - INDEFINITE_LENGTH
+    length = decodeUnsigned(bytes.subarray(2, start))
+  }
+  const end = start + length
   if (end > bytes.length) throw createCorruptError()
   return { tag, encoded: bytes.subarray(0, end), content: bytes.subarray(start, end) }
 }
 
+/** Checks that an element exists and, optionally, that it has the given tag. */
 export function requireElement(element: Asn1Element | undefined, tag?: number): Asn1Element {
   if (element === undefined || (tag !== undefined && element.tag !== tag)) throw createCorruptError()
   return element
@@ -83,7 +97,8 @@ export function readChildren(parent: Asn1Element | undefined): readonly Asn1Elem
 
 /** Returns the `n` of a field that the RFCs write as `[n]`, or undefined if the element has another kind of tag. */
 export function getFieldNumber({ tag }: Asn1Element): number | undefined {
-  return (tag & 0xc0) === CONTEXT_SPECIFIC ? tag & 0x1f : undefined
+  const isContextSpecific = (tag & CLASS_MASK) === CONTEXT_SPECIFIC
+  return isContextSpecific ? tag & TAG_NUMBER_MASK : undefined
 }
 
 /** Finds the optional field `[number]`. */
@@ -105,6 +120,7 @@ export function readBoolean(element: Asn1Element | undefined): boolean {
 export function readCount(element: Asn1Element | undefined): number {
   const { content } = requireElement(element)
   const [firstByte] = content
+  // An integer is negative if its highest bit is set.
   if (firstByte === undefined || firstByte >= 0x80) throw createCorruptError()
   return decodeUnsigned(content)
 }
@@ -121,16 +137,23 @@ export function readBitString(element: Asn1Element | undefined): Uint8Array {
 }
 
 export function readOctetString(element: Asn1Element | undefined): Uint8Array {
-  if (element?.tag !== (TAG.octetString | CONSTRUCTED)) return requireElement(element, TAG.octetString).content
+  const isChunked = element?.tag === (TAG.octetString | CONSTRUCTED)
+  if (!isChunked) return requireElement(element, TAG.octetString).content
+
   const chunks = readChildren(element).map((chunk) => requireElement(chunk, TAG.octetString).content)
   return Uint8Array.from(chunks.flatMap((chunk) => Array.from(chunk)))
 }
 
+/** The longest object identifiers in use contain a UUID, and need about 20 bytes. */
+const MAX_OID_BYTES = 128
+
 /** Reads an object identifier in dotted notation, for example `2.5.29.19`. */
 export function readOid(element: Asn1Element | undefined): string {
+  // Each number, called an arc, is encoded with seven bits per byte. The highest bit is set in all of its bytes but the last.
   const { content } = requireElement(element, TAG.objectIdentifier)
-  // The longest identifiers in use contain a UUID, and need about 20 bytes.
-  if (content.length > 128 || (content.at(-1) ?? 0x80) >= 0x80) throw createCorruptError()
+  const isTruncated = (content.at(-1) ?? 0x80) >= 0x80
+  if (isTruncated || content.length > MAX_OID_BYTES) throw createCorruptError()
+
   const arcs: bigint[] = []
   let arc = 0n
   for (const byte of content) {
@@ -139,7 +162,8 @@ export function readOid(element: Asn1Element | undefined): string {
     arcs.push(arc)
     arc = 0n
   }
-  // The first two arcs are encoded as one number.
+
+  // The first two arcs are encoded as one number, 40 * first + second. The first arc is at most 2.
   const [combined = 0n, ...rest] = arcs
   const first = combined < 80n ? combined / 40n : 2n
   return [first, combined - 40n * first, ...rest].join('.')

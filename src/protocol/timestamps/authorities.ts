@@ -1,14 +1,13 @@
+/**
+ * The built-in trust anchors for the two timestamp authorities that the documentation recommends. Operating systems keep their
+ * certificate stores for websites, so those stores don't include Sectigo's certificate, and will drop DigiCert's in 2029.
+ */
 import { fromBase64 } from '../hex.ts'
 
-/**
- * The certificates of the timestamp servers that the documentation names. Systems lack the first, and drop the second in 2029,
- * since they keep those for websites.
- */
-
-/** Its stamps are qualified ones in the European Union. */
+/** This server issues qualified timestamps, which have legal status in the European Union. */
 export const DEFAULT_TIMESTAMP_SERVER = 'http://timestamp.sectigo.com/qualified'
 
-/** "Sectigo Qualified Time Stamping CA R35", as in the trusted list of Spain. It is valid until October 2035. */
+/** "Sectigo Qualified Time Stamping CA R35", from Spain's list of trusted providers. It is valid until October 2035. */
 const SECTIGO = `
 MIIGKDCCBBCgAwIBAgIQDNqDAdPzKA5xzbAoo1LGWzANBgkqhkiG9w0BAQwFADBeMQswCQYDVQQGEwJFUzEcMBoGA1UEChMTU2VjdGlnbyAoRXVyb3BlKSBT
 TDExMC8GA1UEAxMoU2VjdGlnbyBRdWFsaWZpZWQgVGltZSBTdGFtcGluZyBSb290IFI0NTAeFw0yMDEwMDUwMDAwMDBaFw0zNTEwMDQyMzU5NTlaMFwxCzAJ
@@ -49,10 +48,10 @@ Zn6yW0HQO+T0O/QEY+nvwlQAUaCKKsnOeMzV6ocEGLPOr0mIr/OSmbaz5mEP0oUA51Aa5BuVnRmhuZyx
 HTLSoCtU7ZpXwdv6EM8Zt4tKG48BtieVU+i2iW1bvGjUI+iLUaJW+fCmgKDWHrO8Dw9TdSmq6hN35N6MgSGtBxBHEa2HPQfRdbzP82Z+`
 
 /**
- * The certificates of all authorities that count, in DER.
+ * Returns all trust anchors in DER.
  *
- * @param others - those of the reader, in base64
+ * @param extraRoots - additional certificates that the user trusts, in base64
  */
-export function getTimestampRoots(others: readonly string[] = []): readonly Uint8Array[] {
-  return [SECTIGO, DIGICERT, ...others].map(fromBase64)
+export function getTimestampRoots(extraRoots: readonly string[] = []): readonly Uint8Array[] {
+  return [SECTIGO, DIGICERT, ...extraRoots].map(fromBase64)
 }

@@ -26,9 +26,11 @@ export function satisfiesPolicyConstraints(path: readonly Certificate[]): boolea
       return validPolicies.length > 0 || !requiresPolicy
     }
 
-    if (policyMappings.some((mapping) => Object.values(mapping).includes(ANY_POLICY))) return false
+    const mapsAnyPolicy = policyMappings.some((mapping) => Object.values(mapping).includes(ANY_POLICY))
+    if (mapsAnyPolicy) return false
     expectedPolicies = new Set(validPolicies.flatMap((policy) => mapPolicy(policy, certificate, policyMapping > 0)))
 
+    // A self-issued certificate doesn't count toward the limits.
     const step = isSelfIssued ? 0 : 1
     explicitPolicy = Math.min(explicitPolicy - step, policyConstraints?.requireExplicitPolicy ?? Infinity)
     policyMapping = Math.min(policyMapping - step, policyConstraints?.inhibitPolicyMapping ?? Infinity)
@@ -50,7 +52,7 @@ function findValidPolicies(
   return inheritsAll ? [...new Set([...matching, ...expectedPolicies])] : matching
 }
 
-/** Returns the policies that stand for this one in the next certificate (section 6.1.4, step b). */
+/** Returns the policies that are equivalent to this one in the next certificate (section 6.1.4, step b). */
 function mapPolicy(policy: string, { policyMappings = [] }: Certificate, allowsMapping: boolean): readonly string[] {
   const mappings = policyMappings.filter(({ issuerDomainPolicy }) => issuerDomainPolicy === policy)
   if (mappings.length === 0) return [policy]

@@ -141,10 +141,12 @@ export function isValidAt({ notBeforeMs, notAfterMs }: Certificate, timeMs: numb
 
 function readExtensions(element: Asn1Element | undefined): Extensions {
   const extensions = new Map<string, { readonly critical: boolean; readonly extnValue: Uint8Array }>()
-  for (const extension of element === undefined ? [] : readChildren(element)) {
+  const encodedExtensions = element === undefined ? [] : readChildren(element)
+  for (const extension of encodedExtensions) {
     const [extnID, ...fields] = readChildren(extension)
     const id = readOid(extnID)
     if (extensions.has(id)) throw new InvalidDataError(`one of its certificates contains the extension ${id} twice`)
+    // The flag `critical` is optional, and comes before the value.
     const critical = fields.length > 1 && readBoolean(fields[0])
     extensions.set(id, { critical, extnValue: readOctetString(fields.at(-1)) })
   }
@@ -183,7 +185,14 @@ function readBasicConstraints(value: Asn1Element): Extensions['basicConstraints'
 
 function readKeyUsage(value: Asn1Element): readonly KeyUsage[] {
   const bits = readBitString(value)
-  return KEY_USAGES.filter((_usage, index) => ((bits[index >> 3] ?? 0) & (0x80 >> (index & 7))) !== 0)
+  return KEY_USAGES.filter((_usage, index) => isBitSet(bits, index))
+}
+
+/** In an ASN.1 bit string, bit 0 is the highest bit of the first byte. */
+function isBitSet(bits: Uint8Array, index: number): boolean {
+  const byte = bits[index >> 3] ?? 0
+  const mask = 0x80 >> (index & 7)
+  return (byte & mask) !== 0
 }
 
 function readPolicyId(policyInformation: Asn1Element): string {

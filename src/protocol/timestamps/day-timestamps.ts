@@ -1,99 +1,129 @@
+/**
+ * Finds the timestamp that covers a signed day, and defines the files in which nodes and archives store timestamps. Nothing in
+ * this file verifies them: see `verify-timestamps.ts`.
+ */
 import { mapInParallel } from '../../lib/async.ts'
 import { groupBy } from '../../lib/group-by.ts'
 import { tryParseJson } from '../../lib/text.ts'
-import { type DayIndex, formatDayName, parseDayName, getHistoryByDay } from '../days/day-files.ts'
+import { type DayIndex, formatDayName, getHistoryByDay, parseDayName } from '../days/day-files.ts'
 import type { DayTimestamp, ListedTimestamp, TimestampProof } from '../days/day-proof.ts'
 import { type DayNumber, type DayRecordId, HISTORY_DELAY_DAYS, computeRecordsPath } from '../days/day-record.ts'
 import { toBase64, toHex } from '../hex.ts'
 
-/** Timestamps of signed records: where they are kept, and which one belongs to a day. Nothing here verifies them. */
+/** The path of a JSON array with the names of all days that have a timestamp, in ascending order. */
+export const TIMESTAMP_LIST_PATH = 'v1/stamps.json'
+/** Contains two files per timestamp. They can't go into `v1/days`, because earlier releases would reject such an archive. */
+export const TIMESTAMPS_DIRECTORY = 'v1/stamps'
 
-/** The stamps of a network in a database, a node or an archive. */
+/** Provides a network's timestamps from a database, a node or an archive. */
 export interface TimestampSource {
-  /** Those whose own record is stamped, in ascending order. */
+  /** Lists the days whose own record has a timestamp, in ascending order. */
   listDays(): Promise<readonly DayNumber[]>
   read(day: DayNumber): Promise<DayTimestamp | undefined>
-  /** The ids of the records that the newest one contains, by day. */
+  /** Reads the ids of the records in the newest record's `history`, keyed by day number. */
   readHistory(): Promise<DayIndex['days']>
 }
 
-/** The stamps of those of these days that have one. */
+/**
+ * Finds the earliest timestamp that covers each of the given days. That is the timestamp of the day's own record, or else of the
+ * first later record whose `history` includes it. Days that no timestamp covers are left out.
+ */
 export async function findTimestamps(
   days: readonly DayNumber[],
   source: TimestampSource,
 ): Promise<ReadonlyMap<DayNumber, TimestampProof>> {
-  const stamped = days.length === 0 ? [] : await source.listDays()
-  const found = new Map<DayNumber, TimestampProof>()
-  const daysByStamp = groupBy(days, (day) => stamped.find((by) => by === day || by >= day + HISTORY_DELAY_DAYS))
-  const history = stamped.length === 0 || days.every((day) => stamped.includes(day)) ? {} : await source.readHistory()
-  await mapInParallel([...daysByStamp], async ([by, covered]) => {
-    const stamp = by === undefined ? undefined : await source.read(by)
-    if (by === undefined || stamp === undefined) return
-    let contained: readonly DayRecordId[] | undefined
-    for (const day of covered) {
-      const id = history[day]
-      if (day === by) found.set(day, { ...stamp, historyPath: [] })
-      else if (id !== undefined) {
-        contained ??= Object.entries(history).flatMap(([each, own]) =>
-          Number(each) + HISTORY_DELAY_DAYS <= by ? own : [],
-        )
-        found.set(day, { ...stamp, historyPath: computeRecordsPath(contained, id).map(toHex) })
+  const timestampedDays = days.length === 0 ? [] : await source.listDays()
+  const daysByCoveringDay = groupBy(days, (day) => findCoveringDay(day, timestampedDays))
+  const needsHistory = timestampedDays.length > 0 && days.some((day) => !timestampedDays.includes(day))
+  const history = needsHistory ? await source.readHistory() : {}
+
+  const proofs = new Map<DayNumber, TimestampProof>()
+  await mapInParallel([...daysByCoveringDay], async ([coveringDay, coveredDays]) => {
+    if (coveringDay === undefined) return
+    const timestamp = await source.read(coveringDay)
+    if (timestamp === undefined) return
+
+    let historyIds: readonly DayRecordId[] | undefined
+    for (const day of coveredDays) {
+      const recordId = history[day]
+      if (day === coveringDay) {
+        proofs.set(day, { ...timestamp, historyPath: [] })
+      } else if (recordId !== undefined) {
+        historyIds ??= getHistoryIdsOfDay(coveringDay, history)
+        proofs.set(day, { ...timestamp, historyPath: computeRecordsPath(historyIds, recordId).map(toHex) })
       }
     }
   })
-  return found
+  return proofs
 }
 
-/** The member `stamps` of a file with several days; none without a stamp. */
+function findCoveringDay(day: DayNumber, timestampedDays: readonly DayNumber[]): DayNumber | undefined {
+  return timestampedDays.find((candidate) => candidate === day || candidate >= day + HISTORY_DELAY_DAYS)
+}
+
+/** Returns the part of the newest `history` that the record of an earlier day has as its own `history`. */
+function getHistoryIdsOfDay(day: DayNumber, newestHistory: DayIndex['days']): readonly DayRecordId[] {
+  const entries = Object.entries(newestHistory).filter(([earlierDay]) => Number(earlierDay) + HISTORY_DELAY_DAYS <= day)
+  return entries.map(([, recordId]) => recordId)
+}
+
+/**
+ * Creates the field `stamps` for a file with several days, to be spread into the file's JSON. Days that share a timestamp are
+ * grouped under it. The field is left out if there are no timestamps.
+ */
 export function toTimestampsField(proofs: ReadonlyMap<DayNumber, TimestampProof>): {
   readonly stamps?: readonly ListedTimestamp[]
 } {
-  const ascending = [...proofs].toSorted(([a], [b]) => a - b)
-  const byToken = groupBy(ascending, ([, { token }]) => token)
-  const stamps = Array.from(byToken, ([token, days]) => ({
-    text: days[0]?.[1].text ?? '',
+  if (proofs.size === 0) return {}
+
+  const ascending = Array.from(proofs, ([day, proof]) => ({ ...proof, day })).toSorted((a, b) => a.day - b.day)
+  const daysByToken = groupBy(ascending, ({ token }) => token)
+  const stamps = Array.from(daysByToken, ([token, days]) => ({
+    text: days[0]?.text ?? '',
     token,
-    days: days.map(([day, { historyPath }]) => ({ day, historyPath })),
+    days: days.map(({ day, historyPath }) => ({ day, historyPath })),
   }))
-  return stamps.length === 0 ? {} : { stamps }
+  return { stamps }
 }
 
-/** The names of all stamped days, in ascending order. */
-export const TIMESTAMP_LIST_PATH = 'v1/stamps.json'
-/** Has the files of each stamp. Released versions refuse an archive that has them among its days. */
-export const TIMESTAMPS_DIRECTORY = 'v1/stamps'
-
-/** The files with the text and the token of a stamp, which `openssl ts -verify` reads. */
+/** Returns the paths of a timestamp's two files: the timestamped text, and the token. `openssl ts -verify` can read them. */
 export function getTimestampPaths(
   day: DayNumber,
   network: string,
   directory = TIMESTAMPS_DIRECTORY,
 ): readonly [text: string, token: string] {
-  const name = `${directory}/${formatDayName(day, network)}`
-  return [`${name}.json`, `${name}.tsr`]
+  const basePath = `${directory}/${formatDayName(day, network)}`
+  return [`${basePath}.json`, `${basePath}.tsr`]
 }
 
+/** Returns the content of the file at {@link TIMESTAMP_LIST_PATH}. */
 export function serializeTimestampList(days: readonly DayNumber[], network: string): string {
   return JSON.stringify(days.map((day) => formatDayName(day, network)))
 }
 
-/** Reads a file of a node or an archive; undefined if it has none. */
+/** Reads a file from a node or an archive. Returns undefined if the file doesn't exist. */
 export type ReadFile = (path: string) => Promise<Uint8Array | undefined>
 
-/** The stamp in some files; undefined if one is missing. */
-export async function readTimestampFiles(read: ReadFile, files: readonly string[]): Promise<DayTimestamp | undefined> {
-  const [text, token] = await Promise.all(files.map(read))
-  return text && token && { text: new TextDecoder().decode(text), token: toBase64(token) }
+/**
+ * Reads a timestamp from its two files. Returns undefined if either is missing.
+ *
+ * @param paths - the result of {@link getTimestampPaths}
+ */
+export async function readTimestampFiles(read: ReadFile, paths: readonly string[]): Promise<DayTimestamp | undefined> {
+  const [text, token] = await Promise.all(paths.map(read))
+  if (text === undefined || token === undefined) return undefined
+  return { text: new TextDecoder().decode(text), token: toBase64(token) }
 }
 
-/** Reads the timestamps of a node or an archive. Release 0.4 provides none. */
+/** Creates a source that reads the timestamp files of a node or an archive. Those of release 0.4 have no such files. */
 export function createFileTimestampSource(read: ReadFile, index: DayIndex): TimestampSource {
   const { network } = index
   return {
     async listDays() {
-      // Some web servers answer with their start page for a file that they lack.
-      const names = tryParseJson(new TextDecoder().decode(await read(TIMESTAMP_LIST_PATH)))
-      return Array.isArray(names) ? names.flatMap((name) => parseDayName(String(name), network) ?? []) : []
+      const dayNames = tryParseJson(new TextDecoder().decode(await read(TIMESTAMP_LIST_PATH)))
+      // This is not an error, because some web servers respond with their home page when a file is missing.
+      if (!Array.isArray(dayNames)) return []
+      return dayNames.flatMap((name) => parseDayName(String(name), network) ?? [])
     },
     read: (day) => readTimestampFiles(read, getTimestampPaths(day, network)),
     readHistory: async () => getHistoryByDay(index),

@@ -38,13 +38,15 @@ const EMAIL_ADDRESS = '1.2.840.113549.1.9.1'
 
 export function readDistinguishedName(element: Asn1Element | undefined): DistinguishedName {
   const rdns = readChildren(element).map((rdn) => readChildren(rdn).map(readAttribute))
-  const getTexts = (type: string): readonly string[] =>
-    rdns.flat().flatMap((attribute) => (attribute.type === type ? (attribute.text ?? []) : []))
+  const getValues = (type: string): readonly string[] => {
+    const attributes = rdns.flat().filter((attribute) => attribute.type === type)
+    return attributes.flatMap(({ text }) => text ?? [])
+  }
   return {
     rdnSequence: rdns.map((attributes) => JSON.stringify(attributes.map(({ normalized }) => normalized).toSorted())),
-    organizationName: getTexts(ORGANIZATION_NAME)[0],
-    commonName: getTexts(COMMON_NAME)[0],
-    emailAddresses: getTexts(EMAIL_ADDRESS),
+    organizationName: getValues(ORGANIZATION_NAME)[0],
+    commonName: getValues(COMMON_NAME)[0],
+    emailAddresses: getValues(EMAIL_ADDRESS),
   }
 }
 
@@ -75,6 +77,7 @@ function startsWithName(name: DistinguishedName, prefix: DistinguishedName): boo
 export function readGeneralName(element: Asn1Element): GeneralName {
   const { tag, content } = element
   const text = new TextDecoder().decode(content)
+  // The numbers are the tags of the choices in the RFC's definition of GeneralName.
   switch (getFieldNumber(element) ?? -1) {
     case 1:
       return { form: 'rfc822Name', text }
@@ -117,6 +120,8 @@ function isInSubtree(name: GeneralName, base: GeneralName): boolean | undefined 
   if (!('text' in name && 'text' in base)) return undefined
   if (name.form === 'dNSName') return isInDomain(name.text, base.text)
   if (name.form === 'rfc822Name') return matchesMailbox(name.text, base.text)
+
+  // The only remaining form is a URI, whose constraint applies to its host.
   const host = /^[^:/?#]+:\/\/(?:[^/?#]*@)?(?<host>[^:/?#@[]+)/.exec(name.text)?.groups?.['host']
   return host === undefined ? undefined : matchesHost(host, base.text)
 }

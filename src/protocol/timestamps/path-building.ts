@@ -3,8 +3,8 @@ import { equalBytes } from '../hex.ts'
 import { verifySignature } from './algorithms.ts'
 import type { Certificate } from './certificate.ts'
 import { isSameName } from './names.ts'
-import { findPathProblem } from './path-validation.ts'
-import { InvalidChainError, UnknownAuthorityError, UnsupportedAlgorithmError } from './timestamp-error.ts'
+import { validatePath } from './path-validation.ts'
+import { UnverifiedTimestampError, isUnsupportedAlgorithmError } from './timestamp-error.ts'
 
 interface PathOptions {
   readonly subtle: SubtleCrypto
@@ -12,14 +12,15 @@ interface PathOptions {
   readonly anchors: readonly Certificate[]
   /** The untrusted certificates that came with the timestamp. */
   readonly intermediates: readonly Certificate[]
+  /** The time at which the certificates must have been valid. */
   readonly timeMs: number
 }
 
 interface CandidatePath {
   /** From the topmost issuer found so far down to the signer's certificate. */
   readonly certificates: readonly [Certificate, ...Certificate[]]
-  /** Set if one of the signatures in the path couldn't be checked. */
-  readonly unsupported?: UnsupportedAlgorithmError | undefined
+  /** Set if one of the signatures in the path couldn't be checked, because its algorithm is not supported. */
+  readonly algorithmError?: UnverifiedTimestampError | undefined
 }
 
 /** A few certificates that all sign each other form millions of paths. Real timestamps need fewer than ten checks. */
@@ -29,19 +30,28 @@ const MAX_SIGNATURE_CHECKS = 100
  * Verifies that a valid certification path leads from a trust anchor to the signer of a timestamp. Cross-signed and renewed
  * certificates can form several paths, and one valid path is enough.
  *
- * @throws {UnknownAuthorityError} if there is no path
- * @throws {InvalidChainError | UnsupportedAlgorithmError} with the problem of the shortest path, if none is valid
+ * @throws {UnverifiedTimestampError} with the code `unknown-authority` if there is no path, or with the error of the shortest
+ *   path if none is valid
  */
 export async function verifyCertificatePath(signer: Certificate, options: PathOptions): Promise<void> {
-  let firstError: Error | undefined
-  for await (const { certificates, unsupported } of findPaths(signer, options)) {
-    const problem = findPathProblem(certificates, options.timeMs)
-    if (problem === undefined && unsupported === undefined) return
-    firstError ??= unsupported ?? new InvalidChainError(`its certificate chain is invalid: ${problem}`)
+  let firstError: UnverifiedTimestampError | undefined
+  for await (const path of findPaths(signer, options)) {
+    const error = findPathError(path, options.timeMs)
+    if (error === undefined) return
+    firstError ??= error
   }
-  throw (
-    firstError ?? new UnknownAuthorityError(`${escapeUnprintable(getAuthorityName(signer))} is not a trusted authority`)
-  )
+  if (firstError !== undefined) throw firstError
+
+  const authority = escapeUnprintable(getAuthorityName(signer))
+  throw new UnverifiedTimestampError('unknown-authority', `${authority} is not a trusted authority`)
+}
+
+function findPathError(path: CandidatePath, timeMs: number): UnverifiedTimestampError | undefined {
+  if (path.algorithmError !== undefined) return path.algorithmError
+
+  const invalid = validatePath(path.certificates, timeMs)
+  if (invalid === undefined) return undefined
+  return new UnverifiedTimestampError('invalid-chain', `its certificate chain is invalid: ${invalid.error}`)
 }
 
 export function getAuthorityName({ subject }: Certificate): string {
@@ -82,10 +92,11 @@ async function extendPath(
   const [top] = path.certificates
   const extended: CandidatePath = { ...path, certificates: [issuer, ...path.certificates] }
   try {
-    return (await verifySignature(subtle, issuer.subjectPublicKeyInfo, top.signed)) ? extended : undefined
+    const isSignedByIssuer = await verifySignature(subtle, issuer.subjectPublicKeyInfo, top.signed)
+    return isSignedByIssuer ? extended : undefined
   } catch (error) {
-    // The algorithm matters only if this path reaches an anchor and there is no valid one.
-    if (error instanceof UnsupportedAlgorithmError) return { ...extended, unsupported: error }
+    // An unsupported algorithm is only reported if this path reaches an anchor and no other path is valid.
+    if (isUnsupportedAlgorithmError(error)) return { ...extended, algorithmError: error }
     throw error
   }
 }

@@ -1,3 +1,4 @@
+import type { Err } from '../../lib/result.ts'
 import { escapeUnprintable } from '../../lib/text.ts'
 import { type Certificate, isValidAt } from './certificate.ts'
 import { satisfiesPolicyConstraints } from './certificate-policies.ts'
@@ -12,63 +13,80 @@ const TIME_STAMPING = '1.3.6.1.5.5.7.3.8'
 const ANY_EXTENDED_KEY_USAGE = '2.5.29.37.0'
 
 /**
- * Returns why a path is invalid, or undefined if it is valid.
+ * Validates a path whose signatures have already been verified.
  *
  * @param path - from the trust anchor down to the signer's certificate, each issued by the one before it
  * @param timeMs - the time at which the certificates must have been valid
  */
-export function findPathProblem(path: readonly Certificate[], timeMs: number): string | undefined {
+export function validatePath(path: readonly Certificate[], timeMs: number): Err | undefined {
   for (const [index, certificate] of path.entries()) {
-    const issued = path.slice(index + 1)
-    const problem =
-      findGeneralProblem(certificate, timeMs) ??
-      (issued.length === 0 ? findSignerProblem(certificate) : findIssuerProblem(certificate, issued, index === 0))
-    if (problem !== undefined) return `${formatName(certificate)} ${problem}`
+    // The errors of these checks are phrased to follow the name of the certificate.
+    const invalid = validateCertificate(certificate, timeMs) ?? validateRole(certificate, index, path)
+    if (invalid !== undefined) return { error: `${formatName(certificate)} ${invalid.error}` }
   }
-  return satisfiesPolicyConstraints(path.slice(1)) ? undefined : 'the certificates violate their policy constraints'
+
+  const pathBelowAnchor = path.slice(1)
+  if (!satisfiesPolicyConstraints(pathBelowAnchor)) {
+    return { error: 'the certificates violate their policy constraints' }
+  }
+  return undefined
 }
 
-function findGeneralProblem(certificate: Certificate, timeMs: number): string | undefined {
-  if (!isValidAt(certificate, timeMs)) return 'had expired or was not yet valid at the time of the timestamp'
+/** Applies the rules that hold for every certificate in a path. */
+function validateCertificate(certificate: Certificate, timeMs: number): Err | undefined {
+  if (!isValidAt(certificate, timeMs)) return { error: 'had expired or was not yet valid at the time of the timestamp' }
+
   const [unknownExtension] = certificate.unknownCriticalExtensions
-  return unknownExtension && `has an unsupported critical extension (${unknownExtension})`
+  if (unknownExtension !== undefined) return { error: `has an unsupported critical extension (${unknownExtension})` }
+  return undefined
+}
+
+/** The last certificate in a path signs the timestamp, and each of the others issues the next certificate. */
+function validateRole(certificate: Certificate, index: number, path: readonly Certificate[]): Err | undefined {
+  const issued = path.slice(index + 1)
+  if (issued.length === 0) return validateSigner(certificate)
+  return validateIssuer(certificate, issued, index === 0)
 }
 
 /** A timestamp authority's key must be reserved for timestamps (RFC 3161, section 2.3). */
-function findSignerProblem({ extKeyUsage, keyUsage }: Certificate): string | undefined {
-  if (extKeyUsage?.purposes.join() !== TIME_STAMPING || !extKeyUsage.critical) {
-    return 'is not reserved for timestamps (extendedKeyUsage must be critical and contain only timeStamping)'
+function validateSigner({ extKeyUsage, keyUsage }: Certificate): Err | undefined {
+  const isOnlyForTimestamps = extKeyUsage?.purposes.join() === TIME_STAMPING && extKeyUsage.critical
+  if (!isOnlyForTimestamps) {
+    return { error: 'is not reserved for timestamps (extendedKeyUsage must be critical and contain only timeStamping)' }
   }
   if (keyUsage === undefined) return undefined
+
   const isOnlyForSigning = keyUsage.every((usage) => usage === 'digitalSignature' || usage === 'nonRepudiation')
   if (keyUsage.length > 0 && isOnlyForSigning) return undefined
-  return 'is not reserved for signatures (keyUsage must contain only digitalSignature or nonRepudiation)'
+  return { error: 'is not reserved for signatures (keyUsage must contain only digitalSignature or nonRepudiation)' }
 }
 
 /** @param issued - the certificates below this one, ending with the signer's */
-function findIssuerProblem(issuer: Certificate, issued: readonly Certificate[], isAnchor: boolean): string | undefined {
+function validateIssuer(issuer: Certificate, issued: readonly Certificate[], isAnchor: boolean): Err | undefined {
   const { basicConstraints, keyUsage, extKeyUsage, nameConstraints } = issuer
   const isCa = basicConstraints?.cA ?? (isAnchor && isLegacyCa(issuer))
-  if (!isCa) return 'is not a certificate authority (basicConstraints)'
-  if (keyUsage?.includes('keyCertSign') === false) return 'may not sign certificates (keyUsage)'
+  if (!isCa) return { error: 'is not a certificate authority (basicConstraints)' }
+  if (keyUsage?.includes('keyCertSign') === false) return { error: 'may not sign certificates (keyUsage)' }
 
   // This rule goes beyond RFC 5280 and OpenSSL. Without it, any CA that is restricted to websites could issue timestamps.
   const allowsTimestamps = extKeyUsage?.purposes.some((id) => id === TIME_STAMPING || id === ANY_EXTENDED_KEY_USAGE)
-  if (allowsTimestamps === false) return 'may not certify timestamp authorities (extendedKeyUsage)'
+  if (allowsTimestamps === false) return { error: 'may not certify timestamp authorities (extendedKeyUsage)' }
 
-  // A CA issues a certificate to itself when it changes its key. Neither of the following constraints applies to those.
+  // A CA issues a certificate to itself when it changes its key. The next two constraints don't apply to such certificates.
   const intermediates = issued.slice(0, -1).filter(({ isSelfIssued }) => !isSelfIssued)
   if (intermediates.length > (basicConstraints?.pathLenConstraint ?? Infinity)) {
-    return 'has more certificate authorities below it than it allows (pathLenConstraint)'
+    return { error: 'has more certificate authorities below it than it allows (pathLenConstraint)' }
   }
+
   if (nameConstraints === undefined) return undefined
-  const violator = [...intermediates, ...issued.slice(-1)].find(
-    (certificate) => !listNames(certificate).every((name) => isNameAllowed(name, nameConstraints)),
-  )
-  return violator && `may not certify the names of ${formatName(violator)} (nameConstraints)`
+  for (const certificate of [...intermediates, ...issued.slice(-1)]) {
+    const areNamesAllowed = listNames(certificate).every((name) => isNameAllowed(name, nameConstraints))
+    if (!areNamesAllowed) return { error: `may not certify the names of ${formatName(certificate)} (nameConstraints)` }
+  }
+  return undefined
 }
 
-/** Old roots have no basicConstraints. OpenSSL accepts them in these two cases. */
+/** Old roots have no basicConstraints. OpenSSL accepts them if they are self-issued version 1 certificates, or have a keyUsage. */
 function isLegacyCa({ version, isSelfIssued, keyUsage }: Certificate): boolean {
   return (version === 1 && isSelfIssued) || keyUsage !== undefined
 }

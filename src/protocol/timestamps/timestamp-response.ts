@@ -101,7 +101,7 @@ function parseTstInfo(eContent: Uint8Array): TstInfo {
   }
 }
 
-/** Skips the other CertificateChoices, such as the attribute certificates in Microsoft's tokens. They certify no key. */
+/** Skips the other CertificateChoices, such as the attribute certificates in Microsoft's tokens, which don't certify a key. */
 function readCertificateSet(certificates: Asn1Element | undefined): readonly Uint8Array[] {
   const choices = certificates === undefined ? [] : readChildren(certificates)
   return choices.filter(({ tag }) => tag === TAG.sequence).map(({ encoded }) => encoded)
@@ -131,17 +131,20 @@ function readSignerInfo(signerInfo: Asn1Element | undefined): SignerInfo {
 }
 
 /**
- * SHA-1 is acceptable here, and many authorities still use it. The hash only selects a certificate, which then needs a valid
- * path of its own.
+ * Reads the hash that identifies the signer's certificate. SHA-1 is acceptable here, and many authorities still use it. The hash
+ * only selects a certificate, which then needs a valid path of its own.
  */
 function readSigningCertificate(attributes: ReadonlyMap<string, Asn1Element | undefined>): EssCertId {
   const signingCertificateV2 = attributes.get(ID_AA_SIGNING_CERTIFICATE_V2)
   const signingCertificate = signingCertificateV2 ?? attributes.get(ID_AA_SIGNING_CERTIFICATE)
   if (signingCertificate === undefined) throw new InvalidDataError("it doesn't identify its authority's certificate")
+
   const [certs] = readChildren(signingCertificate)
   const [essCertId] = readChildren(certs)
   const fields = readChildren(essCertId)
   const certHash = readOctetString(fields.find(({ tag }) => tag === TAG.octetString))
+
+  // Version 1 always uses SHA-1. Version 2 uses SHA-256 unless its first field specifies another algorithm.
   if (signingCertificateV2 === undefined) return { hashName: 'SHA-1', certHash }
   if (fields[0]?.tag !== TAG.sequence) return { hashName: 'SHA-256', certHash }
   const hashAlgorithm = readAlgorithmIdentifier(fields[0])

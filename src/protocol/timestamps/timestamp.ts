@@ -28,7 +28,7 @@ export interface TimestampTrust {
 /** Limits the work that an untrusted token can cause. Real tokens contain up to five certificates. */
 const MAX_CERTIFICATES = 16
 
-/** A reader verifies hundreds of timestamps with the same anchors. */
+/** Anchors are parsed only once, because one command or page may verify hundreds of timestamps. */
 const parseAnchor = /* @__PURE__ */ memoize(parseCertificate)
 
 /**
@@ -38,6 +38,7 @@ const parseAnchor = /* @__PURE__ */ memoize(parseCertificate)
  * @param nonce - 8 random bytes that the response must repeat. The first must be from 0x01 to 0x7f, as DER requires.
  */
 export function encodeTimestampRequest(hash: Hex, nonce: Hex): Uint8Array {
+  // Only the hash and the nonce vary, so the rest of the DER encoding is written out as hex.
   const version = '020101'
   const hashAlgorithm = '300d06096086480165030402010500'
   const messageImprint = `3031${hashAlgorithm}0420${hash.slice(2)}`
@@ -51,7 +52,7 @@ export function encodeTimestampRequest(hash: Hex, nonce: Hex): Uint8Array {
  *
  * @param response - an untrusted TimeStampResp
  * @param nonce - the nonce of the request, if this is the response to a request that we have just sent
- * @throws {InvalidDataError} unless it is a timestamp for this data from a trusted authority. See `stamp-errors.ts` for subclasses.
+ * @throws {InvalidDataError} unless it is a timestamp for this data from a trusted authority. See also `timestamp-error.ts`.
  */
 export async function verifyTimestampResponse(
   response: Uint8Array,
@@ -64,7 +65,8 @@ export async function verifyTimestampResponse(
   const { hashAlgorithm, hashedMessage } = tstInfo.messageImprint
   const dataHash = await computeDigest(subtle, getHashName(hashAlgorithm), data)
   if (!equalBytes(hashedMessage, dataHash)) throw new InvalidDataError('it is a timestamp for different data')
-  if (nonce !== undefined && (tstInfo.nonce === undefined || toHex(tstInfo.nonce) !== nonce)) {
+  const responseNonce = tstInfo.nonce && toHex(tstInfo.nonce)
+  if (nonce !== undefined && responseNonce !== nonce) {
     throw new InvalidDataError('it is the response to another request')
   }
 
@@ -78,7 +80,7 @@ export async function verifyTimestampResponse(
   if (!isSigned) throw new InvalidDataError('its signature is not valid')
 
   const timeMs = tstInfo.genTimeMs
-  // Path validation checks this too, but this failure doesn't depend on whom the reader trusts.
+  // Path validation checks this too. Checking it here makes the timestamp invalid for everyone, whichever anchors they trust.
   if (!isValidAt(signer, timeMs)) throw new InvalidDataError('its certificate had expired or was not yet valid')
   await verifyCertificatePath(signer, { subtle, anchors: roots.map(parseAnchor), intermediates: included, timeMs })
   return { timeMs, authority: getAuthorityName(signer) }

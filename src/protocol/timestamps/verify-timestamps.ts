@@ -1,6 +1,10 @@
+/**
+ * Verifies the timestamps of signed days, for commands and web pages. A timestamp proves that a day's record existed at a certain
+ * time, so that not even all signers together can rewrite it later. A missing or invalid timestamp never makes a price invalid.
+ */
 import { InvalidDataError, toInvalidDataError } from '../../lib/errors.ts'
-import { memoize } from '../../lib/memoize.ts'
-import { formatCount, encodeUtf8, formatList, tryParseJson } from '../../lib/text.ts'
+import { getOrInsert, memoize } from '../../lib/memoize.ts'
+import { encodeUtf8, formatCount, formatList, tryParseJson } from '../../lib/text.ts'
 import {
   type DayTimestamp,
   type RecordWithSigners,
@@ -13,193 +17,242 @@ import {
   type DayRecord,
   type DayRecordId,
   type DayRules,
-  formatDay,
-  hashRecordLeaf,
   computeRecordId,
+  formatDay,
   getDaySigners,
   getDayStartMs,
+  hashRecordLeaf,
 } from '../days/day-record.ts'
 import { fromBase64 } from '../hex.ts'
 import { recoverAddress } from '../recover-address.ts'
 import type { Curve } from '../signature.ts'
-import { UnverifiedStampError } from './timestamp-error.ts'
-import { type TimestampTrust, type Timestamp, verifyTimestampResponse } from './timestamp.ts'
+import { UnverifiedTimestampError } from './timestamp-error.ts'
+import { type Timestamp, type TimestampTrust, verifyTimestampResponse } from './timestamp.ts'
 
-/** Commands and pages judge timestamps by this code. A price is valid whatever its stamp is. */
-
-/** The record of a day that counts for a reader, with what a file or table has as its stamp: nothing of that is trusted. */
+/** A day's record whose timestamp has not been verified yet. */
 export interface UndatedRecord {
   readonly day: DayNumber
   readonly id: DayRecordId
+  /** An untrusted {@link TimestampProof} from a file or a table. */
   readonly stamp?: unknown
 }
 
-/** A record, and since when it is certain. */
+/** A day's record, and the result of verifying its timestamp. */
 export interface DatedRecord {
   readonly day: DayNumber
-  /** The day in words. */
+  /** The day, formatted for messages. */
   readonly name: string
   readonly id: DayRecordId
-  /** Undefined without one that counts. */
+  /** Undefined if there is no timestamp, or if it was not accepted. */
   readonly stamp?: Timestamp | undefined
-  /** Whether that was made more than {@link MAX_TIMESTAMP_DELAY_DAYS} after the day. */
+  /** Whether the timestamp was made more than {@link MAX_TIMESTAMP_DELAY_DAYS} after the end of the day. */
   readonly isLate?: boolean
-  /** Why its stamp does not count; undefined if it does, or there is none. */
+  /** Why the timestamp was not accepted. Undefined if it was, or if there is none. */
   readonly problem?: InvalidDataError | undefined
-  /** The record that was stamped, if enough signers have signed it: the same, a later one, or that of another past. */
+  /**
+   * The record inside the timestamp, if enough trusted signers signed it. It is normally this record or a later one, but it may
+   * also be from a conflicting history.
+   */
   readonly stamped?: DatedRecord | undefined
 }
 
-/** Too few of the reader's signers have signed a stamped record. Its day can have had other ones. */
-class OtherSignersError extends UnverifiedStampError {}
+/** The record inside a timestamp. */
+interface TimestampedRecord extends DatedRecord, Pick<DayRecord, 'history'> {
+  /** Whether the timestamped text contains enough signatures from trusted signers. */
+  readonly isSigned: boolean
+}
 
-/** A day without a stamp of its own is covered by that of the eighth day after it. */
+/** A day that missed its own timestamp is covered by the timestamp of the eighth day after it, which this limit allows for. */
 const MAX_TIMESTAMP_DELAY_DAYS = 10
 
-/** It verifies the signatures of each stamp once, whichever files have it, and whichever signers are trusted. */
+/**
+ * Reuse the same options object where possible. Signatures are cached per object, so that each timestamp is verified only once,
+ * even if it occurs in several files or the trusted signers change.
+ */
 export interface TimestampVerifierOptions extends TimestampTrust {
-  /** @default that of pages, which takes seconds for a year */
+  /** Defaults to the JavaScript implementation, which needs several seconds for a year of timestamps. */
   readonly curve?: Curve
-  /** Lets a page respond between two stamps. */
+  /** Called before each timestamp, to keep a web page responsive. */
   readonly yieldToEventLoop?: () => Promise<void>
 }
 
-/** Verifies the stamps of some records. @returns each record once, in ascending order */
+/** Verifies the timestamps of several records. The result has no duplicates, and is sorted by day. */
 export async function verifyRecordTimestamps(
   records: Iterable<UndatedRecord>,
   rules: DayRules,
-  reader: TimestampVerifierOptions,
+  options: TimestampVerifierOptions,
 ): Promise<readonly DatedRecord[]> {
-  const dated: DatedRecord[] = []
-  for (const record of new Map(Array.from(records, (each) => [each.id, each])).values()) {
-    await reader.yieldToEventLoop?.()
-    dated.push(await verifyRecordTimestamp(record, rules, reader))
+  const recordsById = new Map(Array.from(records, (record) => [record.id, record]))
+  const datedRecords: DatedRecord[] = []
+  for (const record of recordsById.values()) {
+    await options.yieldToEventLoop?.()
+    datedRecords.push(await verifyRecordTimestamp(record, rules, options))
   }
-  return dated.toSorted((a, b) => a.day - b.day)
+  return datedRecords.toSorted((a, b) => a.day - b.day)
 }
 
+/** Verifies a record's timestamp, and that it covers this record. An invalid timestamp is reported in the result's `problem`. */
 export async function verifyRecordTimestamp(
   { day, id, stamp: json }: UndatedRecord,
   rules: DayRules,
-  reader: TimestampVerifierOptions,
+  options: TimestampVerifierOptions,
 ): Promise<DatedRecord> {
-  const own = { day, id, name: formatDay(day, rules.network) }
-  if (json === undefined || json === null) return own
+  const record = { day, id, name: formatDay(day, rules.network) }
+  if (json === undefined || json === null) return record
+
+  const proof = json as TimestampProof
   let stamped: DatedRecord | undefined
   try {
-    const found = await verifyDayTimestamp(json as DayTimestamp, rules, reader)
-    if (found.isSigned) stamped = found
-    if (
-      id !== found.id &&
-      computeRootFromHexPath(hashRecordLeaf(id), (json as TimestampProof).historyPath) !== found.history
-    ) {
-      throw new InvalidDataError('it is of another record')
-    }
-    const { stamp, problem: fault } = found
-    const isLate = stamp !== undefined && stamp.timeMs > getDayStartMs(day + 1 + MAX_TIMESTAMP_DELAY_DAYS, rules)
-    return { ...own, stamp, isLate, problem: fault, stamped }
+    const timestamped = await verifyDayTimestamp(proof, rules, options)
+    if (timestamped.isSigned) stamped = timestamped
+
+    const coversRecord =
+      id === timestamped.id || computeRootFromHexPath(hashRecordLeaf(id), proof.historyPath) === timestamped.history
+    if (!coversRecord) throw new InvalidDataError('it belongs to another record')
+
+    const { stamp, problem } = timestamped
+    const deadlineMs = getDayStartMs(day + 1 + MAX_TIMESTAMP_DELAY_DAYS, rules)
+    const isLate = stamp !== undefined && stamp.timeMs > deadlineMs
+    return { ...record, stamp, isLate, problem, stamped }
   } catch (error) {
-    return { ...own, problem: toInvalidDataError(error), stamped }
+    return { ...record, problem: toInvalidDataError(error), stamped }
   }
 }
 
 /**
- * Reads the record in a stamp. Its signatures must have been stamped with it: otherwise one signer could have records stamped
- * now, which the others sign later.
+ * Verifies a timestamp, and returns the record inside it. The timestamped text must already contain enough signatures.
+ * Otherwise, a single signer could have many records timestamped today, and the others could sign one of them later.
  *
- * @throws {InvalidDataError} when it has no record
+ * @throws {InvalidDataError} if the timestamp is too corrupt to read a signed record from it
  */
 export async function verifyDayTimestamp(
-  dayStamp: DayTimestamp,
+  dayTimestamp: DayTimestamp,
   rules: DayRules,
-  reader: TimestampVerifierOptions,
-): Promise<DatedRecord & Pick<DayRecord, 'history'> & { readonly isSigned: boolean }> {
-  const [key, opened] = [JSON.stringify([rules.network, dayStamp.text, dayStamp.token]), openedBy(reader)]
-  const opening = opened.get(key) ?? openStamp(dayStamp, rules.network, reader)
-  opened.set(key, opening)
-  const { record, signers, stamp } = await opening
+  options: TimestampVerifierOptions,
+): Promise<TimestampedRecord> {
+  const { record, signers, token } = await verifySignaturesOnce(dayTimestamp, rules.network, options)
   const { day, history } = record
-  const { isSigner: has, requiredSignatures: needed } = getDaySigners(day, rules)
-  const { length } = [...signers].filter(has)
-  const found = {
-    day,
-    name: formatDay(day, rules.network),
-    id: computeRecordId(record),
-    history,
-    isSigned: length >= needed,
+  const { isSigner, requiredSignatures } = getDaySigners(day, rules)
+  const trustedCount = [...signers].filter(isSigner).length
+  const isSigned = trustedCount >= requiredSignatures
+  const result = { day, name: formatDay(day, rules.network), id: computeRecordId(record), history, isSigned }
+
+  // A corrupt token takes precedence over the other problems, because it is invalid no matter whom the reader trusts.
+  if (token instanceof InvalidDataError && isCorruptTimestamp(token)) return { ...result, problem: token }
+  if (!isSigned) {
+    return { ...result, problem: createUntrustedSignersError(trustedCount, signers.size, requiredSignatures) }
   }
-  if (!found.isSigned && !(stamp instanceof InvalidDataError && isCorruptTimestamp(stamp))) {
-    const others =
-      signers.size === length
-        ? 'the others can have joined since'
-        : 'its other signers are not known here, and can have left since'
-    const fault = `${length} of the signers had signed the stamped record, not ${needed}: ${others}`
-    return { ...found, problem: new OtherSignersError(fault) }
-  }
-  if (stamp instanceof InvalidDataError) return { ...found, problem: stamp }
-  if (stamp.timeMs >= getDayStartMs(day + 1, rules)) return { ...found, stamp }
-  return { ...found, problem: new InvalidDataError('its time is before the end of its day') }
+  if (token instanceof InvalidDataError) return { ...result, problem: token }
+
+  const endOfDayMs = getDayStartMs(day + 1, rules)
+  if (token.timeMs >= endOfDayMs) return { ...result, stamp: token }
+  return { ...result, problem: new InvalidDataError('its time is before the end of its day') }
 }
 
-const openedBy = /* @__PURE__ */ memoize(
-  (_reader: TimestampVerifierOptions) => new Map<string, ReturnType<typeof openStamp>>(),
+function createUntrustedSignersError(trustedCount: number, totalCount: number, required: number): InvalidDataError {
+  const signedBy = formatCount(trustedCount, 'trusted signer')
+  const hasUnknownSigners = totalCount > trustedCount
+  const hint = hasUnknownSigners ? 'its other signers may have left since' : 'the others may have joined later'
+  const message = `the timestamped record is signed by ${signedBy}, but needs ${required}: ${hint}`
+  return new UnverifiedTimestampError('untrusted-signers', message)
+}
+
+/** The part of a timestamp's verification that is expensive, and that doesn't depend on which signers are trusted. */
+interface VerifiedSignatures extends RecordWithSigners {
+  /** The result of verifying the authority's token. */
+  readonly token: Timestamp | InvalidDataError
+}
+
+const getSignatureCache = /* @__PURE__ */ memoize(
+  (_options: TimestampVerifierOptions) => new Map<string, Promise<VerifiedSignatures>>(),
 )
 
-async function openStamp(
+function verifySignaturesOnce(
+  dayTimestamp: DayTimestamp,
+  network: string,
+  options: TimestampVerifierOptions,
+): Promise<VerifiedSignatures> {
+  const key = JSON.stringify([network, dayTimestamp.text, dayTimestamp.token])
+  return getOrInsert(getSignatureCache(options), key, () => verifySignatures(dayTimestamp, network, options))
+}
+
+async function verifySignatures(
   { text, token }: DayTimestamp,
   network: string,
   { curve = { recover: recoverAddress }, ...trust }: TimestampVerifierOptions,
-): Promise<RecordWithSigners & { readonly stamp: Timestamp | InvalidDataError }> {
+): Promise<VerifiedSignatures> {
   if (typeof text !== 'string' || typeof token !== 'string') throw new InvalidDataError('it is malformed')
-  const signed = parseSignedRecord(curve, tryParseJson(text), network)
-  return {
-    ...signed,
-    stamp: await verifyTimestampResponse(fromBase64(token), encodeUtf8(text), trust).catch(toInvalidDataError),
-  }
+
+  const signedRecord = parseSignedRecord(curve, tryParseJson(text), network)
+  const result = await verifyTimestampResponse(fromBase64(token), encodeUtf8(text), trust).catch(toInvalidDataError)
+  return { ...signedRecord, token: result }
 }
 
-/** Whether a timestamp is invalid for every reader, whichever signers, authorities and algorithms they accept. */
-export function isCorruptTimestamp(fault: InvalidDataError | undefined): boolean {
-  return fault !== undefined && !(fault instanceof UnverifiedStampError)
+/** Returns whether a problem makes a timestamp invalid for everyone, whichever signers, authorities and algorithms they accept. */
+export function isCorruptTimestamp(problem: InvalidDataError | undefined): boolean {
+  return problem !== undefined && !(problem instanceof UnverifiedTimestampError)
 }
 
-/** How a text speaks of days and times. */
+/** Adapts the messages of {@link describeTimestamps} to their audience. */
 interface TimestampWording {
-  /** What existed: "the record" for commands, "the prices" for people who do not know records. */
+  /** The name for what was timestamped on one day. Commands say "the record", and pages for non-experts say "the prices". */
   readonly singular: string
+  /** The same for several days. */
   readonly plural: string
-  /** Writes a time in UTC. */
-  readonly formatTime: (ms: number) => string
+  /** Formats a time in UTC. */
+  readonly formatTime: (timeMs: number) => string
 }
 
 /**
- * Says since when prices are certain, which are not, and why stamps do not count, a phrase each.
+ * Summarizes the timestamps of some records. Each message can follow a colon.
  *
- * @param records - those of all prices; none if their days are not signed
+ * @param records - the records of all prices in question. The list is empty if their days are not signed.
+ * @returns `findings`, which report when the records existed and which of them have no timely timestamp, and `problems`, which
+ *   explain why timestamps were not accepted
  */
 export function describeTimestamps(
   records: readonly DatedRecord[],
-  { singular: one, plural: several, formatTime: timeText }: TimestampWording,
-): { readonly texts: readonly string[]; readonly faults: readonly string[] } {
-  const stamps = records.flatMap(({ stamp }) => stamp ?? [])
-  const open = records.filter(({ stamp, isLate }) => stamp === undefined || isLate === true)
-  const texts: string[] = []
-  if (stamps.length > 0) {
-    const time = timeText(Math.max(...stamps.map(({ timeMs }) => timeMs)))
-    const authorities = formatList([...new Set(stamps.map(({ authority }) => authority))])
-    const each = open.length === 0 ? ', each within ten days after its day' : ''
-    texts.push(
-      records.length === 1
-        ? `${one} of the day existed on ${time}, according to a timestamp from ${authorities}`
-        : `${several} of ${formatCount(stamps.length, 'day')} existed on ${time} or earlier${each}, according to timestamps from ${authorities}`,
-    )
+  wording: TimestampWording,
+): { readonly findings: readonly string[]; readonly problems: readonly string[] } {
+  const findings = [describeTimestampedDays(records, wording), describeUnprotectedDays(records, wording)]
+  const reasons = new Set(records.flatMap(({ problem }) => problem?.message ?? []))
+  return {
+    findings: findings.filter((finding) => finding !== undefined),
+    problems: Array.from(reasons, (reason) => `a timestamp was not accepted: ${reason}`),
   }
-  if (open.length > 0 || records.length === 0) {
-    const late = open.some(({ isLate }) => isLate === true) ? ' from the ten days after the day' : ''
-    const what = ['it', one][records.length] ?? `${several} of ${formatCount(open.length, 'day')}`
-    const names = open.length < records.length ? `: ${formatList(open.map(({ name }) => name))}` : ''
-    texts.push(`without an independent timestamp${late}, all signers together could have written ${what} later${names}`)
+}
+
+function describeTimestampedDays(records: readonly DatedRecord[], wording: TimestampWording): string | undefined {
+  const timestamps = records.flatMap(({ stamp }) => stamp ?? [])
+  if (timestamps.length === 0) return undefined
+
+  const latestTime = wording.formatTime(Math.max(...timestamps.map(({ timeMs }) => timeMs)))
+  const authorities = formatList([...new Set(timestamps.map(({ authority }) => authority))])
+  if (records.length === 1) {
+    return `${wording.singular} of the day existed on ${latestTime}, according to a timestamp from ${authorities}`
   }
-  const faults = new Set(records.flatMap(({ problem: fault }) => fault?.message ?? []))
-  return { texts, faults: Array.from(faults, (fault) => `a timestamp does not count: ${fault}`) }
+
+  const subject = `${wording.plural} of ${formatCount(timestamps.length, 'day')}`
+  const timeliness = records.some(isUnprotected) ? '' : ', each within ten days after its day'
+  return `${subject} existed on ${latestTime} or earlier${timeliness}, according to timestamps from ${authorities}`
+}
+
+function describeUnprotectedDays(records: readonly DatedRecord[], wording: TimestampWording): string | undefined {
+  const unprotected = records.filter(isUnprotected)
+  if (records.length > 0 && unprotected.length === 0) return undefined
+
+  let subject = `${wording.plural} of ${formatCount(unprotected.length, 'day')}`
+  if (records.length === 0) subject = 'it'
+  if (records.length === 1) subject = wording.singular
+
+  const hasLateTimestamp = unprotected.some(({ isLate }) => isLate === true)
+  const deadline = hasLateTimestamp ? ' from the ten days after the day' : ''
+  const warning = `without an independent timestamp${deadline}, all signers together could have written ${subject} later`
+  if (unprotected.length === records.length) return warning
+  return `${warning}: ${formatList(unprotected.map(({ name }) => name))}`
+}
+
+/** A record is not protected against being rewritten if its timestamp is missing or late. */
+function isUnprotected({ stamp, isLate }: DatedRecord): boolean {
+  return stamp === undefined || isLate === true
 }

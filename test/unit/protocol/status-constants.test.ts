@@ -93,16 +93,16 @@ const phrases: Readonly<Record<string, readonly [remote: Partial<AgreedConstants
   'quiet period below a second': [{ quietPeriodMs: 250 }, 'GP_QUIETPERIOD is 0.25 s there, 30 s here'],
   minimum: [{ minimumSigners: 2 }, 'GP_MINIMUMSIGNERCOUNT is 2 there, 3 here'],
   maximum: [{ maximumSigners: 64 }, 'GP_MAXIMUMSIGNERCOUNT is 64 there, 16 here'],
-  deviation: [{ maxDeviation: 1n }, 'GP_MAXDEVIATION is 0.0000001 % there, 1 % here'],
+  deviation: [{ maxDeviation: 1n }, 'GP_MAXDEVIATION is 0.0000001% there, 1% here'],
   'number of signers': [
     { signerCount: 5, signersHash: `0x${'11'.repeat(32)}` },
-    'GP_SIGNERS names 5 signers there, 4 here',
+    'GP_SIGNERS lists 5 signers there, 4 here',
   ],
-  'one signer': [{ signerCount: 1, signersHash: `0x${'11'.repeat(32)}` }, 'GP_SIGNERS names 1 signer there, 4 here'],
-  signers: [{ signersHash: `0x${'11'.repeat(32)}` }, 'GP_SIGNERS names other signers there'],
+  'one signer': [{ signerCount: 1, signersHash: `0x${'11'.repeat(32)}` }, 'GP_SIGNERS lists 1 signer there, 4 here'],
+  signers: [{ signersHash: `0x${'11'.repeat(32)}` }, 'GP_SIGNERS lists different signers there'],
   'open network': [
     { signerCount: 0, signersHash: OPEN_SIGNERS_HASH },
-    'GP_SIGNERS is empty (anyone may sign) there, names 4 signers here',
+    'GP_SIGNERS is empty (anyone may sign) there, lists 4 signers here',
   ],
 }
 

@@ -123,8 +123,8 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
   it('are not accepted with too few signatures, with unknown signers, or for another record', async (t) => {
     const authority = await createTestAuthority(t)
     for (const [stampedSigners, reason] of [
-      [[alice], /1 of the signers had signed the stamped record, not 3: the others can have joined since$/],
-      [[alice, bob, dave], /2 of the signers .* can have left/],
+      [[alice], /the timestamped record is signed by 1 trusted signer, but needs 3: the others may have joined later$/],
+      [[alice, bob, dave], /2 trusted signers, .* may have left/],
     ] as const) {
       const { prove, verify } = await startPast(t, authority, { stamped: [13], stampedSigners })
       const [{ valid, stamps }] = linesOf((await verify(await prove(13), '--json')).stdout)
@@ -145,7 +145,7 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     ]) {
       await writeFile(file, JSON.stringify({ ...proof, signedDay: { ...proof.signedDay, stamp: wrong } }))
       const { exitCode: code, stdout } = await verify(file)
-      assert.deepEqual([code, EXISTED.test(stdout), /does not count/.test(stdout)], [0, false, true], stdout)
+      assert.deepEqual([code, EXISTED.test(stdout), /was not accepted/.test(stdout)], [0, false, true], stdout)
     }
   })
 
@@ -198,7 +198,7 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     const few = await startPast(t, authority, { stampedSigners: [alice, bob] })
     assert.equal((await few.publish()).exitCode, 0)
     const { exitCode: code, stdout } = await few.verify('archive')
-    assert.deepEqual([code, /: valid: /.test(stdout), /can have joined/.test(stdout)], [0, true, true])
+    assert.deepEqual([code, /: valid: /.test(stdout), /may have joined/.test(stdout)], [0, true, true])
     const { stderr } = await few.verify(await few.prove(13), '--stamps', 'archive')
     assert.match(stderr, /^archive: no valid timestamp for .* and 4 more: 2 of the signers.*\n.*NOT compared.*\n$/)
 
@@ -208,7 +208,7 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     const foreign = authority.stampText(JSON.stringify({ record, signatures: listSignatures(signatures) }))
     await table.saveTimestamp({ ...foreign, day, timeMs: Date.now() })
     const published = await publish()
-    assert.deepEqual([published.exitCode, /it is of another record/.test(published.stderr)], [1, true])
+    assert.deepEqual([published.exitCode, /it belongs to another record/.test(published.stderr)], [1, true])
     assert.deepEqual(await readdir(join(archive, 'v1/stamps')), [`${nameOf(12)}.json`, `${nameOf(12)}.tsr`])
   })
 

@@ -208,7 +208,7 @@ describe('the daily closes in a file', () => {
     const signatures = listSignatures(prices[0]?.signatures ?? new Map())
     assert.throws(
       () => verifyClosesProof(changed({ close, proof: undefined, signatures })),
-      /2025-01-02 is of another day$/,
+      /2025-01-02 is from another day$/,
     )
   })
 

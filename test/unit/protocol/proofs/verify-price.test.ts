@@ -59,14 +59,14 @@ describe('a price', () => {
   it('is accepted with a note if the reader cannot accept its record', () => {
     const { problem: fault, role, note } = judge(proveByDay(price, { signers: PRESENT }), listOf(FORMER))
     assert.deepEqual([fault, role], [undefined, undefined])
-    assert.match(note ?? '', /does not count: 0 of /)
+    assert.match(note ?? '', /was not accepted: .* by 0 trusted signers/)
   })
 
   it('is accepted with a note if only former signers signed it, with or without a record from them', () => {
     const list = [...listOf(FORMER, `@-${round + 1_000}`), ...listOf(PRESENT, `@${round + 1_001}-`)]
     for (const signedDay of [undefined, proveByDay(price)]) {
       const { problem: fault, role, note } = judge(signedDay, list)
-      assert.deepEqual([fault, role, /signed it today/.test(note ?? '')], [undefined, undefined, true])
+      assert.deepEqual([fault, role, /could have backdated it/.test(note ?? '')], [undefined, undefined, true])
     }
     assert.equal(judge(proveByDay(price), listOf(PRESENT)).problem?.code, 'below-threshold')
     assert.equal(judge(proveByDay(price, { laterSigners: PRESENT }), list).role, 'price')
@@ -80,7 +80,7 @@ describe('a price', () => {
     const judgeByVersions = (signedDay?: unknown): PriceVerdict => evaluatePrice(read(signedDay), rulesAt)
     assert.equal(judgeByVersions(proveByDay(price)).role, undefined)
     assert.equal(judgeByVersions(proveByDay(price, { laterSigners: PRESENT })).role, 'price')
-    assert.match(judgeByVersions().note ?? '', /signed it today/)
+    assert.match(judgeByVersions().note ?? '', /could have backdated it/)
   })
 
   it('is rejected if its record was changed, even if its own signatures are valid', () => {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { encodeUtf8 } from '../../../../src/lib/text.ts'
-import { InvalidChainError, UnknownAuthorityError } from '../../../../src/protocol/timestamps/timestamp-error.ts'
 import { verifyTimestampResponse } from '../../../../src/protocol/timestamps/timestamp.ts'
 import {
   CA_EXTENSIONS,
@@ -213,7 +212,7 @@ describe('certificate path validation', { skip: WITHOUT_OPENSSL }, () => {
   it('rejects a CA that is restricted to websites, although openssl accepts it', async (t) => {
     const chain = await createChain(t, { cas: [{ extendedKeyUsage: 'serverAuth' }] })
     assert.equal(chain.isAcceptedByOpenssl, true)
-    await assert.rejects(chain.verify(), InvalidChainError)
+    await assert.rejects(chain.verify(), { code: 'invalid-chain' })
   })
 
   it('agrees with openssl on a root without any extensions', async (t) => {
@@ -238,7 +237,7 @@ describe('certificate path validation', { skip: WITHOUT_OPENSSL }, () => {
       assert.equal((await verify(response, anchors)).authority, 'Stamps')
     }
     await assert.rejects(verify(pki.stamp(DATA, signer, { chain: [expired, crossSigned] }), [root]), /expired/)
-    await assert.rejects(verify(pki.stamp(DATA, signer), [root]), UnknownAuthorityError)
+    await assert.rejects(verify(pki.stamp(DATA, signer), [root]), { code: 'unknown-authority' })
   })
 
   it('limits its work when many certificates all sign each other', async (t) => {
@@ -248,7 +247,7 @@ describe('certificate path validation', { skip: WITHOUT_OPENSSL }, () => {
     const copies = Array.from({ length: 12 }, () => pki.issue({ ...ca, key: first.key }))
     const signer = pki.issue({ subject: '/CN=Stamps', extensions: SIGNER_EXTENSIONS, issuer: first })
     const { mock } = t.mock.method(subtle, 'verify')
-    await assert.rejects(verify(pki.stamp(DATA, signer, { chain: copies }), []), UnknownAuthorityError)
+    await assert.rejects(verify(pki.stamp(DATA, signer, { chain: copies }), []), { code: 'unknown-authority' })
     assert.ok(mock.callCount() <= 101)
   })
 })

@@ -3,7 +3,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { type TestContext, describe, it } from 'node:test'
 import { encodeUtf8 } from '../../../../src/lib/text.ts'
 import { type Asn1Element, parseElement, readChildren } from '../../../../src/protocol/timestamps/asn1.ts'
-import { UnsupportedAlgorithmError } from '../../../../src/protocol/timestamps/timestamp-error.ts'
+import { isUnsupportedAlgorithmError } from '../../../../src/protocol/timestamps/timestamp-error.ts'
 import { verifyTimestampResponse } from '../../../../src/protocol/timestamps/timestamp.ts'
 import { isCorruptTimestamp } from '../../../../src/protocol/timestamps/verify-timestamps.ts'
 import {
@@ -51,7 +51,7 @@ function replaceCertificates(response: Uint8Array, certificates: readonly Uint8A
 
 async function assertUnsupported(result: Promise<unknown>, algorithm: string): Promise<void> {
   await assert.rejects(result, (error) => {
-    assert.ok(error instanceof UnsupportedAlgorithmError, String(error))
+    assert.ok(isUnsupportedAlgorithmError(error), String(error))
     assert.equal(error.message, `it uses an unsupported algorithm: ${algorithm}`)
     assert.equal(isCorruptTimestamp(error), false)
     return true
