@@ -1,4 +1,7 @@
-/** The checker. `gossip-price verify FILE` and the page `/check` both get their verdicts from it. */
+/**
+ * Decides whether a proof file is valid, invalid or not proven. Both `gossip-price verify FILE` and the web page `/check` get
+ * their verdicts from here. The "reader" is the person who checks the file, and who decides which signers to trust.
+ */
 import { isInvalidData } from '../lib/errors.ts'
 import { validateDaySigners } from '../protocol/days/day-proof.ts'
 import type { DayRules } from '../protocol/days/day-record.ts'
@@ -13,7 +16,13 @@ import {
   findFirstPrice,
 } from '../protocol/proofs/file-prices.ts'
 import { type ListVerdict, evaluatePriceList } from '../protocol/proofs/price-list.ts'
-import { type PriceVerdict, type ReaderRules, createDayRules, evaluatePrice } from '../protocol/proofs/verify-price.ts'
+import {
+  type PriceVerdict,
+  type ReaderRules,
+  type RecordEvidence,
+  createDayRules,
+  evaluatePrice,
+} from '../protocol/proofs/verify-price.ts'
 import {
   type DatedRecord,
   type TimestampVerifierOptions,
@@ -23,25 +32,27 @@ import { describeDifference } from './describe-findings.ts'
 import type { FileInfo } from './file-data.ts'
 import { readJsonProof } from './json-proof.ts'
 import { type NameStatus, getNameStatus, isConfirmedBy } from './member-list.ts'
-import { INCOMPLETE_FILE_MESSAGE, NoPriceError, describeOtherFile, isHtmlDocument } from './other-files.ts'
+import { INCOMPLETE_FILE_MESSAGE, describeOtherFile, isHtmlDocument } from './other-files.ts'
+import { ProofFileError } from './proof-file-error.ts'
 import { type ProofFile, readHtmlFile } from './read-html-file.ts'
 
 export interface CheckOptions {
   /**
-   * Returns whom the reader trusts.
+   * Determines which signers the reader trusts.
    *
-   * @param fileVersions - the network versions in the file, which count only if they follow from a trusted fingerprint
-   * @throws {InvalidDataError} if they show that the file belongs to a different network
+   * @param fileVersions - the network versions in the file. They are only trusted if they follow from a trusted fingerprint.
+   * @throws {InvalidDataError} if those versions show that the file belongs to a different network
    */
   readonly resolveTrust: (fileVersions: readonly unknown[]) => Trust | Promise<Trust>
   readonly timestampTrust: TimestampVerifierOptions
 }
 
+/** The signers and the network that the reader trusts. */
 export interface Trust {
   readonly getRules: PriceRulesLookup
-  /** The network to assume for a proof that doesn't name its own. */
+  /** The network to assume for a proof that doesn't specify one. */
   readonly network: string | undefined
-  /** The versions that follow from the reader's fingerprint. Undefined if the reader has none. */
+  /** The network versions that follow from the reader's fingerprint. Undefined if the reader has no fingerprint. */
   readonly versions?: VersionChain | undefined
 }
 
@@ -51,7 +62,7 @@ export interface InvalidFile {
   readonly status: 'invalid'
   readonly code: PriceProblem['code'] | 'corrupt' | 'changed-fact' | 'other-members' | 'other-network' | 'no-price'
   readonly message: string
-  /** Set if the signatures hold. Only with the code `changed-fact` are they from signers that the reader trusts. */
+  /** The file's prices, if their signatures are valid. Their signers are only trusted if the code is `changed-fact`. */
   readonly prices?: FilePrices
 }
 
@@ -63,32 +74,33 @@ type TrustedPrices =
 export type SignedFile = TrustedPrices & {
   /** `not-proven` if there is a `difference`, or if the file doesn't prove some of its days. */
   readonly status: 'valid' | 'not-proven'
+  /** How the page differs from what its signed data should display, if it does. */
   readonly difference: PageDifference | undefined
   readonly info: FileInfo | undefined
   readonly nameStatus: NameStatus
-  /** The versions that follow from the reader's fingerprint, if there is one. */
+  /** The network versions that follow from the reader's fingerprint, if there is one. */
   readonly trustedVersions: VersionChain | undefined
+  /** The rules that apply to the file's first price. */
   readonly rules: PriceRules
   readonly dayRules: DayRules
-  /** The records of its days that count for the reader, with their verified timestamps. */
+  /** The accepted records of the file's days, with their verified timestamps. */
   readonly records: readonly DatedRecord[]
 }
 
 /**
  * Checks an HTML file or a JSON proof.
  *
- * @throws {NoPriceError} if the text is neither
+ * @throws {ProofFileError} if the text is not a proof at all
  */
-export async function checkFile(
-  text: string,
-  { resolveTrust, timestampTrust: stampTrust }: CheckOptions,
-): Promise<FileResult> {
+export async function checkFile(text: string, options: CheckOptions): Promise<FileResult> {
   const isHtml = isHtmlDocument(text)
   try {
-    const file = isHtml ? readHtmlFile(text) : readJsonFile(text, (await resolveTrust([])).network)
-    if (file === undefined) throw new NoPriceError(describeOtherFile(text))
+    const file = isHtml ? readHtmlFile(text) : await readJsonFile(text, options)
+    if (file === undefined) throw new ProofFileError('not-a-proof', describeOtherFile(text))
+
     const fileVersions = file.memberList.flatMap((chain) => chain.slice(-1)).map(toSignedVersionJson)
-    return await checkSigners(file, await resolveTrust(fileVersions), stampTrust)
+    const trust = await options.resolveTrust(fileVersions)
+    return await evaluateFile(file, trust, options.timestampTrust)
   } catch (error) {
     if (!isInvalidData(error)) throw error
     const isTruncated = isHtml && !/<\/html>/i.test(text)
@@ -96,13 +108,23 @@ export async function checkFile(
   }
 }
 
-function readJsonFile(text: string, expectedNetwork: string | undefined): ProofFile | undefined {
-  const prices = readJsonProof(text, expectedNetwork)
-  return prices && { prices, memberList: [], info: undefined, comparePage: () => undefined }
+/** A JSON proof has no member list, and no page to compare. */
+async function readJsonFile(text: string, { resolveTrust }: CheckOptions): Promise<ProofFile | undefined> {
+  const { network } = await resolveTrust([])
+  const prices = readJsonProof(text, network)
+  if (prices === undefined) return undefined
+  return { prices, memberList: [], info: undefined, comparePage: () => undefined }
 }
 
-async function checkSigners(file: ProofFile, trust: Trust, stampTrust: TimestampVerifierOptions): Promise<FileResult> {
+/** Runs the checks that follow once a file's hashes and signatures are known to be valid. */
+async function evaluateFile(
+  file: ProofFile,
+  trust: Trust,
+  timestampTrust: TimestampVerifierOptions,
+): Promise<FileResult> {
   const { prices, memberList, info } = file
+
+  // The file must be from the trusted network.
   const statement = findFirstPrice(prices)?.statement
   if (statement === undefined) return { status: 'invalid', code: 'no-price', message: 'it has no price' }
   const { network } = statement
@@ -110,47 +132,64 @@ async function checkSigners(file: ProofFile, trust: Trust, stampTrust: Timestamp
   if (rules === undefined) {
     return { status: 'invalid', code: 'other-network', message: `it is from the network ${network}`, prices }
   }
+
+  // Trusted signers must have signed its prices and its member list.
   const getRules: ReaderRules = (round) => trust.getRules({ network, round }) ?? rules
-  const trusted = judgePrices(prices, getRules)
-  if ('status' in trusted) return trusted
+  const trustedPrices = evaluatePrices(prices, getRules)
+  if ('status' in trustedPrices) return trustedPrices
   if (trust.versions !== undefined && !isConfirmedBy(memberList, trust.versions)) {
     const message = `its member list is not the one that the members of ${network} signed`
     return { status: 'invalid', code: 'other-members', message }
   }
 
-  const days = createDayRules(statement, getRules)
-  const records = await verifyTimestamps(prices, days, stampTrust)
+  // Its page must display what was signed.
+  const dayRules = createDayRules(statement, getRules)
+  const records = await verifyTimestamps(prices, dayRules, timestampTrust)
   const difference = file.comparePage(records)
   if (difference?.kind === 'changed-fact') {
     return { status: 'invalid', code: 'changed-fact', message: describeDifference(difference), prices }
   }
-  const hasUnprovenDays = trusted.kind !== 'price' && trusted.verdict.unproven !== undefined
-  const status = difference === undefined && !hasUnprovenDays ? 'valid' : 'not-proven'
-  const nameStatus = getNameStatus(memberList, { isPinned: trust.versions !== undefined, signers: rules.signers })
-  const trustedVersions = trust.versions
-  return { ...trusted, status, difference, info, nameStatus, trustedVersions, rules, dayRules: days, records }
+
+  const hasUnprovenDays = trustedPrices.kind !== 'price' && trustedPrices.verdict.unproven !== undefined
+  return {
+    ...trustedPrices,
+    status: difference === undefined && !hasUnprovenDays ? 'valid' : 'not-proven',
+    difference,
+    info,
+    nameStatus: getNameStatus(memberList, { isPinned: trust.versions !== undefined, signers: rules.signers }),
+    trustedVersions: trust.versions,
+    rules,
+    dayRules,
+    records,
+  }
 }
 
-function judgePrices(prices: FilePrices, getRules: ReaderRules): TrustedPrices | InvalidFile {
+function evaluatePrices(prices: FilePrices, getRules: ReaderRules): TrustedPrices | InvalidFile {
   if (prices.kind === 'price') {
     const verdict = evaluatePrice(prices.price, getRules)
     if (verdict.problem === undefined) return { ...prices, verdict }
     return { status: 'invalid', code: verdict.problem.code, message: verdict.problem.message, prices }
   }
+
   const verdict = evaluatePriceList(prices.list, getRules)
   if (verdict.problem === undefined) return { ...prices, verdict }
   return { status: 'invalid', code: 'below-threshold', message: verdict.problem, prices }
 }
 
+/** Verifies the timestamps of the records that enough trusted signers have signed. Any other records are left out. */
 function verifyTimestamps(
   prices: FilePrices,
-  rules: DayRules,
-  trust: TimestampVerifierOptions,
+  dayRules: DayRules,
+  timestampTrust: TimestampVerifierOptions,
 ): Promise<readonly DatedRecord[]> {
-  const records =
-    prices.kind === 'price' ? [prices.price.record ?? []].flat() : prices.list.prices.flatMap((entry) => entry.provenBy)
-  const counted = records.filter(
-    ({ signedDay, signers }) => validateDaySigners({ day: signedDay }, signers, rules) === undefined,
+  const acceptedRecords = listRecords(prices).filter(
+    ({ signedDay, signers }) => validateDaySigners({ day: signedDay }, signers, dayRules) === undefined,
   )
-  return verifyRecordTimestamps(counted, rules, trust)
+  return verifyRecordTimestamps(acceptedRecords, dayRules, timestampTrust)
+}
+
+function listRecords(prices: FilePrices): readonly RecordEvidence[] {
+  if (prices.kind !== 'price') return prices.list.prices.flatMap((entry) => entry.provenBy)
+  const { record } = prices.price
+  return record === undefined ? [] : [record]
 }

@@ -1,3 +1,8 @@
+/**
+ * Detects a proof file that displays something other than what was signed. Templates mark each important value, such as the
+ * price or its time, with the attribute `data-fact`. A changed fact makes a file invalid. Any other difference only makes it
+ * "not proven".
+ */
 import type { PageDifference } from '../protocol/proofs/file-prices.ts'
 import { replaceBlockContents } from './data-blocks.ts'
 import { type Token, type TokenizedPage, tokenizePage } from './page-tokens.ts'
@@ -5,7 +10,7 @@ import { type Token, type TokenizedPage, tokenizePage } from './page-tokens.ts'
 const MAX_QUOTATIONS = 3
 const MAX_QUOTATION_LENGTH = 200
 
-/** These facts are compared last, because they only repeat others whose names explain a change better. */
+/** These facts are compared last. They only repeat other facts, whose names describe a change more precisely. */
 const SUMMARY_FACTS: ReadonlySet<string> = new Set(['title', 'reference'])
 
 /**
@@ -15,42 +20,52 @@ const SUMMARY_FACTS: ReadonlySet<string> = new Set(['title', 'reference'])
  */
 export function comparePage(actualHtml: string, expectedHtml: string): PageDifference | undefined {
   if (actualHtml === expectedHtml) return undefined
+
   const placeholder = choosePlaceholder(actualHtml)
   const actual = tokenizePage(replaceBlockContents(actualHtml, placeholder))
   const expected = tokenizePage(replaceBlockContents(expectedHtml, placeholder))
   const firstDifference = findFirstDifference(actual.tokens, expected.tokens)
   if (firstDifference === undefined) return undefined
-  const added = subtract(actual.tokens, expected.tokens)
-  const removed = subtract(expected.tokens, actual.tokens)
+
+  const added = subtractTokens(actual.tokens, expected.tokens)
+  const removed = subtractTokens(expected.tokens, actual.tokens)
   const changedFact = findChangedFact(actual, expected, { added: listTexts(added), removed: listTexts(removed) })
   if (changedFact !== undefined) return changedFact
   if (added.length > 0 || removed.length > 0) {
-    return { kind: 'other-content', added: quote(added), removed: quote(removed) }
+    return { kind: 'other-content', added: quoteTokens(added), removed: quoteTokens(removed) }
   }
+
   // The page has all the right tokens, but in a different order.
-  return { kind: 'other-content', added: quote(actual.tokens.slice(firstDifference)), removed: [] }
+  return { kind: 'other-content', added: quoteTokens(actual.tokens.slice(firstDifference)), removed: [] }
 }
 
-/** The file must not contain the placeholder, or it could imitate a data block that a browser treats as something else. */
+/**
+ * Chooses the text that replaces the JSON of each data block. It must not occur in the file. Otherwise, the file could imitate a
+ * data block with markup that a browser treats as something else.
+ */
 function choosePlaceholder(html: string): string {
   let placeholder = '{data}'
   while (html.includes(placeholder)) placeholder = `{data ${Math.random()}}`
   return placeholder
 }
 
+/** Returns the index of the first token that differs, or undefined if the lists are equal. */
 function findFirstDifference(actual: readonly Token[], expected: readonly Token[]): number | undefined {
-  const index = actual.findIndex(({ type, value }, at) => type !== expected[at]?.type || value !== expected[at].value)
-  if (index >= 0) return index
+  for (const [index, token] of actual.entries()) {
+    const expectedToken = expected[index]
+    if (token.type !== expectedToken?.type || token.value !== expectedToken.value) return index
+  }
   return actual.length === expected.length ? undefined : actual.length
 }
 
-/** The text that only the file has, and the text that only the rendered page has. */
 interface TextChanges {
+  /** The text that only the file has. */
   readonly added: readonly string[]
+  /** The text that only the rendered page has. */
   readonly removed: readonly string[]
 }
 
-/** An empty string stands for a value that is not there. */
+/** An empty string means that there is no such value. */
 interface ChangedValue {
   readonly displayed: string
   readonly signed: string
@@ -62,24 +77,36 @@ function findChangedFact(
   changes: TextChanges,
 ): PageDifference | undefined {
   const names = [...new Set([...expected.facts.keys(), ...actual.facts.keys()])]
-  for (const fact of names.toSorted((a, b) => Number(SUMMARY_FACTS.has(a)) - Number(SUMMARY_FACTS.has(b)))) {
-    const displayed = actual.facts.get(fact) ?? []
-    const signed = expected.facts.get(fact) ?? []
-    const change =
-      displayed.length < signed.length ? findMissingValue(signed, changes) : findChangedValue(displayed, signed)
+  const detailNames = names.filter((name) => !SUMMARY_FACTS.has(name))
+  const summaryNames = names.filter((name) => SUMMARY_FACTS.has(name))
+
+  for (const name of [...detailNames, ...summaryNames]) {
+    const change = compareFactValues(actual.facts.get(name) ?? [], expected.facts.get(name) ?? [], changes)
     if (change === undefined) continue
-    return { kind: 'changed-fact', fact: shorten(fact), displayed: shorten(change.displayed), signed: change.signed }
+    return { kind: 'changed-fact', fact: shorten(name), displayed: shorten(change.displayed), signed: change.signed }
   }
   return undefined
 }
 
-function findChangedValue(displayed: readonly string[], signed: readonly string[]): ChangedValue | undefined {
-  // A second copy of a correct value is merely extra content.
+/** Compares all values of one fact. A fact has several values if it is a column of a table, for example. */
+function compareFactValues(
+  displayed: readonly string[],
+  signed: readonly string[],
+  changes: TextChanges,
+): ChangedValue | undefined {
+  if (displayed.length < signed.length) return findMissingValue(signed, changes)
+
+  const index = findWrongValueIndex(displayed, signed)
+  if (index === -1) return undefined
+  return { displayed: displayed[index] ?? '', signed: signed[index] ?? '' }
+}
+
+function findWrongValueIndex(displayed: readonly string[], signed: readonly string[]): number {
+  if (displayed.length === signed.length) return displayed.findIndex((value, index) => value !== signed[index])
+
+  // The page has additional values. One that repeats a signed value is merely extra content.
   const signedValues = new Set(signed)
-  const index = displayed.findIndex((value, at) =>
-    displayed.length > signed.length ? !signedValues.has(value) : value !== signed[at],
-  )
-  return index < 0 ? undefined : { displayed: displayed[index] ?? '', signed: signed[index] ?? '' }
+  return displayed.findIndex((value) => !signedValues.has(value))
 }
 
 /** HTML sanitizers remove the attribute that marks a fact, so a fact is only missing if its text is gone too. */
@@ -87,19 +114,26 @@ function findMissingValue(signed: readonly string[], { added, removed }: TextCha
   const removedTexts = new Set(removed)
   const missing = signed.find((value) => removedTexts.has(value))
   if (missing === undefined) return undefined
+
   const wasReplaced = added.length === 1 && removed.length === 1
-  return { displayed: wasReplaced ? (added[0] ?? '') : '', signed: missing }
+  const replacement = wasReplaced ? added[0] : undefined
+  return { displayed: replacement ?? '', signed: missing }
 }
 
 /** Returns the tokens that remain after removing one occurrence for each token in `others`. */
-function subtract(tokens: readonly Token[], others: readonly Token[]): readonly Token[] {
+function subtractTokens(tokens: readonly Token[], others: readonly Token[]): readonly Token[] {
   const counts = new Map<string, number>()
-  for (const { type, value } of others) counts.set(type + value, (counts.get(type + value) ?? 0) + 1)
+  for (const { type, value } of others) {
+    const key = type + value
+    counts.set(key, (counts.get(key) ?? 0) + 1)
+  }
+
   const remaining: Token[] = []
   for (const token of tokens) {
-    const count = counts.get(token.type + token.value) ?? 0
+    const key = token.type + token.value
+    const count = counts.get(key) ?? 0
     if (count === 0) remaining.push(token)
-    else counts.set(token.type + token.value, count - 1)
+    else counts.set(key, count - 1)
   }
   return remaining
 }
@@ -108,11 +142,11 @@ function listTexts(tokens: readonly Token[]): readonly string[] {
   return tokens.filter(({ type }) => type === 'text').map(({ value }) => value)
 }
 
-/** Prefers text, which a reader can find on the page, to markup. */
-function quote(tokens: readonly Token[]): readonly string[] {
-  const texts = listTexts(tokens)
-  const quoted = texts.length > 0 ? texts : tokens.filter(({ type }) => type !== 'end-tag').map(({ value }) => value)
-  return quoted.slice(0, MAX_QUOTATIONS).map(shorten)
+/** Picks a few tokens to quote in a message. It prefers text to markup, because the user can find text on the page. */
+function quoteTokens(tokens: readonly Token[]): readonly string[] {
+  let quotations = listTexts(tokens)
+  if (quotations.length === 0) quotations = tokens.filter(({ type }) => type !== 'end-tag').map(({ value }) => value)
+  return quotations.slice(0, MAX_QUOTATIONS).map(shorten)
 }
 
 function shorten(text: string): string {

@@ -1,24 +1,31 @@
+/** Compares the day records in several files, to detect signers that have rewritten their history. */
 import type { DatedRecord } from '../protocol/timestamps/verify-timestamps.ts'
 
-/** The record of a day, and the file or directory in which it was found. */
+/** A day's record, and where it was found. */
 export interface FoundRecord extends DatedRecord {
+  /** The name of the file, directory or database. */
   readonly place: string
   readonly network: string
 }
 
-/** Lists a file's records, including the later ones that their timestamps cover. */
+/** Lists the records that were found in one place, including the records inside their timestamps. */
 export function locateRecords(records: readonly DatedRecord[], place: string, network: string): readonly FoundRecord[] {
-  const all = records.flatMap((record) => (record.stamped === undefined ? [record] : [record, record.stamped]))
-  return all.map((record) => Object.assign({ place, network }, record))
+  const found: FoundRecord[] = []
+  for (const record of records) {
+    found.push({ place, network, ...record })
+    if (record.stamped !== undefined) found.push({ place, network, ...record.stamped })
+  }
+  return found
 }
 
 /**
- * Honest signers sign only one record for each day, so two different ones prove that they have signed two histories.
+ * Finds the days that have more than one record. Honest signers sign only one record per day, so two different records prove
+ * that the signers have signed two histories.
  *
- * @returns everything that was found for each such day, in ascending order of days
+ * @returns all records of each such day, oldest day first
  */
 export function findConflictingRecords(found: readonly FoundRecord[]): readonly (readonly FoundRecord[])[] {
   const ascending = found.toSorted((a, b) => a.day - b.day)
-  const days = Map.groupBy(ascending, ({ network, day }) => `${network} ${day}`)
-  return [...days.values()].filter((records) => records.some(({ id }) => id !== records[0]?.id))
+  const recordsByDay = Map.groupBy(ascending, ({ network, day }) => `${network} ${day}`)
+  return [...recordsByDay.values()].filter((records) => records.some(({ id }) => id !== records[0]?.id))
 }

@@ -1,6 +1,8 @@
+/**
+ * Reads and writes the data blocks of a proof file. The file is an HTML page that carries its signed data as JSON in
+ * `<script type="application/json">` elements, which browsers neither run nor display.
+ */
 import { InvalidDataError } from '../lib/errors.ts'
-
-/** A file carries its data as JSON in `<script type="application/json">` elements, which browsers neither run nor display. */
 
 /** Every format keeps these ids and their meaning. See "Receipts and other proof files" in docs/protocol.md. */
 const BLOCK_IDS = ['file-info', 'price-proof', 'signed-day', 'closes', 'moments', 'versions'] as const
@@ -14,12 +16,12 @@ export type DataBlocks = ReadonlyMap<BlockId, string>
  * Finding blocks doesn't need a full HTML parser. Whatever this pattern finds is verified and rendered, and the comparison
  * with the parsed page then fails if a browser would not see the same blocks.
  */
-const BLOCK = new RegExp(
+const BLOCK_PATTERN = new RegExp(
   `(?<startTag><script\\s[^<>]{0,200}?\\bid="(?<id>${BLOCK_IDS.join('|')})"[^<>]{0,200}>)(?<json>[^<]*)(?=</script)`,
   'g',
 )
 
-/** Serializes the values that are not undefined. Nothing in the result can end its element. */
+/** Serializes the values that are not undefined. It escapes `<`, so that no value can close its `script` element. */
 export function serializeBlocks(values: Partial<Record<BlockId, unknown>>): DataBlocks {
   const ids = BLOCK_IDS.filter((id) => values[id] !== undefined)
   return new Map(ids.map((id) => [id, JSON.stringify(values[id]).replaceAll('<', String.raw`\u003c`)]))
@@ -28,7 +30,7 @@ export function serializeBlocks(values: Partial<Record<BlockId, unknown>>): Data
 /** @throws {InvalidDataError} if a block occurs twice, because other programs might read the other one */
 export function findBlocks(html: string): DataBlocks {
   const blocks = new Map<BlockId, string>()
-  for (const { groups = {} } of html.matchAll(BLOCK)) {
+  for (const { groups = {} } of html.matchAll(BLOCK_PATTERN)) {
     const id = groups['id'] as BlockId
     if (blocks.has(id)) throw new InvalidDataError(`it contains the data block "${id}" twice`)
     blocks.set(id, groups['json'] ?? '')
@@ -42,26 +44,30 @@ export function createEmptyBlocks(blocks: DataBlocks): DataBlocks {
 }
 
 /**
- * Fills the empty blocks of a page with the result of {@link serializeBlocks}, and returns the page in consecutive parts.
+ * Fills the empty blocks of a page with the result of {@link serializeBlocks}. Returns the page as a list of chunks to be joined.
  *
  * @throws {InvalidDataError} if {@link findBlocks} would not find exactly these blocks in the result
  */
 export function insertBlocks(html: string, blocks: DataBlocks): readonly string[] {
-  const found = findBlocks(html)
+  const emptyBlocks = findBlocks(html)
   const canBeReadBack =
-    found.size === blocks.size && [...blocks].every(([id, json]) => found.get(id) === '' && !json.includes('<'))
+    emptyBlocks.size === blocks.size &&
+    [...blocks].every(([id, json]) => emptyBlocks.get(id) === '' && !json.includes('<'))
   if (!canBeReadBack) throw new InvalidDataError('its data cannot be read back')
-  const parts: string[] = []
+
+  const chunks: string[] = []
   let start = 0
-  for (const match of html.matchAll(BLOCK)) {
-    const end = match.index + match[0].length
-    parts.push(html.slice(start, end), blocks.get(match.groups?.['id'] as BlockId) ?? '')
-    start = end
+  for (const match of html.matchAll(BLOCK_PATTERN)) {
+    const id = match.groups?.['id'] as BlockId
+    const endOfStartTag = match.index + match[0].length
+    chunks.push(html.slice(start, endOfStartTag), blocks.get(id) ?? '')
+    start = endOfStartTag
   }
-  return [...parts, html.slice(start)]
+  chunks.push(html.slice(start))
+  return chunks
 }
 
 /** Replaces the JSON of each block with a placeholder, so that an HTML parser doesn't have to read megabytes of it. */
 export function replaceBlockContents(html: string, placeholder: string): string {
-  return html.replaceAll(BLOCK, `$<startTag>${placeholder}`)
+  return html.replaceAll(BLOCK_PATTERN, `$<startTag>${placeholder}`)
 }

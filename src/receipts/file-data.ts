@@ -1,11 +1,15 @@
-/** Verifies the data blocks of a file that has a format number. Writers and the checker both use it. */
+/**
+ * Verifies the data blocks of a proof file that has a format number, which every file since release 1.0 has. Files are verified
+ * this way both when they are written and when they are checked.
+ */
+import * as v from 'valibot'
 import { InvalidDataError } from '../lib/errors.ts'
-import { isKnownTimeZone, parseTime } from '../lib/time.ts'
 import { tryParseJson } from '../lib/text.ts'
+import { isKnownTimeZone, parseTime } from '../lib/time.ts'
 import type { PriceDayProof } from '../protocol/days/day-proof.ts'
 import { parsePrice } from '../protocol/price.ts'
 import { type SeveralPrices, type SinglePrice, getNetwork } from '../protocol/proofs/file-prices.ts'
-import type { ListProof, PriceList, PriceFields } from '../protocol/proofs/price-list.ts'
+import type { ListProof, PriceFields, PriceList } from '../protocol/proofs/price-list.ts'
 import { type ClosesProof, verifyClosesProof } from '../protocol/proofs/verify-daily-closes.ts'
 import { type MomentsProof, verifyMomentsProof } from '../protocol/proofs/verify-moments.ts'
 import { verifySignedPrice } from '../protocol/proofs/verify-price.ts'
@@ -13,19 +17,20 @@ import type { ListedSignature } from '../protocol/statement.ts'
 import type { BlockId, DataBlocks } from './data-blocks.ts'
 import { type MemberList, verifyMemberList } from './member-list.ts'
 
+/** The kinds of proof file: a receipt, a file of daily closes, and a proof of payments. */
 export const FILE_KINDS = ['price', 'closes', 'moments'] as const
 
-/** The block `file-info`. Nobody signs it. */
+/** The content of the block `file-info`, which is not signed. */
 export interface FileInfo {
   readonly format: number
   readonly kind: (typeof FILE_KINDS)[number]
   /** Only in receipts. */
   readonly disputed?: boolean
-  /** Only in files with several prices, in milliseconds since the Unix epoch. */
+  /** When the file was created, in milliseconds since the Unix epoch. Only in files with several prices. */
   readonly createdAt?: number
 }
 
-/** The block `price-proof`. */
+/** The content of a receipt's block `price-proof`. */
 export interface PriceProof extends PriceFields {
   readonly id: string
   readonly network: string
@@ -38,121 +43,146 @@ type VerifiedProof =
   | (SeveralPrices & { readonly kind: 'closes'; readonly proof: ClosesProof })
   | (SeveralPrices & { readonly kind: 'moments'; readonly proof: MomentsProof })
 
+/** Everything that a template needs to render a file. */
 export type FileData = VerifiedProof & { readonly info: FileInfo; readonly memberList: MemberList }
 
-/** A file lists a signature that is not valid, even though its other signatures may be enough. */
-export class InvalidSignatureError extends InvalidDataError {}
+/** The error code for a file that lists an invalid signature. That is an error even if the other signatures are enough. */
+export const INVALID_SIGNATURE_CODE = 'invalid-signature'
 
-const LATEST_TIME_MS = Date.UTC(9999, 0)
+/** A file must contain exactly one of these blocks. */
+const PROOF_BLOCK_IDS: readonly BlockId[] = ['price-proof', 'closes', 'moments']
 
-/** @throws {InvalidDataError} if the block is malformed */
+/** Templates can only display years with four digits. */
+const END_OF_TIME_MS = Date.UTC(9999, 0)
+
+const IntegerSchema = v.pipe(v.number(), v.safeInteger())
+const TimeSchema = v.pipe(IntegerSchema, v.minValue(0), v.ltValue(END_OF_TIME_MS))
+
+const FormatNumberSchema = v.object({ format: v.pipe(IntegerSchema, v.minValue(1)) })
+/** `kind` is not checked here, because a later format may add kinds. */
+const FileInfoSchema = v.object({ disputed: v.optional(v.boolean()), createdAt: v.optional(TimeSchema) })
+
+const TimeZoneSchema = v.pipe(v.string(), v.regex(/^[\w+:/-]+$/))
+const OffsetsSchema = v.pipe(
+  v.array(v.object({ from: TimeSchema, offset: IntegerSchema })),
+  v.everyItem(({ from }, index, offsets) => from > (offsets[index - 1]?.from ?? -1)),
+)
+
+/** @throws {InvalidDataError} if the block `file-info` is missing or malformed */
 export function readFileInfo(blocks: DataBlocks): FileInfo {
-  const info = parseBlock(blocks, 'file-info') as FileInfo | null
-  if (info === null || !Number.isSafeInteger(info.format) || info.format < 1) {
-    throw new InvalidDataError('its format number is malformed')
-  }
-  const hasValidFlag = info.disputed === undefined || typeof info.disputed === 'boolean'
-  const hasValidTime = info.createdAt === undefined || isTime(info.createdAt)
-  if (!hasValidFlag || !hasValidTime) throw new InvalidDataError('its data block "file-info" is malformed')
-  return info
+  const json = parseBlock(blocks, 'file-info')
+  if (!v.is(FormatNumberSchema, json)) throw new InvalidDataError('its format number is malformed')
+  if (!v.is(FileInfoSchema, json)) throw new InvalidDataError('its data block "file-info" is malformed')
+  return json as FileInfo
 }
 
 /**
- * Verifies all signatures and hashes, and that the unsigned inputs can't carry arbitrary text to the page.
+ * Verifies all signatures and hashes in a file's data, and that its unsigned fields can't inject arbitrary text into the page.
+ * It does not check whether the signers are trusted.
  *
- * @throws {InvalidDataError} if the data was changed or is corrupt
+ * @throws {InvalidDataError} if the data was modified or is corrupt
  */
 export function verifyFileData(blocks: DataBlocks): FileData {
-  try {
+  return treatTypeErrorAsMalformed(() => {
     const info = readFileInfo(blocks)
     const verified = verifyProof(info.kind, blocks)
-    const proofBlocks = (['price-proof', 'closes', 'moments'] as const).filter((id) => blocks.has(id))
-    if (proofBlocks.length > 1) throw new InvalidDataError('it contains more than one proof')
+
+    const proofCount = PROOF_BLOCK_IDS.filter((id) => blocks.has(id)).length
+    if (proofCount > 1) throw new InvalidDataError('it contains more than one proof')
+
     const versions = blocks.has('versions') ? parseBlock(blocks, 'versions') : []
     return { ...verified, info, memberList: verifyMemberList(versions, getNetwork(verified)) }
+  })
+}
+
+/** The verifiers fail with a `TypeError` if a nested field has the wrong type. This reports that as invalid data instead. */
+export function treatTypeErrorAsMalformed<T>(verify: () => T): T {
+  try {
+    return verify()
   } catch (error) {
-    // Untrusted JSON of the wrong shape makes the verifiers fail with a TypeError.
-    throw error instanceof TypeError ? new InvalidDataError('its data is malformed', { cause: error }) : error
+    if (error instanceof TypeError) throw new InvalidDataError('its data is malformed', { cause: error })
+    throw error
   }
 }
 
 function verifyProof(kind: FileInfo['kind'], blocks: DataBlocks): VerifiedProof {
   if (kind === 'price') return verifyReceipt(blocks)
-  if (kind === 'closes') {
-    const proof = parseBlock(blocks, kind) as ClosesProof
-    const list = verifyClosesProof(proof)
-    requireAllValidInList(proof, list, (index) => proof.days[index]?.signatures)
-    return { kind, proof, list }
-  }
-  if (kind === 'moments') {
-    const proof = parseBlock(blocks, kind) as MomentsProof
-    validateLocalTimes(proof)
-    const list = verifyMomentsProof(proof)
-    requireAllValidInList(proof, list, (index) => proof.moments[index]?.signedPrice?.signatures)
-    return { kind, proof, list }
-  }
+  if (kind === 'closes') return verifyDailyCloses(blocks)
+  if (kind === 'moments') return verifyPayments(blocks)
   throw new InvalidDataError('its data block "file-info" is malformed')
 }
 
 function verifyReceipt(blocks: DataBlocks): VerifiedProof {
   const proof = parseBlock(blocks, 'price-proof') as PriceProof
   const signedDay = blocks.has('signed-day') ? (parseBlock(blocks, 'signed-day') as PriceDayProof) : undefined
-  const { id, signatures, ...statement } = proof
-  const price = verifySignedPrice({
-    id,
-    statement: { ...statement, price: parsePrice(statement.price) },
-    signatures,
-    signedDay,
-  })
-  // The page lists these signers, so it isn't enough that some of the signatures are valid.
+  const { id, signatures, ...fields } = proof
+  const statement = { ...fields, price: parsePrice(fields.price) }
+  const price = verifySignedPrice({ id, statement, signatures, signedDay })
+
+  // The page lists every signer, so it isn't enough that some of the signatures are valid.
   if (signatures.length === 0) throw new InvalidDataError('its price has no signatures')
-  requireAllValid(signatures, price.signers)
-  if (signedDay !== undefined) requireAllValid(signedDay.signed.signatures, [...(price.record?.signers ?? [])])
+  assertAllSignaturesValid(signatures, price.signers)
+  if (signedDay !== undefined) assertAllSignaturesValid(signedDay.signed.signatures, [...(price.record?.signers ?? [])])
   return { kind: 'price', proof, price }
 }
 
-/** @param getSignatures - returns the signatures of an entry's price, which it has only if no record proves it */
-function requireAllValidInList(
-  { signed }: ListProof,
-  { prices }: PriceList,
-  getSignatures: (index: number) => readonly ListedSignature[] | undefined,
+function verifyDailyCloses(blocks: DataBlocks): VerifiedProof {
+  const proof = parseBlock(blocks, 'closes') as ClosesProof
+  const list = verifyClosesProof(proof)
+  assertListSignaturesValid(proof, list, (index) => proof.days[index]?.signatures)
+  return { kind: 'closes', proof, list }
+}
+
+function verifyPayments(blocks: DataBlocks): VerifiedProof {
+  const proof = parseBlock(blocks, 'moments') as MomentsProof
+  assertValidLocalTimes(proof)
+  const list = verifyMomentsProof(proof)
+  assertListSignaturesValid(proof, list, (index) => proof.moments[index]?.signedPrice?.signatures)
+  return { kind: 'moments', proof, list }
+}
+
+/**
+ * Checks that every signature in a list's records and prices was found to be valid.
+ *
+ * @param getPriceSignatures - returns the signatures that the file lists for an entry. It has none if a record proves its price.
+ */
+function assertListSignaturesValid(
+  proof: ListProof,
+  list: PriceList,
+  getPriceSignatures: (index: number) => readonly ListedSignature[] | undefined,
 ): void {
-  const records = prices.flatMap(({ provenBy }) => provenBy)
-  const signersByDay = new Map(records.map(({ signedDay, signers }) => [signedDay, signers]))
-  for (const { record, signatures } of signed) {
-    const signers = signersByDay.get(record.day)
-    if (signers !== undefined) requireAllValid(signatures, [...signers])
+  const usedRecords = list.prices.flatMap(({ provenBy }) => provenBy)
+  const validSignersByDay = new Map(usedRecords.map(({ signedDay, signers }) => [signedDay, signers]))
+  for (const { record, signatures } of proof.signed) {
+    const validSigners = validSignersByDay.get(record.day)
+    if (validSigners !== undefined) assertAllSignaturesValid(signatures, [...validSigners])
   }
-  for (const [index, entry] of prices.entries()) {
-    requireAllValid(getSignatures(index) ?? [], entry.prices[0]?.signers ?? [])
+
+  for (const [index, entry] of list.prices.entries()) {
+    assertAllSignaturesValid(getPriceSignatures(index) ?? [], entry.prices[0]?.signers ?? [])
   }
 }
 
-function requireAllValid(signatures: readonly ListedSignature[], validSigners: readonly string[]): void {
-  // Valid signers keep the order of the list, so this also rejects a second entry for the same signer.
-  const index = signatures.findIndex(({ signer }, position) => signer !== validSigners[position])
-  if (index >= 0) throw new InvalidSignatureError('one of its signatures is invalid')
+/** @param validSigners - the signers that were recovered from these signatures, in the same order and without duplicates */
+function assertAllSignaturesValid(signatures: readonly ListedSignature[], validSigners: readonly string[]): void {
+  // Comparing by position also rejects a second entry for the same signer.
+  if (signatures.some(({ signer }, index) => signer !== validSigners[index])) {
+    throw new InvalidDataError('one of its signatures is invalid', { code: INVALID_SIGNATURE_CODE })
+  }
 }
 
-function validateLocalTimes({ timeZone, offsets = [], moments }: MomentsProof): void {
-  if (typeof timeZone !== 'string' || !/^[\w+:/-]+$/.test(timeZone) || !isKnownTimeZone(timeZone)) {
+/** Checks the time zone, offsets and dates in a proof of payments. The page displays them, but they are not signed. */
+function assertValidLocalTimes({ timeZone, offsets = [], moments }: MomentsProof): void {
+  if (!v.is(TimeZoneSchema, timeZone) || !isKnownTimeZone(timeZone)) {
     throw new InvalidDataError('its time zone is unknown')
   }
-  const areAscending = offsets.every(
-    ({ from, offset }, index) =>
-      isTime(from) && Number.isSafeInteger(offset) && from > (offsets[index - 1]?.from ?? -1),
-  )
-  if (!areAscending || (offsets.length === 0 && timeZone !== 'UTC')) {
+  if (!v.is(OffsetsSchema, offsets) || (offsets.length === 0 && timeZone !== 'UTC')) {
     throw new InvalidDataError('its UTC offsets are missing or malformed')
   }
   if (moments.length === 0) throw new InvalidDataError('it has no prices')
   if (moments.some((entry) => 'day' in entry && parseTime(entry.day) === undefined)) {
     throw new InvalidDataError('one of its dates does not exist')
   }
-}
-
-function isTime(ms: number): boolean {
-  return Number.isSafeInteger(ms) && ms >= 0 && ms < LATEST_TIME_MS
 }
 
 function parseBlock(blocks: DataBlocks, id: BlockId): unknown {

@@ -1,3 +1,7 @@
+/**
+ * Selects the template for a proof file's format number. A file is checked by rendering it again and comparing the two pages, so
+ * the template of every released format has to be kept, unchanged.
+ */
 import type { DataBlocks } from './data-blocks.ts'
 import type { FileData } from './file-data.ts'
 import { renderDailyCloses } from './format-1/daily-closes.ts'
@@ -7,7 +11,7 @@ import { findNewestVersion } from './member-list.ts'
 
 type Template = (data: FileData, blocks: DataBlocks) => string
 
-/** The template of each format, starting with format 1. Never change or remove one that has been released. */
+/** The template of each format, starting with format 1. */
 const TEMPLATES: readonly Template[] = [renderFormat1]
 
 /** The format that this release writes. */

@@ -1,6 +1,7 @@
+/** Verifies the list of network versions in a proof file. The file's page takes the names of the signers from that list. */
 import { InvalidDataError } from '../lib/errors.ts'
-import { isErr } from '../lib/result.ts'
-import { type NetworkVersion, NO_VERSION, type VersionId } from '../protocol/members/network-version.ts'
+import { type Err, isErr } from '../lib/result.ts'
+import { NO_VERSION, type NetworkVersion, type VersionId } from '../protocol/members/network-version.ts'
 import {
   type SignedVersion,
   type VersionChain,
@@ -12,83 +13,102 @@ import { recoverAddress } from '../protocol/recover-address.ts'
 import type { SignerSet } from '../protocol/signer-set.ts'
 
 /**
- * The network versions in a file, from which its page takes the signers' names. Each entry is one version together with its
- * ancestors. They usually form a single chain, but a database also keeps versions that a repeated attempt has replaced.
+ * Each entry is one of a file's network versions, preceded by its ancestors. The versions usually form a single chain. There can
+ * be branches, because a database also keeps a version that was replaced when the members made a second attempt at signing it.
  */
 export type MemberList = readonly VersionChain[]
 
 /**
- * Verifies that each version is signed by the members who had to sign it. Anyone can create such a list with keys of their
- * own, so only {@link isConfirmedBy} shows that the names are right.
+ * Verifies that each version was signed by the members who had to sign it. Anyone can create such a list with keys of their own,
+ * so only {@link isConfirmedBy} shows that the names are genuine.
  *
  * @param json - untrusted, in the format of `/v1/network/versions`
  * @throws {InvalidDataError} if a version is malformed, belongs to another network, or is not properly signed
  */
 export function verifyMemberList(json: unknown, network: string): MemberList {
   if (!Array.isArray(json)) throw new InvalidDataError('its member list is malformed')
-  const chains = new Map<VersionId, VersionChain>([[NO_VERSION, []]])
-  return json.map((item: unknown) => {
+
+  const memberList: VersionChain[] = []
+  const chainsByLastId = new Map<VersionId, VersionChain>([[NO_VERSION, []]])
+  for (const item of json) {
     const signed = parseSignedVersion({ recover: recoverAddress }, item)
     if (isErr(signed)) throw new InvalidDataError(`its member list is invalid: ${signed.error}`)
-    const ancestors = chains.get(signed.version.parent)
-    const problem = findProblem(signed, ancestors, network)
-    if (problem !== undefined) {
-      throw new InvalidDataError(`version ${signed.version.number} of its member list is invalid: ${problem}`)
+
+    const ancestors = chainsByLastId.get(signed.version.parent)
+    const invalid = validateVersion(signed, ancestors, network)
+    if (invalid !== undefined) {
+      throw new InvalidDataError(`version ${signed.version.number} of its member list is invalid: ${invalid.error}`)
     }
+
     const chain = [...(ancestors ?? []), signed]
-    chains.set(signed.id, chain)
-    return chain
-  })
+    chainsByLastId.set(signed.id, chain)
+    memberList.push(chain)
+  }
+  return memberList
 }
 
-function findProblem(signed: SignedVersion, ancestors: VersionChain | undefined, network: string): string | undefined {
-  if (signed.version.network !== network) return `it belongs to the network ${signed.version.network}`
-  if (ancestors === undefined) return 'the version before it is missing'
+function validateVersion(signed: SignedVersion, ancestors: VersionChain | undefined, network: string): Err | undefined {
+  if (signed.version.network !== network) return { error: `it belongs to the network ${signed.version.network}` }
+  if (ancestors === undefined) return { error: 'the version before it is missing' }
+
   const parent = ancestors.at(-1)
-  return parent === undefined ? findFirstVersionProblem(signed) : validateSuccessor(parent.version, signed)?.error
+  if (parent === undefined) return validateFirstVersion(signed)
+  return validateSuccessor(parent.version, signed)
 }
 
 /**
  * All members sign the first version of a newly created network. But if the network was statically configured until then, a
  * majority of the configured signers is enough. The version lists those signers, including any that it removes.
  */
-function findFirstVersionProblem({ version, signatures }: SignedVersion): string | undefined {
+function validateFirstVersion({ version, signatures }: SignedVersion): Err | undefined {
   const { members, firstRound } = version
+  // A round of 0 means that the member has no first round, or no last round.
   const earlierMembers = members.filter(({ fromRound, toRound }) => {
     const hadJoined = fromRound === 0 || fromRound < firstRound
-    return hadJoined && (toRound === 0 || toRound === firstRound - 1)
+    const hadNotLeft = toRound === 0 || toRound === firstRound - 1
+    return hadJoined && hadNotLeft
   })
-  const needed = Math.floor(earlierMembers.length / 2) + 1
+  const majority = Math.floor(earlierMembers.length / 2) + 1
+
   const signedBy = [...signatures.keys()].filter((signer) => members.some((member) => member.signer === signer))
-  return signedBy.length < needed ? `${signedBy.length} of its members signed it, but ${needed} must` : undefined
+  if (signedBy.length >= majority) return undefined
+  return { error: `it is signed by ${signedBy.length} of its members, but needs ${majority}` }
 }
 
 export function findNewestVersion(memberList: MemberList): NetworkVersion | undefined {
   return memberList.at(-1)?.at(-1)?.version
 }
 
-/** Returns whether every version in a file belongs to the network whose versions the reader trusts. */
+/** Returns whether every version in a file belongs to the same network as the versions that the reader trusts. */
 export function isConfirmedBy(memberList: MemberList, trusted: VersionChain): boolean {
-  const trustedNames = new Set(trusted.flatMap(listNames))
+  const trustedNames = new Set(trusted.flatMap(listSignersWithNames))
   return memberList.every((chain) => {
     if (findContradiction(trusted, chain) !== undefined) return false
     if (chain[0]?.id === trusted[0]?.id) return true
-    // A repeated attempt gives the first version a second id, but no other names.
-    return chain.flatMap(listNames).every((name) => trustedNames.has(name))
+    // A second attempt at signing the first version gives it a different id, but doesn't change any names.
+    return chain.flatMap(listSignersWithNames).every((name) => trustedNames.has(name))
   })
 }
 
-function listNames({ version }: SignedVersion): readonly string[] {
+function listSignersWithNames({ version }: SignedVersion): readonly string[] {
   return version.members.map(({ signer, name }) => `${signer} ${name}`)
 }
 
-/** How far a reader can rely on the names in a file. `none` means that it contains no names. */
-export type NameStatus = 'none' | 'confirmed' | 'unconfirmed' | 'signed-by-strangers'
+/** How far the reader can rely on the signers' names in a file. */
+export type NameStatus =
+  /** The file contains no names. */
+  | 'none'
+  /** The reader's fingerprint confirms the names. */
+  | 'confirmed'
+  /** The reader has no fingerprint to confirm them with. */
+  | 'unconfirmed'
+  /** The reader has a list of trusted signers, and none of them signed the member list. */
+  | 'signed-by-strangers'
 
 interface ReaderKnowledge {
-  /** Whether the reader has a fingerprint, with which {@link isConfirmedBy} has accepted the list. */
+  /** Whether the reader has a fingerprint, against which {@link isConfirmedBy} has already checked the list. */
   readonly isPinned: boolean
-  /** Undefined if the reader has not said whom to trust. */
+  /** Undefined if the reader has not specified whom to trust. */
   readonly signers: SignerSet | undefined
 }
 
@@ -97,9 +117,9 @@ export function getNameStatus(memberList: MemberList, { isPinned, signers }: Rea
   if (members.every(({ name }) => name === '')) return 'none'
   if (isPinned) return 'confirmed'
   if (signers === undefined) return 'unconfirmed'
-  // An honest list can fail this test too, if its last version replaced all signers at once.
-  const hasTrustedSignature = memberList
-    .flat()
-    .some(({ signatures }) => signers.entries.some(({ address }) => signatures.has(address)))
-  return hasTrustedSignature ? 'unconfirmed' : 'signed-by-strangers'
+
+  // An honest list can fail this test too, if its last version replaced all signers at the same time.
+  const isSignedByTrustedSigner = ({ signatures }: SignedVersion): boolean =>
+    signers.entries.some(({ address }) => signatures.has(address))
+  return memberList.flat().some(isSignedByTrustedSigner) ? 'unconfirmed' : 'signed-by-strangers'
 }

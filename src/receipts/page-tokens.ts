@@ -1,6 +1,6 @@
 /**
- * Reduces a page to what matters for its appearance. It parses with parse5, which implements the HTML standard, so that no
- * markup can mean one thing here and another in a browser.
+ * Reduces an HTML page to the tokens that affect its appearance, so that two pages can be compared. It uses parse5, which
+ * implements the HTML standard, so that no markup can mean one thing here and something else in a browser.
  */
 import { type DefaultTreeAdapterTypes as Dom, defaultTreeAdapter, parse } from 'parse5'
 
@@ -12,20 +12,24 @@ export interface Token {
 
 export interface TokenizedPage {
   readonly tokens: readonly Token[]
-  /** The text of the elements that have the attribute `data-fact`, by its value and in document order. */
+  /** The text of each element that has the attribute `data-fact`, grouped by that attribute's value and in document order. */
   readonly facts: ReadonlyMap<string, readonly string[]>
 }
 
-/** Browsers rewrite the declaration of the encoding when they save a page. Other encodings could display other text. */
+/** This tag is ignored, because browsers rewrite it when they save a page. Declaring any other encoding could change the text. */
 const UNICODE_DECLARATION =
   /^<meta (?:charset="utf-(?:8|16)"|content="text\/html; ?charset=utf-(?:8|16)" http-equiv="content-type")>$/i
 
-/** Some mail programs render the markup in conditional comments, and control characters can switch a browser's encoding. */
+/**
+ * Comments are ignored unless they match this. Some mail programs render the markup in conditional comments, and control
+ * characters can make a browser switch to another encoding.
+ */
 const SUSPICIOUS_COMMENT = /<|\[if|[^\P{Cc}\t\n\f\r]/iu
 
 export function tokenizePage(html: string): TokenizedPage {
   const tokens: Token[] = []
   const facts = new Map<string, string[]>()
+  // Text is collected until the next token, so that an ignored comment doesn't split it in two.
   let pendingText = ''
   const addToken = (token: Token): void => {
     const text = collapseWhitespace(pendingText)
@@ -33,6 +37,7 @@ export function tokenizePage(html: string): TokenizedPage {
     pendingText = ''
     tokens.push(token)
   }
+
   for (const { node, isEnd } of walk(parse(html))) {
     if (defaultTreeAdapter.isTextNode(node) && node.parentNode?.nodeName === 'style') {
       for (const rule of splitStylesheet(node.value)) addToken({ type: 'style-rule', value: rule })
@@ -43,8 +48,12 @@ export function tokenizePage(html: string): TokenizedPage {
     } else if (defaultTreeAdapter.isElementNode(node)) {
       const startTag = formatStartTag(node)
       if (UNICODE_DECLARATION.test(startTag)) continue
-      addToken(isEnd ? { type: 'end-tag', value: `</${node.tagName}>` } : { type: 'start-tag', value: startTag })
-      if (!isEnd) addFact(facts, node)
+      if (isEnd) {
+        addToken({ type: 'end-tag', value: `</${node.tagName}>` })
+      } else {
+        addToken({ type: 'start-tag', value: startTag })
+        addFact(facts, node)
+      }
     }
   }
   return { tokens, facts }
@@ -59,21 +68,22 @@ function splitStylesheet(css: string): readonly string[] {
 function addFact(facts: Map<string, string[]>, element: Dom.Element): void {
   const name = element.attrs.find((attribute) => attribute.name === 'data-fact')?.value
   if (name === undefined) return
+
   const texts = Array.from(walk(element), ({ node }) => (defaultTreeAdapter.isTextNode(node) ? node.value : ''))
   const values = facts.get(name) ?? []
   values.push(collapseWhitespace(texts.join('')))
   facts.set(name, values)
 }
 
-interface Step {
+interface WalkStep {
   readonly node: Dom.Node
-  /** A node that can have children is visited a second time, after them. */
+  /** True on the second visit to a node that can have children, which comes after those children. */
   readonly isEnd: boolean
 }
 
 /** Visits nodes in document order. It doesn't recurse, because a hostile file can nest elements arbitrarily deep. */
-function* walk(root: Dom.Node): Generator<Step> {
-  const stack: Step[] = [{ node: root, isEnd: false }]
+function* walk(root: Dom.Node): Generator<WalkStep> {
+  const stack: WalkStep[] = [{ node: root, isEnd: false }]
   for (let step = stack.pop(); step !== undefined; step = stack.pop()) {
     yield step
     const { node, isEnd } = step
@@ -84,7 +94,7 @@ function* walk(root: Dom.Node): Generator<Step> {
 }
 
 function formatStartTag({ tagName, attrs }: Dom.Element): string {
-  // A saved copy records whether the reader had expanded the details.
+  // The attribute `open` is ignored, because a saved copy records whether the user had expanded a `details` element.
   const attributes = attrs
     .filter(({ name }) => tagName !== 'details' || name !== 'open')
     .map(({ name, value }) => ` ${name}=${JSON.stringify(collapseWhitespace(value))}`)

@@ -1,45 +1,57 @@
+/**
+ * Reads a proof file in HTML. A file with a format number carries its data in JSON blocks. Releases 0.2 to 0.5 wrote files
+ * without one, which go to the legacy reader.
+ */
 import { type FilePrices, type PageDifference, getNetwork } from '../protocol/proofs/file-prices.ts'
 import type { DatedRecord } from '../protocol/timestamps/verify-timestamps.ts'
 import { comparePage } from './compare-page.ts'
 import { type DataBlocks, findBlocks } from './data-blocks.ts'
-import { type FileInfo, FILE_KINDS, readFileInfo, verifyFileData } from './file-data.ts'
+import { FILE_KINDS, type FileInfo, readFileInfo, verifyFileData } from './file-data.ts'
 import { CURRENT_FORMAT, renderFile } from './formats.ts'
 import { compareLegacyPage } from './legacy/compare-legacy-page.ts'
 import { readLegacyFile } from './legacy/read-legacy-file.ts'
 import { type MemberList, verifyMemberList } from './member-list.ts'
-import { NoPriceError } from './other-files.ts'
+import { ProofFileError } from './proof-file-error.ts'
 
-/** A file whose signatures and hashes are valid. Nobody has checked yet who its signers are. */
+/** A file whose signatures and hashes are valid. Nobody has checked yet whether its signers are trusted. */
 export interface ProofFile {
   readonly prices: FilePrices
   readonly memberList: MemberList
   /** Undefined if the file has no format number. */
   readonly info: FileInfo | undefined
-  /** Compares the page with the signed data. A saved copy of a legacy file also describes the verified timestamps. */
+  /**
+   * Compares the page with the signed data.
+   *
+   * @param records - the verified timestamps. A legacy file that a browser has saved contains a description of them.
+   */
   readonly comparePage: (records: readonly DatedRecord[]) => PageDifference | undefined
 }
 
 /**
+ * Verifies the signatures and hashes in an HTML file.
+ *
  * @returns undefined if it is some other web page
- * @throws {InvalidDataError} if the data was changed or is corrupt
- * @throws {NoPriceError} if a later release wrote a kind of file that this one doesn't know, or the data was removed
+ * @throws {InvalidDataError} if the data was modified or is corrupt
+ * @throws {ProofFileError} if the data was removed, or if it is a kind of file that only a later release knows
  */
 export function readHtmlFile(html: string): ProofFile | undefined {
   const blocks = findBlocks(html)
   if (blocks.has('file-info')) return readNumberedFormat(html, blocks)
-  const file = readLegacyFormat(html)
-  return html.includes(' data-fact="') ? reportMissingBlocks(file) : file
+
+  const legacyFile = readLegacyFormat(html)
+  // Only numbered formats have this attribute, so a file that has it must have lost its data blocks.
+  const hasLostBlocks = html.includes(' data-fact="')
+  return hasLostBlocks ? reportMissingBlocks(legacyFile) : legacyFile
 }
 
 /**
- * Only numbered formats mark their facts, so this file has lost its format number. Mail gateways that remove all `script`
- * elements cause this. The legacy reader can still verify a receipt, from the values and signatures that it displays.
+ * Handles a file that has lost its data blocks, usually to a mail gateway that removes all `script` elements. The legacy reader
+ * can still verify a receipt from the values and signatures that it displays, but the result is at best "not proven".
  */
 function reportMissingBlocks(file: ProofFile | undefined): ProofFile {
   if (file === undefined) {
-    throw new NoPriceError(
-      'its signed data was removed, which some mail gateways do. Ask for the file in a ZIP archive',
-    )
+    const message = 'its signed data was removed, which some mail gateways do. Ask for the file in a ZIP archive'
+    throw new ProofFileError('not-a-proof', message)
   }
   return {
     ...file,
@@ -53,22 +65,29 @@ function reportMissingBlocks(file: ProofFile | undefined): ProofFile {
 
 function readNumberedFormat(html: string, blocks: DataBlocks): ProofFile {
   const { format, kind } = readFileInfo(blocks)
-  const isNewer = format > CURRENT_FORMAT
-  if (isNewer && !FILE_KINDS.includes(kind)) {
-    throw new NoPriceError(`it has format ${format}, which is newer than this program: use a later release`)
+  const isNewerFormat = format > CURRENT_FORMAT
+  if (isNewerFormat && !FILE_KINDS.includes(kind)) {
+    const message = `it has format ${format}, which is newer than this program: use a later release`
+    throw new ProofFileError('not-a-proof', message)
   }
+
+  // Every format keeps the same data blocks, so even a newer format's prices can be verified. Only its page can't.
   const data = verifyFileData(blocks)
   return {
     prices: data.kind === 'price' ? { kind: data.kind, price: data.price } : { kind: data.kind, list: data.list },
     memberList: data.memberList,
     info: data.info,
-    comparePage: () => (isNewer ? { kind: 'newer-format', format } : comparePage(html, renderFile(data, blocks))),
+    comparePage() {
+      if (isNewerFormat) return { kind: 'newer-format', format }
+      return comparePage(html, renderFile(data, blocks))
+    },
   }
 }
 
 function readLegacyFormat(html: string): ProofFile | undefined {
   const file = readLegacyFile(html)
   if (file === undefined) return undefined
+
   const memberList = verifyMemberList(file.versions, getNetwork(file.prices))
   const versions = memberList.flatMap((chain) => chain.at(-1)?.version ?? [])
   return {

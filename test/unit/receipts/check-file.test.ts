@@ -270,7 +270,7 @@ describe('the member list of a file', () => {
     const renamed = getReceipt().replaceAll('oslo', FORGED_NAME)
     assert.match(await getVerdict(renamed), /^invalid: its member list/)
     const unsigned = edit(renamed, /(id="versions">.*"signatures":)\[[^\]]*\]/, '$1[]')
-    assert.match(await getVerdict(unsigned), /^invalid: .*member list.* 0 of its members signed it/)
+    assert.match(await getVerdict(unsigned), /^invalid: .*member list.* signed by 0 of its members/)
     assert.throws(() => createWith(signVersion(VERSION.version, testSigners(9).slice(4))), /member list/)
     assert.throws(() => createWith(VERSION, nextVersion(VERSION, { firstRound: 10 }, [alice])), /member list/)
     assert.throws(() => createWith(firstVersion([[alice, '']], { network: 'other' })), /the network other/)

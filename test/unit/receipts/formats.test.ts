@@ -8,7 +8,7 @@ import { findBlocks } from '../../../src/receipts/data-blocks.ts'
 import { verifyFileData } from '../../../src/receipts/file-data.ts'
 import { CURRENT_FORMAT, renderFile } from '../../../src/receipts/formats.ts'
 import { readLegacyFile } from '../../../src/receipts/legacy/read-legacy-file.ts'
-import { InvalidProofError, createMomentsPage, createReceipt } from '../../../src/receipts/write-file.ts'
+import { createMomentsPage, createReceipt } from '../../../src/receipts/write-file.ts'
 import { getVerdict, listVectors, readVector } from '../../helpers/receipts/check-files.ts'
 import { SAMPLE_FILE_NAMES, VERSION, getSampleFile, paymentsOfDay } from '../../helpers/receipts/price-files.ts'
 import { alice, attest, bob, carol, dave, price, statement } from '../../helpers/protocol/statements.ts'
@@ -83,7 +83,7 @@ describe('a new proof file', () => {
   it('is not written if it would not pass verification', () => {
     const signed = attest(statement(), alice, bob, carol)
     const changed = { ...signed, statement: { ...signed.statement, price: price('4000') } }
-    assert.throws(() => createReceipt(changed, { disputed: false }), InvalidProofError)
+    assert.throws(() => createReceipt(changed, { disputed: false }), { code: 'would-be-invalid' })
     const versions = [{ ...toSignedVersionJson(VERSION), signatures: [] }]
     assert.throws(() => createReceipt(signed, { disputed: false, versions }), /member list/)
   })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { gzipSync } from 'node:zlib'
-import { NoPriceError } from '../../../src/receipts/other-files.ts'
+import { isNotAProofError } from '../../../src/receipts/proof-file-error.ts'
 import { check, getVerdict } from '../../helpers/receipts/check-files.ts'
 import { getSampleFile } from '../../helpers/receipts/price-files.ts'
 
@@ -12,7 +12,7 @@ async function answerTo(content: Uint8Array | string): Promise<string> {
   try {
     await check(content)
   } catch (error) {
-    if (error instanceof NoPriceError) return error.message
+    if (isNotAProofError(error)) return error.message
     throw error
   }
   return assert.fail('it has a price')
@@ -34,7 +34,7 @@ describe('a file without a price', () => {
       [receipt.slice(0, 300), /incomplete: download/],
       ['<!doctype html><html><body>Invoice</body></html>', /another web page/],
       ['{"pair":"ETH-USD","close":"3021.455"}', /no signatures/],
-      ['{"id":"0x12', /incomplete or damaged/],
+      ['{"id":"0x12', /incomplete or corrupt/],
       ['Hello', /neither/],
       [Buffer.from([1, 0, 2, 0, 0]), /neither/],
     ]
