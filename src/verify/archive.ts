@@ -1,97 +1,130 @@
+/**
+ * Verifies the files of an archive: an index of signed days, and one file per pair and day. The files may come from a directory,
+ * a web server or a node.
+ *
+ * Each file is regenerated from its verified data. Comparing that text with the original shows whether the file contains
+ * anything else. All functions throw an `InvalidDataError` if a file was modified or is corrupt.
+ */
+import * as v from 'valibot'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { InvalidDataError } from '../lib/errors.ts'
 import { isAscending } from '../lib/lists.ts'
-import { formatCount, formatList } from '../lib/text.ts'
+import { formatCount, formatList, tryParseJson } from '../lib/text.ts'
 import {
+  type DayFile,
   type DayIndex,
+  getHistoryRecordIds,
+  getIndexDays,
+  parseDayIndex,
   serializeDayFile,
   serializeDayIndex,
-  getIndexDays,
-  getHistoryRecordIds,
-  parseDayIndex,
 } from '../protocol/days/day-files.ts'
 import { parseDayRecord } from '../protocol/days/day-json.ts'
-import { ONLY_FORMER_SIGNERS, validateDaySigners } from '../protocol/days/day-proof.ts'
+import { ONLY_FORMER_SIGNERS, type SignedRecord, validateDaySigners } from '../protocol/days/day-proof.ts'
 import {
   type DayNumber,
   type DayRecord,
   type DayRules,
   HISTORY_DELAY_DAYS,
-  formatDay,
-  findMissingDays,
   computeRecordId,
   computeRecordsRoot,
+  findMissingDays,
+  formatDay,
 } from '../protocol/days/day-record.ts'
 import {
-  type ListedDay,
+  type ListedRound,
   type PairRounds,
-  matchesPricesRoot,
+  type ProvenPrice,
   hasAllRoundsOfDay,
+  matchesPricesRoot,
   verifyDay,
 } from '../protocol/days/verify-day.ts'
+import { getJsonFields } from '../protocol/json-schemas.ts'
 import { collectValidSignatures } from '../protocol/members/version-json.ts'
-import { listSignatures, inferIntervalSeconds } from '../protocol/statement.ts'
+import { type PriceStatement, type SignatureSet, inferIntervalSeconds, listSignatures } from '../protocol/statement.ts'
 import { type TrustSettings, createTrustedDayRules } from './trust-settings.ts'
 
-/**
- * Verifies signed days as files, wherever they come from. Each file is made again from what was verified, so that nothing in it
- * can be anything else. All functions throw an InvalidDataError when a file was changed or damaged.
- */
-
 export interface VerifiedFile extends PairRounds {
+  /** The file's content, regenerated from the verified data. */
   readonly text: string
   readonly record: DayRecord
-  /** Whether the pair is known to have all rounds of the day, in order. */
+  /** Whether the file is known to contain every round of the day, in order. */
   readonly hasAllRounds: boolean
   /** Whether its rounds are in ascending order. The hashes don't depend on the order. */
   readonly isOrdered: boolean
 }
 
 export interface VerifiedIndex extends DayIndex {
+  /** The index's content, regenerated from the verified data. */
   readonly text: string
-  /** Whose signatures count. */
+  /** The rules with which the signers of each day were checked. */
   readonly rules: DayRules
-  /** The days that it does not prove yet, since most of their signers have left. */
+  /** Days that are not proven yet, because most of their signers have left. A later record's `history` will prove them. */
   readonly unprovenDays: readonly DayNumber[]
   /**
-   * Recent days that too few of the reader's signers have signed. After signers were replaced, every honest index has such days
-   * for about a week, but a reader who knows only the current signers can't tell them from forgeries.
+   * Recent days that too few trusted signers have signed. After signers were replaced, every honest index has such days for
+   * about a week, but someone who knows only the current signers can't tell them from forgeries.
    */
   readonly unrecognizedDays: readonly DayNumber[]
 }
 
-/** The index may be intact, but the reader's current signers haven't signed its newest record, on which all others depend. */
-export class UntrustedIndexError extends InvalidDataError {}
-
-/** How a reader can get the {@link VerifiedIndex.unrecognizedDays} days accepted. */
+/** Tells the user how to get the {@link VerifiedIndex.unrecognizedDays} accepted. */
 export const UNRECOGNIZED_DAYS_ADVICE = `If signers have joined or left, use --pin, or list all of them in --signers with their rounds (ADDRESS@FIRST-LAST). You can also wait: a genuine day is confirmed by the day that is signed ${HISTORY_DELAY_DAYS} days later.`
 
+const UNTRUSTED_INDEX_CODE = 'untrusted-index'
+
 /**
- * Whether these files contain all prices of their day.
- *
- * @param pairs - the pairs that the index lists
+ * Returns whether an index was rejected only because too few trusted signers signed its newest record, on which all other
+ * records depend. The index may well be intact.
  */
-export function hasAllPrices(files: readonly VerifiedFile[], pairs: readonly string[]): boolean {
-  const record = files[0]?.record
-  if (record === undefined) return false
-  // This check needs no hashes. It also accepts the indexes of release 0.4, which omit pairs that never had a price.
-  const areAllWhole = pairs.every((pair) => files.some((file) => file.pair === pair && file.hasAllRounds))
-  const pricedFiles = files.filter(({ rounds }) => rounds.some(({ ids }) => ids.length > 0))
-  if (areAllWhole && pricedFiles.length === record.closes.length) return true
-  return matchesPricesRoot(record.prices, files)
+export function isUntrustedIndexError(error: unknown): boolean {
+  return error instanceof InvalidDataError && error.code === UNTRUSTED_INDEX_CODE
 }
 
-/** Reads the text of an index, which {@link ArchiveVerifier.verifyIndex} verifies. */
+/**
+ * Parses an index without verifying it. Pass the result to {@link ArchiveVerifier.verifyIndex}.
+ *
+ * @param network - the expected network. By default, it is taken from the index.
+ */
 export function parseArchiveIndex(text: string, network?: string): DayIndex {
-  const json = parseJson(text)
-  return parseDayIndex(json, network ?? findNetworkName(json))
+  const json = parseJsonFile(text)
+  return parseDayIndex(json, network ?? findMostCommonNetwork(json))
 }
 
-/** The files of days, and the index that proves them. */
+/** An index repeats its network's name in every record. Going by the majority still finds the name if one copy is corrupt. */
+function findMostCommonNetwork(json: unknown): string | undefined {
+  const { network, signed } = getJsonFields(json)
+  const names = [network]
+  for (const signedRecord of Array.isArray(signed) ? signed : []) {
+    const { record } = getJsonFields(signedRecord)
+    names.push(getJsonFields(record)['network'])
+  }
+
+  const countOccurrences = (name: unknown): number => names.filter((other) => other === name).length
+  const [mostCommon] = names.toSorted((a, b) => countOccurrences(b) - countOccurrences(a))
+  return mostCommon as string | undefined
+}
+
+function parseJsonFile(text: string): unknown {
+  const json = tryParseJson(text)
+  if (json === undefined) throw new InvalidDataError('it is not valid JSON')
+  return json
+}
+
+/** Only the outline of a day file. `verifyDay` checks the items of these arrays. */
+const DayFileSchema = v.object({
+  pairPath: v.array(v.unknown()),
+  rounds: v.pipe(v.array(v.unknown()), v.nonEmpty()),
+})
+
+/** Verifies the index and the day files of one archive. */
 export class ArchiveVerifier {
   readonly #network: string
   readonly #trusted: TrustSettings
-  /** The length of a round. Without that of a reader, it is the one of the first file: nobody has signed that of the index. */
+  /**
+   * The length of a round. Unless the user specified it, it is inferred from the first price that is verified. The index also
+   * states it, but that value is not signed.
+   */
   #intervalMs: number | undefined
 
   constructor(network: string, trusted: TrustSettings) {
@@ -100,122 +133,158 @@ export class ArchiveVerifier {
     this.#intervalMs = trusted.intervalMs
   }
 
-  /** Makes an index again. */
-  verifyIndex(listed: DayIndex): VerifiedIndex {
+  /** Verifies the signatures in an index, and that they cover all of its days. */
+  verifyIndex(index: DayIndex): VerifiedIndex {
     const { curve } = loadSecp256k1()
-    const intervalMs = this.#intervalMs ?? listed.intervalMs
+    const intervalMs = this.#intervalMs ?? index.intervalMs
     const rules = createTrustedDayRules(this.#trusted, this.#network, intervalMs)
-    const unproven: DayNumber[] = []
-    const unrecognized: DayNumber[] = []
-    const newestDay = listed.signed[0]?.record.day ?? 0
-    // Network versions list all former members, but --signers usually doesn't.
-    const knowsAllSigners = this.#trusted.versions !== undefined
-    const signed = listed.signed.map(({ record, signatures: all }, position) => {
-      const signatures = collectValidSignatures(curve, computeRecordId(record), all)
-      const fault = validateDaySigners(record, signatures.keys(), rules)?.error
-      if (fault !== undefined) {
-        const message = `${fault} (${formatDay(record.day, this.#network)})`
-        const isRecent = record.day > newestDay - HISTORY_DELAY_DAYS
-        if (signatures.size === 0) throw new InvalidDataError(message)
-        if (position === 0) throw new UntrustedIndexError(message)
-        if (fault === ONLY_FORMER_SIGNERS) unproven.push(record.day)
-        else if (isRecent && !knowsAllSigners) unrecognized.push(record.day)
-        else throw new InvalidDataError(message)
-      }
-      if (listed.days[record.day] !== computeRecordId(record))
-        throw new InvalidDataError('it has another id for a signed record')
-      return { record, signatures: listSignatures(signatures) }
-    })
-    const newest = signed[0]?.record
-    // It contains the ids of records, and not their days.
-    if (
-      newest?.history !== computeRecordsRoot(getHistoryRecordIds(listed)) ||
-      getIndexDays(listed).some((day) => day > newest.day)
-    ) {
-      throw new InvalidDataError('its days are not those that the newest record contains')
+
+    const signed: SignedRecord[] = []
+    const unprovenDays: DayNumber[] = []
+    const unrecognizedDays: DayNumber[] = []
+    for (const { record, signatures: listedSignatures } of index.signed) {
+      const id = computeRecordId(record)
+      const signatures = collectValidSignatures(curve, id, listedSignatures)
+      const status = this.#checkSigners(record, signatures, rules, signed[0]?.record)
+      if (status === 'unproven') unprovenDays.push(record.day)
+      if (status === 'unrecognized') unrecognizedDays.push(record.day)
+
+      if (index.days[record.day] !== id) throw new InvalidDataError('it lists the wrong id for a signed record')
+      signed.push({ record, signatures: listSignatures(signatures) })
     }
-    const index = { ...listed, intervalMs, signed }
-    return { ...index, text: serializeDayIndex(index), rules, unprovenDays: unproven, unrecognizedDays: unrecognized }
+
+    if (!matchesNewestRecord(index)) {
+      throw new InvalidDataError('its days do not match the history of its newest record')
+    }
+    const verified = { ...index, intervalMs, signed }
+    return { ...verified, text: serializeDayIndex(verified), rules, unprovenDays, unrecognizedDays }
   }
 
-  /** Verifies the file of a pair. Whether its record counts depends on the index. */
+  /**
+   * Checks who signed one of the records in an index. Too few signatures are tolerated only where an honest index can have them.
+   *
+   * @param newestRecord - the index's first and newest record, or undefined if this is that record
+   */
+  #checkSigners(
+    record: DayRecord,
+    signatures: SignatureSet,
+    rules: DayRules,
+    newestRecord: DayRecord | undefined,
+  ): 'proven' | 'unproven' | 'unrecognized' {
+    const invalid = validateDaySigners(record, signatures.keys(), rules)
+    if (invalid === undefined) return 'proven'
+
+    const message = `${invalid.error} (${formatDay(record.day, this.#network)})`
+    if (signatures.size === 0) throw new InvalidDataError(message)
+    if (newestRecord === undefined) throw new InvalidDataError(message, { code: UNTRUSTED_INDEX_CODE })
+    if (invalid.error === ONLY_FORMER_SIGNERS) return 'unproven'
+
+    // Network versions list all former members, but --signers usually doesn't.
+    const knowsAllSigners = this.#trusted.versions !== undefined
+    const isRecent = record.day > newestRecord.day - HISTORY_DELAY_DAYS
+    if (isRecent && !knowsAllSigners) return 'unrecognized'
+    throw new InvalidDataError(message)
+  }
+
+  /** Verifies that a day file's prices match the record in that file. The caller must check that record against the index. */
   async verifyDayFile(pair: string, day: DayNumber, text: string): Promise<VerifiedFile> {
     const network = this.#network
-    const { record: ownRecord, pairPath, rounds } = (parseJson(text) ?? {}) as Partial<ListedDay>
-    const record = parseDayRecord(ownRecord, network)
-    if (record.day !== day || !Array.isArray(rounds) || rounds.length === 0 || !Array.isArray(pairPath)) {
-      throw new InvalidDataError('it has no prices of this day')
-    }
-    const prices = await verifyDay(record, { rounds, pairPath }, { pair })
-    const [first] = prices
-    if (first !== undefined) {
-      const { round, observedAt } = first.statement
-      const [shortest, longest] = inferIntervalSeconds(round, observedAt)
-      if (shortest === longest) this.#intervalMs ??= 1_000 * shortest
-      const seconds = this.#intervalMs === undefined ? shortest : this.#intervalMs / 1_000
-      if (seconds < shortest || seconds > longest)
-        throw new InvalidDataError(`its rounds last ${shortest} s, not ${seconds} s`)
-    }
-    const priceOf = new Map(prices.map(({ statement }) => [statement.round, statement]))
-    const made = rounds.map(({ round, ids }) => {
-      const statement = priceOf.get(round)
-      if (statement === undefined) return { round, ids, price: null }
-      const { price, observedAt, source, proposer } = statement
-      return { round, ids, price: { price: `${price}`, observedAt: `${observedAt}`, source, proposer } }
-    })
+    const json = parseJsonFile(text)
+    const record = parseDayRecord(getJsonFields(json)['record'], network)
+    if (record.day !== day || !v.is(DayFileSchema, json)) throw new InvalidDataError('it has no prices for this day')
+
+    const { pairPath, rounds: listedRounds } = json as Omit<DayFile, 'record'>
+    const prices = await verifyDay(record, { rounds: listedRounds, pairPath }, { pair })
+    if (prices[0] !== undefined) this.#checkInterval(prices[0].statement)
+
+    const rounds = regenerateRounds(listedRounds, prices)
     const intervalMs = this.#intervalMs
-    const isWhole = intervalMs !== undefined && hasAllRoundsOfDay(day, rounds, { network, intervalMs })
-    const isOrdered = isAscending(rounds, (a, b) => a.round < b.round)
     return {
-      text: serializeDayFile({ record, pairPath, rounds: made }),
+      text: serializeDayFile({ record, pairPath, rounds }),
       record,
       pair,
-      rounds: made,
-      hasAllRounds: isWhole,
-      isOrdered,
+      rounds,
+      hasAllRounds: intervalMs !== undefined && hasAllRoundsOfDay(day, rounds, { network, intervalMs }),
+      isOrdered: isAscending(rounds, (a, b) => a.round < b.round),
     }
   }
+
+  /** Checks that a price fits the round length. If the length is still unknown, this learns it from the price. */
+  #checkInterval({ round, observedAt }: PriceStatement): void {
+    const [minSeconds, maxSeconds] = inferIntervalSeconds(round, observedAt)
+    if (minSeconds === maxSeconds) this.#intervalMs ??= 1_000 * minSeconds
+
+    const expectedSeconds = this.#intervalMs === undefined ? minSeconds : this.#intervalMs / 1_000
+    if (expectedSeconds < minSeconds || expectedSeconds > maxSeconds) {
+      throw new InvalidDataError(`its rounds last ${minSeconds} s, not ${expectedSeconds} s`)
+    }
+  }
+}
+
+/** Returns whether the days that have no signatures of their own in an index are exactly its newest record's `history`. */
+function matchesNewestRecord(index: DayIndex): boolean {
+  const newest = index.signed[0]?.record
+  if (newest?.history !== computeRecordsRoot(getHistoryRecordIds(index))) return false
+  // The `history` covers only the ids of records, and not the days under which the index lists them.
+  return getIndexDays(index).every((day) => day <= newest.day)
+}
+
+/** Rebuilds a file's rounds from their verified prices, which drops unknown fields and normalizes the numbers. */
+function regenerateRounds(rounds: readonly ListedRound[], prices: readonly ProvenPrice[]): readonly ListedRound[] {
+  const statementsByRound = new Map(prices.map(({ statement }) => [statement.round, statement]))
+  return rounds.map(({ round, ids }) => {
+    const statement = statementsByRound.get(round)
+    if (statement === undefined) return { round, ids, price: null }
+    const { price, observedAt, source, proposer } = statement
+    return { round, ids, price: { price: `${price}`, observedAt: `${observedAt}`, source, proposer } }
+  })
 }
 
 /**
- * Describes which days an archive contains, and what it can't prove, in one phrase each.
+ * Returns whether the verified files of one day contain all of that day's prices.
  *
- * @param omitted - days that have a record but were left out, which the caller reports itself
+ * @param pairs - the pairs that the index lists
+ */
+export function hasAllPrices(files: readonly VerifiedFile[], pairs: readonly string[]): boolean {
+  const record = files[0]?.record
+  if (record === undefined) return false
+
+  // This shortcut needs no hashes. It also accepts the indexes of release 0.4, which omit pairs that never had a price.
+  const areAllPairsComplete = pairs.every((pair) => files.some((file) => file.pair === pair && file.hasAllRounds))
+  const filesWithPrices = files.filter(({ rounds }) => rounds.some(({ ids }) => ids.length > 0))
+  if (areAllPairsComplete && filesWithPrices.length === record.closes.length) return true
+
+  return matchesPricesRoot(record.prices, files)
+}
+
+/**
+ * Describes an archive for the user.
+ *
+ * @param omittedDays - days that have a record but were left out, which the caller reports itself
+ * @returns a `summary` of the archive's days, and one phrase in `gaps` for each thing that the archive doesn't prove
  */
 export function describeDays(
   index: VerifiedIndex,
-  omitted: readonly DayNumber[] = [],
+  omittedDays: readonly DayNumber[] = [],
 ): { readonly summary: string; readonly gaps: readonly string[] } {
-  const { network, pairs, unprovenDays: unproven } = index
+  const { network, pairs, unprovenDays } = index
   const days = getIndexDays(index)
-  const newest = formatDays(days.slice(-1), network)
-  const unsigned = formatDays(
-    findMissingDays(days).filter((day) => !omitted.includes(day)),
-    network,
-  )
-  const ofFormer = formatDays(unproven, network)
-  const gaps = [`prices after ${newest}`]
-  if (ofFormer !== '') gaps.unshift(`${ofFormer}, which former members have signed, until a later record contains them`)
-  if (unsigned !== '') gaps.unshift(`${unsigned}, without a signed record`)
-  return { summary: `${formatCount(days.length, 'day')} of ${formatList(pairs)} in ${network}, until ${newest}`, gaps }
+  const newestDay = formatDays(days.slice(-1), network)
+  const unsignedDays = findMissingDays(days).filter((day) => !omittedDays.includes(day))
+
+  const gaps: string[] = []
+  if (unsignedDays.length > 0) gaps.push(`${formatDays(unsignedDays, network)}, without a signed record`)
+  if (unprovenDays.length > 0) {
+    const names = formatDays(unprovenDays, network)
+    gaps.push(`${names}, which former members have signed, until a later record contains them`)
+  }
+  gaps.push(`prices after ${newestDay}`)
+
+  const summary = `${formatCount(days.length, 'day')} of ${formatList(pairs)} in ${network}, until ${newestDay}`
+  return { summary, gaps }
 }
 
+/** Formats days for a message, oldest first. */
 export function formatDays(days: readonly DayNumber[], network: string): string {
   return formatList(days.toSorted((a, b) => a - b).map((day) => formatDay(day, network)))
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    throw new InvalidDataError('it is not valid JSON')
-  }
-}
-
-/** The name that most members of an index have: one of them can be damaged. */
-function findNetworkName(json: unknown): string | undefined {
-  const { network, signed } = (json ?? {}) as Partial<DayIndex>
-  const names = [network, ...(Array.isArray(signed) ? signed : []).map((each) => each?.record?.network as unknown)]
-  const countOf = (name: unknown): number => names.filter((each) => each === name).length
-  return names.toSorted((a, b) => countOf(b) - countOf(a))[0] as string | undefined
 }

@@ -1,21 +1,21 @@
 import type { QueryResultRow } from 'pg'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
+import { ConnectionPool } from '../db/connection/connection-pool.ts'
+import { canReadTable } from '../db/write/day-sql.ts'
 import type { Logger } from '../lib/logger.ts'
 import type { Counters } from '../lib/measurements.ts'
-import type { VersionId } from '../protocol/members/network-version.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
+import type { VersionId } from '../protocol/members/network-version.ts'
 import type { Round, StatementId } from '../protocol/statement.ts'
-import { canReadTable } from '../db/write/day-sql.ts'
-import { ConnectionPool } from '../db/connection/connection-pool.ts'
 import {
+  FIND_CHANGES_SQL,
+  READ_SIZES_SQL,
+  ROW_CONFLICTS,
+  ROW_TABLES,
   type RawRow,
   type RowLocation,
   type RowRange,
   type RowTable,
-  ROW_CONFLICTS,
-  FIND_CHANGES_SQL,
-  READ_SIZES_SQL,
-  ROW_TABLES,
   buildFindConflictsSql,
   buildFindRowsByIdSql,
   buildReadRowsSql,
@@ -24,189 +24,218 @@ import type { InvalidRow } from './validate-row.ts'
 
 export type RowReader = ReturnType<typeof createRowReader>
 
-/** Blocks of the disk from `from` to `to` − 1. */
+/** A range of a table's blocks, which are the 8 kB pages in which Postgres stores rows. `to` is exclusive. */
 export interface BlockRange {
   readonly from: number
   readonly to: number
 }
 
 export interface ChangesQuery {
-  /** The `mark` of an earlier check: rows that were written or changed since then. @default none */
+  /** The {@link RowChanges.mark} of an earlier check. Without it, no rows are returned. */
   readonly since?: string | undefined
-  /** The first block to read of each table. */
+  /** The first block to read in each table. */
   readonly from: Readonly<Record<RowTable, number>>
-  /** Most rows of each table. */
+  /** The maximum number of rows per table. */
   readonly limit: number
 }
 
+/** The result of checking the tables for changes. */
 export interface RowChanges {
-  /** Names this check for the next one: see {@link ChangesQuery.since}. */
+  /** A transaction id that marks the time of this check. Pass it as `since` to get the rows that change afterward. */
   readonly mark: string
-  /** Names the running server and the tables: marks of another origin mean nothing. */
+  /** Identifies the server process and its tables. A mark is only meaningful as long as the origin stays the same. */
   readonly origin: string
-  /** How many blocks each table has. */
+  /** The number of blocks in each table. */
   readonly blocks: Readonly<Record<RowTable, number>>
-  /** The newest first, and when there are more than the limit, only those. */
+  /** The rows that were written or changed, newest first. If they exceed the limit, the older ones are left out. */
   readonly rows: readonly RawRow[]
 }
 
-/** Where the record of a day lies, and its columns that nobody signs. */
+/** The unsigned columns of a row in `signed_days`. */
 export interface ListedRecord {
-  /** Null for a network without records. */
-  readonly place: string | null
+  /** The row's physical position. Null for a network that has no records, whose day and rounds are then null too. */
+  readonly ctid: string | null
   readonly network: string
   readonly day: DayNumber
   readonly id: string
   readonly firstRound: Round
   readonly endRound: Round
-  /** What the table `networks` has, milliseconds; null for nothing. */
+  /** The round length according to the table `networks`, or null if the network is not in that table. */
   readonly intervalMs: number | null
 }
 
-/** A row of `prices`. */
+/** The columns of a row in `prices` that are needed to compare it with its day's record. */
 export interface DayRow {
   readonly id: string
   readonly pair: string
   readonly round: Round
-  /** Whether the views leave it out. */
+  /** Whether the row is listed in `excluded_statements`, so that the views leave it out. */
   readonly excluded: boolean
 }
 
 interface RowReaderOptions {
-  /** Connection string of a Postgres, 15 or newer, and a role that may read the tables. */
+  /** The connection string. It needs Postgres 15 or later, and a role that may read the tables. */
   readonly url: string
-  /** How long the server may take for an answer, milliseconds. @default no limit, for large tables */
+  /** By default there is no timeout, because queries on large tables can take a long time. */
   readonly queryTimeoutMs?: number | undefined
 }
 
+/** The result of {@link READ_SIZES_SQL}. */
+interface TableSizes {
+  readonly sizes: Readonly<Record<RowTable, { readonly blocks: number; readonly plain: boolean }>>
+}
+
 /**
- * Reads the tables by blocks of the disk, so that no index and no constraint has to be trusted. It opens a connection of its
- * own when it is first asked, and again whenever it has to. All its methods but `close` throw a {@link TableUnavailableError}.
+ * Creates a reader for a database that may have been tampered with. It reads rows by their physical position, so it doesn't have
+ * to trust any index or constraint.
+ *
+ * The reader opens its own connection on first use, and reconnects when needed. All methods except `close` throw a
+ * {@link TableUnavailableError} if they fail.
  */
 export function createRowReader(
   { logger, counters }: { readonly logger: Logger; readonly counters?: Counters },
-  { url, queryTimeoutMs: answerTimeoutMs = Infinity }: RowReaderOptions,
+  { url, queryTimeoutMs = Infinity }: RowReaderOptions,
 ) {
   // With this setting, row-level security causes an error instead of hiding rows.
   const setting = 'row_security = off'
-  const pool = new ConnectionPool({ logger }, { url, size: 1, statementTimeoutMs: answerTimeoutMs, setting })
+  const pool = new ConnectionPool({ logger }, { url, size: 1, statementTimeoutMs: queryTimeoutMs, setting })
 
-  const count = (statement: string): void => counters?.add('gp_sql_statements_total', { statement })
+  function countStatement(statement: string): void {
+    counters?.add('gp_sql_statements_total', { statement })
+  }
 
-  function blocksOf({ sizes }: Sizes): Record<RowTable, number> {
-    const table = ROW_TABLES.find((each) => !sizes[each].plain)
-    if (table === undefined) return { prices: sizes.prices.blocks, equivocations: sizes.equivocations.blocks }
-    throw new TableUnavailableError(
-      'other',
-      `${table} in ${pool.name} is not a table with all its rows in itself (a view, or one that has partitions or ` +
-        'descendants): its rows cannot be verified. Name the database that the nodes write to.',
-    )
+  function getBlockCounts({ sizes }: TableSizes): Record<RowTable, number> {
+    const unsupportedTable = ROW_TABLES.find((table) => !sizes[table].plain)
+    if (unsupportedTable !== undefined) {
+      throw new TableUnavailableError(
+        'other',
+        `${unsupportedTable} in ${pool.name} is not a plain table (it is a view, or has partitions or child tables), so its ` +
+          'rows cannot be verified. Specify the database that the nodes write to.',
+      )
+    }
+    return { prices: sizes.prices.blocks, equivocations: sizes.equivocations.blocks }
   }
 
   return {
-    /** How many blocks each table has now. Rows that are added lie in blocks that are added, or in the last ones. */
-    blocks: async (): Promise<Record<RowTable, number>> => blocksOf(await pool.queryOne(READ_SIZES_SQL)),
+    /** Returns the current number of blocks in each table. New rows go into the last blocks, or into new ones. */
+    async countBlocks(): Promise<Record<RowTable, number>> {
+      return getBlockCounts(await pool.queryOne(READ_SIZES_SQL))
+    },
 
-    /**
-     * The rows of some blocks, in the order in which they lie there.
-     *
-     * @param filter - `since`: only those that were written or changed since the check of the same origin with this mark
-     */
+    /** Reads the rows in a range of blocks, in their physical order. With `since`, it reads only the rows that have changed. */
     async read(
       table: RowTable,
       { from, to }: BlockRange,
       { since, limit, ...range }: RowRange & Partial<Pick<ChangesQuery, 'since' | 'limit'>>,
     ): Promise<readonly RawRow[]> {
-      count('audit_read')
-      return pool.query(buildReadRowsSql(table), [...rangeValues(range), `(${from},0)`, `(${to},0)`, since, limit])
+      countStatement('audit_read')
+      const values = [...toRangeValues(range), getBlockStartCtid(from), getBlockStartCtid(to), since, limit]
+      return pool.query(buildReadRowsSql(table), values)
     },
 
-    /** What no row shows by itself, up to `limit` rows of each kind. */
+    /** Finds the rows that are invalid only because they conflict with other rows, up to `limit` for each kind of conflict. */
     async findConflicts(limit: number, range: RowRange): Promise<readonly InvalidRow[]> {
-      count('audit_clashes')
-      const statement = buildFindConflictsSql(await canReadTable(pool, 'signed_days'))
-      const found = await pool.query<RowLocation & { code: keyof typeof ROW_CONFLICTS }>(statement, [
-        ...rangeValues(range),
-        limit,
-      ])
-      return found.map(({ code, ...row }) => ({ row, faults: [{ code, message: ROW_CONFLICTS[code].message }] }))
+      countStatement('audit_clashes')
+      const sql = buildFindConflictsSql(await canReadTable(pool, 'signed_days'))
+      const values = [...toRangeValues(range), limit]
+      const conflicts = await pool.query<RowLocation & { code: keyof typeof ROW_CONFLICTS }>(sql, values)
+      return conflicts.map(({ code, ...row }) => ({ row, faults: [{ code, message: ROW_CONFLICTS[code].message }] }))
     },
 
-    /** One check of both tables. */
+    /** Finds the rows in both tables that were written or changed since an earlier check. */
     async findChanges({ since, from, limit }: ChangesQuery): Promise<RowChanges> {
-      count('audit_look')
-      const places = ROW_TABLES.map((table) => `(${from[table]},0)`)
-      const look = await pool.queryOne<RowChanges & Sizes>(FIND_CHANGES_SQL, [since, ...places, limit])
-      return { ...look, blocks: blocksOf(look) }
+      countStatement('audit_look')
+      const startCtids = ROW_TABLES.map((table) => getBlockStartCtid(from[table]))
+      const result = await pool.queryOne<RowChanges & TableSizes>(FIND_CHANGES_SQL, [since, ...startCtids, limit])
+      return { ...result, blocks: getBlockCounts(result) }
     },
 
-    /** The rows with this id, of `prices` first. One at most where the tables have their constraints. */
+    /** Finds the rows with an id, starting with those in `prices`. If the tables' constraints are intact, there is at most one. */
     async findById(id: StatementId): Promise<readonly RawRow[]> {
       const found: RawRow[] = []
-      for (const table of ROW_TABLES) found.push(...(await pool.query<RawRow>(buildFindRowsByIdSql(table), [id])))
+      for (const table of ROW_TABLES) {
+        const rows = await pool.query<RawRow>(buildFindRowsByIdSql(table), [id])
+        found.push(...rows)
+      }
       return found
     },
 
-    /** All versions of the network that has this one, as the HTTP API has them; nothing about them is verified. */
+    /** Reads all versions of the network that the given version belongs to, in the HTTP API's format. They are not verified. */
     readVersions(id: VersionId): Promise<readonly unknown[]> {
-      const select = `
+      const sql = `
         SELECT document AS version, signatures
         FROM public.network_versions
         WHERE network = (SELECT network FROM public.network_versions WHERE id = $1)
         ORDER BY number`
-      return pool.query(select, [id])
+      return pool.query(sql, [id])
     },
 
-    /** The records of signed days, and the rows to compare them with. */
-    days: {
-      /** By network and in order of day; undefined if the role may not read them, or the tables are of an earlier version. */
-      async list(network: string | undefined): Promise<readonly ListedRecord[] | undefined> {
-        const select = `
-          SELECT
-            signed_days.ctid::text AS place,
-            network,
-            interval_seconds::float8 * 1000 AS "intervalMs",
-            day,
-            id,
-            first_round::float8 AS "firstRound",
-            end_round::float8 AS "endRound"
-          FROM public.networks FULL JOIN public.signed_days USING (network)
-          WHERE $1::text IS NULL OR network = $1
-          ORDER BY network, day`
-        return (await canReadTable(pool, 'signed_days')) ? pool.query<ListedRecord>(select, [network]) : undefined
-      },
-      /** A record, with its signatures and rounds. */
-      async record(place: string): Promise<QueryResultRow> {
-        const select = `
-          SELECT document AS record, history_days AS "historyDays", signatures, rounds
-          FROM public.signed_days
-          WHERE ctid = $1::tid`
-        return (await pool.query(select, [place]))[0] ?? {}
-      },
-      /** The rows of the rounds from `from` to before `before`. */
-      rows(network: string, { from, before }: { from: Round; before: Round }): Promise<readonly DayRow[]> {
-        const select = `
-          SELECT
-            id,
-            pair,
-            round::float8 AS round,
-            EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = prices.id) AS excluded
-          FROM public.prices
-          WHERE network = $1 AND round >= $2 AND round < $3
-          ORDER BY round, pair`
-        return pool.query<DayRow>(select, [network, from, before])
-      },
-    },
+    days: createDayReader(pool),
 
-    /** Ends the connection; idempotent. */
+    /** Closes the connection. It is safe to call this more than once. */
     close: (): Promise<void> => pool.close(),
   }
 }
 
-interface Sizes {
-  readonly sizes: Readonly<Record<RowTable, { readonly blocks: number; readonly plain: boolean }>>
+/** Reads the records of signed days, and the rows to compare them with. */
+function createDayReader(pool: ConnectionPool) {
+  return {
+    /**
+     * Lists the records of one network or of all networks, sorted by network and day.
+     *
+     * @returns undefined if the role may not read `signed_days`, or if the schema is too old to have that table
+     */
+    async listRecords(network: string | undefined): Promise<readonly ListedRecord[] | undefined> {
+      const canReadRecords = await canReadTable(pool, 'signed_days')
+      if (!canReadRecords) return undefined
+
+      const sql = `
+        SELECT
+          signed_days.ctid::text AS ctid,
+          network,
+          interval_seconds::float8 * 1000 AS "intervalMs",
+          day,
+          id,
+          first_round::float8 AS "firstRound",
+          end_round::float8 AS "endRound"
+        FROM public.networks FULL JOIN public.signed_days USING (network)
+        WHERE $1::text IS NULL OR network = $1
+        ORDER BY network, day`
+      return pool.query<ListedRecord>(sql, [network])
+    },
+
+    /** Reads a record with its signatures and rounds. Returns an empty object if the row no longer exists. */
+    async readRecord(ctid: string): Promise<QueryResultRow> {
+      const sql = `
+        SELECT document AS record, history_days AS "historyDays", signatures, rounds
+        FROM public.signed_days
+        WHERE ctid = $1::tid`
+      const [row] = await pool.query(sql, [ctid])
+      return row ?? {}
+    },
+
+    /** Reads the rows in a range of rounds. `before` is exclusive. */
+    readRows(network: string, { from, before }: { from: Round; before: Round }): Promise<readonly DayRow[]> {
+      const sql = `
+        SELECT
+          id,
+          pair,
+          round::float8 AS round,
+          EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = prices.id) AS excluded
+        FROM public.prices
+        WHERE network = $1 AND round >= $2 AND round < $3
+        ORDER BY round, pair`
+      return pool.query<DayRow>(sql, [network, from, before])
+    },
+  }
 }
 
-function rangeValues({ fromMs, toMs, network }: RowRange): readonly unknown[] {
+/** Returns a `ctid` that comes just before the first row of a block. */
+function getBlockStartCtid(block: number): string {
+  return `(${block},0)`
+}
+
+/** Returns the values for the parameters $1 to $3 of the statements in `row-sql.ts`. */
+function toRangeValues({ fromMs, toMs, network }: RowRange): readonly unknown[] {
   return [fromMs ?? null, toMs ?? null, network ?? null]
 }

@@ -1,47 +1,66 @@
+/**
+ * The SQL that reads rows from tables that may have been tampered with. It selects rows by their physical position (`ctid`)
+ * instead of through an index, and converts every column to text instead of relying on its type.
+ *
+ * In the statements that take a {@link RowRange}, $1 is `fromMs`, $2 is `toMs` and $3 is `network`. Each of them may be null.
+ */
 import { sqlTimestamp } from '../db/write/price-sql.ts'
 
-/**
- * Rows, and the statements that read them without relying on the table: they are found by their position and not by an index.
- * $1 to $3 are the {@link RowRange}: first moment, end (milliseconds or null), network or null.
- */
-
-/** The tables that hold statements with a quorum of signatures. */
+/** The tables that store statements with a quorum of signatures. */
 export const ROW_TABLES = ['prices', 'equivocations'] as const
 
 export type RowTable = (typeof ROW_TABLES)[number]
 
-/** What identifies a row in messages. */
+/** Identifies a row in messages. These field names are part of the output of `verify --json`. */
 export interface RowLocation {
   readonly table: RowTable
-  /** Where the row lies, `(block,item)`: the one name that every row has, whatever else it lacks. */
+  /** The row's `ctid`, in the form `(block,item)`. Unlike the id, it always exists and is unique. */
   readonly place: string
   readonly id: string | null
 }
 
-/** Longer than any true value; more of a false one is not worth the memory. */
-const LONGEST = { value: 200, signData: 32_768 }
+/** A row as it is stored, without any validation. Every column is a string, and any of them may be null. */
+export type RawRow = RowLocation & Readonly<Record<keyof typeof COLUMNS, string | null>>
 
-const text = (column: string, longest = LONGEST.value): string => `left(${column}::text, ${longest})`
+/** Restricts which rows are read. A row without a valid time or network is always included, so that it gets reported. */
+export interface RowRange {
+  /** The earliest observation time, in milliseconds since the Unix epoch. */
+  readonly fromMs?: number | undefined
+  /** The exclusive end of the observation times. */
+  readonly toMs?: number | undefined
+  readonly network?: string | undefined
+}
 
-/** Since the Unix epoch, as a decimal number; `Infinity` and `-Infinity` are possible. */
-const milliseconds = (moment: string): string => `trim_scale(extract(epoch FROM ${moment}) * 1000)::text`
+// Values are truncated to these lengths. Every valid value is shorter, and the rest of an invalid one isn't worth the memory.
+const MAX_VALUE_LENGTH = 200
+const MAX_SIGN_DATA_LENGTH = 32_768
 
+function sqlText(column: string, maxLength = MAX_VALUE_LENGTH): string {
+  return `left(${column}::text, ${maxLength})`
+}
+
+/** Converts a timestamp to milliseconds since the Unix epoch. The result may have decimals, or be `Infinity` or `-Infinity`. */
+function sqlMilliseconds(column: string): string {
+  return `trim_scale(extract(epoch FROM ${column}) * 1000)::text`
+}
+
+/** The SQL expression for each field of a {@link RawRow}. */
 const COLUMNS = {
-  id: text('id'),
-  price: text('price'),
-  firstSigner: text('first_signer'),
-  /** JSON. */
-  signData: text('sign_data', LONGEST.signData),
-  network: text('network'),
-  pair: text('pair'),
-  round: text('round'),
-  source: text('source'),
-  observedMs: milliseconds('observed_time'),
-  signerCount: text('signer_count'),
-  lastSignedMs: milliseconds('lastsigned_time'),
-  /** `true` when created_time is a moment and neither null nor infinite. */
+  id: sqlText('id'),
+  price: sqlText('price'),
+  firstSigner: sqlText('first_signer'),
+  /** The signatures, as JSON. */
+  signData: sqlText('sign_data', MAX_SIGN_DATA_LENGTH),
+  network: sqlText('network'),
+  pair: sqlText('pair'),
+  round: sqlText('round'),
+  source: sqlText('source'),
+  observedMs: sqlMilliseconds('observed_time'),
+  signerCount: sqlText('signer_count'),
+  lastSignedMs: sqlMilliseconds('lastsigned_time'),
+  /** The string `true` if `created_time` is neither null nor infinite. */
   createdFinite: 'isfinite(created_time)::text',
-  /** The intervals that the table `networks` has for the row's network, milliseconds, by spaces; null for none. */
+  /** The round length that the table `networks` has for the row's network. Null if it has none, and space-separated if several. */
   intervalMs: `(
     SELECT string_agg(trim_scale(interval_seconds * 1000)::text, ' ')
     FROM public.networks
@@ -49,46 +68,37 @@ const COLUMNS = {
   )`,
 }
 
-/** A row without trust in its schema: whatever type a column has, it comes as text, and any of them may be null. */
-export type RawRow = RowLocation & Readonly<Record<keyof typeof COLUMNS, string | null>>
-
-function selectRows(table: RowTable): string {
-  const columns = Object.entries(COLUMNS).map(([name, value]) => `${value} AS "${name}"`)
+function buildSelectRowsSql(table: RowTable): string {
+  const columns = Object.entries(COLUMNS).map(([name, expression]) => `${expression} AS "${name}"`)
   return `SELECT '${table}' AS table, ctid::text AS place, ${columns.join(', ')} FROM public.${table} AS rows`
 }
 
-/** Which rows are read; all when left out. */
-export interface RowRange {
-  /** Observed at this moment or later, milliseconds since the Unix epoch. Rows without a moment are always read. */
-  readonly fromMs?: number | undefined
-  /** Observed before this moment. */
-  readonly toMs?: number | undefined
-  /** Of this network, or of none. */
-  readonly network?: string | undefined
-}
-
-// Rows without a time or network are in every range, so that they are found to be false.
-const IN_RANGE = `
+/** The condition for a {@link RowRange}. */
+const IS_IN_RANGE = `
   ($1::bigint IS NULL OR observed_time IS NULL OR NOT isfinite(observed_time) OR observed_time >= ${sqlTimestamp('$1')})
   AND ($2::bigint IS NULL OR observed_time IS NULL OR NOT isfinite(observed_time) OR observed_time < ${sqlTimestamp('$2')})
   AND ($3::text IS NULL OR rows.network IS NULL OR rows.network = $3)`
 
 /**
- * The rows that lie from $4 up to $5, both `(block,item)`. Unless they are null: up to $7 of those that were written or changed
- * since the look $6; see {@link FIND_CHANGES_SQL}.
+ * Reads the rows whose `ctid` is at least $4 and less than $5. Two more parameters are optional: $6 is a mark from
+ * {@link FIND_CHANGES_SQL}, to read only the rows that have changed since then, and $7 limits the number of rows.
  */
-export const buildReadRowsSql = (table: RowTable): string => `
-${selectRows(table)}
+export function buildReadRowsSql(table: RowTable): string {
+  return `
+${buildSelectRowsSql(table)}
 WHERE ctid >= $4::tid AND ctid < $5::tid
   AND ($6::xid8 IS NULL OR age(xmin) BETWEEN 0 AND age($6::xid8::xid))
-  AND ${IN_RANGE}
+  AND ${IS_IN_RANGE}
 LIMIT $7::integer`
+}
 
-export const buildFindRowsByIdSql = (table: RowTable): string => `${selectRows(table)} WHERE id = $1`
+export function buildFindRowsByIdSql(table: RowTable): string {
+  return `${buildSelectRowsSql(table)} WHERE id = $1`
+}
 
 /**
- * How many blocks each table has, and whether all its rows lie in them: those of a view, a partitioned table or one with
- * descendants lie elsewhere.
+ * Reads the number of blocks in each table, and whether it is a plain table. A view, a partitioned table or a table with child
+ * tables keeps rows outside its own blocks, where they would escape verification.
  */
 export const READ_SIZES_SQL = `
 SELECT json_object_agg(relname, json_build_object(
@@ -98,90 +108,109 @@ SELECT json_object_agg(relname, json_build_object(
 FROM pg_class
 WHERE oid IN ('public.prices'::regclass, 'public.equivocations'::regclass)`
 
-const changesOf = (table: RowTable, from: string): string => `(
-  ${selectRows(table)}
-  -- The first condition keeps the first look from reading the whole table.
-  WHERE $1::xid8 IS NOT NULL AND ctid >= ${from}::tid AND age(xmin) BETWEEN 0 AND (SELECT since FROM look)
+function buildChangedRowsSql(table: RowTable, startCtidParameter: string): string {
+  return `(
+  ${buildSelectRowsSql(table)}
+  -- The first check has no mark. Testing for that keeps Postgres from scanning the whole table for nothing.
+  WHERE $1::xid8 IS NOT NULL AND ctid >= ${startCtidParameter}::tid
+    AND age(xmin) BETWEEN 0 AND (SELECT since FROM snapshot)
   ORDER BY age(xmin), ctid DESC
   LIMIT $4::integer
 )`
+}
 
 /**
- * The rows of both tables that were written or changed since the look $1, from the places $2 and $3 on, the first $4 of each.
- * Rows have the id of the transaction that wrote them, which shows that it had not begun, or not ended, at the time of the look.
- * A frozen row has no age.
+ * Finds the rows that were written or changed since the mark $1, and returns a new mark. It searches `prices` from the `ctid` $2
+ * and `equivocations` from the `ctid` $3, and returns the $4 newest rows of each.
+ *
+ * A mark is the oldest transaction that was still running at the time of a check. Every row stores the transaction that wrote it
+ * in `xmin`, so the earlier check can only have missed rows whose `xmin` is no older than the mark. The test `BETWEEN 0 AND …`
+ * skips rows that VACUUM has frozen, whose age is meaningless.
  */
 export const FIND_CHANGES_SQL = `
-WITH look AS MATERIALIZED (
+WITH snapshot AS MATERIALIZED (
   SELECT
     pg_snapshot_xmin(pg_current_snapshot())::text AS mark,
     concat_ws(' ', pg_postmaster_start_time(), 'public.prices'::regclass::oid, 'public.equivocations'::regclass::oid)
       AS origin,
     age($1::xid8::xid) AS since
 ),
-changed AS (${changesOf('prices', '$2')} UNION ALL ${changesOf('equivocations', '$3')})
+changed AS (${buildChangedRowsSql('prices', '$2')} UNION ALL ${buildChangedRowsSql('equivocations', '$3')})
 SELECT mark, origin, (${READ_SIZES_SQL}), (SELECT coalesce(json_agg(changed), '[]') FROM changed) AS rows
-FROM look`
+FROM snapshot`
 
-const hasSlot = (table: RowTable): string => `EXISTS (
+/** The condition that a table has a row in the same slot, that is, with the same network, pair, round and proposer. */
+function sqlHasSameSlot(table: RowTable): string {
+  return `EXISTS (
   SELECT FROM public.${table} AS other
   WHERE (other.network, other.pair, other.round, other.first_signer)
     = (rows.network, rows.pair, rows.round, rows.first_signer)
 )`
-const isRepeated = (table: RowTable, columns: string): string =>
-  `(${columns}) IN (SELECT ${columns} FROM public.${table} GROUP BY ${columns} HAVING count(*) > 1)`
+}
+
+/** The condition that another row in the table has the same values in these columns. */
+function sqlIsDuplicate(table: RowTable, columns: string): string {
+  return `(${columns}) IN (SELECT ${columns} FROM public.${table} GROUP BY ${columns} HAVING count(*) > 1)`
+}
+
 const IS_EXCLUDED = 'EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = rows.id)'
-/** Of signed days, the records say what counts. */
-const IS_UNSIGNED = `NOT EXISTS (
+
+/** Once a day is signed, its record decides which rows are excluded. `verify-days.ts` checks those days. */
+const IS_DAY_UNSIGNED = `NOT EXISTS (
   SELECT FROM public.signed_days
   WHERE signed_days.network = rows.network AND rows.round >= first_round AND rows.round < end_round
 )`
 
-/** How other rows make a row false. */
+/** The ways in which a row can be invalid because of other rows, keyed by problem code. */
 export const ROW_CONFLICTS = {
   'slot-taken': {
     table: 'prices',
-    where: isRepeated('prices', 'network, pair, round, first_signer'),
+    where: sqlIsDuplicate('prices', 'network, pair, round, first_signer'),
     message: 'another row has the same network, pair, round and first_signer',
   },
   'id-taken': {
     table: 'equivocations',
-    where: isRepeated('equivocations', 'id'),
-    message: 'another row of equivocations has the same id',
+    where: sqlIsDuplicate('equivocations', 'id'),
+    message: 'another row in equivocations has the same id',
   },
   undisputed: {
     table: 'equivocations',
-    where: `NOT ${hasSlot('prices')}`,
-    message: 'equivocations has it, and prices has no row of its slot that it could dispute',
+    where: `NOT ${sqlHasSameSlot('prices')}`,
+    message: 'it is in equivocations, but prices has no row in the same slot that it could dispute',
   },
   'committed-too': {
     table: 'equivocations',
     where: 'EXISTS (SELECT FROM public.prices WHERE prices.id = rows.id)',
-    message: 'equivocations has it, and prices has the same id',
+    message: 'it is in equivocations, but prices has a row with the same id',
   },
   hidden: {
     table: 'prices',
-    where: `${IS_EXCLUDED} AND NOT ${hasSlot('equivocations')} AND ${IS_UNSIGNED}`,
-    message: 'excluded_statements has it, so that the views leave it out, and its slot is not disputed',
+    where: `${IS_EXCLUDED} AND NOT ${sqlHasSameSlot('equivocations')} AND ${IS_DAY_UNSIGNED}`,
+    message: 'excluded_statements hides it from the views, although its slot is not disputed',
   },
   'not-hidden': {
     table: 'prices',
-    where: `${hasSlot('equivocations')} AND NOT ${IS_EXCLUDED} AND ${IS_UNSIGNED}`,
-    message: 'its slot is disputed, and excluded_statements does not have it, so that the views show it',
+    where: `${sqlHasSameSlot('equivocations')} AND NOT ${IS_EXCLUDED} AND ${IS_DAY_UNSIGNED}`,
+    message: 'its slot is disputed, but it is missing from excluded_statements, so the views show it',
   },
 } as const
 
-/** The first $4 rows of each kind of {@link ROW_CONFLICTS}. @param hasDays - whether the role may read signed days */
-export function buildFindConflictsSql(hasDays: boolean): string {
-  const kinds = Object.entries(ROW_CONFLICTS).filter(([, { where }]) => hasDays || !where.includes(IS_UNSIGNED))
-  const statements = kinds.map(
-    ([code, { table, where }]) => `(
+/**
+ * Finds up to $4 rows for each of the {@link ROW_CONFLICTS}.
+ *
+ * @param canReadSignedDays - if false, the conflicts that depend on the table `signed_days` are skipped
+ */
+export function buildFindConflictsSql(canReadSignedDays: boolean): string {
+  const queries: string[] = []
+  for (const [code, { table, where }] of Object.entries(ROW_CONFLICTS)) {
+    if (!canReadSignedDays && where.includes(IS_DAY_UNSIGNED)) continue
+    queries.push(`(
   SELECT '${code}' AS code, '${table}' AS table, ctid::text AS place, ${COLUMNS.id} AS id
   FROM public.${table} AS rows
-  WHERE ${where} AND ${IN_RANGE}
+  WHERE ${where} AND ${IS_IN_RANGE}
   ORDER BY network, pair, round, first_signer, rows.id, ctid
   LIMIT $4::integer
-)`,
-  )
-  return statements.join(' UNION ALL ')
+)`)
+  }
+  return queries.join(' UNION ALL ')
 }

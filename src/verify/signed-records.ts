@@ -1,5 +1,10 @@
+/**
+ * Loads the day records from an untrusted database, and determines which of them are genuine. `verify-days.ts` then compares
+ * those records with the rows.
+ */
 import { getErrorMessage } from '../lib/errors.ts'
 import { RecentMap } from '../lib/recent-map.ts'
+import { type Err, type Result, isErr } from '../lib/result.ts'
 import { parseSignedDay, parseStoredDay } from '../protocol/days/day-json.ts'
 import { validateDaySigners } from '../protocol/days/day-proof.ts'
 import {
@@ -8,33 +13,29 @@ import {
   HISTORY_DELAY_DAYS,
   type RoundContent,
   type SignedDay,
-  getDayOfRound,
-  formatDay,
-  getFirstRoundOfDay,
   computeRecordsRoot,
+  formatDay,
+  getDayOfRound,
+  getFirstRoundOfDay,
 } from '../protocol/days/day-record.ts'
 import type { Hex } from '../protocol/hex.ts'
 import type { Curve } from '../protocol/signature.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { ListedRecord, RowReader } from './row-reader.ts'
 import type { RawRow } from './row-sql.ts'
-import type { InvalidRow, RowProblemCode } from './validate-row.ts'
 import { type TrustSettings, createTrustedDayRules } from './trust-settings.ts'
+import type { InvalidRow, RowProblemCode } from './validate-row.ts'
 
-/** What differs from the signed record of a day. */
+/** A problem with a day's record, or with the rows of one of the day's rounds. */
 export interface DayProblem {
-  /** The record itself, or rows of one round. */
   readonly code: 'false-record' | 'missing-record' | 'missing-rows' | 'added-rows' | 'changed-rows' | 'excluded-rows'
   readonly network: string
   readonly day: DayNumber
-  /** In words, in one line. */
+  /** A one-line description. */
   readonly message: string
-  /** The rows that are missing, added or changed. */
+  /** For a problem with rows: their round and their ids. */
   readonly content?: RoundContent & { readonly startMs: number }
-  /**
-   * Set if this day and all earlier ones have no rows at all, as after old rows were deleted. It is the time at which this day
-   * ends.
-   */
+  /** The end of the day. Only set if neither this day nor any earlier one has rows, as happens when old rows were deleted. */
   readonly removedBeforeMs?: number
 }
 
@@ -44,61 +45,65 @@ export interface RecordOptions {
   readonly expected: TrustSettings
 }
 
-/** Rows of one day mostly lie next to each other. */
+/** A small cache is enough, because the rows of one day are mostly stored next to each other. */
 const MAX_CACHED_DAYS = 8
 
-/** What makes a row false only because others have signed it than a reader expects. */
+/** These problems only mean that the row's signers are not the trusted ones. They may have left the network since. */
 const SIGNER_PROBLEM_CODES: ReadonlySet<RowProblemCode> = new Set(['signer-not-allowed', 'below-threshold'])
 
 /**
- * Reads the records of each network, and verifies which of them count. Their rounds are not in memory.
+ * Loads and verifies the records of each network in the database.
  *
- * @returns undefined if they cannot be read
+ * @returns undefined if the database has no table `signed_days`, or if the role may not read it
  * @throws {TableUnavailableError}
  */
 export async function loadSignedRecords(options: RecordOptions): Promise<readonly SignedRecords[] | undefined> {
-  const listed = await options.source.list(options.expected.network)
-  if (listed === undefined) return undefined
-  const networks = Array.from(Map.groupBy(listed, ({ network }) => network).values(), async (days) => {
-    const records = new SignedRecords(options, days[0] as ListedRecord)
-    await records.load(days)
+  const listedRecords = await options.source.listRecords(options.expected.network)
+  if (listedRecords === undefined) return undefined
+
+  const recordsByNetwork = Map.groupBy(listedRecords, ({ network }) => network)
+  const loading = Array.from(recordsByNetwork.values(), async (networkRecords) => {
+    const records = new SignedRecords(options, networkRecords[0] as ListedRecord)
+    await records.load(networkRecords)
     return records
   })
-  return Promise.all(networks)
+  return Promise.all(loading)
 }
 
 /**
- * The false ones among some rows, without those that a signed day contains.
+ * Removes the rows that a signed day proves from a list of invalid rows. See {@link SignedRecords.provesRow}.
  *
- * @param rows - all that were validated together
+ * @param rows - the batch of rows in which the invalid ones were found
  */
 export async function excludeProvenRows(
-  found: readonly InvalidRow[],
+  invalidRows: readonly InvalidRow[],
   rows: readonly RawRow[],
   networks: readonly SignedRecords[] = [],
 ): Promise<readonly InvalidRow[]> {
   const remaining: InvalidRow[] = []
-  for (const each of found) {
-    const row = rows.find(({ place }) => place === each.row.place) as RawRow
+  for (const invalidRow of invalidRows) {
+    const row = rows.find(({ place }) => place === invalidRow.row.place) as RawRow
     const records = networks.find(({ network }) => network === row.network)
-    if ((await records?.provesRow(each, row)) !== true) remaining.push(each)
+    const isProven = await records?.provesRow(invalidRow, row)
+    if (isProven !== true) remaining.push(invalidRow)
   }
   return remaining
 }
 
-/** The records of one network. */
+/** The verified day records of one network. To save memory, a day's rounds are only read when they are needed. */
 export class SignedRecords {
   readonly network: string
   readonly rules: DayRules
-  /** What is wrong with the records, in order of day. */
+  /** The problems with the records themselves, sorted by day. */
   readonly problems: DayProblem[] = []
   readonly #options: RecordOptions
-  readonly #places = new Map<DayNumber, string>()
-  /** In ascending order of day. */
+  /** The records that have not been rejected, oldest first. */
   readonly #records = new Map<DayNumber, SignedDay>()
-  /** Those that present signers have signed, or a later record that contains them. */
-  readonly #proven = new Set<DayNumber>()
-  readonly #ids = new RecentMap<DayNumber, ReadonlySet<string>>({ limit: MAX_CACHED_DAYS })
+  /** The position of each record in the table `signed_days`. */
+  readonly #ctids = new Map<DayNumber, string>()
+  /** The days whose record was signed by current signers, or is in the `history` of such a record. */
+  readonly #provenDays = new Set<DayNumber>()
+  readonly #statementIdsByDay = new RecentMap<DayNumber, ReadonlySet<string>>({ limit: MAX_CACHED_DAYS })
 
   constructor(options: RecordOptions, { network, intervalMs }: ListedRecord) {
     this.#options = options
@@ -106,14 +111,15 @@ export class SignedRecords {
     this.rules = createTrustedDayRules(options.expected, network, intervalMs ?? Number.NaN)
   }
 
-  async load(listed: readonly ListedRecord[]): Promise<void> {
-    for (const day of listed) await this.#readRecord(day)
-    this.#findProven()
+  /** @param listedRecords - the network's rows in `signed_days`, oldest first */
+  async load(listedRecords: readonly ListedRecord[]): Promise<void> {
+    for (const listed of listedRecords) await this.#loadRecord(listed)
+    this.#findProvenDays()
     this.#verifyHistory()
     this.problems.sort((a, b) => a.day - b.day)
   }
 
-  /** The days whose records count, in ascending order. */
+  /** The days whose record was accepted, in ascending order. */
   get days(): readonly DayNumber[] {
     return [...this.#records.keys()]
   }
@@ -122,97 +128,153 @@ export class SignedRecords {
     return this.#records.get(day)?.id
   }
 
-  /** The rounds of a day, as they were signed; or what is wrong with those in the table. */
-  async readRounds(day: DayNumber): Promise<readonly RoundContent[] | string> {
-    const json = await this.#options.source.record(this.#places.get(day) ?? '')
+  /** Reads the rounds that are stored with a day's record. Returns an error if they don't match the record. */
+  async readRounds(day: DayNumber): Promise<Result<readonly RoundContent[]>> {
+    const json = await this.#options.source.readRecord(this.#ctids.get(day) ?? '')
     try {
       return parseStoredDay(this.#options.curve, json, this.network).rounds
     } catch (error) {
-      return getErrorMessage(error)
+      return { error: getErrorMessage(error) }
     }
   }
 
-  /** Whether a row has no fault but its signers, who may have left since: the signed record of its day contains it. */
-  async provesRow({ faults }: InvalidRow, { round, id }: RawRow): Promise<boolean> {
-    if (id === null || !faults.every(({ code }) => SIGNER_PROBLEM_CODES.has(code))) return false
+  /** Returns whether a row is valid after all, because its only problem is its signers and its day's record includes it. */
+  async provesRow(invalidRow: InvalidRow, { round, id }: RawRow): Promise<boolean> {
+    const hasOnlySignerProblems = invalidRow.faults.every(({ code }) => SIGNER_PROBLEM_CODES.has(code))
+    if (id === null || !hasOnlySignerProblems) return false
+
     const day = getDayOfRound(Number(round) as Round, this.rules)
-    if (!this.#proven.has(day)) return false
-    let ids = this.#ids.get(day)
-    if (ids === undefined) {
+    if (!this.#provenDays.has(day)) return false
+
+    let statementIds = this.#statementIdsByDay.get(day)
+    if (statementIds === undefined) {
       const rounds = await this.readRounds(day)
-      ids = new Set(typeof rounds === 'string' ? [] : rounds.flatMap((each) => each.ids))
-      this.#ids.set(day, ids)
+      statementIds = new Set(isErr(rounds) ? [] : rounds.flatMap(({ ids }) => ids))
+      this.#statementIdsByDay.set(day, statementIds)
     }
-    return ids.has(id)
+    return statementIds.has(id)
   }
 
-  #note(code: DayProblem['code'], day: DayNumber, message: string): void {
+  #addProblem(code: DayProblem['code'], day: DayNumber, message: string): void {
     this.problems.push({ code, network: this.network, day, message })
   }
 
-  async #readRecord({ place, day, id, firstRound, endRound }: ListedRecord): Promise<void> {
-    if (place === null) return
-    const json = await this.#options.source.record(place)
+  async #loadRecord(listed: ListedRecord): Promise<void> {
+    const { ctid, day } = listed
+    if (ctid === null) return
+
+    const json = await this.#options.source.readRecord(ctid)
+    let signedDay: SignedDay
     try {
-      const signed = parseSignedDay(this.#options.curve, json, this.network)
-      const { record } = signed
-      const rounds = [getFirstRoundOfDay(record.day, this.rules), getFirstRoundOfDay(record.day + 1, this.rules)]
-      if ([day, id, firstRound, endRound].join() !== [record.day, signed.id, ...rounds].join()) {
-        throw new Error('its columns are not what was signed')
-      }
-      this.#records.set(day, signed)
-      this.#places.set(day, place)
+      signedDay = parseSignedDay(this.#options.curve, json, this.network)
     } catch (error) {
-      this.#note('false-record', day, getErrorMessage(error))
+      this.#addProblem('false-record', day, getErrorMessage(error))
+      return
+    }
+
+    if (!this.#matchesColumns(signedDay, listed)) {
+      this.#addProblem('false-record', day, 'its columns are not what was signed')
+      return
+    }
+    this.#records.set(day, signedDay)
+    this.#ctids.set(day, ctid)
+  }
+
+  /** Queries rely on a record's unsigned columns, so those must agree with the signed record. */
+  #matchesColumns({ id, record }: SignedDay, listed: ListedRecord): boolean {
+    const firstRound = getFirstRoundOfDay(record.day, this.rules)
+    const endRound = getFirstRoundOfDay(record.day + 1, this.rules)
+    // The values are compared as text, because the types of the columns can't be trusted.
+    const expected = [record.day, id, firstRound, endRound].join()
+    const actual = [listed.day, listed.id, listed.firstRound, listed.endRound].join()
+    return actual === expected
+  }
+
+  /**
+   * Former signers can backdate a record just as easily as a price. So a record is proven only if current signers signed it, or
+   * if it is in the `history` of a proven record. Going from the newest record to the oldest finds them all in one pass.
+   */
+  #findProvenDays(): void {
+    for (const signedDay of [...this.#records.values()].toReversed()) {
+      const { record, historyDays } = signedDay
+      const isProven = this.#provenDays.has(record.day) || this.#validateSigners(signedDay) === undefined
+      if (!isProven) continue
+      this.#provenDays.add(record.day)
+
+      const couldProveMoreDays = historyDays.some((day) => !this.#provenDays.has(day))
+      if (couldProveMoreDays && this.#computeHistoryRoot(signedDay) === record.history) {
+        for (const day of historyDays) this.#provenDays.add(day)
+      }
     }
   }
 
-  /** Former signers can sign a record as easily as a price. So it has to be by present ones, or in the history of theirs. */
-  #findProven(): void {
-    for (const signed of [...this.#records.values()].toReversed()) {
-      const { record, historyDays } = signed
-      if (!this.#proven.has(record.day) && this.#signersFault(signed) !== undefined) continue
-      this.#proven.add(record.day)
-      const isNew = historyDays.some((day) => !this.#proven.has(day))
-      if (isNew && this.#historyOf(signed) === record.history) for (const day of historyDays) this.#proven.add(day)
-    }
+  #validateSigners({ record, signatures }: SignedDay): Err | undefined {
+    return validateDaySigners(record, signatures.keys(), this.rules)
   }
 
-  #signersFault({ record, signatures }: SignedDay): string | undefined {
-    return validateDaySigners(record, signatures.keys(), this.rules)?.error
-  }
-
-  /** The root over the records in the table that a record contains; undefined if one is missing. */
-  #historyOf({ historyDays }: SignedDay): Hex | undefined {
+  /** Recomputes a record's `history` from the earlier records in the table. Returns undefined if one of them is missing. */
+  #computeHistoryRoot({ historyDays }: SignedDay): Hex | undefined {
     const ids = historyDays.flatMap((day) => this.getRecordId(day) ?? [])
     return ids.length === historyDays.length ? computeRecordsRoot(ids) : undefined
   }
 
+  /** Rejects the records that are not proven, and reports earlier records that were deleted or replaced. */
   #verifyHistory(): void {
-    const all = [...this.#records.values()]
-    const newest = all.findLast(({ record }) => this.#proven.has(record.day))
-    const decided = (newest?.record.day ?? -Infinity) - HISTORY_DELAY_DAYS
-    const unknown = newest === undefined ? ', and no record by present ones contains it' : ''
-    for (const signed of all) {
-      const { day } = signed.record
-      if (day > decided ? this.#proven.has(day) : newest?.historyDays.includes(day)) continue
-      const late = 'later records do not contain it: it was signed too late, and does not count'
-      this.#records.delete(day)
-      this.#note('false-record', day, day > decided ? `${this.#signersFault(signed)}${unknown}` : late)
+    const allRecords = [...this.#records.values()]
+    const newestProven = allRecords.findLast(({ record }) => this.#provenDays.has(record.day))
+    // The newest proven record's `history` settles all days up to this one. Later days depend on their own signatures.
+    const lastSettledDay = (newestProven?.record.day ?? -Infinity) - HISTORY_DELAY_DAYS
+
+    const recentProven: SignedDay[] = []
+    for (const signedDay of allRecords) {
+      const { day } = signedDay.record
+      if (day <= lastSettledDay) {
+        if (newestProven?.historyDays.includes(day) === true) continue
+        this.#rejectRecord(day, 'it was signed too late to count: later records do not contain it')
+      } else if (this.#provenDays.has(day)) {
+        recentProven.push(signedDay)
+      } else {
+        const suffix = newestProven === undefined ? ', and no record by current signers contains it' : ''
+        this.#rejectRecord(day, `${this.#validateSigners(signedDay)?.error}${suffix}`)
+      }
     }
-    const contradicts = (signed: SignedDay): boolean =>
-      ![undefined, signed.record.history].includes(this.#historyOf(signed))
-    const recent = all.filter(({ record }) => record.day > decided && this.#proven.has(record.day))
-    const faulty = new Set(this.problems.map(({ day }) => day))
-    const missing = new Set(recent.flatMap(({ historyDays }) => historyDays).filter((day) => !this.#records.has(day)))
-    for (const day of missing) {
-      if (!faulty.has(day)) this.#note('missing-record', day, 'a later record contains it, and the table does not')
+
+    const missingDays = this.#reportMissingRecords(recentProven)
+    // The recent records cover all others. The older ones only need checking if something is wrong, to find where it started.
+    if (missingDays.size > 0 || recentProven.some((signedDay) => this.#hasWrongHistory(signedDay))) {
+      this.#reportFirstWrongHistory(allRecords)
     }
-    // The newest ones contain all others: those are only searched for the first that is wrong.
-    const first = missing.size > 0 || recent.some(contradicts) ? all.find(contradicts) : undefined
+  }
+
+  #rejectRecord(day: DayNumber, reason: string): void {
+    this.#records.delete(day)
+    this.#addProblem('false-record', day, reason)
+  }
+
+  /** Returns the days in the `history` of these records that have no accepted record, and reports those not yet reported. */
+  #reportMissingRecords(provenRecords: readonly SignedDay[]): ReadonlySet<DayNumber> {
+    const reportedDays = new Set(this.problems.map(({ day }) => day))
+    const expectedDays = provenRecords.flatMap(({ historyDays }) => historyDays)
+    const missingDays = new Set(expectedDays.filter((day) => !this.#records.has(day)))
+    for (const day of missingDays) {
+      if (reportedDays.has(day)) continue
+      this.#addProblem('missing-record', day, 'a later record contains it, but it is missing from the table')
+    }
+    return missingDays
+  }
+
+  /** Returns false if the `history` can't be checked, because one of its records is missing. */
+  #hasWrongHistory(signedDay: SignedDay): boolean {
+    const root = this.#computeHistoryRoot(signedDay)
+    return root !== undefined && root !== signedDay.record.history
+  }
+
+  #reportFirstWrongHistory(records: readonly SignedDay[]): void {
+    const first = records.find((signedDay) => this.#hasWrongHistory(signedDay))
     if (first === undefined) return
-    const last = formatDay(first.historyDays.at(-1) ?? first.record.day, this.network)
-    const message = `its history is not that of the records in the table up to ${last}: one of them was replaced`
-    this.#note('false-record', first.record.day, message)
+
+    const lastHistoryDay = formatDay(first.historyDays.at(-1) ?? first.record.day, this.network)
+    const message = `its history does not match the records in the table up to ${lastHistoryDay}: one of them was replaced`
+    this.#addProblem('false-record', first.record.day, message)
   }
 }

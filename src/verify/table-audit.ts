@@ -1,109 +1,126 @@
-import { getErrorMessage } from '../lib/errors.ts'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
-import type { Components } from '../lib/components.ts'
 import { raceSignal } from '../lib/async.ts'
 import { computeRetryDelayMs } from '../lib/backoff.ts'
+import type { Components } from '../lib/components.ts'
+import { getErrorMessage } from '../lib/errors.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
-import type { BlockRange, RowReader } from './row-reader.ts'
+import type { BlockRange, RowChanges, RowReader } from './row-reader.ts'
 import { ROW_TABLES, type RawRow, type RowTable } from './row-sql.ts'
 import { type ExpectedRules, type InvalidRow, findInvalidRows } from './validate-row.ts'
 
 export interface TableAuditComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly curve: Secp256k1
   readonly source: Pick<RowReader, 'read' | 'findConflicts' | 'findChanges'>
-  /** Called with each false row, once; it is in the log already. */
-  readonly onInvalidRow: (found: InvalidRow) => void
-  /** Called with each row in which nothing is false. */
+  /** Called once for each invalid row. The audit logs the row itself. */
+  readonly onInvalidRow: (invalidRow: InvalidRow) => void
+  /** Called whenever a row passes validation. */
   readonly onValidRow?: ((row: RawRow) => void) | undefined
-  /** Whether the process is overloaded, which slows the audit down. By default it never is. */
+  /** Returns whether the process is overloaded, which slows the audit down. By default, it never is. */
   readonly isBusy?: (() => boolean) | undefined
 }
 
 export interface TableAuditOptions {
-  /** Rows that are validated a second, above 0; in large tables more. @default 100 */
+  /** Must be above 0, and defaults to 100. The audit exceeds this rate if a pass would otherwise take more than 16 hours. */
   readonly rowsPerSecond?: number
   readonly expected?: ExpectedRules
-  /** How long after the start of a pass through the tables the next one starts, milliseconds. @default 6 hours */
+  /** The time from the start of one pass to the start of the next. Defaults to 6 hours. */
   readonly passIntervalMs?: number
 }
 
-const ROWS_PER_SECOND = 100
-/** All rows are validated within this time, milliseconds. */
-const FULL_PASS_MS = 16 * 3_600_000
-const PASS_EVERY_MS = 6 * 3_600_000
-/** How long after a check the next one comes, milliseconds; and up to so much longer, so that nodes differ. */
-const CHECK_EVERY_MS = 60_000
-const SPREAD = 0.5
-/** Validated in one go: 16 signatures each are some milliseconds, and a node has other things to do. */
-const ROWS_AT_ONCE = 4
-/** A busy node pauses for this long between those batches, because new prices are more urgent than old rows. */
+// Validation
+const DEFAULT_ROWS_PER_SECOND = 100
+/** The audit pauses after this many rows. With 16 signatures each they take a few milliseconds, and the node has other work. */
+const ROWS_PER_BATCH = 4
+/** A busy node pauses this long between batches, because new prices are more urgent than old rows. */
 const BUSY_PAUSE_MS = 2_000
-/** A quarter of a megabyte: some hundred rows a statement. */
-const BLOCKS_AT_ONCE = 32
-/** Of rows that were valid before, only the changed ones are read: 32 megabytes take some 30 ms. */
-const CHANGED = { blocksAtOnce: 4_096, everyMs: 5_000 }
-/**
- * A check covers the last 32 megabytes of each table: some 25,000 rows, and some milliseconds. A row of a full block that
- * is changed goes there as well; a pass finds what else is older.
- */
-const BLOCKS_CHECKED = 4_096
-const MOST_CHANGES = 500
-const MOST_CLASHES = 100
-/** Clashes of new rows are searched for in tables that a check covers. */
-const CLASHES_EVERY_MS = 10 * 60_000
-const MOST_REMEMBERED = 10_000
-const MOST_LINES = 100
-const UNAVAILABLE = { firstMs: 1_000, capMs: 60_000 }
 
-interface Range extends BlockRange {
+// Passes
+const DEFAULT_PASS_INTERVAL_MS = 6 * 3_600_000
+const MAX_PASS_DURATION_MS = 16 * 3_600_000
+/** A query that returns all rows reads 256 kB, or a few hundred rows. */
+const BLOCKS_PER_FULL_READ = 32
+/** A query that returns only changed rows scans 32 MB, which takes about 30 ms. */
+const BLOCKS_PER_INCREMENTAL_READ = 4_096
+const INCREMENTAL_READ_PAUSE_MS = 5_000
+
+// Checks
+const CHECK_INTERVAL_MS = 60_000
+/** Each interval is randomly extended by up to this fraction, so that nodes that share a database don't check at the same time. */
+const CHECK_JITTER = 0.5
+/**
+ * A check scans the last 32 MB of each table, which is about 25,000 rows and takes a few milliseconds. When a row in a full block
+ * is updated, its new version goes there too. Any other change to an older row is found by the next pass.
+ */
+const BLOCKS_PER_CHECK = 4_096
+const MAX_CHANGED_ROWS_PER_QUERY = 500
+
+// Conflicts between rows
+const MAX_CONFLICTS_PER_KIND = 100
+/** In tables small enough for one check to cover them, new rows also trigger a search for conflicts, but at most this often. */
+const MIN_CONFLICT_SEARCH_INTERVAL_MS = 10 * 60_000
+
+// Reporting
+const MAX_REMEMBERED_INVALID_ROWS = 10_000
+const MAX_LOGGED_INVALID_ROWS = 100
+const RETRY_BACKOFF = { firstMs: 1_000, capMs: 60_000 }
+
+/** A range of blocks that is waiting to be validated. */
+interface PendingRange extends BlockRange {
   readonly table: RowTable
-  /** The mark of an earlier check: rows that did not change since then were validated before. */
+  /** If set, only the rows that have changed since this mark are read. An earlier pass has validated the others. */
   readonly since?: string | undefined
-  /** A pass through both tables ends with it, and this is the mark of the check before the pass. */
-  readonly endsPassOf?: string | undefined
+  /** Only set on the last range of a pass. It is the mark from just before that pass started. */
+  readonly passStartMark?: string | undefined
 }
 
 /**
- * Validates the whole table in the background, the newest rows first, and later only those that were written or changed
- * since. It also checks every minute what was added or changed at the end of the table. A false row is an error in the log,
- * once. It costs a statement for some hundred rows, and one for each check. While the database is unavailable it waits, and
- * then continues.
+ * Validates a running node's tables in the background, and logs an error for each invalid row, once. It does three things:
+ *
+ * - A **pass** goes through both tables, newest rows first. Later passes read only the rows that have changed since the last one.
+ * - A **check**, about once a minute, validates the rows that were added or changed near the end of each table.
+ * - A **conflict search**, after each pass, finds rows that contradict other rows.
+ *
+ * A check also returns a mark, which is a transaction id that later queries use to select the rows that have changed since then.
+ * While the database is unavailable, the audit waits, and then resumes where it left off.
  */
 export class TableAudit {
-  /** Rows that were validated since the start. */
+  /** The number of rows that have been validated since the audit started. */
   validatedRowCount = 0
   readonly #components: TableAuditComponents
   readonly #options: TableAuditOptions
-  readonly #reported = new RecentMap<string, true>({ limit: MOST_REMEMBERED })
+  readonly #reportedRows = new RecentMap<string, true>({ limit: MAX_REMEMBERED_INVALID_ROWS })
   readonly #stopping = new AbortController()
   #running: Promise<void> | undefined
 
-  /** Blocks that are still to be validated; the last range first, each from its end. */
-  readonly #ranges: Range[] = []
-  readonly #blocks: Record<RowTable, number> = { prices: 0, equivocations: 0 }
+  /** A stack: the last range is processed first. Each range is processed from its end, where the newest rows are. */
+  readonly #pendingRanges: PendingRange[] = []
+
+  // The state of the database at the last check.
+  readonly #blockCounts: Record<RowTable, number> = { prices: 0, equivocations: 0 }
   #mark: string | undefined
   #origin: string | undefined
-  /** The mark of the check before the last complete pass. */
-  #passedSince: string | undefined
 
-  // On the monotonic clock.
-  #checkAtMs = 0
-  #passAtMs = 0
-  #clashesAtMs = Number.POSITIVE_INFINITY
-  #clashesEarliestMs = 0
+  /** The mark from just before the last completed pass. All rows that are older than it have been validated. */
+  #validatedMark: string | undefined
+
+  // These times are on the monotonic clock.
+  #nextCheckMs = 0
+  #nextPassMs = 0
+  #nextConflictSearchMs = Number.POSITIVE_INFINITY
+  #earliestConflictSearchMs = 0
 
   constructor(components: TableAuditComponents, options: TableAuditOptions = {}) {
     this.#components = components
     this.#options = options
   }
 
-  /** Idempotent. */
+  /** Starts the audit, unless it has already been started. */
   start(): void {
     this.#running ??= this.#run()
   }
 
-  /** Idempotent; resolves when nothing is validated any more, without waiting for an answer of the database. */
+  /** Stops the audit without waiting for a pending query. It is safe to call this more than once. */
   async stop(): Promise<void> {
     this.#stopping.abort()
     await this.#running
@@ -118,148 +135,191 @@ export class TableAudit {
     const { signal } = this.#stopping
     let failures = 0
     let hasWarned = false
+
     while (!signal.aborted) {
       try {
-        await this.#step()
+        await this.#runNextTask()
         failures = 0
         hasWarned = false
       } catch (error) {
         if (signal.aborted) return
-        logger.debug('rows could not be read for the audit', { error })
-        // A database that is away comes back by itself; anything else somebody has to repair.
-        const isAway = error instanceof TableUnavailableError && error.code === 'unreachable'
-        if (!isAway && !hasWarned) {
+        logger.debug('failed to read rows for the table audit', { error })
+
+        // An unreachable database usually comes back by itself. Any other error needs an operator.
+        const isUnreachable = error instanceof TableUnavailableError && error.code === 'unreachable'
+        if (!isUnreachable && !hasWarned) {
           hasWarned = true
-          logger.warn(`the table is not audited: ${getErrorMessage(error)}`)
+          logger.warn(`cannot audit the table: ${getErrorMessage(error)}`)
         }
-        await this.#pause(computeRetryDelayMs(random, { ...UNAVAILABLE, failures: failures++ }))
+
+        const delayMs = computeRetryDelayMs(random, { ...RETRY_BACKOFF, failures })
+        failures += 1
+        await this.#pause(delayMs)
       }
     }
   }
 
-  /** Does what is due, or else waits for it. */
-  async #step(): Promise<void> {
+  /** Runs the most urgent task that is due, or else waits until one is. */
+  async #runNextTask(): Promise<void> {
     const nowMs = this.#nowMs
-    if (nowMs >= this.#checkAtMs) return this.#check()
-    if (nowMs >= this.#clashesAtMs) return this.#findClashes()
-    const range = this.#ranges.at(-1)
-    if (range !== undefined) return this.#validateEnd(range)
-    if (nowMs >= this.#passAtMs) {
-      this.#passAtMs = nowMs + (this.#options.passIntervalMs ?? PASS_EVERY_MS)
-      const { prices, equivocations } = this.#blocks
-      const since = this.#passedSince
-      this.#ranges.push({ table: 'equivocations', from: 0, to: equivocations, since, endsPassOf: this.#mark })
-      this.#ranges.push({ table: 'prices', from: 0, to: prices, since })
-      return
-    }
-    const dueMs = Math.min(this.#checkAtMs, this.#clashesAtMs, this.#passAtMs)
-    await this.#pause(dueMs - nowMs)
+    if (nowMs >= this.#nextCheckMs) return this.#checkForChanges()
+    if (nowMs >= this.#nextConflictSearchMs) return this.#searchForConflicts()
+
+    const range = this.#pendingRanges.at(-1)
+    if (range !== undefined) return this.#validateLastBlocks(range)
+    if (nowMs >= this.#nextPassMs) return this.#startPass(nowMs)
+
+    const nextTaskMs = Math.min(this.#nextCheckMs, this.#nextConflictSearchMs, this.#nextPassMs)
+    await this.#pause(nextTaskMs - nowMs)
   }
 
-  async #validateEnd(range: Range): Promise<void> {
-    const { source } = this.#components
-    const { table, since, endsPassOf } = range
-    const from = Math.max(range.from, range.to - (since === undefined ? BLOCKS_AT_ONCE : CHANGED.blocksAtOnce))
-    const blocks = { from, to: range.to }
+  #startPass(nowMs: number): void {
+    this.#nextPassMs = nowMs + (this.#options.passIntervalMs ?? DEFAULT_PASS_INTERVAL_MS)
+    const { prices, equivocations } = this.#blockCounts
+    const since = this.#validatedMark
+    this.#pendingRanges.push({ table: 'equivocations', from: 0, to: equivocations, since, passStartMark: this.#mark })
+    this.#pendingRanges.push({ table: 'prices', from: 0, to: prices, since })
+  }
+
+  /** Validates one query's worth of blocks from the end of the topmost range, and leaves the rest of that range pending. */
+  async #validateLastBlocks(range: PendingRange): Promise<void> {
+    const { table, since, passStartMark } = range
+    const isIncremental = since !== undefined
+    const maxBlocks = isIncremental ? BLOCKS_PER_INCREMENTAL_READ : BLOCKS_PER_FULL_READ
+    const blocks = { from: Math.max(range.from, range.to - maxBlocks), to: range.to }
+
     let rows: readonly RawRow[] = []
-    if (from < range.to) {
-      rows = await this.#answer(source.read(table, blocks, since === undefined ? {} : { since, limit: MOST_CHANGES }))
-      const longestMs = (FULL_PASS_MS * (range.to - from)) / this.#blocks[table]
-      await this.#validate(rows.toReversed(), longestMs / rows.length)
-      if (since !== undefined && from > 0) await this.#pause(CHANGED.everyMs)
+    if (blocks.from < blocks.to) {
+      const filter = isIncremental ? { since, limit: MAX_CHANGED_ROWS_PER_QUERY } : {}
+      rows = await this.#abortOnStop(this.#components.source.read(table, blocks, filter))
+      // These blocks get their proportional share of the time that a whole pass may take.
+      const timeBudgetMs = (MAX_PASS_DURATION_MS * (blocks.to - blocks.from)) / this.#blockCounts[table]
+      await this.#validateRows(rows.toReversed(), timeBudgetMs / rows.length)
+      if (isIncremental && blocks.from > 0) await this.#pause(INCREMENTAL_READ_PAUSE_MS)
     }
-    this.#ranges.pop()
-    if (from > range.from) this.#ranges.push({ ...range, to: from })
-    else if (endsPassOf !== undefined) {
-      this.#passedSince = endsPassOf
-      this.#clashesAtMs = this.#nowMs
+
+    // The range is only removed now, so that it is retried if the query fails.
+    this.#pendingRanges.pop()
+    if (blocks.from > range.from) {
+      this.#pendingRanges.push({ ...range, to: blocks.from })
+    } else if (passStartMark !== undefined) {
+      this.#validatedMark = passStartMark
+      this.#nextConflictSearchMs = this.#nowMs
     }
-    if (since !== undefined && rows.length >= MOST_CHANGES) this.#ranges.push({ table, ...blocks })
+
+    // If the limit cut off some of the changed rows, these blocks have to be read again in full.
+    if (isIncremental && rows.length >= MAX_CHANGED_ROWS_PER_QUERY) this.#pendingRanges.push({ table, ...blocks })
   }
 
-  /** Validates what was added or changed since the last check. */
-  async #check(): Promise<void> {
+  /** Validates the rows that were added or changed since the last check. */
+  async #checkForChanges(): Promise<void> {
     const { source, random } = this.#components
-    const firstOf = (table: RowTable): number => Math.max(0, this.#blocks[table] - BLOCKS_CHECKED)
-    const { mark, origin, blocks, rows } = await this.#answer(
-      source.findChanges({
-        since: this.#mark,
-        from: { prices: firstOf('prices'), equivocations: firstOf('equivocations') },
-        limit: MOST_CHANGES,
-      }),
-    )
-    this.#checkAtMs = this.#nowMs + CHECK_EVERY_MS * (1 + SPREAD * random())
-    this.#mark = mark
-    if (origin !== this.#origin || ROW_TABLES.some((table) => blocks[table] < this.#blocks[table])) {
-      // Another server or table: a restored database, or one that was rewritten.
-      this.#origin = origin
-      this.#ranges.length = 0
-      this.#passedSince = undefined
-      this.#passAtMs = this.#nowMs
+    const getFirstBlock = (table: RowTable): number => Math.max(0, this.#blockCounts[table] - BLOCKS_PER_CHECK)
+    const from = { prices: getFirstBlock('prices'), equivocations: getFirstBlock('equivocations') }
+    const query = source.findChanges({ since: this.#mark, from, limit: MAX_CHANGED_ROWS_PER_QUERY })
+    const changes = await this.#abortOnStop(query)
+
+    this.#nextCheckMs = this.#nowMs + CHECK_INTERVAL_MS * (1 + CHECK_JITTER * random())
+    this.#mark = changes.mark
+    this.#restartIfDatabaseChanged(changes)
+    for (const table of ROW_TABLES) this.#trackGrowth(table, changes)
+
+    const areTablesSmall = ROW_TABLES.every((table) => changes.blocks[table] <= BLOCKS_PER_CHECK)
+    if (changes.rows.length > 0 && areTablesSmall) {
+      const searchMs = Math.max(this.#nowMs, this.#earliestConflictSearchMs)
+      this.#nextConflictSearchMs = Math.min(this.#nextConflictSearchMs, searchMs)
     }
-    for (const table of ROW_TABLES) {
-      const known = this.#blocks[table]
-      const isCut = rows.filter((row) => row.table === table).length >= MOST_CHANGES
-      this.#blocks[table] = blocks[table]
-      if (isCut && blocks[table] >= known) {
-        // The last of the known blocks may have had room.
-        this.#ranges.push({ table, from: Math.max(0, known - 1), to: blocks[table] })
-      }
-    }
-    if (rows.length > 0 && ROW_TABLES.every((table) => blocks[table] <= BLOCKS_CHECKED)) {
-      this.#clashesAtMs = Math.min(this.#clashesAtMs, Math.max(this.#nowMs, this.#clashesEarliestMs))
-    }
-    await this.#validate(rows)
+
+    await this.#validateRows(changes.rows)
   }
 
-  async #findClashes(): Promise<void> {
-    const clashes = await this.#answer(this.#components.source.findConflicts(MOST_CLASHES, {}))
-    this.#clashesEarliestMs = this.#nowMs + CLASHES_EVERY_MS
-    this.#clashesAtMs = Number.POSITIVE_INFINITY
-    this.#report(clashes)
+  /** Starts over with a full pass if the server or the tables are different, for example after a restore or a table rewrite. */
+  #restartIfDatabaseChanged({ origin, blocks }: RowChanges): void {
+    const hasShrunk = ROW_TABLES.some((table) => blocks[table] < this.#blockCounts[table])
+    if (origin === this.#origin && !hasShrunk) return
+
+    this.#origin = origin
+    this.#pendingRanges.length = 0
+    this.#validatedMark = undefined
+    this.#nextPassMs = this.#nowMs
   }
 
-  /** @param rowMs - the longest time for a row, milliseconds */
-  async #validate(rows: readonly RawRow[], rowMs = Number.POSITIVE_INFINITY): Promise<void> {
-    const { rowsPerSecond = ROWS_PER_SECOND, expected } = this.#options
-    for (let from = 0; from < rows.length; from += ROWS_AT_ONCE) {
-      const some = rows.slice(from, from + ROWS_AT_ONCE)
-      for (const row of some) {
-        const found = findInvalidRows([row], { curve: this.#components.curve, expected })
-        this.#report(found)
-        if (found.length === 0) this.#components.onValidRow?.(row)
+  /** Records a table's new size. If the check could not return all new rows, this queues their blocks for a full read. */
+  #trackGrowth(table: RowTable, changes: RowChanges): void {
+    const previousCount = this.#blockCounts[table]
+    const currentCount = changes.blocks[table]
+    this.#blockCounts[table] = currentCount
+
+    const isTruncated = changes.rows.filter((row) => row.table === table).length >= MAX_CHANGED_ROWS_PER_QUERY
+    if (isTruncated && currentCount >= previousCount) {
+      // The block that used to be the last one is included, because it may have had room for new rows.
+      this.#pendingRanges.push({ table, from: Math.max(0, previousCount - 1), to: currentCount })
+    }
+  }
+
+  async #searchForConflicts(): Promise<void> {
+    const conflicts = await this.#abortOnStop(this.#components.source.findConflicts(MAX_CONFLICTS_PER_KIND, {}))
+    this.#earliestConflictSearchMs = this.#nowMs + MIN_CONFLICT_SEARCH_INTERVAL_MS
+    this.#nextConflictSearchMs = Number.POSITIVE_INFINITY
+    for (const conflict of conflicts) this.#report(conflict)
+  }
+
+  /**
+   * Validates rows in small batches, and pauses after each batch to limit the rate.
+   *
+   * @param maxMsPerRow - shortens the pauses, so that a pass through a large table finishes in time
+   */
+  async #validateRows(rows: readonly RawRow[], maxMsPerRow = Number.POSITIVE_INFINITY): Promise<void> {
+    const { rowsPerSecond = DEFAULT_ROWS_PER_SECOND, expected } = this.#options
+    const msPerRow = Math.min(1_000 / rowsPerSecond, maxMsPerRow)
+
+    for (let start = 0; start < rows.length; start += ROWS_PER_BATCH) {
+      const batch = rows.slice(start, start + ROWS_PER_BATCH)
+      for (const row of batch) {
+        const [invalidRow] = findInvalidRows([row], { curve: this.#components.curve, expected })
+        if (invalidRow === undefined) this.#components.onValidRow?.(row)
+        else this.#report(invalidRow)
       }
-      this.validatedRowCount += some.length
+      this.validatedRowCount += batch.length
+
       const isBusy = this.#components.isBusy?.() ?? false
-      await this.#pause(isBusy ? BUSY_PAUSE_MS : some.length * Math.min(1_000 / rowsPerSecond, rowMs))
+      await this.#pause(isBusy ? BUSY_PAUSE_MS : batch.length * msPerRow)
       this.#stopping.signal.throwIfAborted()
     }
   }
 
-  #report(found: readonly InvalidRow[]): void {
-    const { logger, onInvalidRow: onFalse } = this.#components
-    for (const each of found) {
-      const { row, faults } = each
-      const key = [row.table, row.place, row.id, ...faults.map(({ code }) => code)].join(' ')
-      if (this.#reported.has(key)) continue
-      this.#reported.set(key, true)
-      onFalse(each)
-      if (this.#reported.size > MOST_LINES) continue
+  /** Reports an invalid row, unless it has already been reported with the same problems. */
+  #report(invalidRow: InvalidRow): void {
+    const { logger, onInvalidRow } = this.#components
+    const { row, faults: problems } = invalidRow
+    const key = [row.table, row.place, row.id, ...problems.map(({ code }) => code)].join(' ')
+    if (this.#reportedRows.has(key)) return
+
+    this.#reportedRows.set(key, true)
+    onInvalidRow(invalidRow)
+    if (this.#reportedRows.size > MAX_LOGGED_INVALID_ROWS) return
+
+    // Operators' scripts match the words FALSE ROW.
+    const reasons = problems.map(({ message }) => message).join('; ')
+    logger.error(
+      `FALSE ROW in table ${row.table}: ${reasons}. Someone inserted or changed this row by hand: check who has write ` +
+        'access to the table, and run gossip-price verify to list all invalid rows',
+      { id: row.id, place: row.place },
+    )
+    if (this.#reportedRows.size === MAX_LOGGED_INVALID_ROWS) {
       logger.error(
-        `FALSE ROW in table ${row.table}: ${faults.map(({ message }) => message).join('; ')}. Somebody wrote or changed ` +
-          'it by hand: find out who may write there; gossip-price verify lists all such rows',
-        { id: row.id, place: row.place },
+        `FALSE ROWS: ${MAX_LOGGED_INVALID_ROWS} invalid rows were found, and any further ones are counted but not logged: ` +
+          'run gossip-price verify to list them',
       )
-      if (this.#reported.size < MOST_LINES) continue
-      logger.error(`FALSE ROWS: ${MOST_LINES} were found; further ones are counted, and gossip-price verify lists them`)
     }
   }
 
-  /** The answer of the database, unless the audit is stopped: whoever closes the connection ends the question. */
-  #answer<T>(asked: Promise<T>): Promise<T> {
-    return raceSignal(asked, this.#stopping.signal)
+  /** Rejects as soon as the audit is stopped. The query itself keeps running until the connection's owner closes it. */
+  #abortOnStop<T>(query: Promise<T>): Promise<T> {
+    return raceSignal(query, this.#stopping.signal)
   }
 
+  /** Returns early, without an error, if the audit is stopped. */
   async #pause(ms: number): Promise<void> {
     await this.#components.clock.sleep(ms, this.#stopping.signal).catch(() => undefined)
   }

@@ -1,39 +1,47 @@
 import type { DayRules } from '../protocol/days/day-record.ts'
+import { type VersionChain, createConstantsByRound, createRulesByRound } from '../protocol/members/version-chain.ts'
 import type { PriceRulesLookup } from '../protocol/price-rules.ts'
 import { type SignerEntry, createSignerSet } from '../protocol/signer-set.ts'
-import { type VersionChain, createConstantsByRound, createRulesByRound } from '../protocol/members/version-chain.ts'
 
-/** Whom a reader trusts, as a thread can be told: signers with a quorum that never changes, or the versions of a network. */
+/**
+ * Whom the user trusts when verifying a table or an archive: either a list of signers with a fixed quorum, or the signed versions
+ * of a network. This is plain data, so that it can be sent to a worker thread.
+ */
 export interface TrustSettings {
-  /** @default any */
+  /** By default, any network is accepted. */
   readonly network?: string | undefined
-  /** @default anybody */
+  /** By default, anyone may sign. */
   readonly signers?: readonly SignerEntry[] | undefined
-  /** @default 1 */
+  /** The quorum, which defaults to 1. */
   readonly minimumSigners?: number | undefined
-  /** The length of a round, milliseconds. @default any whole number of seconds that fits */
+  /** The length of a round. By default, any whole number of seconds is accepted that fits a price's round and time. */
   readonly intervalMs?: number | undefined
-  /** In place of signers and quorum: at least one, of this network and with this interval. */
+  /** Replaces `signers` and `minimumSigners`. It must not be empty, and must agree with `network` and `intervalMs`. */
   readonly versions?: VersionChain | undefined
 }
 
-export function createPriceRulesLookup({
-  network,
-  signers,
-  minimumSigners,
-  intervalMs,
-  versions,
-}: TrustSettings): PriceRulesLookup {
-  const rules = { signers: signers && createSignerSet(signers), minimumSigners, intervalMs }
-  const rulesAt = versions === undefined ? () => rules : createRulesByRound(versions)
-  const only = versions?.[0]?.version.network ?? network
-  return (statement) => ((only ?? statement.network) === statement.network ? rulesAt(statement.round) : undefined)
+/** Converts the settings to the rules for individual prices. */
+export function createPriceRulesLookup(trusted: TrustSettings): PriceRulesLookup {
+  const { signers, minimumSigners, intervalMs, versions } = trusted
+  const fixedRules = { signers: signers && createSignerSet(signers), minimumSigners, intervalMs }
+  const getRules = versions === undefined ? () => fixedRules : createRulesByRound(versions)
+  const trustedNetwork = versions?.[0]?.version.network ?? trusted.network
+
+  return ({ network, round }) => {
+    if (trustedNetwork !== undefined && network !== trustedNetwork) return undefined
+    return getRules(round)
+  }
 }
 
-/** Whose signatures of days count. @param listedMs - the length of a round, if the reader has not named one */
-export function createTrustedDayRules(trusted: TrustSettings, network: string, listedMs: number): DayRules {
-  const { versions, signers = [], minimumSigners = 1, intervalMs = listedMs } = trusted
+/**
+ * Converts the settings to the rules for signed days.
+ *
+ * @param fallbackIntervalMs - the round length to use if the settings don't specify one
+ */
+export function createTrustedDayRules(trusted: TrustSettings, network: string, fallbackIntervalMs: number): DayRules {
+  const { versions, signers = [], minimumSigners = 1, intervalMs = fallbackIntervalMs } = trusted
   if (versions !== undefined) return createConstantsByRound({ chain: () => versions })
+
   const constants = { signers: createSignerSet(signers), minimumSigners }
   return { network, intervalMs, at: () => constants }
 }

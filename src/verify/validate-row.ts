@@ -1,20 +1,21 @@
+/** Validates a single row of the table `prices` or `equivocations`, without trusting the table's column types or constraints. */
+import * as v from 'valibot'
 import { InvalidDataError } from '../lib/errors.ts'
 import { isObject } from '../lib/json.ts'
 import { isErr } from '../lib/result.ts'
-import { tryParseJson, escapeUnprintable } from '../lib/text.ts'
+import { escapeUnprintable, tryParseJson } from '../lib/text.ts'
 import { type Address, isAddress } from '../protocol/address.ts'
 import { type Hex, fromHex } from '../protocol/hex.ts'
-import { parsePrice } from '../protocol/price.ts'
 import { type PriceProblem, type PriceRules, findInvalidFields, findPriceProblems } from '../protocol/price-rules.ts'
-import { type Secp256k1, type SignatureFault, recoverSigner } from '../protocol/signature.ts'
+import { parsePrice } from '../protocol/price.ts'
+import { type Secp256k1, type SignatureError, recoverSigner } from '../protocol/signature.ts'
 import { type Attestation, type PriceStatement, type StatementId, isStatementId } from '../protocol/statement.ts'
 import { computeStatementId } from '../protocol/typed-data.ts'
 import type { ROW_CONFLICTS, RawRow, RowLocation } from './row-sql.ts'
 
-/** Values that can be malformed. */
+/** The values in a row that can be malformed. */
 type RowValue = 'id' | 'price' | 'proposer' | 'network' | 'pair' | 'round' | 'source' | 'time' | 'signer' | 'signature'
 
-/** What can be false about a row. */
 export type RowProblemCode =
   | PriceProblem['code']
   | keyof typeof ROW_CONFLICTS
@@ -28,228 +29,287 @@ export type RowProblemCode =
   | 'signer-order'
   | 'other-price'
 
-/** One thing that is false about a row. */
 interface RowProblem {
   readonly code: RowProblemCode
-  /** In words, in one line; whatever the row holds, it moves no cursor. */
+  /** A one-line description. Values from the row are escaped, so it is safe to print to a terminal. */
   readonly message: string
 }
 
-/** A row, and all that was found to be false about it. */
 export interface InvalidRow {
   readonly row: RowLocation
-  /** At least one. */
+  /** The row's problems, of which there is at least one. The field has this name in the output of `verify --json` too. */
   readonly faults: readonly RowProblem[]
 }
 
-/** Whether the content of the row is not the one that its id and signatures are of, whomever a reader trusts. */
+/** Returns the rules that a statement must follow, or undefined if it is from an unexpected network. */
+export type ExpectedRules = (statement: PriceStatement) => PriceRules | undefined
+
+interface RowOptions {
+  readonly curve: Secp256k1
+  /** Without this, a row only has to be consistent and correctly signed, and any signers are accepted. */
+  readonly expected?: ExpectedRules | undefined
+}
+
+type ReportProblem = (code: RowProblemCode, message: string) => void
+
+/** Returns whether a row's content differs from what its id and signatures cover. That doesn't depend on who is trusted. */
 export function isTampered({ faults }: InvalidRow): boolean {
   return faults.some(({ code }) => code === 'wrong-id' || code === 'wrong-signer' || code.endsWith('-format'))
 }
 
-interface RowOptions {
-  readonly curve: Secp256k1
-  /** Without it a row only has to prove who signed it. */
-  readonly expected?: ExpectedRules | undefined
-}
-
-/** What a reader knows about a price; undefined for one of another network. */
-export type ExpectedRules = (statement: PriceStatement) => PriceRules | undefined
-
-/** Validates rows, and returns the false ones in their order. */
+/** Validates rows, and returns the invalid ones in the same order. */
 export function findInvalidRows(rows: readonly RawRow[], options: RowOptions): readonly InvalidRow[] {
-  return rows.flatMap((row) => {
-    const faults = findRowProblems(row, options)
+  const invalidRows: InvalidRow[] = []
+  for (const row of rows) {
+    const problems = findRowProblems(row, options)
     const { table, place, id } = row
-    return faults.length === 0 ? [] : [{ row: { table, place, id }, faults }]
-  })
+    if (problems.length > 0) invalidRows.push({ row: { table, place, id }, faults: problems })
+  }
+  return invalidRows
 }
-
-type Note = (code: RowProblemCode, message: string) => void
 
 /**
- * All that is false about a row by itself, without trusting the types and constraints of the table: none when every signed
- * column, the id, and each signature with its signer fit together.
+ * Returns every problem that can be found in a row without looking at other rows. A row has no problems if its signed columns,
+ * its id, its signatures and their signers all match.
  *
- * Nobody signs `lastsigned_time` and `created_time`, and nothing shows that a signature was left out: neither can be
- * found out.
+ * Some changes can't be detected: `lastsigned_time` and `created_time` are not signed, and nothing shows that a signature was
+ * removed.
  */
 export function findRowProblems(row: RawRow, { curve, expected }: RowOptions): readonly RowProblem[] {
-  const faults: RowProblem[] = []
-  const note: Note = (code, message) => faults.push({ code, message })
-  const id = readId(row, note)
-  const statement = readColumns(row, note)
-  if (!Number.isFinite(Number.parseFloat(row.lastSignedMs ?? ''))) note('writing-time', 'lastsigned_time is no moment')
-  if (row.createdFinite !== 'true') note('writing-time', 'created_time is no moment')
-  const entries = readSignData(row, note)
+  const problems: RowProblem[] = []
+  const report: ReportProblem = (code, message) => problems.push({ code, message })
+
+  const id = parseId(row, report)
+  const statement = parseStatementColumns(row, report)
+  checkUnsignedTimes(row, report)
+
+  const entries = parseSignData(row, report)
   if (entries !== undefined) {
-    faults.push(...signatureFaults(curve, entries, { id, digest: statement && computeStatementId(statement) }))
-    checkSigners(entries, row, note)
+    const digest = statement && computeStatementId(statement)
+    problems.push(...findSignatureProblems(curve, entries, id, digest))
+    checkSignerList(entries, row, report)
   }
-  if (statement === undefined) return faults
-  const rules = rulesOf(row, expected?.(statement) ?? {}, note)
+  if (statement === undefined) return problems
+
+  const rules = applyTableInterval(row, expected?.(statement) ?? {}, report)
   const signers = entries?.map(({ signer }) => signer).filter(isAddress)
   for (const { code, message } of findPriceProblems(statement, signers, rules)) {
-    // Noted above, and also for rows that have no statement.
-    if (code !== 'proposer-missing') note(code, message)
+    // `checkSignerList` has already reported this problem, because it also applies to rows whose statement is malformed.
+    if (code !== 'proposer-missing') report(code, message)
   }
-  return faults
+  return problems
 }
 
 /**
- * The attestation that a row is.
+ * Converts a valid row to an attestation. It does not verify the signatures again.
  *
- * @param row - one in which {@link findRowProblems} finds no fault
- * @throws {InvalidDataError} for another
+ * @param row - a row in which {@link findRowProblems} found no problems
+ * @throws {InvalidDataError} if the row is malformed
  */
 export function rowToAttestation(row: RawRow): Attestation {
-  const [id, statement, entries] = [readId(row, refuse), readColumns(row, refuse), readSignData(row, refuse)]
-  if (id === undefined || statement === undefined || entries === undefined) throw new InvalidDataError('no such row')
-  const signatures = entries.map(({ signer, signature }) => [signer as Address, fromHex(signature)] as const)
-  return { id, statement, signatures: new Map(signatures) }
+  const id = parseId(row, throwProblem)
+  const statement = parseStatementColumns(row, throwProblem)
+  const entries = parseSignData(row, throwProblem)
+  if (id === undefined || statement === undefined || entries === undefined) {
+    throw new InvalidDataError('the row is malformed')
+  }
+
+  const signatures = new Map(entries.map(({ signer, signature }) => [signer as Address, fromHex(signature)]))
+  return { id, statement, signatures }
 }
 
-const refuse: Note = (_, message) => {
+function throwProblem(_code: RowProblemCode, message: string): never {
   throw new InvalidDataError(message)
 }
 
-/** As Postgres prints a numeric with 18 decimals. */
-const PRICE = /^(?:0|[1-9]\d*)\.\d{18}$/
-const INTEGER = /^(?:0|[1-9]\d{0,15})$/
+// These patterns accept only the way in which Postgres prints the intended column types.
+const PRICE_PATTERN = /^(?:0|[1-9]\d*)\.\d{18}$/
+const INTEGER_PATTERN = /^(?:0|[1-9]\d{0,15})$/
 
-/** Each member of a statement: its column, and what is said about one that is invalid. */
-const COLUMNS: Readonly<Record<keyof PriceStatement, readonly [keyof RawRow, RowProblemCode, string]>> = {
-  price: ['price', 'price-format', 'price is not a number above 0 and below 10^18 with 18 decimals'],
-  proposer: ['firstSigner', 'proposer-format', 'first_signer is no lower-case address'],
-  network: ['network', 'network-format', 'network is no name of one'],
-  pair: ['pair', 'pair-format', 'pair is not BASE-QUOTE'],
-  round: ['round', 'round-format', 'round is no whole number from 0 to 2^53'],
-  source: ['source', 'source-format', 'source is no name of one'],
-  observedAt: ['observedMs', 'time-format', 'observed_time is no whole number of milliseconds since 1970'],
+interface StatementColumn extends RowProblem {
+  readonly column: keyof RawRow
 }
 
-function readId({ id }: RawRow, note: Note): StatementId | undefined {
+/** For each field of a statement: the column that stores it, and the problem to report if that column is malformed. */
+const STATEMENT_COLUMNS: Readonly<Record<keyof PriceStatement, StatementColumn>> = {
+  price: {
+    column: 'price',
+    code: 'price-format',
+    message: 'price is not a number above 0 and below 10^18 with 18 decimals',
+  },
+  proposer: { column: 'firstSigner', code: 'proposer-format', message: 'first_signer is not a lowercase address' },
+  network: { column: 'network', code: 'network-format', message: 'network is not a valid name' },
+  pair: { column: 'pair', code: 'pair-format', message: 'pair is not BASE-QUOTE' },
+  round: { column: 'round', code: 'round-format', message: 'round is not an integer from 0 to 2^53' },
+  source: { column: 'source', code: 'source-format', message: 'source is not a valid name' },
+  observedAt: {
+    column: 'observedMs',
+    code: 'time-format',
+    message: 'observed_time is not a whole number of milliseconds since 1970',
+  },
+}
+
+function parseId({ id }: RawRow, report: ReportProblem): StatementId | undefined {
   if (id !== null && isStatementId(id)) return id
-  note('id-format', `id is not 0x and 64 lower-case hexadecimal digits: ${shown(id)}`)
+  report('id-format', `id is not 0x and 64 lowercase hexadecimal digits: ${quoteValue(id)}`)
   return undefined
 }
 
-/** The statement in the columns; undefined when one of them cannot be part of any. */
-function readColumns(row: RawRow, note: Note): PriceStatement | undefined {
-  const { network, pair, source, firstSigner: proposer } = row
-  const price = PRICE.test(row.price ?? '') ? parsePrice(row.price ?? '') : undefined
-  const [round, observedAt] = [integer(row.round), integer(row.observedMs)]
-  const members = { network, pair, price, round, observedAt, source, proposer }
-  const invalid = findInvalidFields(members)
-  for (const member of invalid) {
-    const [column, code, expected] = COLUMNS[member]
-    note(code, `${expected}: ${shown(row[column])}`)
+/** Returns the statement that a row's columns describe, or undefined if any of those columns is malformed. */
+function parseStatementColumns(row: RawRow, report: ReportProblem): PriceStatement | undefined {
+  const priceText = row.price ?? ''
+  const fields = {
+    network: row.network,
+    pair: row.pair,
+    price: PRICE_PATTERN.test(priceText) ? parsePrice(priceText) : undefined,
+    round: parseInteger(row.round),
+    observedAt: parseInteger(row.observedMs),
+    source: row.source,
+    proposer: row.firstSigner,
   }
-  return invalid.length === 0 ? (members as PriceStatement) : undefined
+
+  const invalidFields = findInvalidFields(fields)
+  for (const field of invalidFields) {
+    const { column, code, message } = STATEMENT_COLUMNS[field]
+    report(code, `${message}: ${quoteValue(row[column])}`)
+  }
+  return invalidFields.length === 0 ? (fields as PriceStatement) : undefined
 }
 
-/** A whole number as Postgres prints it. */
-function integer(text: string | null): number | undefined {
-  return INTEGER.test(text ?? '') ? Number(text) : undefined
+function parseInteger(text: string | null): number | undefined {
+  return INTEGER_PATTERN.test(text ?? '') ? Number(text) : undefined
 }
 
-/** An element of sign_data whose members are texts, still to be validated. */
-interface SignDataEntry {
-  readonly signer: string
-  readonly signature: string
+/** These times are not signed, so all that can be checked is that they are neither null nor infinite. */
+function checkUnsignedTimes({ lastSignedMs, createdFinite }: RawRow, report: ReportProblem): void {
+  const isLastSignedFinite = Number.isFinite(Number.parseFloat(lastSignedMs ?? ''))
+  if (!isLastSignedFinite) report('writing-time', 'lastsigned_time is not a valid timestamp')
+  if (createdFinite !== 'true') report('writing-time', 'created_time is not a valid timestamp')
 }
 
-function readSignData({ signData }: RawRow, note: Note): readonly SignDataEntry[] | undefined {
-  const parsed = tryParseJson(signData ?? '')
-  if (Array.isArray(parsed) && parsed.length > 0 && parsed.every(isEntry)) return parsed
-  note('sign-data', `sign_data is no list of {signer, signature}: ${shown(signData)}`)
+const SignDataEntrySchema = v.pipe(
+  // `v.strictObject` would overlook an extra key that every object inherits, such as `constructor`.
+  v.custom<object>((entry) => isObject(entry) && Object.keys(entry).length === 2),
+  v.object({ signer: v.string(), signature: v.string() }),
+)
+const SignDataSchema = v.pipe(v.array(SignDataEntrySchema), v.nonEmpty())
+
+/** An element of the column `sign_data`. Its two strings have not been validated. */
+type SignDataEntry = v.InferOutput<typeof SignDataEntrySchema>
+
+function parseSignData({ signData }: RawRow, report: ReportProblem): readonly SignDataEntry[] | undefined {
+  const result = v.safeParse(SignDataSchema, tryParseJson(signData ?? ''))
+  if (result.success) return result.output
+  report('sign-data', `sign_data is not a list of {signer, signature}: ${quoteValue(signData)}`)
   return undefined
 }
 
-function isEntry(value: unknown): value is SignDataEntry {
-  if (!isObject(value) || Object.keys(value).length !== 2) return false
-  return typeof value['signer'] === 'string' && typeof value['signature'] === 'string'
-}
+/** Adds the round length from the table `networks` to the rules. That table may be wrong too, in which case it is reported. */
+function applyTableInterval(row: RawRow, rules: PriceRules, report: ReportProblem): PriceRules {
+  const tableIntervalMs = parseInteger(row.intervalMs) ?? 0
+  const matchesRules = rules.intervalMs === undefined || rules.intervalMs === tableIntervalMs
+  if (tableIntervalMs > 0 && matchesRules) return { ...rules, intervalMs: tableIntervalMs }
 
-/** What is expected of a row. The length of a round comes from the table `networks`, which may be false itself. */
-function rulesOf({ intervalMs: text, network }: RawRow, rules: PriceRules, note: Note): PriceRules {
-  const intervalMs = integer(text) ?? 0
-  if (intervalMs > 0 && intervalMs === (rules.intervalMs ?? intervalMs)) return { ...rules, intervalMs }
-  const found = text === null ? 'has no row for it' : `says ${shown(text)} milliseconds`
-  const known = rules.intervalMs === undefined ? 'not known' : `${rules.intervalMs} milliseconds`
-  note('unknown-network', `the interval of network ${network} is ${known}: the table networks ${found}`)
+  const expected = rules.intervalMs === undefined ? 'not known' : `${rules.intervalMs} milliseconds`
+  const actual = row.intervalMs === null ? 'has no row for it' : `says ${quoteValue(row.intervalMs)} milliseconds`
+  report('unknown-network', `the interval of network ${row.network} is ${expected}: the table networks ${actual}`)
   return rules
 }
 
 /**
- * Whether each signature is by the signer beside it. They are taken for signatures over the columns or over the id,
- * whichever has more of them right, so that one false column is one fault, and the message can say where it is.
+ * Verifies that each signature was made by the signer that is listed with it.
+ *
+ * If the id doesn't match the columns, the signatures are verified against both, and the better result is used. A single changed
+ * column then causes a single problem, whose message can say whether it was the id or another column.
+ *
+ * @param id - the row's id, or undefined if that is malformed
+ * @param digest - the id that follows from the row's other columns, or undefined if one of those is malformed
  */
-function signatureFaults(
+function findSignatureProblems(
   curve: Secp256k1,
   entries: readonly SignDataEntry[],
-  { id, digest }: Readonly<Record<'id' | 'digest', StatementId | undefined>>,
+  id: StatementId | undefined,
+  digest: StatementId | undefined,
 ): readonly RowProblem[] {
-  const over = (signed: Hex): readonly RowProblem[] => entries.flatMap((entry) => entryFaults(curve, entry, signed))
-  const overId = id && over(id)
-  if (digest === undefined || id === digest) return overId ?? []
-  const overColumns = over(digest)
-  if (overId === undefined) return overColumns
-  const columnsHold = overColumns.length < overId.length
-  let hint = ''
-  if (columnsHold) hint = ', and the signatures are over the columns: the id was changed'
-  if (overId.length < overColumns.length) hint = ', over which the signatures are: a signed column was changed'
-  const message = `the columns have the digest ${digest}, which is not the id${hint}`
-  return [{ code: 'wrong-id', message }, ...(columnsHold ? overColumns : overId)]
+  const verifyAgainst = (hash: Hex): readonly RowProblem[] =>
+    entries.flatMap((entry) => findEntryProblems(curve, entry, hash))
+
+  if (id === undefined) return digest === undefined ? [] : verifyAgainst(digest)
+  if (digest === undefined || digest === id) return verifyAgainst(id)
+
+  const problemsWithId = verifyAgainst(id)
+  const problemsWithColumns = verifyAgainst(digest)
+  const mismatch = `the id does not match the columns, whose digest is ${digest}`
+  if (problemsWithColumns.length < problemsWithId.length) {
+    const message = `${mismatch}, and the signatures match the columns: the id was changed`
+    return [{ code: 'wrong-id', message }, ...problemsWithColumns]
+  }
+  if (problemsWithId.length < problemsWithColumns.length) {
+    const message = `${mismatch}, and the signatures match the id: a signed column was changed`
+    return [{ code: 'wrong-id', message }, ...problemsWithId]
+  }
+  return [{ code: 'wrong-id', message: mismatch }, ...problemsWithId]
 }
 
-function entryFaults(curve: Secp256k1, { signer, signature }: SignDataEntry, signed: Hex): readonly RowProblem[] {
-  const faults: RowProblem[] = isAddress(signer)
-    ? []
-    : [{ code: 'signer-format', message: `a signer is no lower-case address: ${shown(signer)}` }]
-  if (!/^0x(?:[0-9a-f]{2})*$/.test(signature)) {
-    const message = `the signature of ${shown(signer)} is not in lower-case hexadecimal digits: ${shown(signature)}`
-    return [...faults, { code: 'signature-format', message }]
+/** Each description follows the words "the signature of ADDRESS". */
+const SIGNATURE_ERROR_DESCRIPTIONS: Readonly<Record<SignatureError, string>> = {
+  'signature-length': 'is not 65 bytes long',
+  'signature-v': 'has a v that is neither 27 nor 28',
+  'signature-range': 'has an r or s that is out of range',
+  'high-s': 'is not canonical (high s)',
+  unrecoverable: 'cannot have been made by any key',
+}
+
+function findEntryProblems(curve: Secp256k1, { signer, signature }: SignDataEntry, digest: Hex): readonly RowProblem[] {
+  const problems: RowProblem[] = []
+  const isSignerValid = isAddress(signer)
+  if (!isSignerValid) {
+    problems.push({ code: 'signer-format', message: `a signer is not a lowercase address: ${quoteValue(signer)}` })
   }
-  const recovered = recoverSigner(curve, { id: signed, signature: fromHex(signature) })
+
+  const isHex = /^0x(?:[0-9a-f]{2})*$/.test(signature)
+  if (!isHex) {
+    const message = `the signature of ${quoteValue(signer)} is not lowercase hexadecimal: ${quoteValue(signature)}`
+    return [...problems, { code: 'signature-format', message }]
+  }
+
+  const recovered = recoverSigner(curve, { id: digest, signature: fromHex(signature) })
   if (isErr(recovered)) {
-    const message = `the signature of ${shown(signer)} ${SIGNATURE_FAULTS[recovered.error]}`
-    return [...faults, { code: 'signature-format', message }]
+    const message = `the signature of ${quoteValue(signer)} ${SIGNATURE_ERROR_DESCRIPTIONS[recovered.error]}`
+    return [...problems, { code: 'signature-format', message }]
   }
-  if (recovered.signer === signer || !isAddress(signer)) return faults
-  return [{ code: 'wrong-signer', message: `the signature of ${signer} is not by it, but by ${recovered.signer}` }]
+
+  if (isSignerValid && recovered.signer !== signer) {
+    const message = `the signature listed for ${signer} was made by ${recovered.signer}`
+    problems.push({ code: 'wrong-signer', message })
+  }
+  return problems
 }
 
-/** The signers together: each once, in order, so many as the row says, the proposer among them. */
-function checkSigners(entries: readonly SignDataEntry[], row: RawRow, note: Note): void {
+/** Checks that the signers are sorted and unique, include the proposer, and are as many as `signer_count` says. */
+function checkSignerList(entries: readonly SignDataEntry[], row: RawRow, report: ReportProblem): void {
   for (const [index, { signer }] of entries.entries()) {
-    const before = entries[index - 1]?.signer
-    if (before === undefined || before < signer) continue
-    const problem = before === signer ? 'is there twice' : 'is not in ascending order'
-    note('signer-order', `signer ${shown(signer)} ${problem}`)
+    const previous = entries[index - 1]?.signer
+    if (previous === undefined || previous < signer) continue
+    const problem = previous === signer ? 'is listed twice' : 'is not in ascending order'
+    report('signer-order', `signer ${quoteValue(signer)} ${problem}`)
   }
+
   if (!entries.some(({ signer }) => signer === row.firstSigner)) {
-    note('proposer-missing', `first_signer ${shown(row.firstSigner)} is not among the signers`)
+    report('proposer-missing', `first_signer ${quoteValue(row.firstSigner)} is not among the signers`)
   }
   if (row.signerCount !== `${entries.length}`) {
-    note('wrong-count', `signer_count is ${shown(row.signerCount)}, and sign_data has ${entries.length}`)
+    report('wrong-count', `signer_count is ${quoteValue(row.signerCount)}, but sign_data has ${entries.length}`)
   }
 }
 
-const SIGNATURE_FAULTS: Readonly<Record<SignatureFault | 'unrecoverable', string>> = {
-  'signature-length': 'is not of 65 bytes',
-  'signature-v': 'ends with a v that is neither 27 nor 28',
-  'signature-range': 'has an r or s that is out of range',
-  'high-s': 'has its s in the upper half of the order, so that it is a copy of another spelling',
-  unrecoverable: 'is one that no key can make',
-}
+const MAX_QUOTED_LENGTH = 80
 
-const LONGEST_SHOWN = 80
-
-/** A value of a column, for a sentence: quoted, cut, and without anything that a terminal would obey. */
-function shown(value: unknown): string {
+/** Formats an untrusted value for a message. It is truncated and quoted, and any control characters are escaped. */
+function quoteValue(value: unknown): string {
   if (value === null || value === undefined) return 'NULL'
+
   const text = typeof value === 'string' ? value : JSON.stringify(value)
-  const cut = text.length > LONGEST_SHOWN ? `${text.slice(0, LONGEST_SHOWN)}…` : text
-  return escapeUnprintable(JSON.stringify(cut))
+  const truncated = text.length > MAX_QUOTED_LENGTH ? `${text.slice(0, MAX_QUOTED_LENGTH)}…` : text
+  return escapeUnprintable(JSON.stringify(truncated))
 }

@@ -3,66 +3,78 @@ import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { PACKAGE_DIRECTORY } from '../version.ts'
 import type { RawRow, RowTable } from './row-sql.ts'
-import type { InvalidRow } from './validate-row.ts'
 import type { TrustSettings } from './trust-settings.ts'
+import type { InvalidRow } from './validate-row.ts'
 
-const WORKER = join(PACKAGE_DIRECTORY, 'dist/validation-worker.js')
+/** The build bundles `validation-worker.ts` into this file. */
+const WORKER_PATH = join(PACKAGE_DIRECTORY, 'dist/validation-worker.js')
 
-/** Below this a thread takes longer to start than to validate all that there is. */
+/** With fewer blocks, starting another thread takes longer than validating their rows. */
 const MIN_BLOCKS_PER_THREAD = 128
 const MAX_THREADS = 16
 
-/** How many threads are of use for tables of so many blocks, on this machine. */
+/** Returns how many threads are worth starting on this machine, given the number of blocks in each table. */
 export function chooseThreadCount({ prices, equivocations }: Readonly<Record<RowTable, number>>): number {
-  const blocks = prices + equivocations
-  return Math.max(1, Math.min(availableParallelism(), MAX_THREADS, Math.ceil(blocks / MIN_BLOCKS_PER_THREAD)))
+  const usefulThreads = Math.ceil((prices + equivocations) / MIN_BLOCKS_PER_THREAD)
+  return Math.max(1, Math.min(usefulThreads, availableParallelism(), MAX_THREADS))
+}
+
+interface ValidationPoolOptions {
+  /** At least 1. */
+  readonly threads: number
+  readonly expected?: TrustSettings
 }
 
 interface Thread {
   readonly worker: Worker
-  /** Answers that are still to come, in their order. */
+  /** The batches that the worker has not finished yet. It responds to them in this order. */
   readonly pending: PromiseWithResolvers<readonly InvalidRow[]>[]
 }
 
-/** Validates rows in threads of their own: recovering signatures is nearly all the work. */
+/** Validates batches of rows in worker threads. Nearly all of the work is recovering signers, which is limited by the CPU. */
 export class ValidationPool {
   readonly #threads: readonly Thread[]
   #failure: Error | undefined
 
-  /** @param options - `threads`: at least 1 */
-  constructor({ threads, expected = {} }: { readonly threads: number; readonly expected?: TrustSettings }) {
-    this.#threads = Array.from({ length: threads }, () => {
-      const thread: Thread = { worker: new Worker(WORKER, { workerData: expected }), pending: [] }
-      thread.worker.on('message', (found: readonly InvalidRow[]) => thread.pending.shift()?.resolve(found))
-      thread.worker.on('error', (cause) => this.#fail(new Error('a thread that validates rows failed', { cause })))
-      thread.worker.on('exit', () => this.#fail(new Error('a thread that validates rows ended')))
-      return thread
-    })
+  constructor({ threads, expected = {} }: ValidationPoolOptions) {
+    this.#threads = Array.from({ length: threads }, () => this.#startThread(expected))
   }
 
   /**
-   * The false ones among `rows`, in their order.
+   * Validates rows in the least busy thread, and returns the invalid ones in the same order.
    *
-   * @throws when a thread ends by itself
+   * @throws if any thread has failed, or if the pool is closed
    */
   async validate(rows: readonly RawRow[]): Promise<readonly InvalidRow[]> {
     if (this.#failure !== undefined) throw this.#failure
-    const thread = this.#threads.reduce((least, each) => (each.pending.length < least.pending.length ? each : least))
-    const answer = Promise.withResolvers<readonly InvalidRow[]>()
-    thread.pending.push(answer)
+
+    const thread = this.#threads.reduce((a, b) => (b.pending.length < a.pending.length ? b : a))
+    const response = Promise.withResolvers<readonly InvalidRow[]>()
+    thread.pending.push(response)
     thread.worker.postMessage(rows)
-    return answer.promise
+    return response.promise
   }
 
-  /** Idempotent. */
+  /** Terminates all threads. It is safe to call this more than once. */
   async close(): Promise<void> {
-    this.#fail(new Error('the threads that validate rows are closed'))
+    this.#fail(new Error('the row validation threads are closed'))
     await Promise.all(this.#threads.map(({ worker }) => worker.terminate()))
   }
 
-  /** Rows that were not validated must not pass for true ones. */
+  #startThread(trusted: TrustSettings): Thread {
+    const worker = new Worker(WORKER_PATH, { workerData: trusted })
+    const pending: Thread['pending'] = []
+    worker.on('message', (invalidRows: readonly InvalidRow[]) => pending.shift()?.resolve(invalidRows))
+    worker.on('error', (cause) => this.#fail(new Error('a row validation thread failed', { cause })))
+    worker.on('exit', () => this.#fail(new Error('a row validation thread exited unexpectedly')))
+    return { worker, pending }
+  }
+
+  /** Rejects all pending and future batches, so that rows that were never validated can't be mistaken for valid ones. */
   #fail(error: Error): void {
     this.#failure ??= error
-    for (const { pending } of this.#threads) for (const { reject } of pending.splice(0)) reject(this.#failure)
+    for (const { pending } of this.#threads) {
+      for (const { reject } of pending.splice(0)) reject(this.#failure)
+    }
   }
 }

@@ -1,70 +1,82 @@
+/** Validates every row in a database once, for `gossip-price verify`. A running node uses `TableAudit` instead. */
 import { Readable } from 'node:stream'
 import type { RowReader } from './row-reader.ts'
 import { ROW_TABLES, type RawRow, type RowRange, type RowTable } from './row-sql.ts'
 import type { InvalidRow } from './validate-row.ts'
 
 export interface VerifiedTables {
+  /** The number of rows that were validated in each table. */
   readonly rows: Readonly<Record<RowTable, number>>
-  /** Whether more rows clash with others than are listed. */
+  /** Whether there may be more conflicting rows than were reported. */
   readonly areConflictsTruncated: boolean
 }
 
 interface VerificationOptions {
   readonly source: RowReader
-  /** The false ones among some rows, in their order. */
+  /** Returns the invalid rows in a page of rows, in the same order. */
   readonly validate: (rows: readonly RawRow[]) => Promise<readonly InvalidRow[]>
   readonly range: RowRange
-  /** How many pages are validated at once. */
+  /** The number of pages that are validated at the same time. */
   readonly concurrency: number
-  /** Called with every false row, in the order in which they lie; a row that clashes with others, once more at the end. */
-  readonly onInvalidRow: (found: InvalidRow) => void
-  /** Called with the number of rows that were validated, and their part of the blocks of both tables. */
-  readonly onProgress?: (rows: number, part: number) => void
+  /**
+   * Called for each invalid row, in the order in which the rows are stored. Rows that conflict with other rows are reported at the
+   * end, so a row can be reported twice.
+   */
+  readonly onInvalidRow: (invalidRow: InvalidRow) => void
+  /** Called after each page with the number of rows so far, and the progress as a fraction from 0 to 1. */
+  readonly onProgress?: (rowCount: number, progress: number) => void
 }
 
-/** Half a megabyte and what lies beside it: some hundreds of rows. */
+/** The rows from one query. */
+interface Page {
+  readonly table: RowTable
+  readonly rows: readonly RawRow[]
+  /** The fraction of all blocks that has been read, including this page. */
+  readonly progress: number
+}
+
+/** A page has 512 kB of blocks, plus any values that Postgres stores out of line. That is several hundred rows. */
 const BLOCKS_PER_PAGE = 64
 const MAX_CONFLICTS = 10_000
 
 /**
- * Validates every row of both tables, in constant memory. Of what is added meanwhile, that in new blocks is included.
+ * Validates every row in both tables, using a constant amount of memory. Rows that are inserted in the meantime are included if
+ * they go into new blocks.
  *
  * @throws {TableUnavailableError}
  */
 export async function verifyTables(options: VerificationOptions): Promise<VerifiedTables> {
-  const { source, validate, range, concurrency: ahead, onInvalidRow: onFalse, onProgress } = options
-  const rows = { prices: 0, equivocations: 0 }
-  // In the order of the pages, whichever thread is the first to be through.
-  const validated: AsyncIterable<[Page, readonly InvalidRow[]]> = Readable.from(readPages(options)).map(
-    async (page: Page) => [page, await validate(page.rows)],
-    { concurrency: ahead },
-  )
-  for await (const [page, found] of validated) {
-    rows[page.table] += page.rows.length
-    found.forEach(onFalse)
-    onProgress?.(rows.prices + rows.equivocations, page.part)
-  }
-  const clashes = await source.findConflicts(MAX_CONFLICTS, range)
-  clashes.forEach(onFalse)
-  return { rows, areConflictsTruncated: clashes.length >= MAX_CONFLICTS }
-}
+  const { source, validate, range, concurrency, onInvalidRow, onProgress } = options
+  const rowCounts = { prices: 0, equivocations: 0 }
 
-interface Page {
-  readonly table: RowTable
-  readonly rows: readonly RawRow[]
-  readonly part: number
+  // `Readable.map` yields its results in the order of the pages, whichever thread finishes first.
+  const results: AsyncIterable<[Page, readonly InvalidRow[]]> = Readable.from(readPages(options)).map(
+    async (page: Page) => [page, await validate(page.rows)],
+    { concurrency },
+  )
+  for await (const [page, invalidRows] of results) {
+    rowCounts[page.table] += page.rows.length
+    for (const invalidRow of invalidRows) onInvalidRow(invalidRow)
+    onProgress?.(rowCounts.prices + rowCounts.equivocations, page.progress)
+  }
+
+  const conflicts = await source.findConflicts(MAX_CONFLICTS, range)
+  for (const conflict of conflicts) onInvalidRow(conflict)
+  return { rows: rowCounts, areConflictsTruncated: conflicts.length >= MAX_CONFLICTS }
 }
 
 async function* readPages({ source, range }: VerificationOptions): AsyncGenerator<Page> {
-  let sizes = await source.blocks()
-  let blocks = 0
+  let blockCounts = await source.countBlocks()
+  let blocksRead = 0
   for (const table of ROW_TABLES) {
-    for (let from = 0; from < sizes[table]; from += BLOCKS_PER_PAGE) {
+    for (let from = 0; from < blockCounts[table]; from += BLOCKS_PER_PAGE) {
       const to = from + BLOCKS_PER_PAGE
       const rows = await source.read(table, { from, to }, range)
-      if (to >= sizes[table]) sizes = await source.blocks()
-      blocks += Math.min(to, sizes[table]) - from
-      yield { table, rows, part: blocks / (sizes.prices + sizes.equivocations) }
+      // After what seems to be the last page, check whether the table has grown.
+      if (to >= blockCounts[table]) blockCounts = await source.countBlocks()
+
+      blocksRead += Math.min(to, blockCounts[table]) - from
+      yield { table, rows, progress: blocksRead / (blockCounts.prices + blockCounts.equivocations) }
     }
   }
 }

@@ -22,7 +22,7 @@ const DATA: TrustSettings = {
 }
 const EXPECTED = createPriceRulesLookup(DATA)
 /** Why a view or a table with others below it cannot be verified. */
-const HIDDEN = /prices in .* not a table/
+const HIDDEN = /prices in .* not a plain table/
 
 function readerOf(database: TestDatabase, { url = database.url }: { readonly url?: string } = {}): RowReader {
   const reader = createRowReader({ logger: new RecordingLogger() }, { url })
@@ -271,9 +271,9 @@ describe('verifying the tables', () => {
       const { database } = await databaseWith(t, [priceRow()])
       const server = await startSilentServer(t, database.url)
       const reader = readerOf(database, { url: server.url })
-      await reader.blocks()
+      await reader.countBlocks()
       server.hang()
-      const asked = isAsked ? assert.rejects(reader.blocks()) : undefined
+      const asked = isAsked ? assert.rejects(reader.countBlocks()) : undefined
       await reader.close()
       await asked
     }
@@ -281,7 +281,7 @@ describe('verifying the tables', () => {
 
   it('reconnects after a lost connection', async (t) => {
     const { database, reader } = await databaseWith(t, [priceRow()])
-    await reader.blocks()
+    await reader.countBlocks()
     await database.endOthers()
     assert.equal((await verify(reader)).result.rows.prices, 1)
   })

@@ -13,10 +13,10 @@ it('days on which no round starts are not reported as unsigned', async () => {
     readRounds: async () => [],
   }
   const days = await verifyDays(records as SignedRecords, {
-    source: { list: async () => [], record: async () => ({}), rows: async () => [] },
+    source: { listRecords: async () => [], readRecord: async () => ({}), readRows: async () => [] },
     range: {},
     changedRows: new Set(),
-    onProblem: () => assert.fail('there are no faults'),
+    onProblem: () => assert.fail('there are no problems'),
   })
   assert.deepEqual(days.unsigned, [6])
 })
