@@ -3,84 +3,89 @@ import type { FastifyReply } from 'fastify'
 import type { Components } from '../lib/components.ts'
 import type { JsonObject } from '../lib/json.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
-import type { ApiLimits } from './server/access-control.ts'
 import { HttpProblem } from './problem.ts'
+import type { ApiLimits } from './server/access-control.ts'
 
 export interface StreamEvent {
   readonly name: string
-  /** Undefined for an event that does not belong to a pair. */
+  /** Undefined for an event that doesn't belong to a pair. */
   readonly pair: string | undefined
-  /** As it is sent to every client. */
+  /** The event in the wire format of server-sent events. It is serialized once and shared by all clients. */
   readonly text: string
 }
 
-/** The newest events with consecutive numbers. */
+const EVENT_ID_PATTERN = /^(?<bootId>[0-9A-Za-z]{1,64})-(?<number>\d{1,15})$/
+
+/** Buffers the most recent events. Events are numbered consecutively from 1, and an event's id is `BOOTID-NUMBER`. */
 export class EventHistory {
-  readonly #boot: string
+  readonly #bootId: string
   readonly #limit: number
   readonly #events: StreamEvent[] = []
-  #last = 0
+  #lastNumber = 0
 
-  /** @param boot - identifies this run of the node in event ids; letters and digits */
-  constructor(boot: string, limit: number) {
-    this.#boot = boot
+  /** @param bootId - letters and digits that identify this run of the node */
+  constructor(bootId: string, limit: number) {
+    this.#bootId = bootId
     this.#limit = limit
   }
 
-  /** The number of the newest event; 0 before the first. */
+  /** The number of the newest event, or 0 if there has been none. */
   get lastNumber(): number {
-    return this.#last
+    return this.#lastNumber
   }
 
   add(name: string, data: JsonObject): void {
-    this.#last += 1
+    this.#lastNumber += 1
     const text = `${this.formatIdLine()}event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
     this.#events.push({ name, pair: data['pair'] as string | undefined, text })
     if (this.#events.length > this.#limit) this.#events.shift()
   }
 
-  /** Undefined when it was removed, or does not exist yet. */
+  /** Returns undefined if the event is no longer buffered, or hasn't happened yet. */
   get(number: number): StreamEvent | undefined {
-    return this.#events[number - this.#oldest]
+    return this.#events[number - this.#oldestNumber]
   }
 
-  /** The id of the newest event, as a line of a stream. */
+  /** Formats the id of the newest event as a line of the stream. */
   formatIdLine(): string {
-    return `id: ${this.#boot}-${this.#last}\n`
+    return `id: ${this.#bootId}-${this.#lastNumber}\n`
   }
 
-  /** The number of the event after the one with this id; undefined when events in between are lost. */
+  /** Returns the number of the event that follows the given id, or undefined if a client can't resume there without a gap. */
   findNumberAfter(id: string): number | undefined {
-    const [, boot, digits] = /^([0-9A-Za-z]{1,64})-(\d{1,15})$/.exec(id) ?? []
-    const next = Number(digits) + 1
-    return boot === this.#boot && next >= this.#oldest && next <= this.#last + 1 ? next : undefined
+    const { bootId, number } = EVENT_ID_PATTERN.exec(id)?.groups ?? {}
+    if (bootId !== this.#bootId) return undefined
+
+    const nextNumber = Number(number) + 1
+    const canResume = nextNumber >= this.#oldestNumber && nextNumber <= this.#lastNumber + 1
+    return canResume ? nextNumber : undefined
   }
 
-  get #oldest(): number {
-    return this.#last - this.#events.length + 1
+  get #oldestNumber(): number {
+    return this.#lastNumber - this.#events.length + 1
   }
 }
 
-/** How soon a browser reconnects, milliseconds. */
-const RETRY_MS = 2_000
-/** A client that was disconnected, or reloads its page, is back by then, milliseconds. */
+/** Tells browsers how long to wait before they reconnect. */
+const RECONNECT_DELAY_MS = 2_000
+/** A client that lost its connection, or is reloading its page, is expected to be back within this time. */
 const RESUME_WINDOW_MS = 60_000
 
-const RESET = { detail: 'Events were missed: load what you show again.' }
+const RESET_DATA = { detail: 'Some events were missed: reload your data.' }
 
 interface Client {
-  /** That limits apply to. */
+  /** The key under which the limit per client is counted. See `getClientKey`. */
   readonly address: string
-  /** Whether the client is sent an event. */
+  /** Decides which events the client receives. */
   readonly accepts: (event: StreamEvent) => boolean
   readonly response: ServerResponse
-  /** The number of the event that it is sent next. */
-  next: number
+  /** The number of the next event to send to the client. */
+  nextNumber: number
 }
 
 /**
- * Server-sent events to all connected clients. Each client reads from the history at its own speed, so that a slow one uses
- * no memory; one that falls behind the history is disconnected, and resumes with the id of its last event.
+ * Sends server-sent events to all connected clients. Each client reads from the shared history at its own pace, so a slow client
+ * needs no extra memory. A client that falls behind the history is disconnected, and reconnects with the id of its last event.
  */
 export class EventPublisher {
   readonly #components: Pick<Components, 'clock' | 'counters'>
@@ -88,105 +93,125 @@ export class EventPublisher {
   readonly #history: EventHistory
   readonly #clients = new Set<Client>()
   readonly #heartbeat: ScheduledTask
-  #lastLeftAtMs = Number.NEGATIVE_INFINITY
+  /** On the monotonic clock. */
+  #lastDisconnectMs = Number.NEGATIVE_INFINITY
 
-  constructor(components: Pick<Components, 'clock' | 'counters'>, boot: string, limits: ApiLimits) {
+  constructor(components: Pick<Components, 'clock' | 'counters'>, bootId: string, limits: ApiLimits) {
     this.#components = components
     this.#limits = limits
-    this.#history = new EventHistory(boot, limits.events)
-    this.#heartbeat = new ScheduledTask(components, () => this.#sendComments())
+    this.#history = new EventHistory(bootId, limits.events)
+    this.#heartbeat = new ScheduledTask(components, () => this.#sendHeartbeats())
   }
 
   get clientCount(): number {
     return this.#clients.size
   }
 
-  /** Whether a client is connected, or left so recently that it may resume. */
+  /** Whether a client is connected, or disconnected so recently that it may still resume. */
   get hasReaders(): boolean {
-    return this.#clients.size > 0 || this.#components.clock.now().monoMs - this.#lastLeftAtMs < RESUME_WINDOW_MS
+    if (this.#clients.size > 0) return true
+    return this.#components.clock.now().monoMs - this.#lastDisconnectMs < RESUME_WINDOW_MS
   }
 
   publish(name: string, data: JsonObject): void {
     this.#history.add(name, data)
-    for (const client of this.#clients) this.#send(client)
+    for (const client of this.#clients) this.#sendPendingEvents(client)
   }
 
-  /** Sends the event after which clients load everything again, because events were missed. */
+  /** Tells all clients that events were missed, so that they reload their data. */
   reset(): void {
-    this.publish('reset', RESET)
+    this.publish('reset', RESET_DATA)
   }
 
   /**
-   * Turns a reply into an event stream: from the next event on, or from the one after `lastEventId`.
+   * Turns a reply into an event stream.
    *
-   * @param lastEventId - of the last event that the client received
-   * @throws {HttpProblem} when there are too many
+   * @param lastEventId - the id after which to resume. Without it, the stream starts with the next event.
+   * @throws {HttpProblem} if too many streams are open
    */
   open(reply: FastifyReply, lastEventId: string | undefined, reader: Pick<Client, 'address' | 'accepts'>): void {
-    this.#requireRoom(reader.address)
+    this.#assertBelowStreamLimits(reader.address)
     reply.hijack()
     const { raw: response } = reply
     for (const [name, value] of Object.entries(reply.getHeaders())) response.setHeader(name, value ?? '')
     response.writeHead(200)
 
-    const resumed = lastEventId === undefined ? undefined : this.#history.findNumberAfter(lastEventId)
-    const client: Client = { ...reader, response, next: resumed ?? this.#history.lastNumber + 1 }
+    const resumeNumber = lastEventId === undefined ? undefined : this.#history.findNumberAfter(lastEventId)
+    const client: Client = { ...reader, response, nextNumber: resumeNumber ?? this.#history.lastNumber + 1 }
     this.#clients.add(client)
     response.on('error', () => response.destroy())
-    response.on('close', () => this.#remove(client, client.next <= this.#history.lastNumber ? 'slow' : 'left'))
-    response.on('drain', () => this.#send(client))
-    response.write(`retry: ${RETRY_MS}\n`)
-    if (resumed !== undefined) response.write('\n')
-    // An id without data: the client can resume even if no event has come.
-    else if (lastEventId === undefined) response.write(`${this.#history.formatIdLine()}\n`)
-    else response.write(`${this.#history.formatIdLine()}event: reset\ndata: ${JSON.stringify(RESET)}\n\n`)
+    response.on('drain', () => this.#sendPendingEvents(client))
+    response.on('close', () => {
+      const wasBehind = client.nextNumber <= this.#history.lastNumber
+      this.#removeClient(client, wasBehind ? 'slow' : 'left')
+    })
+
+    response.write(`retry: ${RECONNECT_DELAY_MS}\n`)
+    if (resumeNumber !== undefined) {
+      response.write('\n')
+    } else if (lastEventId === undefined) {
+      // An id without any data lets the client resume even if it disconnects before its first event.
+      response.write(`${this.#history.formatIdLine()}\n`)
+    } else {
+      // The client wants to resume, but the events that it missed are gone.
+      response.write(`${this.#history.formatIdLine()}event: reset\ndata: ${JSON.stringify(RESET_DATA)}\n\n`)
+    }
+
     this.#heartbeat.runWithin(this.#limits.heartbeatMs)
-    this.#send(client)
+    this.#sendPendingEvents(client)
   }
 
-  /** Ends all streams; idempotent. */
+  /** Ends all streams. It is safe to call this more than once. */
   close(): void {
     this.#heartbeat.cancel()
     for (const client of this.#clients) {
       client.response.end()
-      this.#remove(client, 'closed')
+      this.#removeClient(client, 'closed')
     }
   }
 
-  #requireRoom(address: string): void {
+  #assertBelowStreamLimits(address: string): void {
     const { streams, streamsPerClient } = this.#limits
-    const own = [...this.#clients].filter((client) => client.address === address).length
-    if (this.#clients.size < streams && own < streamsPerClient) return
-    const detail =
-      own < streamsPerClient ? 'There are too many event streams: try again later.' : 'You have too many event streams.'
-    throw new HttpProblem(503, detail, { headers: { 'retry-after': '10' } })
+    const options = { headers: { 'retry-after': '10' } }
+    const streamsFromAddress = [...this.#clients].filter((client) => client.address === address).length
+    if (streamsFromAddress >= streamsPerClient) throw new HttpProblem(503, 'You have too many event streams.', options)
+    if (this.#clients.size >= streams) {
+      throw new HttpProblem(503, 'There are too many event streams: try again later.', options)
+    }
   }
 
-  #send(client: Client): void {
+  #sendPendingEvents(client: Client): void {
     const { response, accepts } = client
-    while (client.next <= this.#history.lastNumber) {
-      const event = this.#history.get(client.next)
-      if (event === undefined) response.destroy()
-      // It must read first what it was sent before.
-      if (event === undefined || response.writableNeedDrain) return
-      client.next += 1
+    while (client.nextNumber <= this.#history.lastNumber) {
+      const event = this.#history.get(client.nextNumber)
+      if (event === undefined) {
+        // The client has fallen behind the history.
+        response.destroy()
+        return
+      }
+      // The client hasn't read the earlier events yet. Sending continues on `drain`.
+      if (response.writableNeedDrain) return
+
+      client.nextNumber += 1
       if (accepts(event)) response.write(event.text)
     }
   }
 
   /**
-   * Comments keep connections open. They have the newest id, so that a client that is sent few events can resume, too. A
-   * client that reads nothing gets none, and is disconnected by the socket's timeout.
+   * Sends a comment to keep each connection open. It includes the newest id, so that a client whose filter accepts few events can
+   * resume too. A client that has stopped reading gets no comment, so the socket's timeout disconnects it.
    */
-  #sendComments(): void {
-    for (const { response } of this.#clients)
+  #sendHeartbeats(): void {
+    for (const { response } of this.#clients) {
       if (!response.writableNeedDrain) response.write(`: keep-alive\n${this.#history.formatIdLine()}\n`)
+    }
     if (this.#clients.size > 0) this.#heartbeat.runWithin(this.#limits.heartbeatMs)
   }
 
-  #remove(client: Client, reason: 'closed' | 'slow' | 'left'): void {
-    if (!this.#clients.delete(client)) return
-    this.#lastLeftAtMs = this.#components.clock.now().monoMs
+  #removeClient(client: Client, reason: 'closed' | 'slow' | 'left'): void {
+    const wasConnected = this.#clients.delete(client)
+    if (!wasConnected) return
+    this.#lastDisconnectMs = this.#components.clock.now().monoMs
     this.#components.counters.add('gp_http_streams_ended_total', { reason })
   }
 }

@@ -1,18 +1,22 @@
+/** Generates the OpenAPI document from the same route definitions that the server uses, so the two can't drift apart. */
 import { STATUS_CODES } from 'node:http'
 import { VERSION } from '../version.ts'
-import { type JsonSchema, ref, string } from './schemas/json-schema.ts'
 import { PARAMETERS, type ParameterName, getPathParameters } from './parameters.ts'
 import { PROBLEM_TYPE } from './problem.ts'
 import { type ApiResponse, JSON_TYPE, type Route, type Routes, STREAM_PATH, XLSX_TYPE } from './route.ts'
 import { EVENT_SCHEMAS, SCHEMAS } from './schemas/api-schemas.ts'
+import { type JsonSchema, ref, string } from './schemas/json-schema.ts'
 import { createStaticFile } from './server/static-files.ts'
 
-/** Error statuses of every route. */
-const COMMON_PROBLEMS = [400, 405, 408, 414, 421, 429, 431, 500] as const
+/** The error statuses that any route can return. */
+const COMMON_ERROR_STATUSES = [400, 405, 408, 414, 421, 429, 431, 500] as const
+
+/** These routes report a failure as plain text instead of as a problem document. */
+const HEALTH_CHECK_PATHS: ReadonlySet<string> = new Set(['/readyz', '/healthz'])
 
 /**
  * The groups of routes, in the order in which the API reference shows them. A route belongs to the last group whose pattern
- * matches its path. Names are single words, because they are part of the reference's URLs.
+ * matches its path. Each name is a single word, because it becomes part of the reference's URLs.
  */
 const TAGS = [
   { name: 'Prices', description: 'Current and past prices', paths: /^\/v1\/(?:prices|rounds)/ },
@@ -37,21 +41,24 @@ const TAGS = [
 
 /** Adds the route `/openapi.json`, which describes the given routes and itself. */
 export function withOpenApiDocument(routes: Routes): Routes {
-  let file: ApiResponse | undefined
+  let documentFile: ApiResponse | undefined
   const allRoutes: Routes = {
     ...routes,
     '/openapi.json': {
       summary: 'This reference as an OpenAPI document',
       content: { type: 'application/json' },
-      allowsOtherOrigins: true,
+      allowsCrossOrigin: true,
       hasEtag: true,
-      handle: () => (file ??= createStaticFile(JSON_TYPE, JSON.stringify(createOpenApiDocument(allRoutes)))),
+      handle() {
+        documentFile ??= createStaticFile(JSON_TYPE, JSON.stringify(createOpenApiDocument(allRoutes)))
+        return documentFile
+      },
     },
   }
   return allRoutes
 }
 
-/** The OpenAPI 3.1 document. */
+/** Creates the OpenAPI 3.1 document. Its fields that are undefined are dropped when it is serialized. */
 export function createOpenApiDocument(routes: Routes) {
   return {
     openapi: '3.1.0',
@@ -68,7 +75,7 @@ export function createOpenApiDocument(routes: Routes) {
         'field explains what went wrong.',
       license: { name: 'MIT', identifier: 'MIT' },
     },
-    // Relative to this document: a reverse proxy may serve both below a path.
+    // The URL is relative to this document, because a reverse proxy may serve the node below a path.
     servers: [{ url: '.' }],
     tags: TAGS.map(({ name, description }) => ({ name, description })),
     paths: Object.fromEntries(
@@ -78,57 +85,31 @@ export function createOpenApiDocument(routes: Routes) {
   }
 }
 
-interface Response {
+/** Maps media types to the schemas of their bodies. */
+type OpenApiContent = Record<string, { readonly schema: JsonSchema }>
+
+interface OpenApiResponse {
   readonly description: string
   readonly headers?: object | undefined
-  readonly content?: Readonly<Record<string, { readonly schema: JsonSchema }>>
+  readonly content?: OpenApiContent
 }
 
-/** Describes one route. Fields that are undefined are dropped when the document is serialized. */
-function describeOperation(path: string, route: Route) {
-  const { summary, description, query = [], required = [], content, hasEtag = false, problems = [] } = route
-  const described = {
-    ...('schema' in content ? { 'application/json': { schema: ref(content.schema).json } } : { [content.type]: TEXT }),
-    ...(query.includes('format') && { 'text/csv': TEXT, [XLSX_TYPE]: { schema: {} } }),
-  }
-  const responses: Readonly<Record<string, Response>> = {
-    200: { description: summary, headers: query.includes('cursor') ? LINK : undefined, content: described },
-    ...(hasEtag && { 304: { description: 'Not modified: the ETag matches If-None-Match' } }),
-    ...(['/readyz', '/healthz'].includes(path) && {
-      503: { description: 'The check failed. The body has one reason per line', content: described },
-    }),
-    ...Object.fromEntries([...COMMON_PROBLEMS, ...problems].map((status) => [status, describeProblemResponse(status)])),
-  }
-  const parameters = [
-    ...(path === STREAM_PATH ? [LAST_EVENT_ID] : []),
-    ...getPathParameters(path).map((name) => describeParameter(name, 'path', true)),
-    ...query.map((name) => describeParameter(name, 'query', required.includes(name))),
-  ]
-  const events = path === STREAM_PATH ? EVENTS : undefined
-  const tags = [TAGS.findLast(({ paths }) => paths.test(path))?.name ?? 'Other']
-  return { operationId: getOperationId(path), tags, summary, description, parameters, responses, 'x-events': events }
+interface OpenApiParameter {
+  readonly name: string
+  readonly in: 'path' | 'query' | 'header'
+  readonly required: boolean
+  readonly description: string
+  readonly schema: JsonSchema
 }
 
-function describeParameter(name: ParameterName, place: 'path' | 'query', required: boolean): typeof LAST_EVENT_ID {
-  const { description, schema } = PARAMETERS[name]
-  return { name, in: place, required, description, schema }
-}
-
-function describeProblemResponse(status: number): Response {
-  const content = { [PROBLEM_TYPE]: { schema: ref('Problem').json } }
-  return { description: STATUS_CODES[status] ?? 'Error', headers: PROBLEM_HEADERS[status], content }
-}
-
-const TEXT = { schema: string.json }
-
-const LINK = {
+const LINK_HEADER = {
   Link: {
     description: 'The relative URL of the next page, in the form <…>; rel="next". Absent on the last page',
-    ...TEXT,
+    schema: string.json,
   },
 }
 
-const RETRY_AFTER = {
+const RETRY_AFTER_HEADER = {
   'Retry-After': {
     description: 'The number of seconds to wait before retrying',
     required: true,
@@ -136,25 +117,86 @@ const RETRY_AFTER = {
   },
 }
 
-const PROBLEM_HEADERS: Readonly<Record<number, object>> = {
-  405: { Allow: { description: 'The supported methods', required: true, ...TEXT } },
-  429: RETRY_AFTER,
-  503: RETRY_AFTER,
+const HEADERS_BY_ERROR_STATUS: Readonly<Record<number, object>> = {
+  405: { Allow: { description: 'The supported methods', required: true, schema: string.json } },
+  429: RETRY_AFTER_HEADER,
+  503: RETRY_AFTER_HEADER,
 }
 
-/** `/v1/statements/{id}/why` is `statementsIdWhy`. */
-function getOperationId(path: string): string {
-  const words = path.replace(/^\/v1/, '').match(/[a-z]+/g) ?? []
-  return words.map((word, index) => (index === 0 ? word : word.charAt(0).toUpperCase() + word.slice(1))).join('')
-}
-
-const LAST_EVENT_ID = {
+const LAST_EVENT_ID_PARAMETER: OpenApiParameter = {
   name: 'Last-Event-ID',
   in: 'header',
   required: false,
   description:
     'The id of the last event that you received. Browsers send this header automatically when they reconnect',
-  ...TEXT,
+  schema: string.json,
 }
 
-const EVENTS = Object.fromEntries(Object.entries(EVENT_SCHEMAS).map(([event, name]) => [event, ref(name).json]))
+/** OpenAPI 3.1 can't describe server-sent events, so their schemas go into the extension `x-events`. */
+const EVENT_REFS = Object.fromEntries(Object.entries(EVENT_SCHEMAS).map(([event, name]) => [event, ref(name).json]))
+
+function describeOperation(path: string, route: Route) {
+  const tag = TAGS.findLast(({ paths }) => paths.test(path))
+  return {
+    operationId: getOperationId(path),
+    tags: [tag?.name ?? 'Other'],
+    summary: route.summary,
+    description: route.description,
+    parameters: describeParameters(path, route),
+    responses: describeResponses(path, route),
+    'x-events': path === STREAM_PATH ? EVENT_REFS : undefined,
+  }
+}
+
+/** Turns `/v1/statements/{id}/why` into `statementsIdWhy`. */
+function getOperationId(path: string): string {
+  const [firstWord = '', ...otherWords] = path.replace(/^\/v1/, '').match(/[a-z]+/g) ?? []
+  return firstWord + otherWords.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join('')
+}
+
+function describeParameters(path: string, { query = [], required = [] }: Route): readonly OpenApiParameter[] {
+  const parameters: OpenApiParameter[] = []
+  if (path === STREAM_PATH) parameters.push(LAST_EVENT_ID_PARAMETER)
+  for (const name of getPathParameters(path)) parameters.push(describeParameter(name, 'path', true))
+  for (const name of query) parameters.push(describeParameter(name, 'query', required.includes(name)))
+  return parameters
+}
+
+function describeParameter(name: ParameterName, location: 'path' | 'query', required: boolean): OpenApiParameter {
+  const { description, schema } = PARAMETERS[name]
+  return { name, in: location, required, description, schema }
+}
+
+function describeResponses(path: string, route: Route): Readonly<Record<number, OpenApiResponse>> {
+  const { summary, query = [], hasEtag = false, errorStatuses = [] } = route
+  const content = describeContent(route)
+  const isPaginated = query.includes('cursor')
+
+  const responses: Record<number, OpenApiResponse> = {
+    200: { description: summary, headers: isPaginated ? LINK_HEADER : undefined, content },
+  }
+  if (hasEtag) responses[304] = { description: 'Not modified: the ETag matches If-None-Match' }
+  if (HEALTH_CHECK_PATHS.has(path)) {
+    responses[503] = { description: 'The check failed. The body has one reason per line', content }
+  }
+  for (const status of [...COMMON_ERROR_STATUSES, ...errorStatuses]) responses[status] = describeErrorResponse(status)
+  return responses
+}
+
+/** Lists the formats of a successful response. */
+function describeContent({ content, query = [] }: Route): OpenApiContent {
+  const formats: OpenApiContent = {}
+  if ('schema' in content) formats['application/json'] = { schema: ref(content.schema).json }
+  else formats[content.type] = { schema: string.json }
+
+  if (query.includes('format')) {
+    formats['text/csv'] = { schema: string.json }
+    formats[XLSX_TYPE] = { schema: {} }
+  }
+  return formats
+}
+
+function describeErrorResponse(status: number): OpenApiResponse {
+  const content = { [PROBLEM_TYPE]: { schema: ref('Problem').json } }
+  return { description: STATUS_CODES[status] ?? 'Error', headers: HEADERS_BY_ERROR_STATUS[status], content }
+}

@@ -1,3 +1,6 @@
+/** Defines every path and query parameter of the API in one place, for both parsing requests and the OpenAPI document. */
+import { type Result, isErr } from '../lib/result.ts'
+import { stripInvisible } from '../lib/text.ts'
 import {
   DAILY_HOURS_HINT,
   TIME_FORMAT_HINT,
@@ -6,22 +9,20 @@ import {
   parseDailyHours,
   parseTime,
 } from '../lib/time.ts'
-import { stripInvisible } from '../lib/text.ts'
 import { parseAddress } from '../protocol/address.ts'
+import { HttpProblem, createParameterProblem } from './problem.ts'
 import type { JsonSchema } from './schemas/json-schema.ts'
 import { PAIR } from './schemas/price-schemas.ts'
-import { HttpProblem, createParameterProblem } from './problem.ts'
 
-/** How a parameter of requests is described and read. */
 interface Parameter<Value> {
   readonly description: string
   readonly schema: JsonSchema
-  /** What it must be, to follow `it must be`. */
+  /** Describes the valid values in error messages, following the words "it must be". */
   readonly expected: string
-  /** Undefined when the text is not valid. */
-  readonly read: (text: string) => Value | undefined
-  /** An addition to the message about an invalid text. */
-  readonly hint?: (text: string) => string | undefined
+  /** Returns undefined if the text is invalid. */
+  readonly parse: (text: string) => Value | undefined
+  /** Returns extra advice for the error message if the invalid text shows a common mistake. */
+  readonly getHint?: (text: string) => string | undefined
 }
 
 function defineIntegerParameter(
@@ -33,28 +34,33 @@ function defineIntegerParameter(
     description,
     schema: { type: 'integer', ...schema },
     expected: `a whole number from ${minimum} to ${maximum}`,
-    read(text) {
+    parse(text) {
+      if (!/^\d{1,15}$/.test(text)) return undefined
       const value = Number(text)
-      return /^\d{1,15}$/.test(text) && value >= minimum && value <= maximum ? value : undefined
+      return value >= minimum && value <= maximum ? value : undefined
     },
   }
 }
 
-/** A text of some length, which matches the pattern if there is one. */
+/** Defines a string that must satisfy the schema's `minLength`, `maxLength` and `pattern`, if it has them. */
 function defineStringParameter(
   description: string,
   { expected, ...schema }: JsonSchema & { readonly expected: string },
 ): Parameter<string> {
   const { minLength = 0, maxLength = Infinity, pattern = '' } = schema
-  const expression = new RegExp(pattern, 'u')
+  const regex = new RegExp(pattern, 'u')
   return {
     description,
     schema: { type: 'string', ...schema },
     expected,
-    read: (text) => (text.length >= minLength && text.length <= maxLength && expression.test(text) ? text : undefined),
+    parse(text) {
+      const isValid = text.length >= minLength && text.length <= maxLength && regex.test(text)
+      return isValid ? text : undefined
+    },
   }
 }
 
+/** Defines a date or a time, whose value is in milliseconds since the Unix epoch. */
 function defineTimeParameter(description: string): Parameter<number> {
   const maxLength = 40
   return {
@@ -66,18 +72,26 @@ function defineTimeParameter(description: string): Parameter<number> {
       examples: ['2026-01-31', '2026-01-31T12:00:00Z'],
     },
     expected: TIME_FORMAT_HINT,
-    read: (text) => (text.length <= maxLength ? parseTime(text) : undefined),
-    // An unencoded plus sign is decoded as a space.
-    hint: (text) => (/:[\d.]+ \d\d(?::?\d\d)?$/.test(text) ? 'write the + of an offset as %2B' : undefined),
+    parse: (text) => (text.length <= maxLength ? parseTime(text) : undefined),
+    getHint(text) {
+      // In a URL, an unencoded plus sign is decoded as a space.
+      const hasSpaceBeforeOffset = /:[\d.]+ \d\d(?::?\d\d)?$/.test(text)
+      return hasSpaceBeforeOffset ? 'write the + of an offset as %2B' : undefined
+    },
   }
 }
 
+function parseBoolean(text: string): boolean | undefined {
+  if (text === 'true') return true
+  if (text === 'false') return false
+  return undefined
+}
+
 const FORMATS = ['json', 'csv', 'xlsx'] as const
-export const EXPECTED_CURSOR = 'the "next" of an earlier page of the same list'
+export const EXPECTED_CURSOR = 'the "next" value from an earlier page of the same list'
 export const DEFAULT_PAGE_SIZE = 100
 export const MAX_PAGE_SIZE = 500
 
-/** All parameters of requests, by name. */
 export const PARAMETERS = {
   id: defineStringParameter(
     'The id of a statement, or a prefix of it: 0x followed by 6 to 64 hexadecimal digits, in either case',
@@ -86,21 +100,21 @@ export const PARAMETERS = {
       pattern: '^0x[0-9a-fA-F]{6,64}$',
     },
   ),
-  // Lasts until the year 2286 with rounds of one second.
+  // Even with one-second rounds, this maximum is not reached until the year 2286.
   round: defineIntegerParameter('The round number', { minimum: 0, maximum: 9_999_999_999 }),
   pair: defineStringParameter(PAIR.description, {
-    expected: 'BASE-QUOTE in capitals, as ETH-USD',
+    expected: 'BASE-QUOTE in capital letters, for example ETH-USD',
     pattern: PAIR.pattern,
   }),
   day: defineStringParameter(
     "A UTC day followed by .json, for example 2026-01-31.json. In a simulated network, use the day's number",
     {
-      expected: 'a day and .json, as 2026-01-31.json',
+      expected: 'a day followed by .json, for example 2026-01-31.json',
       pattern: String.raw`^(?:\d{4}-\d\d-\d\d|\d{1,9})\.json$`,
     },
   ),
   stamp: defineStringParameter('A UTC day followed by .tsr or .json, for example 2026-01-31.tsr', {
-    expected: 'a day and .json or .tsr, as 2026-01-31.tsr',
+    expected: 'a day followed by .json or .tsr, for example 2026-01-31.tsr',
     pattern: String.raw`^(?:\d{4}-\d\d-\d\d|\d{1,9})\.(?:json|tsr)$`,
   }),
   from: defineTimeParameter(
@@ -122,21 +136,24 @@ export const PARAMETERS = {
       'The time zone in which days start and end: UTC or an IANA name. `from` and `to` are days in this time zone',
     schema: { type: 'string', default: 'UTC', examples: ['Asia/Tokyo'] },
     expected: TIME_ZONE_HINT,
-    read: (text) => (isTimeZone(text) ? text : undefined),
+    parse: (text) => (isTimeZone(text) ? text : undefined),
   },
   hours: {
     description: 'Include only the rounds that start within these hours of each day, in `timezone`',
     schema: { type: 'string', pattern: String.raw`^\d\d:\d\d-\d\d:\d\d$`, examples: ['15:00-16:00'] },
     expected: DAILY_HOURS_HINT,
-    read: parseDailyHours,
+    parse: parseDailyHours,
   },
   proposer: {
     description:
       'Include only prices that this address proposed. It must be all lowercase, all uppercase, or have a valid EIP-55 checksum',
     schema: { type: 'string', pattern: '^0x[0-9a-fA-F]{40}$' },
     expected: '0x and 40 hexadecimal digits',
-    read: parseAddress,
-    hint: (text) => (parseAddress(text.toLowerCase()) === undefined ? undefined : 'its checksum (EIP-55) is wrong'),
+    parse: parseAddress,
+    getHint(text) {
+      const isValidInLowercase = parseAddress(text.toLowerCase()) !== undefined
+      return isValidInLowercase ? 'its checksum (EIP-55) is wrong' : undefined
+    },
   },
   limit: defineIntegerParameter('The maximum number of items per page', {
     minimum: 1,
@@ -153,14 +170,14 @@ export const PARAMETERS = {
     description: 'Whether to include a proof with each price',
     schema: { type: 'boolean', default: false },
     expected: 'true or false',
-    read: (text) => (text === 'true' || text === 'false' ? text === 'true' : undefined),
+    parse: parseBoolean,
   },
   format: {
     description:
       'The response format. `csv` is RFC 4180 with a header row. `xlsx` is an Excel workbook that contains the whole range instead of one page',
     schema: { type: 'string', enum: FORMATS, default: 'json' },
     expected: FORMATS.join(' or '),
-    read: (text) => FORMATS.find((format) => format === text),
+    parse: (text) => FORMATS.find((format) => format === text),
   },
   lastEventId: defineStringParameter(
     'An alternative to the Last-Event-ID header, for clients that cannot set headers. The header takes precedence',
@@ -170,58 +187,80 @@ export const PARAMETERS = {
 
 export type ParameterName = keyof typeof PARAMETERS
 
-/** The names in the braces of a path. */
-export function getPathParameters(path: string): readonly ParameterName[] {
-  return [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => name as ParameterName)
-}
-
-/** The values of the parameters that a request has. */
+/** The parsed values of a request's parameters. */
 export type ParameterValues = {
-  readonly [Name in ParameterName]?: NonNullable<ReturnType<(typeof PARAMETERS)[Name]['read']>>
+  readonly [Name in ParameterName]?: NonNullable<ReturnType<(typeof PARAMETERS)[Name]['parse']>>
 }
 
-/** How many faults of one request are listed. */
+/** Returns the names of the parameters in a route's path, for example `id` for `/v1/prices/{id}`. */
+export function getPathParameters(path: string): readonly ParameterName[] {
+  return Array.from(path.matchAll(/\{(?<name>\w+)\}/g), ({ groups }) => groups?.['name'] as ParameterName)
+}
+
+/** An entry in the `errors` field of a problem document. */
+interface ParameterError {
+  readonly parameter: string
+  readonly detail: string
+}
+
+// These limits keep an error response small, whatever the request contains.
 const MAX_REPORTED_ERRORS = 8
+const MAX_REPORTED_NAME_LENGTH = 64
 
 /**
- * Reads the parameters in the query or the path of a request.
+ * Parses the query parameters or the path parameters of a request.
  *
- * @param known - the names that the route has
- * @param required - those that the request must have
- * @throws {HttpProblem} when some are wrong or unknown
+ * @param rawValues - the strings that the client sent. A parameter that was repeated has an array of them.
+ * @param supportedNames - the parameters that the route accepts
+ * @param requiredNames - the parameters that the request must include
+ * @throws {HttpProblem} if any parameter is invalid, unknown or missing
  */
 export function parseParameters(
-  given: object,
-  known: readonly ParameterName[],
-  required: readonly ParameterName[] = [],
+  rawValues: object,
+  supportedNames: readonly ParameterName[],
+  requiredNames: readonly ParameterName[] = [],
 ): ParameterValues {
-  const faults: { readonly parameter: string; readonly detail: string }[] = []
-  const parameters: Partial<Record<ParameterName, unknown>> = {}
-  for (const [parameter, text] of Object.entries(given)) {
-    const name = known.find((each) => each === parameter)
+  const values: Partial<Record<ParameterName, unknown>> = {}
+  const errors: ParameterError[] = []
+
+  for (const [rawName, rawValue] of Object.entries(rawValues)) {
+    const name = supportedNames.find((supported) => supported === rawName)
     if (name === undefined) {
-      faults.push({
-        parameter: parameter.slice(0, 64),
-        detail: `it is unknown; there are ${known.join(', ') || 'none'}`,
-      })
-    } else if (typeof text === 'string') {
-      parameters[name] = PARAMETERS[name].read(stripInvisible(text))
-      if (parameters[name] === undefined)
-        faults.push({ parameter, detail: describeExpectedValue(PARAMETERS[name], text) })
-    } else faults.push({ parameter, detail: 'it is given more than once' })
+      const detail = `it is unknown (supported parameters: ${supportedNames.join(', ') || 'none'})`
+      errors.push({ parameter: rawName.slice(0, MAX_REPORTED_NAME_LENGTH), detail })
+      continue
+    }
+
+    const result = parseParameter(PARAMETERS[name], rawValue)
+    if (isErr(result)) errors.push({ parameter: name, detail: result.error })
+    else values[name] = result.value
   }
-  for (const parameter of required.filter((name) => !Object.hasOwn(given, name))) {
-    faults.push({ parameter, detail: `it is missing: it must be ${PARAMETERS[parameter].expected}` })
+
+  for (const name of requiredNames) {
+    if (Object.hasOwn(rawValues, name)) continue
+    errors.push({ parameter: name, detail: `it is missing: it must be ${PARAMETERS[name].expected}` })
   }
-  const [first] = faults
-  if (first === undefined) return parameters as ParameterValues
-  if (faults.length === 1) throw createParameterProblem(first.parameter, first.detail)
-  const errors = faults.slice(0, MAX_REPORTED_ERRORS)
-  const names = errors.map(({ parameter }) => parameter).join(', ')
-  throw new HttpProblem(400, `The request has parameters that are wrong: ${names}.`, { members: { errors } })
+
+  if (errors.length > 0) throw createParametersProblem(errors)
+  return values as ParameterValues
 }
 
-function describeExpectedValue({ expected, hint }: Parameter<unknown>, text: string): string {
-  const more = hint?.(text)
-  return `it must be ${expected}${more === undefined ? '' : `; ${more}`}`
+function parseParameter(parameter: Parameter<unknown>, rawValue: unknown): Result<{ readonly value: unknown }> {
+  if (typeof rawValue !== 'string') return { error: 'it is given more than once' }
+
+  const value = parameter.parse(stripInvisible(rawValue))
+  if (value !== undefined) return { value }
+
+  const hint = parameter.getHint?.(rawValue)
+  const message = `it must be ${parameter.expected}`
+  return { error: hint === undefined ? message : `${message}; ${hint}` }
+}
+
+function createParametersProblem(allErrors: readonly ParameterError[]): HttpProblem {
+  const [first] = allErrors
+  if (first !== undefined && allErrors.length === 1) return createParameterProblem(first.parameter, first.detail)
+
+  const errors = allErrors.slice(0, MAX_REPORTED_ERRORS)
+  const names = errors.map(({ parameter }) => parameter).join(', ')
+  return new HttpProblem(400, `The request has invalid parameters: ${names}.`, { extraFields: { errors } })
 }

@@ -1,54 +1,57 @@
+/** The types with which routes are declared. A route is plain data plus a handler, and doesn't depend on the HTTP server. */
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
 import type { FastifyReply } from 'fastify'
 import type { ParameterName, ParameterValues } from './parameters.ts'
 import type { SchemaName } from './schemas/api-schemas.ts'
 
-/** By path, with parameters in braces, as in the OpenAPI document. */
+/** Routes keyed by path. Path parameters are written in braces as in OpenAPI, for example `/v1/prices/{id}`. */
 export type Routes<Kind extends Endpoint = Route> = Readonly<Record<string, Kind>>
 
-/** How the server answers at a path. */
+/** Anything that the server serves at a path, including pages and static files. */
 export interface Endpoint {
-  /** Query parameters; paths outside `/v1/` have none. */
+  /** The supported query parameters. Only paths below `/v1/` can have any. */
   readonly query?: readonly ParameterName[]
-  /** Those of them without which there is no answer. */
+  /** The query parameters that every request must include. */
   readonly required?: readonly ParameterName[]
-  /** What a request costs its client. @default 1 */
+  /** How much a request counts toward its client's rate limit. Defaults to 1. */
   readonly cost?: number
-  /** Whether pages of other origins may read it: prices, and nothing about the node. */
-  readonly allowsOtherOrigins?: boolean
+  /** Whether pages on other origins may read the response. That is allowed for prices, but not for anything about the node. */
+  readonly allowsCrossOrigin?: boolean
   readonly handle: (request: ApiRequest) => ApiResponse | Promise<ApiResponse>
 }
 
-/** An endpoint of the API, and how the OpenAPI document describes it. */
+/** An endpoint that is part of the API, with its description for the OpenAPI document. */
 export interface Route extends Endpoint {
   readonly summary: string
   readonly description?: string
-  /** The schema of a JSON response, or the media type of another one. */
+  /** The name of the response's JSON schema, or its media type if it is not JSON. */
   readonly content: { readonly schema: SchemaName } | { readonly type: string }
-  /** Error statuses in addition to those of every route. */
-  readonly problems?: readonly number[]
-  /** Whether clients may keep the response, and ask whether it has changed. */
+  /** The error statuses that the route can return, in addition to those that any route can. */
+  readonly errorStatuses?: readonly number[]
+  /** Whether the response has an ETag, so that clients can cache and revalidate it. */
   readonly hasEtag?: boolean
 }
 
-/** A request whose parameters are valid. */
+/** A request whose parameters have been validated. */
 export interface ApiRequest {
-  /** Of path and query. */
+  /** The parsed path and query parameters. */
   readonly parameters: ParameterValues
-  /** The query as it was sent. */
+  /** The query parameters as the client sent them. */
   readonly query: Readonly<Record<string, string>>
   readonly headers: IncomingHttpHeaders
-  /** Of the client, as a trusted proxy names it. */
+  /** The client's IP address. Behind a trusted proxy, it is the address that the proxy forwarded. */
   readonly ip: string | undefined
 }
 
 export interface ApiResponse {
+  /** Defaults to 200. */
   readonly status?: number
+  /** The Content-Type. */
   readonly type: string
-  /** A function takes the connection over. */
+  /** If this is a function, it takes over the connection and writes the response itself. */
   readonly body: string | Buffer | Readable | ((reply: FastifyReply) => Promise<void>)
-  /** With `etag`, clients that have it get a 304. */
+  /** If these include an `etag`, a client that already has that version gets status 304. */
   readonly headers?: Readonly<Record<string, string>>
 }
 
@@ -57,7 +60,7 @@ export const HTML_TYPE = 'text/html; charset=utf-8'
 export const XLSX_TYPE = 'application/vnd.openxmlformats-officedocument.spreadsheetml.sheet'
 export const STREAM_PATH = '/v1/stream'
 
-/** Routes that have some members in common, unless they say otherwise. */
+/** Applies the same default fields to several routes. A route's own fields take precedence. */
 export function withDefaults(defaults: Partial<Route>, routes: Routes): Routes {
   return Object.fromEntries(Object.entries(routes).map(([path, route]) => [path, { ...defaults, ...route }]))
 }

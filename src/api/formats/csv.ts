@@ -1,7 +1,7 @@
 import type { JsonObject } from '../../lib/json.ts'
 import { dayFields } from '../schemas/price-schemas.ts'
 
-/** Columns of prices and of rounds; each is a member of their JSON. */
+// The columns of CSV files and spreadsheets. Each column is named after the JSON field that it shows.
 export const PRICE_COLUMNS = [
   'observedTime',
   'pair',
@@ -19,20 +19,34 @@ export const PRICE_COLUMNS = [
 export const ROUND_COLUMNS = ['time', 'pair', 'price', 'round', 'id', 'final', 'median'] as const
 export const DAY_COLUMNS: readonly string[] = Object.keys(dayFields)
 
-/** Comma-separated values. @see https://www.rfc-editor.org/rfc/rfc4180 */
+/**
+ * Formats rows as comma-separated values. Null and undefined become empty fields.
+ *
+ * @see https://www.rfc-editor.org/rfc/rfc4180
+ */
 export function formatCsv(
   columns: readonly string[],
   rows: readonly JsonObject[],
   { hasHeader = true }: { readonly hasHeader?: boolean } = {},
 ): string {
-  // Of null, `join` makes an empty field.
-  const lines = rows.map((row) => columns.map((column) => [row[column]].join('')))
-  const all = hasHeader ? [columns, ...lines] : lines
-  return all.map((fields) => `${fields.map(escapeCsvField).join(',')}\r\n`).join('')
+  const header = hasHeader ? formatCsvLine(columns) : ''
+  const lines = rows.map((row) => formatCsvLine(columns.map((column) => formatCsvValue(row[column]))))
+  return header + lines.join('')
 }
 
-/** Spreadsheets evaluate text that begins like a formula, which only a forged row can have: a quote prevents that. */
-function escapeCsvField(text: string): string {
-  const safe = /^[=+\-@\t\r\n]/.test(text) ? `'${text}` : text
-  return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe
+function formatCsvValue(value: unknown): string {
+  return String((value as string | number | boolean | null | undefined) ?? '')
+}
+
+function formatCsvLine(fields: readonly string[]): string {
+  return `${fields.map(escapeCsvField).join(',')}\r\n`
+}
+
+function escapeCsvField(field: string): string {
+  // A leading apostrophe stops spreadsheets from evaluating a field as a formula. Only a forged row can contain such a field.
+  const looksLikeFormula = /^[=+\-@\t\r\n]/.test(field)
+  const safeField = looksLikeFormula ? `'${field}` : field
+
+  const needsQuotes = /[",\r\n]/.test(safeField)
+  return needsQuotes ? `"${safeField.replaceAll('"', '""')}"` : safeField
 }

@@ -1,24 +1,27 @@
-import type { CommittedRow, CommittedRound, LatestRound, PriceAtTime, RoundPrice } from '../../db/read/price-reader.ts'
+/** Converts rows and rounds from the database to the JSON that the API returns. `schemas/price-schemas.ts` describes that JSON. */
+import type { CommittedRound, CommittedRow, LatestRound, PriceAtTime, RoundPrice } from '../../db/read/price-reader.ts'
 import type { PriceDayProof } from '../../protocol/days/day-proof.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import { type Attestation, type PriceStatement, listSignatures } from '../../protocol/statement.ts'
 import { toPriceTypedData } from '../../protocol/typed-data.ts'
-import type { proposalFields } from '../schemas/price-schemas.ts'
 import type { ApiJson } from '../schemas/api-schemas.ts'
+import type { proposalFields } from '../schemas/price-schemas.ts'
 
 const EARLIEST_MS = 0
 const LATEST_MS = Date.UTC(9999, 11, 31, 23, 59, 59, 999)
 
-/** A time in RFC 3339. A forged row may hold any number: it becomes the nearest time with a year of four digits. */
-export function formatApiTime(ms: number): string {
-  return new Date(Math.min(LATEST_MS, Math.max(EARLIEST_MS, ms))).toISOString()
+/** Formats a time as in RFC 3339. A forged row can contain any number, so the time is clamped to the years 1970 to 9999. */
+export function formatApiTime(timeMs: number): string {
+  const clampedMs = Math.min(LATEST_MS, Math.max(EARLIEST_MS, timeMs))
+  return new Date(clampedMs).toISOString()
 }
 
+/** Converts an optional duration to a JSON integer. */
 export function roundOrNull(ms: number | undefined): number | null {
   return ms === undefined ? null : Math.round(ms)
 }
 
-/** What a proposer says. */
+/** Returns the signed fields of a statement, except for its network. */
 export function toStatementFields(statement: PriceStatement): Pick<ApiJson<'Price'>, keyof typeof proposalFields> {
   const { pair, price, round, observedAt, source, proposer } = statement
   return { pair, price: formatPrice(price), round, observedTime: formatApiTime(observedAt), source, proposer }
@@ -38,7 +41,7 @@ export function toPriceJson({ attestation, lastSignedAtMs, createdAtMs, excluded
   }
 }
 
-/** Typed data and signatures, which any Ethereum library can check, and all that `gossip-price verify FILE` needs. */
+/** A proof contains everything that `gossip-price verify FILE` needs, in a format that any Ethereum library can verify too. */
 function toProofJson({ id, statement, signatures }: Attestation, signedDay?: PriceDayProof): ApiJson<'Proof'> {
   const { network } = statement
   const proof = { id, network, typedData: toPriceTypedData(statement), signatures: listSignatures(signatures) }
@@ -49,73 +52,78 @@ export function toProvedPriceJson(price: CommittedRow, signedDay?: PriceDayProof
   return { ...toPriceJson(price), proof: toProofJson(price.attestation, signedDay) }
 }
 
-/** The proof of a statement with a quorum whose row is not written yet: its slot can still be disputed. */
+/**
+ * Returns the extra fields for a statement that has a quorum but no row yet. It is provisional because it can still be disputed.
+ *
+ * @param quorum - undefined if the statement has no quorum, in which case there are no extra fields
+ */
 export function toProvisionalFields(
   quorum: Attestation | undefined,
 ): Pick<ApiJson<'Statement'>, 'provisional' | 'proof'> {
   return quorum === undefined ? {} : { provisional: true, proof: toProofJson(quorum) }
 }
 
-/** @param options - `proof`: whether to add the proof of the round's price */
+interface ProofOption {
+  /** Whether to include the proof of the round's price. */
+  readonly proof: boolean
+}
+
 export function toRoundJson(
   committed: CommittedRound,
-  { proof, intervalMs }: { readonly proof: boolean; readonly intervalMs: number },
+  { proof, intervalMs }: ProofOption & { readonly intervalMs: number },
 ): ApiJson<'Round'> {
   const { round, proposals } = committed
-  return {
+  const { attestation } = committed.price
+  const json = {
     ...toRoundPriceJson(committed),
     startTime: formatApiTime(round * intervalMs),
     endTime: formatApiTime((round + 1) * intervalMs),
     prices: proposals.map(({ price }) => price),
     proposers: proposals.map(({ proposer }) => proposer),
-    signers: [...committed.price.attestation.signatures.keys()].toSorted(),
-    ...(proof && { proof: toProofJson(committed.price.attestation) }),
+    signers: [...attestation.signatures.keys()].toSorted(),
   }
+  return proof ? { ...json, proof: toProofJson(attestation) } : json
 }
 
-export function toLatestJson(
-  latest: LatestRound,
-  { proof }: { readonly proof: boolean },
-): ApiJson<'Latest'>['latest'][number] {
-  const { prices } = latest
-  const observed = prices.map(({ attestation }) => attestation.statement.observedAt)
-  return {
+export function toLatestJson(latest: LatestRound, { proof }: ProofOption): ApiJson<'Latest'>['latest'][number] {
+  const observedTimes = latest.prices.map(({ attestation }) => attestation.statement.observedAt)
+  const json = {
     ...toRoundPriceJson(latest),
-    observedTime: formatApiTime(Math.max(...observed)),
-    prices: prices.map(toPriceJson),
-    ...(proof && { proof: toProofJson(latest.price.attestation) }),
+    observedTime: formatApiTime(Math.max(...observedTimes)),
+    prices: latest.prices.map(toPriceJson),
   }
+  return proof ? { ...json, proof: toProofJson(latest.price.attestation) } : json
 }
 
-/** The price at a moment with its proof; undefined if there is none, for which {@link describeMissingPrice} says why. */
+/** Converts the price at a given time, with its proof. Returns undefined if there is none: see {@link describeMissingPrice}. */
 export function toPriceAtJson(
-  { price, isFinal }: Pick<PriceAtTime, 'price' | 'isFinal'>,
+  { price: roundPrice, isFinal }: Pick<PriceAtTime, 'price' | 'isFinal'>,
   signedDay?: PriceDayProof,
 ): ApiJson<'PriceAt'> | undefined {
-  return price && { ...toRoundPriceJson({ ...price, isFinal }), proof: toProofJson(price.price.attestation, signedDay) }
+  if (roundPrice === undefined) return undefined
+  return {
+    ...toRoundPriceJson({ ...roundPrice, isFinal }),
+    proof: toProofJson(roundPrice.price.attestation, signedDay),
+  }
 }
 
-/** Why there is no price at a moment: names the gap. */
+/** Explains why there is no price at a given time, and when the nearest prices were observed. */
 export function describeMissingPrice({ pair, timeMs, maxAgeMs, isFuture, beforeMs, afterMs }: PriceAtTime): string {
   const time = formatApiTime(timeMs)
   if (isFuture) return `There is no price at ${time} yet: this time is in the future.`
-  const before =
-    beforeMs === undefined
-      ? 'none was observed before'
-      : `the last one before was observed at ${formatApiTime(beforeMs)}, more than ${maxAgeMs / 1_000} s earlier`
+
+  let before = 'none was observed before'
+  if (beforeMs !== undefined) {
+    before = `the last one before was observed at ${formatApiTime(beforeMs)}, more than ${maxAgeMs / 1_000} s earlier`
+  }
   const after = afterMs === undefined ? 'there is none after it' : `the first one after it at ${formatApiTime(afterMs)}`
   return `${pair} has no price at ${time}: ${before}, and ${after}.`
 }
 
-/** What all lists have of a round. */
-export function toRoundPriceJson({
-  pair,
-  round,
-  price,
-  isFinal,
-  median,
-}: RoundPrice): Omit<ApiJson<'PriceAt'>, 'proof'> {
-  const { id, statement } = price.attestation
+/** Returns the fields that every representation of a round's price has. */
+export function toRoundPriceJson(roundPrice: RoundPrice): Omit<ApiJson<'PriceAt'>, 'proof'> {
+  const { pair, round, isFinal, median } = roundPrice
+  const { id, statement } = roundPrice.price.attestation
   const time = formatApiTime(statement.observedAt)
   return { pair, round, price: formatPrice(statement.price), id, time, final: isFinal, median }
 }

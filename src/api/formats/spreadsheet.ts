@@ -3,42 +3,77 @@ import type { ReadableStream } from 'node:stream/web'
 import { type CellValue, writeXlsxStream } from 'hucre/xlsx'
 import type { JsonObject } from '../../lib/json.ts'
 
-/** How the columns of csv.ts that are text in JSON become cells; the others are what they are in JSON. */
-const TIME = { width: 20, numFmt: 'yyyy-mm-dd hh:mm:ss', read: (text: string) => new Date(text) }
-const DAY = { ...TIME, width: 12, numFmt: 'yyyy-mm-dd' }
-const PRICE = { width: 14, numFmt: '0.0###############', read: Number }
-const KINDS: Readonly<Record<string, typeof TIME | typeof PRICE>> = {
-  ...Object.fromEntries(['at', 'time', 'observedTime', 'lastSignedTime', 'createdTime'].map((name) => [name, TIME])),
-  ...Object.fromEntries(['price', 'median', 'open', 'high', 'low', 'close', 'mean'].map((name) => [name, PRICE])),
-  day: DAY,
+/** How to store a column whose JSON values are strings as dates or numbers. */
+interface ColumnFormat {
+  /** In characters. */
+  readonly width: number
+  /** An Excel number format. */
+  readonly numFmt: string
+  readonly parse: (text: string) => Date | number
 }
 
-interface Spreadsheet {
+const TIME_FORMAT: ColumnFormat = { width: 20, numFmt: 'yyyy-mm-dd hh:mm:ss', parse: (text) => new Date(text) }
+const DAY_FORMAT: ColumnFormat = { width: 12, numFmt: 'yyyy-mm-dd', parse: (text) => new Date(text) }
+const PRICE_FORMAT: ColumnFormat = { width: 14, numFmt: '0.0###############', parse: Number }
+
+/** The values of all other columns are stored with the type that they have in JSON. */
+const COLUMN_FORMATS: Readonly<Record<string, ColumnFormat>> = {
+  at: TIME_FORMAT,
+  time: TIME_FORMAT,
+  observedTime: TIME_FORMAT,
+  lastSignedTime: TIME_FORMAT,
+  createdTime: TIME_FORMAT,
+  day: DAY_FORMAT,
+  price: PRICE_FORMAT,
+  median: PRICE_FORMAT,
+  open: PRICE_FORMAT,
+  high: PRICE_FORMAT,
+  low: PRICE_FORMAT,
+  close: PRICE_FORMAT,
+  mean: PRICE_FORMAT,
+}
+
+/** Excel's default width is too narrow for a pair, and would show `ETH-US`. */
+const DEFAULT_COLUMN_WIDTH = 12
+
+interface SpreadsheetOptions {
   readonly columns: readonly string[]
   readonly rows: AsyncIterable<JsonObject> | Iterable<JsonObject>
-  /** Of days. Excel knows no time zones, so the headings name them. @default 'UTC' */
+  /** The time zone of the column `day`, which defaults to UTC. */
   readonly timezone?: string | undefined
 }
 
 /**
- * An Excel workbook (.xlsx) with numbers and dates, which programs show in the format of their language. Rows are read as
- * fast as the result is, so that it can have any length. Text is never evaluated.
+ * Streams rows as an Excel workbook (.xlsx). Prices and times are real numbers and dates, so spreadsheet programs display them in
+ * the user's locale, and text is never evaluated as a formula. Rows are read only as fast as the stream is consumed, so there
+ * can be any number of them.
  */
-export function createSpreadsheet({ columns, rows, timezone = 'UTC' }: Spreadsheet): Readable {
-  async function* cells(): AsyncGenerator<CellValue[]> {
-    for await (const row of rows) {
-      yield columns.map((column) => {
-        const value = row[column] as CellValue
-        return typeof value === 'string' ? (KINDS[column]?.read(value) ?? value) : value
-      })
-    }
+export function createSpreadsheet({ columns, rows, timezone = 'UTC' }: SpreadsheetOptions): Readable {
+  async function* generateCells(): AsyncGenerator<CellValue[]> {
+    for await (const row of rows) yield columns.map((column) => toCellValue(column, row[column] as CellValue))
   }
-  const described = columns.map((column) => {
-    // A cell that is too long for its column is cut: ETH-US.
-    const { read, width = 12, ...format } = KINDS[column] ?? {}
-    const header = read === TIME.read ? `${column} (${column === 'day' ? timezone : 'UTC'})` : column
-    return { header, width: Math.max(width, header.length + 2), ...format }
+
+  const stream = writeXlsxStream(generateCells(), {
+    name: 'prices',
+    columns: columns.map((column) => defineColumn(column, timezone)),
+    freezePane: { rows: 1 },
   })
-  const stream = writeXlsxStream(cells(), { name: 'prices', columns: described, freezePane: { rows: 1 } })
   return Readable.fromWeb(stream as ReadableStream)
+}
+
+function toCellValue(column: string, value: CellValue): CellValue {
+  const format = COLUMN_FORMATS[column]
+  return format !== undefined && typeof value === 'string' ? format.parse(value) : value
+}
+
+function defineColumn(column: string, timezone: string): { header: string; width: number; numFmt?: string } {
+  const format = COLUMN_FORMATS[column]
+
+  // Excel's dates have no time zone, so the header specifies it.
+  let header = column
+  if (format === TIME_FORMAT) header = `${column} (UTC)`
+  if (format === DAY_FORMAT) header = `${column} (${timezone})`
+
+  const width = Math.max(format?.width ?? DEFAULT_COLUMN_WIDTH, header.length + 2)
+  return format === undefined ? { header, width } : { header, width, numFmt: format.numFmt }
 }

@@ -5,22 +5,19 @@ import { isErr } from '../../lib/result.ts'
 import { encodeUtf8 } from '../../lib/text.ts'
 import { MAX_ROUND } from '../../protocol/days/day-record.ts'
 import { toBase64 } from '../../protocol/hex.ts'
-import {
-  type SignedVersionJson,
-  parseNetworkVersion,
-  toSignedVersionJson,
-} from '../../protocol/members/version-json.ts'
+import { getJsonFields } from '../../protocol/json-schemas.ts'
+import { parseNetworkVersion, toSignedVersionJson } from '../../protocol/members/version-json.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'
 import { formatSignerNames } from '../../protocol/proofs/readable-text.ts'
 import { parseReportedSigners } from '../../protocol/signer-set.ts'
 import { PACKAGE_DIRECTORY } from '../../version.ts'
-import { Html, html } from './html.ts'
 import type { NodeView } from '../node-view.ts'
 import { type ApiResponse, HTML_TYPE } from '../route.ts'
 import type { ApiJson } from '../schemas/api-schemas.ts'
+import { Html, html } from './html.ts'
 import { type SiteHeaderOptions, renderSiteHeader } from './site-header.ts'
 
-/** What is built into the page: some fields of `/v1/network`, and the response of `/v1/network/versions`. */
+/** The data that is embedded in the page: some fields of `/v1/network`, and the response of `/v1/network/versions`. */
 export type CheckPageNetwork = Pick<ApiJson<'Network'>, 'network' | 'client'> & {
   /** Missing in responses from release 0.4. */
   readonly stampRoots?: readonly string[]
@@ -40,9 +37,17 @@ export async function createCheckPage(
 ): Promise<{ readonly text: string; readonly policy: string }> {
   const script = await readBuildOutput('check/check.js')
   const style = await readBuildOutput('check/style.css')
-  // The font is embedded, so waiting for it costs nothing.
+  // The font is embedded, so blocking on it causes no delay.
   const css = style.replaceAll('font-display:optional', 'font-display:block')
-  const policy = `default-src 'none'; script-src ${formatCspHash(script)}; style-src ${formatCspHash(css)}; font-src data:; base-uri 'none'; form-action 'none'`
+  const policy = [
+    "default-src 'none'",
+    `script-src ${formatCspHash(script)}`,
+    `style-src ${formatCspHash(css)}`,
+    'font-src data:',
+    "base-uri 'none'",
+    "form-action 'none'",
+  ].join('; ')
+
   const json = JSON.stringify(network).replaceAll('<', String.raw`\u003c`)
   const fingerprint = network.client?.pin
   const logo = new Html(await readBuildOutput('dashboard/favicon.svg'))
@@ -97,7 +102,7 @@ export async function createCheckPage(
   return { text, policy }
 }
 
-/** The page that checks files, as a node serves it. */
+/** Creates the response for `/check`, with this node's network embedded as the one to trust. */
 export async function createCheckPageResponse(view: NodeView): Promise<ApiResponse> {
   const { network, client, stampRoots, role } = view.describe()
   const versions = view.getVersions().map(toSignedVersionJson)
@@ -110,11 +115,16 @@ export async function createCheckPageResponse(view: NodeView): Promise<ApiRespon
 
 function describeSigners({ network, client, versions }: CheckPageNetwork): string {
   if (client === null) return `This page doesn't know who signs the prices of ${network}.`
-  const newest = parseNetworkVersion((versions.at(-1) as Partial<SignedVersionJson> | undefined)?.version)
-  const members = isErr(newest) ? [] : newest.members.filter(({ toRound }) => toRound === 0)
-  const listed = parseReportedSigners(client.signers ?? null).getSignersAt(MAX_ROUND)
-  const signers = client.pin === undefined ? listed : members.map(({ signer }) => signer)
-  return `This page checks proof files from the network ${network}, whose prices are signed by ${formatSignerNames(signers, members)}.`
+
+  const newestVersion = parseNetworkVersion(getJsonFields(versions.at(-1))['version'])
+  // A member that has not left has 0 as its last round.
+  const currentMembers = isErr(newestVersion) ? [] : newestVersion.members.filter(({ toRound }) => toRound === 0)
+
+  // A statically configured network has no fingerprint and no members, only a list of signers.
+  const configuredSigners = parseReportedSigners(client.signers ?? null).getSignersAt(MAX_ROUND)
+  const signers = client.pin === undefined ? configuredSigners : currentMembers.map(({ signer }) => signer)
+  const names = formatSignerNames(signers, currentMembers)
+  return `This page checks proof files from the network ${network}, whose prices are signed by ${names}.`
 }
 
 function readBuildOutput(name: string): Promise<string> {

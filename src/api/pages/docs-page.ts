@@ -1,14 +1,14 @@
-import { DOCS_HEADERS } from '../server/access-control.ts'
-import { type Html, html } from './html.ts'
 import type { NodeView } from '../node-view.ts'
 import { type Endpoint, HTML_TYPE, type Routes } from '../route.ts'
+import { DOCS_HEADERS } from '../server/access-control.ts'
+import { type Html, html } from './html.ts'
 import { renderSiteHeader } from './site-header.ts'
 
 const SWAGGER_UI_SCRIPT = 'swagger-ui-bundle.js'
 
 /**
- * Creates `/docs`: the site's header above Swagger UI, which `src/web/docs/main.ts` starts. All URLs are relative, because a
- * reverse proxy may serve the node below a path.
+ * Creates the page `/docs`, which shows the site's header above Swagger UI. `src/web/docs/main.ts` starts Swagger UI. All URLs
+ * are relative, because a reverse proxy may serve the node below a path.
  *
  * @param fileRoutes - the static files of this installation, which may not include Swagger UI
  */

@@ -1,4 +1,4 @@
-/** Text that is HTML already. */
+/** A string that already is HTML, and that must not be escaped again. */
 export class Html {
   readonly text: string
 
@@ -7,11 +7,12 @@ export class Html {
   }
 }
 
-/** False and undefined add nothing, so that `&&` can make a part depend on a condition. */
+/** False and undefined render as nothing, so that `condition && fragment` works in a template. */
 export type HtmlValue = string | Html | false | undefined | readonly HtmlValue[]
 
-/** HTML from a template; all text that is put into it is escaped. */
+/** A template tag that builds HTML. It escapes every string that is interpolated. */
 export function html(template: TemplateStringsArray, ...values: readonly HtmlValue[]): Html {
+  // Passing the template's cooked strings as `raw` makes `String.raw` simply interleave them with the values.
   return new Html(String.raw({ raw: template }, ...values.map(renderValue)))
 }
 

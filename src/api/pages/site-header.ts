@@ -23,7 +23,7 @@ interface NavigationLink {
   readonly page: SitePage
   readonly label: string
   readonly href: string
-  /** The link that the dashboard uses for its own views. It keeps the query, and doesn't reload the page. */
+  /** Replaces `href` while the dashboard is open. A fragment keeps the query string, and doesn't reload the page. */
   readonly fragment?: string
 }
 
@@ -49,7 +49,8 @@ export function renderSiteHeader(options: SiteHeaderOptions): Html {
 
 /** Replaces the comment `<!-- site-header: PAGE -->` in a static page with the header. The build calls this. */
 export function insertSiteHeader(source: string): string {
-  return source.replace(/<!-- site-header: (\w+) -->/, (_, page: SitePage) => renderSiteHeader({ page }).text)
+  const placeholder = /<!-- site-header: (?<page>\w+) -->/
+  return source.replace(placeholder, (_comment, page: SitePage) => renderSiteHeader({ page }).text)
 }
 
 function isDashboard(page: SitePage | undefined): boolean {

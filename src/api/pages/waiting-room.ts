@@ -1,5 +1,5 @@
 import { isErr } from '../../lib/result.ts'
-import { toSentence, formatCount } from '../../lib/text.ts'
+import { formatCount, toSentence } from '../../lib/text.ts'
 import type { Membership } from '../../members/membership.ts'
 import { type NamedSigner, formatAddCommand, getInvitationReachWarning } from '../../members/network-descriptions.ts'
 import { type Address, toChecksumAddress } from '../../protocol/address.ts'
@@ -9,18 +9,16 @@ import { type Html, type HtmlValue, html } from './html.ts'
 import { renderSiteHeader } from './site-header.ts'
 
 /**
- * The page of a node whose network has no members yet: how others join, who asks to, and how the founder adds them. Its
- * script, `src/web/dashboard/waiting-room.ts`, keeps it up to date until it becomes the dashboard.
+ * Renders the page that a node shows while its network has no members yet. It explains how others can join, lists who has asked
+ * to, and tells the founder (the member that created the network) how to add them. The script
+ * `src/web/dashboard/waiting-room.ts` keeps the page up to date until the dashboard replaces it.
  */
 export function renderWaitingRoomPage(membership: Membership): string {
-  const { network, own, requests, pending, invitation } = membership
-  const [founding] = pending
-  const named = founding?.change.members ?? []
-  const asking = requests.filter(({ signer }) => !named.some((member) => member.signer === signer))
-  const presence = (signer: Address): string =>
-    signer === own ? 'this node' : membership.online.includes(signer) ? 'connected' : 'not connected'
-  const signature = (signer: Address): string =>
-    founding?.signedBy?.includes(signer) === true ? '✓ signed' : `not signed yet, ${presence(signer)}`
+  const { network, own: localSigner, requests, pending, invitation } = membership
+  // The only change that can be pending is the proposed list of first members.
+  const firstMembers = pending[0]?.change.members ?? []
+  const applicants = requests.filter(({ signer }) => !firstMembers.some((member) => member.signer === signer))
+
   return html`<!doctype html>
     <html lang="en">
       <head>
@@ -38,75 +36,97 @@ export function renderWaitingRoomPage(membership: Membership): string {
       <body>
         ${renderSiteHeader({ isSimulated: isSimulatedNetwork(network) })}
         <main id="waiting-room">
-          <h1>${network} waits for its first members</h1>
-          <p>${describeNextStep(membership)} This page then becomes the dashboard by itself.</p>
+          <h1>${network} is waiting for its first members</h1>
+          <p>${describeNextStep(membership)} This page will then switch to the dashboard automatically.</p>
           <h2>Invitation</h2>
-          ${renderInvitation(invitation)}
-          ${named.length > 0 && [html`<h2>First members</h2>`, renderNodeTable(named, signature)]}
-          <h2>Who asks to join</h2>
-          ${asking.length === 0 ? html`<p>Nobody ${named.length === 0 ? 'yet' : 'else'}.</p>` : renderNodeTable(asking, presence)}
-          ${renderAddCommand(membership, asking)}
-          <p class="soft">This node: <span class="address">${toChecksumAddress(own)}</span></p>
+          ${renderInvitation(invitation)} ${renderFirstMembers(membership, firstMembers)}
+          <h2>Requests to join</h2>
+          ${renderApplicants(membership, applicants, firstMembers)} ${renderAddCommand(membership, applicants)}
+          <p class="soft">This node: <span class="address">${toChecksumAddress(localSigner)}</span></p>
         </main>
       </body>
     </html> `.text
 }
 
-/** What has to happen next, a sentence. */
 function describeNextStep({ current, pending, online }: Membership): string {
-  if (pending.length > 0) return 'It begins when the nodes of all its first members have signed that.'
-  if (current !== undefined) return 'Invite them, and add them once they ask to join.'
-  return online.length === 0
-    ? 'This node asks to join, and has not reached the founder yet: the node of the founder must run, and accept connections from here.'
-    : 'This node asks to join. The founder sees that, and has to add it.'
+  if (pending.length > 0) return 'The network starts once the nodes of all first members have signed the member list.'
+
+  // Only the founder's node has a version of the network at this stage.
+  const isFounder = current !== undefined
+  if (isFounder) return 'Invite them, and add them once they ask to join.'
+  if (online.length === 0) {
+    return "This node is asking to join, but has not reached the founder yet. The founder's node must be running and accept connections from here."
+  }
+  return 'This node has asked to join, and is waiting for the founder to add it.'
 }
 
-function renderInvitation(text: string): HtmlValue {
-  const invitation = parseInvitation(text)
+function renderInvitation(invitationText: string): HtmlValue {
+  const invitation = parseInvitation(invitationText)
   if (isErr(invitation) || invitation.networkKey !== undefined) {
-    const secret = 'The invitation contains the key of the network, so no page shows it. This command prints it:'
-    return renderCommand(secret, 'gossip-price network invite')
+    const explanation = "The invitation contains the network's key, so it is not shown here. To print it, run:"
+    return renderCommand(explanation, 'gossip-price network invite')
   }
-  const limit = getInvitationReachWarning(invitation)
+
+  const explanation = 'Others can join with this command. They can add --name to choose a display name.'
+  const warning = getInvitationReachWarning(invitation)
   return [
-    renderCommand(
-      'Others join with this command, and can add --name with what to call them.',
-      `gossip-price join ${text}`,
-    ),
-    limit && html`<p class="notice">${toSentence(limit)}</p>`,
+    renderCommand(explanation, `gossip-price join ${invitationText}`),
+    warning && html`<p class="notice">${toSentence(warning)}</p>`,
   ]
 }
 
-/** The script adds a button that copies it. */
-function renderCommand(explanation: string, text: string): Html {
+/** The page's script adds a button that copies the command. */
+function renderCommand(explanation: string, command: string): Html {
   return html`<section class="copy-block">
     <p>${explanation}</p>
-    <pre tabindex="0" aria-label="Command">${text}</pre>
+    <pre tabindex="0" aria-label="Command">${command}</pre>
   </section>`
 }
 
-/** The command by which the founder adds those who are connected, once they are enough. */
-function renderAddCommand({ current, online }: Membership, asking: readonly NamedSigner[]): HtmlValue {
-  if (current === undefined || asking.length === 0) return []
-  const connected = asking.filter(({ signer }) => online.includes(signer))
-  const missing = current.minimum - current.members.length - connected.length
-  return missing > 0
-    ? html`<p>
-        A price needs ${formatCount(current.minimum, 'signature')}: ${formatCount(missing, 'more member')} must ask
-        first.
-      </p>`
-    : html`<h2>Add them</h2>
-        ${renderCommand('When all first members are in the list, run this on the machine of this node:', formatAddCommand(current, connected))}`
+function renderFirstMembers(membership: Membership, firstMembers: readonly NamedSigner[]): HtmlValue {
+  if (firstMembers.length === 0) return undefined
+
+  const signedBy = membership.pending[0]?.signedBy ?? []
+  const describeState = (signer: Address): string =>
+    signedBy.includes(signer) ? '✓ signed' : `not signed yet, ${describeConnection(membership, signer)}`
+  return [html`<h2>First members</h2>`, renderNodeTable(firstMembers, describeState)]
 }
 
-function renderNodeTable(nodes: readonly NamedSigner[], stateOf: (signer: Address) => string): Html {
+function renderApplicants(
+  membership: Membership,
+  applicants: readonly NamedSigner[],
+  firstMembers: readonly NamedSigner[],
+): Html {
+  if (applicants.length > 0) return renderNodeTable(applicants, (signer) => describeConnection(membership, signer))
+  return firstMembers.length === 0 ? html`<p>Nobody yet.</p>` : html`<p>Nobody else.</p>`
+}
+
+function describeConnection({ own: localSigner, online }: Membership, signer: Address): string {
+  if (signer === localSigner) return 'this node'
+  return online.includes(signer) ? 'connected' : 'not connected'
+}
+
+/** Shows the founder the command that adds the connected applicants, once there are enough of them for a quorum. */
+function renderAddCommand({ current, online }: Membership, applicants: readonly NamedSigner[]): HtmlValue {
+  if (current === undefined || applicants.length === 0) return undefined
+
+  const connected = applicants.filter(({ signer }) => online.includes(signer))
+  const missingCount = current.minimum - current.members.length - connected.length
+  if (missingCount > 0) {
+    const signatures = formatCount(current.minimum, 'signature')
+    return html`<p>A price needs ${signatures}, so ${formatCount(missingCount, 'more member')} must ask to join.</p>`
+  }
+
+  const explanation = "Once all first members are in the list, run this on this node's machine:"
+  return [html`<h2>Add them</h2>`, renderCommand(explanation, formatAddCommand(current, connected))]
+}
+
+function renderNodeTable(nodes: readonly NamedSigner[], describeState: (signer: Address) => string): Html {
   const rows = nodes.map(
     ({ signer, name }) =>
       html`<tr>
-        <th scope="row">
-          <bdi>${name || 'without a name'}</bdi> <span class="address">${toChecksumAddress(signer)}</span>
-        </th>
-        <td>${stateOf(signer)}</td>
+        <th scope="row"><bdi>${name || 'unnamed'}</bdi> <span class="address">${toChecksumAddress(signer)}</span></th>
+        <td>${describeState(signer)}</td>
       </tr>`,
   )
   return html`<table>

@@ -1,95 +1,133 @@
+/** Pagination and output formats for the routes that return lists. */
 import { Readable } from 'node:stream'
+import * as v from 'valibot'
 import type { PricePosition, RoundPosition } from '../../db/read/price-reader.ts'
 import type { JsonObject } from '../../lib/json.ts'
 import { MAX_DATE_MS, tryParseJson } from '../../lib/text.ts'
-import { type Round, type StatementId, isPair, isStatementId } from '../../protocol/statement.ts'
+import { PairSchema, StatementIdSchema } from '../../protocol/json-schemas.ts'
+import type { Round } from '../../protocol/statement.ts'
 import { formatCsv } from '../formats/csv.ts'
-import { MAX_PAGE_SIZE, EXPECTED_CURSOR, type ParameterValues } from '../parameters.ts'
+import { EXPECTED_CURSOR, MAX_PAGE_SIZE, type ParameterValues } from '../parameters.ts'
 import { HttpProblem, createParameterProblem } from '../problem.ts'
-import { type Route, XLSX_TYPE, createJsonResponse } from '../route.ts'
+import { type ApiRequest, type ApiResponse, type Route, XLSX_TYPE, createJsonResponse } from '../route.ts'
 
 interface Page {
   readonly rows: readonly JsonObject[]
-  /** The cursor of the next page; null after the last, and undefined in a list without pages. */
+  /** The cursor of the next page. Null on the last page, and undefined if the list is not paginated. */
   readonly next?: string | null
-  /** Further members of the JSON. */
-  readonly others?: JsonObject
+  /** Fields to add to the JSON response. */
+  readonly extraFields?: JsonObject
+}
+
+interface List {
+  /** The JSON field that contains the rows. It is also part of a spreadsheet's file name. */
+  readonly name: string
+  /** The columns of CSV files and spreadsheets. */
+  readonly columns: readonly string[]
+  readonly readPage: (parameters: ParameterValues) => Promise<Page>
 }
 
 const CSV_TYPE = 'text/csv; charset=utf-8'
 
-/** Lists of any length: each can keep the database busy for minutes. */
+/** A download of a whole list has no size limit, so each one can keep the database busy for minutes. */
 const MAX_CONCURRENT_DOWNLOADS = 4
 
-/** Lists in the requested format. */
+/**
+ * Creates handlers that return a list as JSON, as CSV or as a spreadsheet. All its handlers share one limit on downloads.
+ *
+ * A response normally contains one page, with a Link header for the next. A spreadsheet contains all pages instead. So does a CSV
+ * response if the request has a start time but no limit or cursor, because programs that import CSV don't follow Link headers.
+ */
 export class ListResponder {
-  #downloads = 0
+  #activeDownloads = 0
+
+  createHandler(name: List['name'], columns: List['columns'], readPage: List['readPage']): Route['handle'] {
+    const list = { name, columns, readPage }
+    return (request) => this.#respond(list, request)
+  }
+
+  async #respond(list: List, { parameters, query }: ApiRequest): Promise<ApiResponse> {
+    const { format = 'json', from, proof } = parameters
+    const pagingParameter = (['limit', 'cursor'] as const).find((name) => parameters[name] !== undefined)
+    if (format === 'xlsx' && pagingParameter !== undefined) {
+      throw createParameterProblem(pagingParameter, 'a spreadsheet always contains all rows in the range')
+    }
+    if (format !== 'json' && proof === true) throw createParameterProblem('proof', 'only JSON can include proofs')
+
+    const isWholeList = format === 'xlsx' || (format === 'csv' && from !== undefined && pagingParameter === undefined)
+    if (isWholeList) return this.#respondWithAllPages(list, parameters)
+
+    const page = await list.readPage(parameters)
+    const response = format === 'csv' ? createCsvResponse(list, page) : createJsonPageResponse(list, page)
+    if (typeof page.next !== 'string') return response
+
+    // The link is relative to the request, because a reverse proxy may serve the node below a path.
+    const nextQuery = new URLSearchParams({ ...query, cursor: page.next }).toString()
+    return { ...response, headers: { link: `<?${nextQuery}>; rel="next"` } }
+  }
+
+  async #respondWithAllPages(list: List, parameters: ParameterValues): Promise<ApiResponse> {
+    const { name, columns, readPage } = list
+    const pageParameters = { ...parameters, limit: MAX_PAGE_SIZE }
+    // The first page is read before the response starts, so that a database failure can still be reported with status 503.
+    const firstPage = await readPage(pageParameters)
+    const pages = readAllPages(firstPage, (cursor) => readPage({ ...pageParameters, cursor }))
+
+    if (parameters.format === 'xlsx') {
+      const { pair, timezone } = parameters
+      const { createSpreadsheet } = await import('../formats/spreadsheet.ts')
+      const body = this.#trackDownload(createSpreadsheet({ columns, rows: flattenPages(pages), timezone }))
+      const fileName = pair === undefined ? name : `${pair.toLowerCase()}-${name}`
+      return { type: XLSX_TYPE, body, headers: { 'content-disposition': `attachment; filename="${fileName}.xlsx"` } }
+    }
+
+    const hasMorePages = typeof firstPage.next === 'string'
+    if (!hasMorePages) return createCsvResponse(list, firstPage)
+    return { type: CSV_TYPE, body: this.#trackDownload(Readable.from(formatCsvPages(columns, pages))) }
+  }
 
   /**
-   * Answers with a page of a list; the header Link has the next one, relative to the request. A spreadsheet has all pages, and so
-   * has CSV with a start and without a limit: programs that load it do not read headers.
+   * Counts a stream as an active download until it closes.
    *
-   * @param name - the member of the JSON that has the rows; part of the name of a spreadsheet
-   * @param columns - of CSV and spreadsheets
+   * @throws {HttpProblem} if too many downloads are active
    */
-  createHandler(
-    name: string,
-    columns: readonly string[],
-    read: (parameters: ParameterValues) => Promise<Page>,
-  ): Route['handle'] {
-    return async ({ parameters, query }) => {
-      const { format = 'json', from, pair, timezone, proof } = parameters
-      const part = (['limit', 'cursor'] as const).find((each) => parameters[each] !== undefined)
-      if (format === 'xlsx' && part !== undefined)
-        throw createParameterProblem(part, 'a spreadsheet has all rows of the range')
-      if (format !== 'json' && proof === true) throw createParameterProblem('proof', 'only JSON can have proofs')
-      const isWhole = format === 'xlsx' || (format === 'csv' && from !== undefined && part === undefined)
-      const page = { ...parameters, ...(isWhole && { limit: MAX_PAGE_SIZE }) }
-      // Before the response begins, so that a failure of the database is a 503.
-      const first = await read(page)
-      const pages = pagesFrom(first, (cursor) => read({ ...page, cursor }))
-      if (format === 'xlsx') {
-        const { createSpreadsheet } = await import('../formats/spreadsheet.ts')
-        const body = this.#download(createSpreadsheet({ columns, rows: rowsOf(pages), timezone }))
-        const file = pair === undefined ? name : `${pair.toLowerCase()}-${name}`
-        return { type: XLSX_TYPE, body, headers: { 'content-disposition': `attachment; filename="${file}.xlsx"` } }
-      }
-      const { rows, next, others } = first
-      const response =
-        format === 'csv'
-          ? { type: CSV_TYPE, body: formatCsv(columns, rows) }
-          : createJsonResponse({ ...others, [name]: rows, next })
-      if (typeof next !== 'string') return response
-      if (isWhole) return { ...response, body: this.#download(Readable.from(csvPages(columns, pages))) }
-      const link = new URLSearchParams({ ...query, cursor: next }).toString()
-      return { ...response, headers: { link: `<?${link}>; rel="next"` } }
-    }
-  }
-
-  /** @throws {HttpProblem} 503 when there are too many at once */
-  #download(body: Readable): Readable {
-    if (this.#downloads >= MAX_CONCURRENT_DOWNLOADS) {
+  #trackDownload(body: Readable): Readable {
+    if (this.#activeDownloads >= MAX_CONCURRENT_DOWNLOADS) {
       body.destroy()
-      const detail = 'Others are downloading long lists from this node: try again later.'
+      const detail = 'Too many large downloads are in progress on this node: try again later.'
       throw new HttpProblem(503, detail, { headers: { 'retry-after': '30' } })
     }
-    this.#downloads += 1
-    return body.once('close', () => (this.#downloads -= 1))
+
+    this.#activeDownloads += 1
+    body.once('close', () => {
+      this.#activeDownloads -= 1
+    })
+    return body
   }
 }
 
-async function* pagesFrom(first: Page, readAfter: (cursor: string) => Promise<Page>): AsyncGenerator<Page> {
-  for (let page = first; ; page = await readAfter(page.next)) {
+function createCsvResponse({ columns }: List, { rows }: Page): ApiResponse {
+  return { type: CSV_TYPE, body: formatCsv(columns, rows) }
+}
+
+function createJsonPageResponse({ name }: List, { rows, next, extraFields }: Page): ApiResponse {
+  return createJsonResponse({ ...extraFields, [name]: rows, next })
+}
+
+async function* readAllPages(firstPage: Page, readNextPage: (cursor: string) => Promise<Page>): AsyncGenerator<Page> {
+  let page = firstPage
+  yield page
+  while (typeof page.next === 'string') {
+    page = await readNextPage(page.next)
     yield page
-    if (typeof page.next !== 'string') return
   }
 }
 
-async function* rowsOf(pages: AsyncIterable<Page>): AsyncGenerator<JsonObject> {
+async function* flattenPages(pages: AsyncIterable<Page>): AsyncGenerator<JsonObject> {
   for await (const { rows } of pages) yield* rows
 }
 
-async function* csvPages(columns: readonly string[], pages: AsyncIterable<Page>): AsyncGenerator<string> {
+async function* formatCsvPages(columns: readonly string[], pages: AsyncIterable<Page>): AsyncGenerator<string> {
   let hasHeader = true
   for await (const { rows } of pages) {
     yield formatCsv(columns, rows, { hasHeader })
@@ -97,36 +135,40 @@ async function* csvPages(columns: readonly string[], pages: AsyncIterable<Page>)
   }
 }
 
-/** A cursor holds the last entry of its page, so that the next page is right whatever was added meanwhile. */
+// A cursor identifies the last item of its page, so the next page is correct even if rows were inserted in the meantime. It is a
+// JSON array in base64url, whose first item says whether it belongs to a list of prices (`p`) or of rounds (`r`).
+
+const CursorNumberSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(MAX_DATE_MS))
+const PriceCursorSchema = v.strictTuple([v.literal('p'), CursorNumberSchema, StatementIdSchema])
+const RoundCursorSchema = v.strictTuple([v.literal('r'), CursorNumberSchema, PairSchema])
+
 export function encodePriceCursor({ observedAt, id }: PricePosition): string {
-  return encode(['p', observedAt, id])
+  return encodeCursor(['p', observedAt, id])
 }
 
-/** @throws {HttpProblem} when it is not a cursor of a page of prices */
+/** @throws {HttpProblem} if it is not a cursor from a list of prices */
 export function decodePriceCursor(cursor: string): PricePosition {
-  const [observedAt, id] = decode(cursor, 'p', isStatementId)
-  return { observedAt, id: id as StatementId }
+  const [, observedAt, id] = decodeCursor(cursor, PriceCursorSchema)
+  return { observedAt, id }
 }
 
 export function encodeRoundCursor({ round, pair }: RoundPosition): string {
-  return encode(['r', round, pair])
+  return encodeCursor(['r', round, pair])
 }
 
-/** @throws {HttpProblem} when it is not a cursor of a page of rounds */
+/** @throws {HttpProblem} if it is not a cursor from a list of rounds */
 export function decodeRoundCursor(cursor: string): RoundPosition {
-  const [round, pair] = decode(cursor, 'r', isPair)
+  const [, round, pair] = decodeCursor(cursor, RoundCursorSchema)
   return { round: round as Round, pair }
 }
 
-function encode(parts: readonly (string | number)[]): string {
-  return Buffer.from(JSON.stringify(parts)).toString('base64url')
+function encodeCursor(items: readonly (string | number)[]): string {
+  return Buffer.from(JSON.stringify(items)).toString('base64url')
 }
 
-/** @param isText - whether the last part can be that of such a cursor */
-function decode(cursor: string, kind: string, isText: (text: string) => boolean): readonly [number, string] {
-  const parts = tryParseJson(Buffer.from(cursor, 'base64url').toString())
-  const [found, count, text]: readonly unknown[] = Array.isArray(parts) && parts.length === 3 ? parts : []
-  const isCount = typeof count === 'number' && Number.isSafeInteger(count) && count >= 0 && count <= MAX_DATE_MS
-  if (found === kind && isCount && typeof text === 'string' && isText(text)) return [count, text]
-  throw createParameterProblem('cursor', `it must be ${EXPECTED_CURSOR}`)
+function decodeCursor<Items>(cursor: string, schema: v.GenericSchema<unknown, Items>): Items {
+  const json = tryParseJson(Buffer.from(cursor, 'base64url').toString())
+  const result = v.safeParse(schema, json)
+  if (!result.success) throw createParameterProblem('cursor', `it must be ${EXPECTED_CURSOR}`)
+  return result.output
 }

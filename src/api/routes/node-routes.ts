@@ -1,20 +1,21 @@
 import type { PriceReader } from '../../db/read/price-reader.ts'
 import { MAX_DATE_MS } from '../../lib/text.ts'
 import { MAX_PAIRS, MAX_SIGNATURES } from '../../protocol/network.ts'
-import type { Round } from '../../protocol/statement.ts'
-import { EXPENSIVE_REQUEST_COST } from '../server/access-control.ts'
+import type { Round, StatementId } from '../../protocol/statement.ts'
 import type { NodeView } from '../node-view.ts'
-import { type Routes, createJsonResponse, createTextResponse, withDefaults } from '../route.ts'
 import { HttpProblem } from '../problem.ts'
-import { catchUnavailable, resolveStatementId, requireTable } from './table-queries.ts'
+import { type Routes, createJsonResponse, createTextResponse, withDefaults } from '../route.ts'
+import type { ApiJson } from '../schemas/api-schemas.ts'
+import { EXPENSIVE_REQUEST_COST } from '../server/access-control.ts'
+import { catchUnavailable, requireTable, resolveStatementId } from './table-queries.ts'
 
-/** All metrics, in the text format of Prometheus. */
 export interface MetricsExporter {
+  /** Collects all metrics in the Prometheus text format. */
   text(): Promise<string>
   readonly contentType: string
 }
 
-/** Health and metrics, for monitoring. */
+/** Creates the routes for monitoring tools: the health checks and the metrics. */
 export function createServiceRoutes(
   view: Pick<NodeView, 'getReadinessFailures' | 'checkHealth'>,
   metrics: MetricsExporter | undefined,
@@ -51,7 +52,7 @@ export function createServiceRoutes(
     '/metrics': {
       summary: 'Metrics in the Prometheus text format',
       content: { type: 'text/plain' },
-      problems: [404],
+      errorStatuses: [404],
       cost: EXPENSIVE_REQUEST_COST,
       async handle() {
         if (metrics === undefined) throw new HttpProblem(404, 'This node has no metrics.')
@@ -61,13 +62,33 @@ export function createServiceRoutes(
   }
 }
 
-/** One of each signer with each pair is the most that a network usually has; there can be more signers. */
+/** A round has one row per pair and signer. This limit covers all but the rare network with more than 64 signers. */
 const MAX_ROWS_PER_ROUND = MAX_PAIRS * MAX_SIGNATURES
-const NODE_ROUTE = { problems: [404] }
 
-/** What the node knows itself: pending statements, explanations, peers and nodes. */
+/** Creates the routes about the node's own state: its pending statements, its peers, and explanations of what happened. */
 export function createNodeRoutes(view: NodeView, prices: PriceReader | undefined): Routes {
-  return withDefaults(NODE_ROUTE, {
+  async function explainStatement(id: StatementId): Promise<ApiJson<'Story'>> {
+    if (prices === undefined) return view.explainStatement(id, 'no table')
+
+    const rowOrError = await prices.findPrice(id).catch(catchUnavailable)
+    if (!(rowOrError instanceof Error)) return view.explainStatement(id, rowOrError ?? 'no row')
+
+    // Even while the database is down, the node can explain a statement that it knows itself.
+    const explanation = view.explainStatement(id, 'unavailable')
+    if (explanation.phase === 'unknown') throw rowOrError
+    return explanation
+  }
+
+  async function explainRound(round: Round): Promise<ApiJson<'RoundStory'>> {
+    const fromMs = Math.min(round * view.intervalMs, MAX_DATE_MS)
+    const toMs = Math.min((round + 1) * view.intervalMs, MAX_DATE_MS)
+    const query = { fromMs, toMs, limit: MAX_ROWS_PER_ROUND }
+    const pageOrError = await requireTable(prices).listPrices(query).catch(catchUnavailable)
+    return view.explainRound(round, pageOrError instanceof Error ? undefined : pageOrError)
+  }
+
+  const defaults = { errorStatuses: [404] }
+  return withDefaults(defaults, {
     '/v1/statements': {
       summary: 'The statements that have not been committed yet, and who has signed them',
       content: { schema: 'Statements' },
@@ -76,30 +97,20 @@ export function createNodeRoutes(view: NodeView, prices: PriceReader | undefined
     '/v1/statements/{id}/why': {
       summary: 'An explanation of why a statement was or was not committed',
       content: { schema: 'Story' },
-      problems: [404, 503],
+      errorStatuses: [404, 503],
       cost: EXPENSIVE_REQUEST_COST,
       async handle({ parameters }) {
-        const pending = view.getPendingStatements().map(({ id: each }) => each)
-        const id = await resolveStatementId(prices, parameters, pending)
-        if (prices === undefined) return createJsonResponse(view.explainStatement(id, 'no table'))
-        const row = await prices.findPrice(id).catch(catchUnavailable)
-        const story = view.explainStatement(id, row instanceof Error ? 'unavailable' : (row ?? 'no row'))
-        // What this node knows is sent even without the table.
-        if (row instanceof Error && story.phase === 'unknown') throw row
-        return createJsonResponse(story)
+        const pendingIds = view.getPendingStatements().map((statement) => statement.id)
+        const id = await resolveStatementId(prices, parameters, pendingIds)
+        return createJsonResponse(await explainStatement(id))
       },
     },
     '/v1/rounds/{round}/why': {
       summary: "An explanation of a round's prices, or of why it has none",
       content: { schema: 'RoundStory' },
       cost: EXPENSIVE_REQUEST_COST,
-      async handle({ parameters }) {
-        const round = (parameters.round ?? 0) as Round
-        const [fromMs, toMs] = [round, round + 1].map((each) => Math.min(each * view.intervalMs, MAX_DATE_MS))
-        const page = await requireTable(prices)
-          .listPrices({ fromMs, toMs, limit: MAX_ROWS_PER_ROUND })
-          .catch(catchUnavailable)
-        return createJsonResponse(view.explainRound(round, page instanceof Error ? undefined : page))
+      async handle({ parameters: { round = 0 } }) {
+        return createJsonResponse(await explainRound(round as Round))
       },
     },
     '/v1/peers': {

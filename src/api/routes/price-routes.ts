@@ -4,21 +4,25 @@ import { getDayStartMs } from '../../protocol/days/day-record.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
 import { DAY_COLUMNS, PRICE_COLUMNS, ROUND_COLUMNS } from '../formats/csv.ts'
-import {
-  ListResponder,
-  encodePriceCursor,
-  decodePriceCursor,
-  decodeRoundCursor,
-  encodeRoundCursor,
-} from './list-responses.ts'
+import { formatApiTime, toLatestJson, toPriceJson, toProvedPriceJson, toRoundJson } from '../formats/price-json.ts'
 import type { NodeView } from '../node-view.ts'
 import { DEFAULT_PAGE_SIZE, type ParameterValues } from '../parameters.ts'
-import { toLatestJson, toPriceJson, toProvedPriceJson, toRoundJson, formatApiTime } from '../formats/price-json.ts'
 import { createParameterProblem } from '../problem.ts'
 import { type Routes, createJsonResponse, withDefaults } from '../route.ts'
+import {
+  ListResponder,
+  decodePriceCursor,
+  decodeRoundCursor,
+  encodePriceCursor,
+  encodeRoundCursor,
+} from './list-responses.ts'
 import { TABLE_ROUTE_DEFAULTS, requireTable } from './table-queries.ts'
 
-/** Lists of prices. @param prices - undefined on a node without a table, where all routes are a 404 */
+/**
+ * Creates the routes that list prices, rounds and days.
+ *
+ * @param prices - undefined on a bootstrap node, where all of these routes return status 404
+ */
 export function createPriceRoutes(prices: PriceReader | undefined, view: NodeView): Routes {
   const lists = new ListResponder()
   return withDefaults(TABLE_ROUTE_DEFAULTS, {
@@ -27,9 +31,11 @@ export function createPriceRoutes(prices: PriceReader | undefined, view: NodeVie
       query: ['pair', 'proof', 'format'],
       content: { schema: 'Latest' },
       handle: lists.createHandler('latest', ROUND_COLUMNS, async ({ pair, proof = false }) => {
-        const found = await requireTable(prices).getLatestRounds({ pair })
-        const others = { network: view.network, simulated: isSimulatedNetwork(view.network) }
-        return { rows: found.map((each) => toLatestJson(each, { proof })), others }
+        const latestRounds = await requireTable(prices).getLatestRounds({ pair })
+        return {
+          rows: latestRounds.map((round) => toLatestJson(round, { proof })),
+          extraFields: { network: view.network, simulated: isSimulatedNetwork(view.network) },
+        }
       }),
     },
     '/v1/prices/provisional': {
@@ -37,17 +43,12 @@ export function createPriceRoutes(prices: PriceReader | undefined, view: NodeVie
         'Prices that a quorum has signed but that are not in the database yet, with proofs, most recently observed first',
       query: ['pair'],
       content: { schema: 'Provisional' },
-      problems: [404],
+      errorStatuses: [404],
+      // These prices are in memory, so the request needs no database query.
       cost: 1,
       handle({ parameters: { pair } }) {
         requireTable(prices)
-        const { network } = view
-        const found = view.getPendingStatements().flatMap((statement) => {
-          const { id, price, round, observedTime, source, proposer, provisional, proof } = statement
-          if (proof === undefined || (pair !== undefined && statement.pair !== pair)) return []
-          return { id, network, pair: statement.pair, price, round, observedTime, source, proposer, provisional, proof }
-        })
-        return createJsonResponse({ prices: found })
+        return createJsonResponse({ prices: listProvisionalPrices(view, pair) })
       },
     },
     '/v1/rounds': {
@@ -59,12 +60,16 @@ export function createPriceRoutes(prices: PriceReader | undefined, view: NodeVie
         const { intervalMs } = view
         const { fromMs = 0, toMs } = getTimeRange(parameters)
         const firstRound = Math.ceil(fromMs / intervalMs)
-        const after = getRoundPageStart(cursor, toMs === undefined ? undefined : Math.ceil(toMs / intervalMs))
+        const endRound = toMs === undefined ? undefined : Math.ceil(toMs / intervalMs)
+        const after = getRoundPageStart(cursor, endRound)
         const { rounds, next } = await requireTable(prices).listRounds({ pair, after, limit })
-        const inRange = rounds.filter(({ round }) => round >= firstRound)
+
+        // The query has no lower bound, so the start of the range is applied here.
+        const roundsInRange = rounds.filter(({ round }) => round >= firstRound)
+        const hasNextPage = next !== undefined && next.round >= firstRound
         return {
-          rows: inRange.map((each) => toRoundJson(each, { proof, intervalMs })),
-          next: next === undefined || next.round < firstRound ? null : encodeRoundCursor(next),
+          rows: roundsInRange.map((round) => toRoundJson(round, { proof, intervalMs })),
+          next: hasNextPage ? encodeRoundCursor(next) : null,
         }
       }),
     },
@@ -77,14 +82,13 @@ export function createPriceRoutes(prices: PriceReader | undefined, view: NodeVie
         const { pair = '', cursor, limit = DEFAULT_PAGE_SIZE } = parameters
         const { fromMs = 0, toMs = Infinity } = getTimeRange(parameters)
         const from = Math.ceil(fromMs / view.intervalMs) as Round
-        // It can be the cursor of a request with another end.
-        const after = cursor === undefined ? Infinity : decodeRoundCursor(cursor).round
-        const before = Math.min(after, Math.ceil(toMs / view.intervalMs))
+        // The cursor may come from a request with a later end, so both limits apply.
+        const cursorRound = cursor === undefined ? Infinity : decodeRoundCursor(cursor).round
+        const before = Math.min(cursorRound, Math.ceil(toMs / view.intervalMs))
+
         const page = await requireTable(prices).listSignedRounds({ pair, from, before, limit })
-        return createJsonResponse({
-          ...page,
-          next: page.next === undefined ? null : encodeRoundCursor({ round: page.next, pair }),
-        })
+        const next = page.next === undefined ? null : encodeRoundCursor({ round: page.next, pair })
+        return createJsonResponse({ ...page, next })
       },
     },
     '/v1/prices/daily': {
@@ -95,31 +99,22 @@ export function createPriceRoutes(prices: PriceReader | undefined, view: NodeVie
       content: { schema: 'Days' },
       handle: lists.createHandler('days', DAY_COLUMNS, async (parameters) => {
         const { pair, timezone = 'UTC', hours } = parameters
-        const [from, to] = [getDayParameter(parameters, 'from'), getDayParameter(parameters, 'to')]
+        const { fromMs, toMs } = getTimeRange(parameters)
+        const from = toDayParameter('from', fromMs)
+        const to = toDayParameter('to', toMs)
         const rows = await requireTable(prices).listDailyPrices({ pair, timezone, hours, from, to })
-        return { rows, others: { timezone, hours: hours?.join('-') } }
+        return { rows, extraFields: { timezone, hours: hours?.join('-') } }
       }),
     },
     '/v1/prices/signed-days': {
       summary: 'The days that have a signed record, newest first',
       query: ['from', 'to'],
       content: { schema: 'SignedDays' },
-      problems: [404],
+      errorStatuses: [404],
       handle({ parameters }) {
         requireTable(prices)
-        const { fromMs = -Infinity, toMs = Infinity } = getTimeRange(parameters)
-        const startOf = (day: number): number => getDayStartMs(day, view)
-        const timesOf = (day: number) => ({
-          startTime: formatApiTime(startOf(day)),
-          endTime: formatApiTime(startOf(day + 1)),
-        })
-        const inRange = view
-          .getSignedDays()
-          .filter(({ record: { day } }) => startOf(day) >= fromMs && startOf(day) < toMs)
-        const days = Array.from(inRange, ({ id, record: { day } }) => ({ day, ...timesOf(day), id }))
-        const last = view.getOverdueDays().at(-1)
-        const overdue = last === undefined ? null : { ...timesOf(last.day), reason: last.reason }
-        return createJsonResponse({ network: view.network, days: days.toSorted((a, b) => b.day - a.day), overdue })
+        const days = listSignedDays(view, getTimeRange(parameters))
+        return createJsonResponse({ network: view.network, days, overdue: findLastOverdueDay(view) })
       },
     },
     '/v1/prices': {
@@ -130,34 +125,81 @@ export function createPriceRoutes(prices: PriceReader | undefined, view: NodeVie
         const { pair, proof = false, proposer, cursor, limit = DEFAULT_PAGE_SIZE } = parameters
         const after = cursor === undefined ? undefined : decodePriceCursor(cursor)
         const range = getTimeRange(parameters)
-        const found = await requireTable(prices).listPrices({ pair, ...range, proposer, after, limit })
+        const page = await requireTable(prices).listPrices({ pair, ...range, proposer, after, limit })
         return {
-          rows: found.prices.map((price) => (proof ? toProvedPriceJson(price) : toPriceJson(price))),
-          next: found.next === undefined ? null : encodePriceCursor(found.next),
+          rows: page.prices.map((price) => (proof ? toProvedPriceJson(price) : toPriceJson(price))),
+          next: page.next === undefined ? null : encodePriceCursor(page.next),
         }
       }),
     },
   })
 }
 
-/** Where a page of rounds begins: after its cursor, and with rounds before `endRound`. */
+/** Lists the pending statements that have a quorum, optionally for only one pair. */
+function listProvisionalPrices(view: NodeView, requestedPair: string | undefined): readonly object[] {
+  const { network } = view
+  const prices: object[] = []
+  for (const statement of view.getPendingStatements()) {
+    const { id, pair, price, round, observedTime, source, proposer, provisional, proof } = statement
+    const hasQuorum = proof !== undefined
+    const isRequested = requestedPair === undefined || pair === requestedPair
+    if (!hasQuorum || !isRequested) continue
+    prices.push({ id, network, pair, price, round, observedTime, source, proposer, provisional, proof })
+  }
+  return prices
+}
+
+/** Lists the signed days that start within a time range, newest first. */
+function listSignedDays(view: NodeView, { fromMs = -Infinity, toMs = Infinity }: TimeRange): readonly object[] {
+  const days = []
+  for (const { id, record } of view.getSignedDays()) {
+    const startMs = getDayStartMs(record.day, view)
+    if (startMs >= fromMs && startMs < toMs) days.push({ day: record.day, ...formatDayTimes(record.day, view), id })
+  }
+  return days.toSorted((a, b) => b.day - a.day)
+}
+
+function findLastOverdueDay(view: NodeView): object | null {
+  const overdue = view.getOverdueDays().at(-1)
+  if (overdue === undefined) return null
+  return { ...formatDayTimes(overdue.day, view), reason: overdue.reason }
+}
+
+function formatDayTimes(day: number, view: NodeView): { readonly startTime: string; readonly endTime: string } {
+  return { startTime: formatApiTime(getDayStartMs(day, view)), endTime: formatApiTime(getDayStartMs(day + 1, view)) }
+}
+
+/**
+ * Returns the position after which a page of rounds starts. Rounds are listed newest first, so that is the cursor or the end of
+ * the range, whichever is earlier.
+ *
+ * @param endRound - the exclusive end of the requested range
+ */
 function getRoundPageStart(cursor: string | undefined, endRound: number | undefined): RoundPosition | undefined {
-  const after = cursor === undefined ? undefined : decodeRoundCursor(cursor)
-  if (endRound === undefined || (after !== undefined && after.round < endRound)) return after
-  // No pair comes before the empty one.
+  const cursorPosition = cursor === undefined ? undefined : decodeRoundCursor(cursor)
+  if (endRound === undefined) return cursorPosition
+  if (cursorPosition !== undefined && cursorPosition.round < endRound) return cursorPosition
+  // Every pair sorts after the empty string, so the page includes all pairs of this round.
   return { round: (endRound - 1) as Round, pair: '' }
 }
 
-function getDayParameter(parameters: ParameterValues, name: 'from' | 'to'): string | undefined {
-  getTimeRange(parameters)
-  const { [name]: ms } = parameters
-  const day = ms === undefined ? undefined : findDayStartingAt(ms)
-  if (ms !== undefined && day === undefined) throw createParameterProblem(name, 'here it must be a day, as 2026-01-31')
+/** @throws {HttpProblem} if the parameter has a time of day, and isn't just a date */
+function toDayParameter(name: 'from' | 'to', timeMs: number | undefined): string | undefined {
+  if (timeMs === undefined) return undefined
+  const day = findDayStartingAt(timeMs)
+  if (day === undefined) throw createParameterProblem(name, 'for this route it must be a day, for example 2026-01-31')
   return day
 }
 
-function getTimeRange({ from, to }: ParameterValues) {
-  if (from !== undefined && to !== undefined && from > to)
+interface TimeRange {
+  readonly fromMs: number | undefined
+  readonly toMs: number | undefined
+}
+
+/** @throws {HttpProblem} if the range ends before it starts */
+function getTimeRange({ from, to }: ParameterValues): TimeRange {
+  if (from !== undefined && to !== undefined && from > to) {
     throw createParameterProblem('from', 'it must not be later than "to"')
+  }
   return { fromMs: from, toMs: to }
 }

@@ -1,6 +1,10 @@
-import type { CommittedRow, PriceReader } from '../../db/read/price-reader.ts'
+import type { CommittedRow, PriceAtTime, PriceReader } from '../../db/read/price-reader.ts'
+import { isErr } from '../../lib/result.ts'
 import { createPastPriceProof, encodeSubmitCalldata } from '../../protocol/proofs/price-calldata.ts'
-import { InvalidProofError, createReceipt, formatReceiptName } from '../../receipts/write-file.ts'
+import { ProofFileError } from '../../receipts/proof-file-error.ts'
+import { createReceipt, formatReceiptName } from '../../receipts/write-file.ts'
+import { describeMissingPrice, formatApiTime, toPriceAtJson, toProvedPriceJson } from '../formats/price-json.ts'
+import { HttpProblem } from '../problem.ts'
 import {
   type ApiRequest,
   HTML_TYPE,
@@ -9,13 +13,14 @@ import {
   createTextResponse,
   withDefaults,
 } from '../route.ts'
-import { describeMissingPrice, toPriceAtJson, toProvedPriceJson, formatApiTime } from '../formats/price-json.ts'
-import { HttpProblem } from '../problem.ts'
-import { TABLE_ROUTE_DEFAULTS, resolveStatementId, requireTable } from './table-queries.ts'
+import { TABLE_ROUTE_DEFAULTS, requireTable, resolveStatementId } from './table-queries.ts'
 
-/** One price with its proof. */
+/** For the routes that return status 409 if the price exists, but can't be provided in the requested form. */
+const ERROR_STATUSES_WITH_CONFLICT = [...TABLE_ROUTE_DEFAULTS.errorStatuses, 409]
+
+/** Creates the routes that return one price with its proof: as JSON, as a receipt, or encoded for a contract. */
 export function createProofRoutes(prices: PriceReader | undefined): Routes {
-  async function requestedPrice({ parameters }: ApiRequest): Promise<CommittedRow> {
+  async function readRequestedPrice({ parameters }: ApiRequest): Promise<CommittedRow> {
     const id = await resolveStatementId(prices, parameters)
     const price = await requireTable(prices).findPrice(id)
     if (price === undefined) throw new HttpProblem(404, 'The table has no price with this id.')
@@ -29,20 +34,19 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
       required: ['pair', 'time'],
       content: { schema: 'PriceAt' },
       async handle({ parameters: { pair = '', time = 0, maxAgeMs } }) {
-        const found = await requireTable(prices).getPriceAt({ pair, timeMs: time, maxAgeMs })
-        const attestation = found.price?.price.attestation
-        const signedDay = attestation && (await requireTable(prices).findDayProof(attestation))
-        const price = toPriceAtJson(found, signedDay)
-        if (price !== undefined) return createJsonResponse(price)
-        const [before = null, after = null] = [found.beforeMs, found.afterMs].map((ms) => ms && formatApiTime(ms))
-        throw new HttpProblem(404, describeMissingPrice(found), { members: { before, after } })
+        const table = requireTable(prices)
+        const result = await table.getPriceAt({ pair, timeMs: time, maxAgeMs })
+        if (result.price === undefined) throw createMissingPriceProblem(result)
+
+        const signedDay = await table.findDayProof(result.price.price.attestation)
+        return createJsonResponse(toPriceAtJson(result, signedDay))
       },
     },
     '/v1/prices/{id}': {
       summary: 'One signed price with its proof',
       content: { schema: 'ProvedPrice' },
       async handle(request) {
-        const price = await requestedPrice(request)
+        const price = await readRequestedPrice(request)
         const signedDay = await requireTable(prices).findDayProof(price.attestation)
         return createJsonResponse(toProvedPriceJson(price, signedDay))
       },
@@ -50,11 +54,13 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
     '/v1/prices/{id}/calldata': {
       summary: 'The calldata that submits this price to a feed contract',
       content: { type: 'text/plain' },
-      problems: [...TABLE_ROUTE_DEFAULTS.problems, 409],
+      errorStatuses: ERROR_STATUSES_WITH_CONFLICT,
       async handle(request) {
-        const { attestation, excluded } = await requestedPrice(request)
-        const detail = 'This price is disputed: its proposer signed another one for the same round. Submit neither.'
-        if (excluded) throw new HttpProblem(409, detail)
+        const { attestation, excluded } = await readRequestedPrice(request)
+        if (excluded) {
+          const detail = 'This price is disputed: its proposer signed another one for the same round. Submit neither.'
+          throw new HttpProblem(409, detail)
+        }
         return createTextResponse([encodeSubmitCalldata(attestation)])
       },
     },
@@ -62,13 +68,13 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
       summary:
         'Proof that this was the price of its round on a signed day, encoded for GossipPrice.pastPrice in a contract',
       content: { type: 'text/plain' },
-      problems: [...TABLE_ROUTE_DEFAULTS.problems, 409],
+      errorStatuses: ERROR_STATUSES_WITH_CONFLICT,
       async handle(request) {
-        const { attestation } = await requestedPrice(request)
-        const day = await requireTable(prices).findDayProof(attestation)
-        const data = createPastPriceProof(attestation, day)
-        if (typeof data === 'object') throw new HttpProblem(409, `There is no such proof: ${data.error}.`)
-        return createTextResponse([data])
+        const { attestation } = await readRequestedPrice(request)
+        const dayProof = await requireTable(prices).findDayProof(attestation)
+        const proof = createPastPriceProof(attestation, dayProof)
+        if (isErr(proof)) throw new HttpProblem(409, `There is no such proof: ${proof.error}.`)
+        return createTextResponse([proof])
       },
     },
     '/v1/prices/{id}/receipt': {
@@ -77,13 +83,13 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
         'Disputed prices and mere proposals have receipts too, with a warning. The status is 409 if the receipt would not ' +
         'pass verification, because the price, its signatures, the record of its day or the network versions in the ' +
         'database are corrupt. Run `gossip-price verify` to check the database.',
-      problems: [...TABLE_ROUTE_DEFAULTS.problems, 409],
+      errorStatuses: ERROR_STATUSES_WITH_CONFLICT,
       content: { type: 'text/html' },
       async handle(request) {
-        const { attestation, excluded } = await requestedPrice(request)
+        const { attestation, excluded } = await readRequestedPrice(request)
         const signedDay = await requireTable(prices).findDayProof(attestation)
         const versions = await requireTable(prices).listVersions()
-        const body = createValidReceipt(attestation, { disputed: excluded, signedDay, versions })
+        const body = createReceiptOrThrowProblem(attestation, { disputed: excluded, signedDay, versions })
         const disposition = `attachment; filename="${formatReceiptName(attestation.statement)}"`
         return { type: HTML_TYPE, body, headers: { 'content-disposition': disposition } }
       },
@@ -91,12 +97,19 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
   })
 }
 
-function createValidReceipt(...args: Parameters<typeof createReceipt>): string {
+/** The problem document includes the times of the nearest prices, so that a client can see how large the gap is. */
+function createMissingPriceProblem(result: PriceAtTime): HttpProblem {
+  const { beforeMs, afterMs } = result
+  const before = (beforeMs && formatApiTime(beforeMs)) ?? null
+  const after = (afterMs && formatApiTime(afterMs)) ?? null
+  return new HttpProblem(404, describeMissingPrice(result), { extraFields: { before, after } })
+}
+
+function createReceiptOrThrowProblem(...args: Parameters<typeof createReceipt>): string {
   try {
     return createReceipt(...args)
   } catch (error) {
-    throw error instanceof InvalidProofError
-      ? new HttpProblem(409, `There is no receipt, because ${error.message}.`)
-      : error
+    if (error instanceof ProofFileError) throw new HttpProblem(409, `There is no receipt, because ${error.message}.`)
+    throw error
   }
 }

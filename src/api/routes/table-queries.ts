@@ -1,51 +1,57 @@
+/** Helpers for the routes that read prices from the database. */
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import type { PriceReader } from '../../db/read/price-reader.ts'
 import { type StatementId, isStatementId } from '../../protocol/statement.ts'
-import { EXPENSIVE_REQUEST_COST } from '../server/access-control.ts'
-import type { ApiRequest } from '../route.ts'
 import { HttpProblem, createParameterProblem } from '../problem.ts'
+import type { ApiRequest, Route } from '../route.ts'
+import { EXPENSIVE_REQUEST_COST } from '../server/access-control.ts'
 
-/** What all routes have in common that query the table for prices. */
 export const TABLE_ROUTE_DEFAULTS = {
-  problems: [404, 503],
+  errorStatuses: [404, 503],
   cost: EXPENSIVE_REQUEST_COST,
-  allowsOtherOrigins: true,
-} as const
+  allowsCrossOrigin: true,
+} as const satisfies Partial<Route>
 
-/** @throws {HttpProblem} 404 where there is no table */
+/** @throws {HttpProblem} with status 404 on a bootstrap node, which has no database */
 export function requireTable(prices: PriceReader | undefined): PriceReader {
   if (prices !== undefined) return prices
   throw new HttpProblem(404, 'A bootstrap node has no prices: send the request to a gossip node.')
 }
 
-/** For `catch`, where an answer is possible without the database: the result is the error when that does not answer. */
+/** A `catch` callback for routes that can respond without the database. It returns a database outage, and rethrows the rest. */
 export function catchUnavailable(error: unknown): TableUnavailableError {
   if (error instanceof TableUnavailableError) return error
   throw error
 }
 
 /**
- * The id that a request names, which may be its first digits.
+ * Resolves a request's `id` parameter, which may be only a prefix, to a complete id.
  *
- * @param pending - ids of statements that are not in the table
- * @throws {HttpProblem} when no id begins with them, or several do
+ * @param pendingIds - the ids of statements that are not in the table yet, to be searched as well
+ * @throws {HttpProblem} unless exactly one id starts with the prefix
  */
 export async function resolveStatementId(
   prices: PriceReader | undefined,
   { id = '' }: ApiRequest['parameters'],
-  pending: readonly string[] = [],
+  pendingIds: readonly string[] = [],
 ): Promise<StatementId> {
-  // Ids are lower case in the table.
-  const digits = id.toLowerCase()
-  if (isStatementId(digits)) return digits
-  const uncommitted = pending.filter(isStatementId).filter((each) => each.startsWith(digits))
-  const committed = await requireTable(prices).findIdsByPrefix(digits).catch(catchUnavailable)
-  // Pending statements are found without the database, too.
-  if (committed instanceof Error && uncommitted.length === 0) throw committed
-  const [found, ...others] = new Set([...uncommitted, ...(committed instanceof Error ? [] : committed)])
-  if (found === undefined) throw new HttpProblem(404, `No id begins with ${digits}.`)
-  if (others.length > 0) {
-    throw createParameterProblem('id', `several ids begin with it, give more digits: ${[found, ...others].join(', ')}`)
+  // The table stores ids in lowercase.
+  const prefix = id.toLowerCase()
+  if (isStatementId(prefix)) return prefix
+
+  const matches = new Set(pendingIds.filter(isStatementId).filter((pendingId) => pendingId.startsWith(prefix)))
+  const committedIdsOrError = await requireTable(prices).findIdsByPrefix(prefix).catch(catchUnavailable)
+  if (committedIdsOrError instanceof Error) {
+    // A pending statement can be found even while the database is down.
+    if (matches.size === 0) throw committedIdsOrError
+  } else {
+    for (const committedId of committedIdsOrError) matches.add(committedId)
   }
-  return found
+
+  const [match] = matches
+  if (match === undefined) throw new HttpProblem(404, `No id begins with ${prefix}.`)
+  if (matches.size > 1) {
+    throw createParameterProblem('id', `several ids begin with it, so give more digits: ${[...matches].join(', ')}`)
+  }
+  return match
 }

@@ -1,3 +1,7 @@
+/**
+ * The schemas of all API responses and events. They are the single source for the OpenAPI document and for the TypeScript types
+ * of the JSON. The schemas of prices and proofs are in `price-schemas.ts`.
+ */
 import { LEFT_OUT_REASONS } from '../../core/consensus/honest-range.ts'
 import { Schema, boolean, count, hash, matching, object, oneOf, record, ref, string, text } from './json-schema.ts'
 import {
@@ -10,10 +14,10 @@ import {
   pair,
   price,
   proposalFields,
+  provisionalFields,
   round,
   signatures,
   time,
-  provisionalFields,
 } from './price-schemas.ts'
 
 const peerId = text('A libp2p peer id')
@@ -146,7 +150,7 @@ const Health = object({
   ),
 })
 
-/** JSON Schemas of all responses: for the OpenAPI document, for tests, and for the types of {@link ApiJson}. */
+/** All schemas, keyed by their names in the OpenAPI document. */
 export const SCHEMAS = {
   ...PRICE_SCHEMAS,
 
@@ -283,10 +287,10 @@ export const SCHEMAS = {
 
 export type SchemaName = keyof typeof SCHEMAS
 
-/** The JSON of a response, or of a part of it, by the name of its schema. */
+/** The TypeScript type of the JSON that a schema describes, for example `ApiJson<'Price'>`. */
 export type ApiJson<Name extends SchemaName> = (typeof SCHEMAS)[Name]['value']
 
-/** The schema of the data of each event. */
+/** Maps the name of each server-sent event to the schema of its data. */
 export const EVENT_SCHEMAS = {
   round: 'Round',
   price: 'Price',
@@ -299,7 +303,7 @@ export const EVENT_SCHEMAS = {
   reset: 'ResetEvent',
 } as const satisfies Readonly<Record<string, SchemaName>>
 
-/** An event of the stream. */
+/** A server-sent event, as a union that is discriminated by `kind`. */
 export type ApiEvent<Kind extends keyof typeof EVENT_SCHEMAS = keyof typeof EVENT_SCHEMAS> = {
   readonly [K in Kind]: { readonly kind: K; readonly data: ApiJson<(typeof EVENT_SCHEMAS)[K]> }
 }[Kind]

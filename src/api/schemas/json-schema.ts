@@ -1,6 +1,10 @@
+/**
+ * A small builder for JSON Schemas that also infers the TypeScript type of the JSON that they describe. The builder functions are
+ * named after JSON types, so that a schema reads like a declaration: `object({ name: string, tags: string.list() })`.
+ */
 import type { JsonObject } from '../../lib/json.ts'
 
-/** JSON Schema 2020-12, with the keywords that this program reads itself. */
+/** A schema in JSON Schema 2020-12. Only the keywords that this program reads are declared. */
 export interface JsonSchema extends JsonObject {
   readonly $ref?: string
   readonly description?: string
@@ -11,9 +15,9 @@ export interface JsonSchema extends JsonObject {
   readonly maxLength?: number
 }
 
-/** Describes values of the type `T`. A description that is passed to a method is that of its result. */
+/** A schema for values of the type `T`. Each method returns a new schema, to which its `description` argument applies. */
 export class Schema<T = unknown> {
-  /** Exists for the compiler only. */
+  /** Carries the type `T` for the compiler. It doesn't exist at run time. */
   declare readonly value: T
   readonly json: JsonSchema
   readonly isOptional: boolean
@@ -31,49 +35,92 @@ export class Schema<T = unknown> {
     return new Schema<T | null>({ ...this.json, type: [this.json['type'], 'null'] }).describe(description)
   }
 
+  /** Returns the schema for an array of these values. */
   list(description?: string): Schema<readonly T[]> {
     return new Schema<readonly T[]>({ type: 'array', items: this.json }).describe(description)
   }
 
-  /** A member that can be absent. No other method may follow. */
+  /** Marks a field as optional. Call this last, because the other methods drop the mark. */
   optional(description?: string): Schema<T | undefined> {
     return new Schema(this.describe(description).json, true)
   }
 }
 
-type Schemas = Readonly<Record<string, Schema>>
-type Optional<S extends Schemas> = { [Name in keyof S]: undefined extends S[Name]['value'] ? Name : never }[keyof S]
-type Members<S extends Schemas> = { readonly [Name in keyof S]: Exclude<S[Name]['value'], undefined> }
-/** `T` as one object type, as editors show it. */
-type Flat<T> = { [Name in keyof T]: T[Name] } & {}
+type FieldSchemas = Readonly<Record<string, Schema>>
 
-export function object<S extends Schemas>(
-  ...given: readonly [members: S] | readonly [description: string, members: S]
-): Schema<Flat<Omit<Members<S>, Optional<S>> & Partial<Pick<Members<S>, Optional<S>>>>> {
-  const members = Object.entries(given.length === 1 ? given[0] : given[1])
+type OptionalNames<Fields extends FieldSchemas> = {
+  [Name in keyof Fields]: undefined extends Fields[Name]['value'] ? Name : never
+}[keyof Fields]
+
+type FieldValues<Fields extends FieldSchemas> = {
+  readonly [Name in keyof Fields]: Exclude<Fields[Name]['value'], undefined>
+}
+
+/** Merges an intersection into one object type, so that editors display its fields. */
+type Simplify<T> = { [Name in keyof T]: T[Name] } & {}
+
+/** The type of an object with these fields. A field whose schema is optional becomes an optional property. */
+type ObjectValue<Fields extends FieldSchemas> = Simplify<
+  Omit<FieldValues<Fields>, OptionalNames<Fields>> & Partial<Pick<FieldValues<Fields>, OptionalNames<Fields>>>
+>
+
+/** An object with exactly the given fields, optionally preceded by a description. */
+export function object<Fields extends FieldSchemas>(
+  ...args: readonly [fields: Fields] | readonly [description: string, fields: Fields]
+): Schema<ObjectValue<Fields>> {
+  const fields = Object.entries(args.length === 1 ? args[0] : args[1])
+  const header = args.length === 1 ? { type: 'object' } : { type: 'object', description: args[0] }
   return new Schema({
-    type: 'object',
-    ...(given.length === 2 && { description: given[0] }),
-    properties: Object.fromEntries(members.map(([name, { json }]) => [name, json])),
-    required: members.filter(([, { isOptional }]) => !isOptional).map(([name]) => name),
+    ...header,
+    properties: Object.fromEntries(fields.map(([name, { json }]) => [name, json])),
+    required: fields.filter(([, { isOptional }]) => !isOptional).map(([name]) => name),
     additionalProperties: false,
   })
 }
 
-/** An object with members of any name. */
-export const record = <T>(description: string, { json }: Schema<T>): Schema<Readonly<Record<string, T>>> =>
-  new Schema({ type: 'object', description, additionalProperties: json })
-/** A reference to one of SCHEMAS in schemas.ts, by its name. @param _schema - the same one, for its type */
-export const ref = <T>(name: string, _schema?: Schema<T>): Schema<T> =>
-  new Schema({ $ref: `#/components/schemas/${name}` })
-export const constant = <T>(value: T): Schema<T> => new Schema({ const: value })
-/** One of some texts, or null if it is among them. */
-export const oneOf = <const T extends string | null>(...values: readonly T[]): Schema<T> =>
-  new Schema({ type: values.includes(null as T) ? ['string', 'null'] : 'string', enum: values })
-export const matching = (pattern: string): Schema<string> => new Schema({ type: 'string', pattern })
+/** An object with arbitrary keys, whose values all have the same schema. */
+export function record<T>(description: string, values: Schema<T>): Schema<Readonly<Record<string, T>>> {
+  return new Schema({ type: 'object', description, additionalProperties: values.json })
+}
+
+/**
+ * A reference to one of the named `SCHEMAS` in `api-schemas.ts`.
+ *
+ * @param _schema - the schema with that name. It is only used to infer the type.
+ */
+export function ref<T>(name: string, _schema?: Schema<T>): Schema<T> {
+  return new Schema({ $ref: `#/components/schemas/${name}` })
+}
+
+export function constant<T>(value: T): Schema<T> {
+  return new Schema({ const: value })
+}
+
+/** An enum of strings, which may also include null. */
+export function oneOf<const T extends string | null>(...values: readonly T[]): Schema<T> {
+  const isNullable = values.includes(null as T)
+  return new Schema({ type: isNullable ? ['string', 'null'] : 'string', enum: values })
+}
+
+/** A string that matches a regular expression. */
+export function matching(pattern: string): Schema<string> {
+  return new Schema({ type: 'string', pattern })
+}
 
 export const string = new Schema<string>({ type: 'string' })
 export const boolean = new Schema<boolean>({ type: 'boolean' })
-export const text = (description: string): Schema<string> => string.describe(description)
-export const count = (description: string): Schema<number> => new Schema({ type: 'integer', minimum: 0, description })
-export const hash = (description: string): Schema<string> => matching('^0x[0-9a-f]{64}$').describe(description)
+
+/** A string with a description. */
+export function text(description: string): Schema<string> {
+  return string.describe(description)
+}
+
+/** A non-negative integer. */
+export function count(description: string): Schema<number> {
+  return new Schema({ type: 'integer', minimum: 0, description })
+}
+
+/** A 32-byte hash in hex. */
+export function hash(description: string): Schema<string> {
+  return matching('^0x[0-9a-f]{64}$').describe(description)
+}

@@ -1,3 +1,7 @@
+/**
+ * The schemas of the API's prices, proofs and signed days. Capitalized constants become named schemas in the OpenAPI document.
+ * Lowercase ones are reusable pieces, such as a single field or a reference to a named schema.
+ */
 import { Schema, boolean, constant, count, hash, matching, object, record, ref, string, text } from './json-schema.ts'
 
 export const id = hash('The id of the statement, which is its EIP-712 hash')
@@ -41,7 +45,7 @@ const DayRecord = object('The record that the signers sign after a day has ended
 const dayRecord = ref('DayRecord', DayRecord)
 const SignedRecord = object({ record: dayRecord, signatures })
 const signedRecord = ref('SignedRecord', SignedRecord)
-/** How a record proves that of a day. */
+/** A day's record, and the path that links it to a signed record. */
 const provenRecord = {
   record: dayRecord,
   historyPath: path.describe(
@@ -109,10 +113,10 @@ const proof = ref('Proof', Proof)
 const provisional = constant(true).describe(
   'Present if the price has a quorum but has not been written yet. It can still become disputed',
 )
-/** What an object has in addition from the quorum of a statement until its row is written. */
+/** The extra fields that a statement has from when it reaches a quorum until its row is written. */
 export const provisionalFields = { provisional: provisional.optional(), proof: proof.optional() }
 
-/** What a proposer says. */
+/** The signed fields of a statement, except for its network. */
 export const proposalFields = {
   pair,
   price: decimal,
@@ -136,7 +140,7 @@ const priceFields = {
   ),
 }
 
-/** A round with its median statement. */
+/** The fields of a round's price, which is its median statement. */
 const roundFields = {
   pair,
   round,
@@ -172,7 +176,7 @@ const Round = object('The price of a round', {
   proof: proof.optional(),
 })
 
-/** The prices of a day, in the order of the columns of CSV and spreadsheets. */
+/** The fields of a day's prices. Their order is also the order of the columns in CSV files and spreadsheets. */
 export const dayFields = {
   day: new Schema<string>({ type: 'string', description: 'The day, in the requested time zone', format: 'date' }),
   pair,
@@ -188,7 +192,7 @@ export const dayFields = {
   signed: boolean.describe('Whether signed records cover every round of the day, so that its prices can never change'),
 }
 
-/** JSON Schemas of committed prices. */
+/** The named schemas in this file. `SCHEMAS` in `api-schemas.ts` includes them. */
 export const PRICE_SCHEMAS = {
   Price,
   Proof,

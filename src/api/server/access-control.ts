@@ -1,47 +1,48 @@
+/** The checks and security headers that apply to every request: the Host header, rate limits, size limits and methods. */
 import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Clock } from '../../lib/clock.ts'
 import { TokenBuckets } from '../../lib/token-bucket.ts'
 import { HttpProblem } from '../problem.ts'
 
-/** Limits of one server; docs/api.md lists them with what happens beyond each. */
+/** The limits of one server. docs/api.md explains what happens when each of them is exceeded. */
 export const API_LIMITS = {
-  /** Characters of a request's path and query together. */
+  /** The maximum number of characters in a request's path and query. */
   urlLength: 2_048,
-  /** Bytes of all headers. */
+  /** The maximum size of all of a request's headers. */
   headerBytes: 8_192,
-  /** Open connections, event streams included. */
+  /** The maximum number of open connections, including event streams. */
   connections: 256,
-  /** Requests on one connection. */
   requestsPerConnection: 1_000,
-  /** Until a whole request must have arrived, milliseconds. */
+  /** How long a client may take to send a complete request. */
   requestTimeoutMs: 5_000,
-  /** Without a byte in either direction, milliseconds; more than `heartbeatMs`. */
+  /** How long a connection may go without any traffic during a request. It must be longer than `heartbeatMs`. */
   silenceMs: 40_000,
   /**
-   * Between two requests on a connection, milliseconds: longer than load balancers keep idle ones, up to 600 s. An idle
-   * connection gives its place to a new one when there are too many.
+   * How long an idle connection stays open between requests. It must be longer than the idle timeouts of load balancers, which
+   * are up to 600 s. If there are too many connections, an idle one is closed early to make room.
    */
   keepAliveMs: 620_000,
-  /** What one client may spend at once, and per second: 1 for a request, more for one that queries the database. */
+  /** The capacity of each client's token bucket. A request costs one token, or more if it queries the database. */
   burst: 1_000,
+  /** The rate at which each client's token bucket is refilled. */
   costPerSecond: 200,
-  /** Client addresses that are tracked. */
+  /** The maximum number of clients whose token buckets are tracked. */
   clients: 4_096,
-  /** Open event streams, and those of one client. */
+  /** The maximum number of open event streams. */
   streams: 64,
   streamsPerClient: 16,
-  /** Events kept for event streams that are behind or resumed. */
+  /** The number of events that are buffered for clients that are slow or reconnecting. */
   events: 1_000,
-  /** Between two comments on an event stream, milliseconds. */
+  /** The time between keep-alive comments on an event stream. */
   heartbeatMs: 15_000,
-  /** How long a closing server waits for requests in progress, milliseconds. */
+  /** How long the server waits for requests in progress when it shuts down. */
   closeMs: 500,
 }
 
 export type ApiLimits = Readonly<typeof API_LIMITS>
 
-/** Cost of a request that queries the database, or collects all metrics. */
+/** The number of tokens for a request that queries the database or collects all metrics. */
 export const EXPENSIVE_REQUEST_COST = 5
 
 const ALLOWED_METHODS = 'GET, HEAD, OPTIONS'
@@ -61,7 +62,7 @@ function createContentSecurityPolicy({ scripts = "'self'", connections = "'self'
   ].join('; ')
 }
 
-/** A browser peer also connects to other nodes, and the cipher of private networks is WebAssembly. */
+/** The page that joins the network as a peer also opens WebSockets to other nodes, and needs WebAssembly for private networks. */
 export const BROWSER_PEER_HEADERS = {
   'content-security-policy': createContentSecurityPolicy({
     scripts: "'self' 'wasm-unsafe-eval'",
@@ -72,10 +73,13 @@ export const BROWSER_PEER_HEADERS = {
 /** Swagger UI's stylesheet embeds its icons as data URLs. */
 export const DOCS_HEADERS = { 'content-security-policy': createContentSecurityPolicy({ images: "'self' data:" }) }
 
-/** Clients use no connection that some gateway may have forgotten: they do so after 240 s or more. Load balancers ignore it. */
+/**
+ * Asks clients not to reuse a connection that has been idle for a minute, because a NAT gateway may silently drop it after as
+ * little as 240 s. Load balancers ignore this header.
+ */
 const CONNECTION_HEADERS = { 'keep-alive': 'timeout=60' }
 
-/** The dashboard needs nothing but files of this server; all other responses need nothing at all. */
+/** The dashboard loads files only from this server, and the other responses load nothing at all. */
 const SECURITY_HEADERS = {
   'content-security-policy': createContentSecurityPolicy(),
   'x-content-type-options': 'nosniff',
@@ -86,14 +90,14 @@ const SECURITY_HEADERS = {
   'permissions-policy': 'camera=(), geolocation=(), microphone=(), payment=(), usb=()',
 }
 
-/** For responses that pages of other origins may read. */
+/** The headers for responses that pages on other origins may read. */
 export const CORS_HEADERS = {
   'access-control-allow-origin': '*',
   'access-control-expose-headers': 'etag, link, retry-after',
   'cross-origin-resource-policy': 'cross-origin',
 }
 
-/** A preflight request allows nothing yet: only responses with {@link CORS_HEADERS} can be read. */
+/** Every preflight request succeeds. That grants nothing, because a page can only read responses with {@link CORS_HEADERS}. */
 const PREFLIGHT_HEADERS = {
   allow: ALLOWED_METHODS,
   ...CORS_HEADERS,
@@ -106,84 +110,115 @@ const LOOPBACK = new BlockList()
 LOOPBACK.addSubnet('127.0.0.0', 8, 'ipv4')
 LOOPBACK.addAddress('::1', 'ipv6')
 
-/** Whether `host` is a loopback address or a name for one. Other names are not resolved. */
+/** Returns whether a host is a loopback address or a `localhost` name. Other names are not resolved. */
 export function isLoopbackHost(host: string): boolean {
   const name = host.toLowerCase()
   if (isIP(name) !== 0) return LOOPBACK.check(name, isIPv6(name) ? 'ipv6' : 'ipv4')
   return name === 'localhost' || name.endsWith('.localhost')
 }
 
+const HOST_HEADER_PATTERN = /^(?:\[(?<ipv6>[0-9a-f:.]+)\]|(?<name>[^:[\]]+))(?::\d{1,5})?$/i
+
 /**
- * Whether a Host header names this machine, or one of `allowed`: protects against DNS rebinding, where a page's own domain
- * resolves to 127.0.0.1. Browsers always send the header, so a request without one does not come from a page.
+ * Returns whether a Host header refers to this machine or to one of the allowed hosts. This protects against DNS rebinding, in
+ * which an attacker's web page makes its own domain resolve to 127.0.0.1.
  *
  * @param header - `HOST` or `HOST:PORT`
- * @param allowed - in lower case
+ * @param allowedHosts - in lowercase
  */
-export function isAllowedHost(header: string | undefined, allowed: readonly string[]): boolean {
+export function isAllowedHost(header: string | undefined, allowedHosts: readonly string[]): boolean {
+  // Browsers always send the header, so a request without one doesn't come from a web page.
   if (header === undefined || header === '') return true
-  const [, bracketed, plain] = /^(?:\[([0-9a-f:.]+)\]|([^:[\]]+))(?::\d{1,5})?$/i.exec(header) ?? []
+
+  const { ipv6, name } = HOST_HEADER_PATTERN.exec(header)?.groups ?? {}
   // A fully qualified name may end in a dot.
-  const host = (bracketed ?? plain ?? '').toLowerCase().replace(/\.$/, '')
-  return isLoopbackHost(host) || allowed.includes(host)
+  const host = (ipv6 ?? name ?? '').toLowerCase().replace(/\.$/, '')
+  return isLoopbackHost(host) || allowedHosts.includes(host)
 }
+
+/** Matches an IPv4 address or a bracketed IPv6 address, with an optional port. */
+const ADDRESS_WITH_PORT_PATTERN = /^(?:\[(?<ipv6>.+)\]|(?<ipv4>[\d.]+))(?::\d+)?$/
 
 /**
- * The client that limits apply to: an IPv4 address, or the /64 network of an IPv6 address.
+ * Returns the key under which a client's limits are counted. That is its IPv4 address, or the /64 network of its IPv6 address,
+ * because one client usually controls a whole /64.
  *
- * @param remoteAddress - of the connection, or as a proxy forwards it, which may add a port
+ * @param remoteAddress - the connection's address, or the one that a proxy forwarded, which may include a port
  */
 export function getClientKey(remoteAddress: string | undefined): string {
-  const [, bracketed, plain = remoteAddress ?? ''] = /^(?:\[(.+)\]|([\d.]+))(?::\d+)?$/.exec(remoteAddress ?? '') ?? []
-  const address = (bracketed ?? plain).replace(/^::ffff:(?=\d+\.)/i, '')
+  const { ipv6, ipv4 } = ADDRESS_WITH_PORT_PATTERN.exec(remoteAddress ?? '')?.groups ?? {}
+  const addressWithoutPort = ipv6 ?? ipv4 ?? remoteAddress ?? ''
+  // A dual-stack socket reports an IPv4 client as ::ffff:1.2.3.4.
+  const address = addressWithoutPort.replace(/^::ffff:(?=\d+\.)/i, '')
+
   if (isIPv4(address)) return address
-  if (!isIPv6(address)) return 'unknown'
-  const halves = address.replace(/%.*/, '').split('::')
-  const [before = [], after = []] = halves.map((half) => half.split(':').filter((group) => group !== ''))
-  const zeros = Array.from({ length: 8 - before.length - after.length }, () => '0')
-  return `${[...before, ...zeros, ...after].slice(0, 4).join(':')}::/64`
+  if (isIPv6(address)) return `${expandIpv6(address).slice(0, 4).join(':')}::/64`
+  return 'unknown'
 }
 
-/** Whether requests with this Host header are answered. */
+/** Returns the eight groups of an IPv6 address. It drops the zone id, and fills in the zeros that `::` stands for. */
+function expandIpv6(address: string): readonly string[] {
+  const halves = address.replace(/%.*/, '').split('::')
+  const [leading = [], trailing = []] = halves.map((half) => half.split(':').filter((group) => group !== ''))
+  const zeros = Array.from({ length: 8 - leading.length - trailing.length }, () => '0')
+  return [...leading, ...zeros, ...trailing]
+}
+
+/** Decides whether the server accepts requests with a given Host header. */
 export type HostCheck = (header: string | undefined) => boolean
 
-/** Checks every request before its route does: host, size, method, and how much its client has requested. */
+/**
+ * Creates the hook that runs before every route. It adds the common response headers, and throws an {@link HttpProblem} to reject
+ * a request. It responds to an OPTIONS request itself, in which case it returns the reply.
+ */
 export function createAccessControl(clock: Clock, limits: ApiLimits, acceptsHost: HostCheck) {
-  const { burst: capacity, costPerSecond: refillPerSecond, clients: limit } = limits
-  const budgets = new TokenBuckets<string>({ capacity, refillPerSecond, limit })
+  const refillPerSecond = limits.costPerSecond
+  const buckets = new TokenBuckets<string>({ capacity: limits.burst, refillPerSecond, limit: limits.clients })
+
+  function enforceRateLimit(client: string, cost: number): void {
+    const nowMs = clock.now().monoMs
+    if (buckets.take(client, cost, nowMs)) return
+
+    const waitSeconds = Math.ceil((cost - buckets.available(client, nowMs)) / refillPerSecond)
+    const detail = `Too many requests: try again in ${waitSeconds} s.`
+    throw new HttpProblem(429, detail, { headers: { 'retry-after': String(waitSeconds) } })
+  }
 
   return async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply | undefined> => {
     const { route } = request.routeOptions.config
-    const { raw, headers, method } = request
     reply.headers({ ...SECURITY_HEADERS, ...CONNECTION_HEADERS, 'cache-control': 'no-store' })
-    const hostCount = raw.headersDistinct['host']?.length ?? 0
-    // RFC 9112, 3.2; HTTP/1.0 has no Host header.
-    if (hostCount !== 1 && !(hostCount === 0 && raw.httpVersion === '1.0')) {
-      throw new HttpProblem(400, 'A request must have one Host header.', { headers: { connection: 'close' } })
-    }
-    if (!acceptsHost(headers.host)) {
-      const detail =
-        'This node accepts requests to localhost and 127.0.0.1 only. Set GP_HTTPADDR to accept others, and GP_HTTPHOSTS to allow the names of a reverse proxy.'
-      throw new HttpProblem(421, detail)
-    }
-    if (route?.allowsOtherOrigins === true) reply.headers(CORS_HEADERS)
-    if ((headers['content-length'] ?? '0') !== '0' || headers['transfer-encoding'] !== undefined) {
-      // The body is not read, so the connection cannot be used again.
-      throw new HttpProblem(400, 'A request must not have a body.', { headers: { connection: 'close' } })
-    }
-    const client = getClientKey(request.ip)
-    const cost = route?.cost ?? 1
-    const nowMs = clock.now().monoMs
-    if (!budgets.take(client, cost, nowMs)) {
-      const seconds = Math.ceil((cost - budgets.available(client, nowMs)) / refillPerSecond)
-      const detail = `Too many requests: try again in ${seconds} s.`
-      throw new HttpProblem(429, detail, { headers: { 'retry-after': String(seconds) } })
-    }
-    if ((raw.url ?? '').length > limits.urlLength) {
+    assertValidHost(request, acceptsHost)
+    if (route?.allowsCrossOrigin === true) reply.headers(CORS_HEADERS)
+
+    assertNoBody(request)
+    enforceRateLimit(getClientKey(request.ip), route?.cost ?? 1)
+    if ((request.raw.url ?? '').length > limits.urlLength) {
       throw new HttpProblem(414, `The URL has more than ${limits.urlLength} characters.`)
     }
-    if (method === 'OPTIONS') return reply.code(204).headers(PREFLIGHT_HEADERS).send()
-    if (method === 'GET' || method === 'HEAD') return undefined
+
+    if (request.method === 'OPTIONS') return reply.code(204).headers(PREFLIGHT_HEADERS).send()
+    if (request.method === 'GET' || request.method === 'HEAD') return undefined
     throw new HttpProblem(405, 'Only GET is supported.', { headers: { allow: ALLOWED_METHODS } })
   }
+}
+
+function assertValidHost({ raw, headers }: FastifyRequest, acceptsHost: HostCheck): void {
+  // RFC 9112, section 3.2, requires exactly one Host header. In HTTP/1.0 it is optional.
+  const hostCount = raw.headersDistinct['host']?.length ?? 0
+  const isValidCount = hostCount === 1 || (hostCount === 0 && raw.httpVersion === '1.0')
+  if (!isValidCount) {
+    throw new HttpProblem(400, 'A request must have one Host header.', { headers: { connection: 'close' } })
+  }
+
+  if (!acceptsHost(headers.host)) {
+    const detail =
+      'This node accepts requests to localhost and 127.0.0.1 only. Set GP_HTTPADDR to accept others, and GP_HTTPHOSTS to allow the names of a reverse proxy.'
+    throw new HttpProblem(421, detail)
+  }
+}
+
+function assertNoBody({ headers }: FastifyRequest): void {
+  const hasBody = (headers['content-length'] ?? '0') !== '0' || headers['transfer-encoding'] !== undefined
+  // The body is never read, so the connection can't be reused.
+  if (hasBody) throw new HttpProblem(400, 'A request must not have a body.', { headers: { connection: 'close' } })
 }

@@ -5,69 +5,84 @@ import type { AcceptWebSocket } from '../../p2p/websocket-listener.ts'
 import { type HostCheck, isLoopbackHost } from './access-control.ts'
 
 /**
- * Limits open connections. Node's `maxConnections` would refuse new ones, so that idle connections could block
- * all others: here a new connection replaces the one that has been idle for longest, and is refused when none is idle.
+ * Limits the number of open connections. At the limit, a new connection replaces the one that has been idle the longest, and is
+ * only refused if none is idle. Node's `maxConnections` would always refuse it, so idle connections could lock everyone out.
  */
 export function limitConnections(server: Server, limit: number): void {
-  const open = new Set<Socket>()
-  /** Longest idle first. */
-  const idle = new Set<Socket>()
-  const remove = (socket: Socket): void => {
-    open.delete(socket)
-    idle.delete(socket)
+  const openSockets = new Set<Socket>()
+  // A set keeps its insertion order, so the first socket is the one that has been idle the longest.
+  const idleSockets = new Set<Socket>()
+
+  function forget(socket: Socket): void {
+    openSockets.delete(socket)
+    idleSockets.delete(socket)
   }
+
   server.on('connection', (socket: Socket) => {
-    open.add(socket)
-    idle.add(socket)
-    socket.once('close', () => remove(socket))
-    if (open.size <= limit) return
-    const [longestIdle = socket] = idle
-    idle.delete(longestIdle)
+    openSockets.add(socket)
+    idleSockets.add(socket)
+    socket.once('close', () => forget(socket))
+    if (openSockets.size <= limit) return
+
+    const [longestIdle = socket] = idleSockets
+    idleSockets.delete(longestIdle)
     longestIdle.destroy()
   })
-  // WebSockets have a limit of their own.
-  server.on('upgrade', ({ socket }: IncomingMessage) => remove(socket))
+
+  // WebSockets have their own limit.
+  server.on('upgrade', ({ socket }: IncomingMessage) => forget(socket))
+
   server.prependListener('request', ({ socket }: IncomingMessage, response: ServerResponse) => {
-    idle.delete(socket)
+    idleSockets.delete(socket)
     response.once('close', () => {
-      if (!socket.destroyed) idle.add(socket)
+      if (!socket.destroyed) idleSockets.add(socket)
     })
   })
 }
 
 /**
- * Passes on WebSockets, which the API itself does not use.
+ * Forwards WebSocket connections to libp2p, so that peers can connect through the HTTP port. The API itself doesn't use them.
  *
- * @param receiver - who takes them now. Without one they are refused: Node.js before 24.9 ignores `shouldUpgradeCallback`
- * @returns closes them: the HTTP server waits for all connections that it has accepted
+ * @param getHandler - returns the current handler. Without one, connections are refused here, because Node.js before 24.9 ignores
+ *   the server's `shouldUpgradeCallback`.
+ * @returns a function that closes all forwarded connections. The HTTP server can't shut down until they are closed.
  */
 export function forwardWebSockets(
   server: Server,
-  receiver: () => AcceptWebSocket | undefined,
+  getHandler: () => AcceptWebSocket | undefined,
   acceptsHost: HostCheck,
 ): () => void {
-  const open = new Set<Duplex>()
+  const openSockets = new Set<Duplex>()
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
-    // The server does not listen for errors any more, and one without a listener ends the process.
+    // The server has removed its own error listener by now, and an error without a listener would crash the process.
     socket.on('error', () => socket.destroy())
-    const accept = receiver()
+
+    const accept = getHandler()
     if (accept === undefined || !isUpgradeAllowed(request, acceptsHost)) {
       socket.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: 0\r\n\r\n', () => socket.destroy())
       return
     }
-    open.add(socket)
-    socket.once('close', () => open.delete(socket))
+
+    openSockets.add(socket)
+    socket.once('close', () => openSockets.delete(socket))
     accept(request, socket, head)
   })
-  return () => open.forEach((socket) => socket.destroy())
+  return () => openSockets.forEach((socket) => socket.destroy())
 }
 
 /**
- * Browsers let pages of any site open WebSockets. Under a local name of this machine, pages of other sites get none; a
- * name of a proxy is public.
+ * Browsers let any website open a WebSocket to any host. So if a request is addressed to a loopback name, its origin must be an
+ * accepted host too. Any other name, such as that of a reverse proxy, is public and accepts all origins.
  */
 function isUpgradeAllowed({ headers: { host, origin } }: IncomingMessage, acceptsHost: HostCheck): boolean {
   if (!acceptsHost(host)) return false
-  const name = URL.parse(`http://${host ?? ''}`)?.hostname.replace(/^\[(.*)\]$/, '$1') ?? ''
-  return origin === undefined || !isLoopbackHost(name) || acceptsHost(URL.parse(origin)?.host ?? 'none')
+  // Only browsers send an origin.
+  if (origin === undefined) return true
+
+  const hostname = URL.parse(`http://${host ?? ''}`)?.hostname ?? ''
+  const hostnameWithoutBrackets = hostname.replace(/^\[(?<ipv6>.*)\]$/, '$<ipv6>')
+  if (!isLoopbackHost(hostnameWithoutBrackets)) return true
+
+  // An empty host would be accepted, so an origin that can't be parsed gets a name that isn't.
+  return acceptsHost(URL.parse(origin)?.host ?? 'none')
 }

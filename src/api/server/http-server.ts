@@ -5,45 +5,58 @@ import { promisify } from 'node:util'
 import { constants, gunzipSync, gzip } from 'node:zlib'
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
 import type { Components } from '../../lib/components.ts'
+import { CodedError } from '../../lib/errors.ts'
 import type { AcceptWebSocket } from '../../p2p/websocket-listener.ts'
-import { API_LIMITS, type ApiLimits, createAccessControl, isAllowedHost, isLoopbackHost } from './access-control.ts'
-import { limitConnections, forwardWebSockets } from './connections.ts'
 import { getPathParameters, parseParameters } from '../parameters.ts'
-import { PROBLEM_TYPE, type HttpProblem, toProblem, handleClientError } from '../problem.ts'
-import { type ApiRequest, type Endpoint, type Routes, STREAM_PATH } from '../route.ts'
+import { type HttpProblem, PROBLEM_TYPE, handleClientError, toProblem } from '../problem.ts'
+import { type ApiRequest, type ApiResponse, type Endpoint, type Routes, STREAM_PATH } from '../route.ts'
+import { API_LIMITS, type ApiLimits, createAccessControl, isAllowedHost, isLoopbackHost } from './access-control.ts'
+import { forwardWebSockets, limitConnections } from './connections.ts'
 import { GZIP_HEADERS } from './static-files.ts'
 
 export type ServerComponents = Pick<Components, 'logger' | 'clock' | 'counters' | 'histograms'>
 
 export interface ServerOptions {
   readonly address: ListenAddress
-  /** Names of the node at a reverse proxy, in lower case. */
+  /** The host names under which a reverse proxy serves the node, in lowercase. */
   readonly hosts: readonly string[]
-  /** @default API_LIMITS */
+  /** Defaults to {@link API_LIMITS}. */
   readonly limits?: ApiLimits
 }
 
+export interface ListenAddress {
+  readonly host: string
+  readonly port: number
+  /** The number of consecutive ports to try, starting with `port`. With 1, only that port is acceptable. */
+  readonly tries: number
+}
+
 export interface ApiServer {
-  /** `http://HOST:PORT` */
+  /** The address that the server is listening on, as `http://HOST:PORT`. */
   readonly url: string
-  /** Passes the WebSockets that clients open on to `accept`. */
+  /** Starts handing WebSocket connections over to `accept`. */
   forwardWebSockets(accept: AcceptWebSocket): void
-  /** Ends event streams and requests, within a second; idempotent. */
+  /** Ends all event streams and requests within a second. It is safe to call this more than once. */
   close(): Promise<void>
+}
+
+/** The HTTP server can't listen on its address. */
+export class HttpAddressError extends CodedError<'address-in-use' | 'address-unavailable'> {
+  override readonly name = 'HttpAddressError'
 }
 
 declare module 'fastify' {
   interface FastifyContextConfig {
-    /** Undefined where there is no route. */
+    /** Undefined for a request that matches no route. */
     route?: Endpoint
   }
 }
 
 /**
- * Serves routes, with limits, access control and problem documents.
+ * Serves routes with Fastify, and adds access control, limits, metrics and error responses to all of them.
  *
- * @param notFound - the answer at all other URLs
- * @throws {HttpAddressError} when no port of the address is free
+ * @param notFound - the response for all other URLs
+ * @throws {HttpAddressError} if the server can't listen on the address
  */
 export async function startServer(
   { logger, clock, counters, histograms }: ServerComponents,
@@ -51,39 +64,42 @@ export async function startServer(
   routes: Routes<Endpoint>,
   notFound: HttpProblem,
 ): Promise<ApiServer> {
-  const isLocal = isLoopbackHost(address.host)
-  const acceptsHost = (header: string | undefined): boolean => !isLocal || isAllowedHost(header, hosts)
+  // The Host header only needs checking on a loopback address. A server on any other address is meant to be reachable.
+  const isLoopbackOnly = isLoopbackHost(address.host)
+  const acceptsHost = (header: string | undefined): boolean => !isLoopbackOnly || isAllowedHost(header, hosts)
   const accessControl = createAccessControl(clock, limits, acceptsHost)
-  /** Undefined while requests for WebSockets are answered like others. */
+  const firstSegments = new Set(Object.keys(routes).map((path) => path.split('/', 2)[1] ?? ''))
+  // Until this is set, a request for a WebSocket is treated like any other request.
   let acceptWebSocket: AcceptWebSocket | undefined
-  const firstParts = new Set(Object.keys(routes).map((path) => path.split('/', 2)[1] ?? ''))
 
-  /** Answers requests that failed. The cause of an internal error is logged, and not sent. */
-  function onError(error: unknown, request: FastifyRequest, reply: FastifyReply): void {
+  /** Responds with a problem document. The cause of an internal error is logged, but never sent to the client. */
+  function sendError(error: unknown, request: FastifyRequest, reply: FastifyReply): void {
     const problem = toProblem(error)
     const path = request.routeOptions.url
     if (problem.status === 500) logger.error('a request failed: please report this', { path, error })
     else if (problem.cause !== undefined) logger.debug('a request failed', { path, error: problem.cause })
-    // Sent as bytes: to a string of this type fastify would add a charset.
+
+    // The body is a buffer, because Fastify would add a charset to the content type of a string.
     const body = Buffer.from(JSON.stringify(problem))
     reply.code(problem.status).headers(problem.headers).type(PROBLEM_TYPE).send(body)
   }
 
-  /** Fastify runs no hooks for a URL that it cannot decode. */
-  async function onFrameworkError(error: unknown, request: FastifyRequest, reply: FastifyReply): Promise<void> {
+  /** Fastify runs no hooks for a URL that it can't decode, so this applies the access control itself. */
+  async function handleFrameworkError(error: unknown, request: FastifyRequest, reply: FastifyReply): Promise<void> {
     try {
-      if ((await accessControl(request, reply)) === undefined) onError(error, request, reply)
+      const sentReply = await accessControl(request, reply)
+      if (sentReply === undefined) sendError(error, request, reply)
     } catch (problem) {
-      onError(problem, request, reply)
+      sendError(problem, request, reply)
     }
   }
 
   const app = fastify({
     return503OnClosing: false,
     bodyLimit: 1,
-    // With names of a proxy, it may run in another container.
-    trustProxy: ['loopback', ...(hosts.length === 0 ? [] : ['uniquelocal', 'linklocal'])],
-    rewriteUrl: ({ url = '/' }) => stripProxyPrefix(url, firstParts),
+    // If a reverse proxy is configured, it may run in another container, so private addresses are trusted too.
+    trustProxy: hosts.length === 0 ? ['loopback'] : ['loopback', 'uniquelocal', 'linklocal'],
+    rewriteUrl: ({ url = '/' }) => stripTrailingSlash(stripProxyPrefix(url, firstSegments)),
     routerOptions: { maxParamLength: limits.urlLength },
     connectionTimeout: limits.silenceMs,
     keepAliveTimeout: limits.keepAliveMs,
@@ -93,126 +109,146 @@ export async function startServer(
       maxHeaderSize: limits.headerBytes,
       headersTimeout: limits.requestTimeoutMs,
       connectionsCheckingInterval: Math.min(1_000, limits.requestTimeoutMs),
-      // Checked by the access control, which answers with a problem document.
+      // The access control checks this instead, so that the response is a problem document.
       requireHostHeader: false,
-      // Requests to upgrade to HTTP/2 are answered with HTTP/1.1.
+      // Any other upgrade request, for example to HTTP/2, gets a normal HTTP/1.1 response.
       shouldUpgradeCallback: ({ headers }) =>
         acceptWebSocket !== undefined && /^websocket$/i.test(headers.upgrade ?? ''),
     },
-    schemaController: { compilersFactory: { buildValidator: compileNoSchema, buildSerializer: compileNoSchema } },
+    schemaController: { compilersFactory: { buildValidator: rejectSchemas, buildSerializer: rejectSchemas } },
     clientErrorHandler: handleClientError,
-    frameworkErrors: (error, request, reply) => void onFrameworkError(error, request, reply),
+    frameworkErrors: (error, request, reply) => void handleFrameworkError(error, request, reply),
   })
+
   limitConnections(app.server, limits.connections)
   const closeWebSockets = forwardWebSockets(app.server, () => acceptWebSocket, acceptsHost)
   app.addHook('onRequest', accessControl)
-  app.setErrorHandler(onError)
+  app.setErrorHandler(sendError)
   app.setNotFoundHandler(() => {
     throw notFound
   })
-  app.addHook('onResponse', async ({ routeOptions: { url: route = 'none' } }, { statusCode, elapsedTime }) => {
-    counters.add('gp_http_requests_total', { route, status: String(statusCode) })
-    if (route !== STREAM_PATH) histograms.observe('gp_http_request_seconds', elapsedTime / 1_000, { route })
+  app.addHook('onResponse', async (request, reply) => {
+    const route = request.routeOptions.url ?? 'none'
+    counters.add('gp_http_requests_total', { route, status: String(reply.statusCode) })
+    if (route !== STREAM_PATH) histograms.observe('gp_http_request_seconds', reply.elapsedTime / 1_000, { route })
   })
   for (const [path, route] of Object.entries(routes)) addRoute(app, path, route)
+
   await app.ready()
   const url = await listen(app.server, address)
   app.server.on('error', (error) => logger.error('the HTTP server failed', { error }))
+
   return {
     url,
-    forwardWebSockets: (accept) => void (acceptWebSocket = accept),
+    forwardWebSockets(accept) {
+      acceptWebSocket = accept
+    },
     async close() {
       closeWebSockets()
-      const cancel = clock.after(limits.closeMs, () => app.server.closeAllConnections())
+      const cancelForcedClose = clock.after(limits.closeMs, () => app.server.closeAllConnections())
       await app.close()
-      cancel()
+      cancelForcedClose()
     },
   }
 }
 
-const compress = promisify(gzip)
-/** Texts of so many characters are compressed. */
-const MIN_COMPRESSED_LENGTH = 16_384
-/** Answers repeat themselves within a few lines: a window of 8 kB takes less time, for about the same size. */
-const COMPRESSION = { level: constants.Z_BEST_SPEED, windowBits: 13, memLevel: 6, chunkSize: 65_536 }
+/** Our routes have no Fastify schemas. Without this stub, Fastify would still load its schema compilers, which wastes memory. */
+function rejectSchemas(): never {
+  throw new Error('this server does not support Fastify schemas')
+}
 
 function addRoute(app: FastifyInstance, path: string, route: Endpoint): void {
-  const inPath = getPathParameters(path)
+  const pathParameterNames = getPathParameters(path)
+  // Outside the API the query is ignored, because monitoring tools and shared links add parameters of their own.
+  const validatesQuery = path.startsWith('/v1/')
+
   app.route<{ Params: ApiRequest['query']; Querystring: ApiRequest['query'] }>({
     method: 'GET',
-    url: path.replaceAll(/\{(\w+)\}/g, ':$1'),
+    url: path.replaceAll(/\{(?<name>\w+)\}/g, ':$<name>'),
     config: { route },
-    async handler({ method, query, params, headers, ip }, reply) {
-      // Monitoring tools and shared links add parameters of their own; in the API they would be mistakes.
-      const inQuery = path.startsWith('/v1/') ? query : {}
+    async handler(request, reply) {
+      const { query, params, headers, ip } = request
       const parameters = {
-        ...parseParameters(params, inPath),
-        ...parseParameters(inQuery, route.query ?? [], route.required),
+        ...parseParameters(params, pathParameterNames),
+        ...parseParameters(validatesQuery ? query : {}, route.query ?? [], route.required),
       }
       const response = await route.handle({ parameters, query, headers, ip })
-      const { status = 200, type, body, headers: own = {} } = response
-      reply.code(status).headers(own).type(type)
-      if (matchesEtag(own['etag'], headers['if-none-match'])) return reply.code(304).send('')
-      const acceptsGzip = headers['accept-encoding']?.includes('gzip') === true
-      if (!acceptsGzip && own['content-encoding'] !== undefined) {
-        return reply.removeHeader('content-encoding').send(gunzipSync(body as Buffer))
-      }
-      if (acceptsGzip && typeof body === 'string' && body.length >= MIN_COMPRESSED_LENGTH) {
-        return reply.headers(GZIP_HEADERS).send(await compress(body, COMPRESSION))
-      }
-      if (typeof body === 'function') return method === 'HEAD' ? reply.send('') : body(reply).then(() => reply)
-      if (method !== 'HEAD' || !(body instanceof Readable)) return reply.send(body)
-      // Fastify would read all of it.
-      body.destroy()
-      return reply.send('')
+      return sendResponse(response, request, reply)
     },
   })
 }
 
-/** Whether the client has a response. */
+const compress = promisify(gzip)
+/** Shorter responses are not worth compressing. */
+const MIN_COMPRESSED_LENGTH = 16_384
+/** Our responses repeat themselves within a few lines, so a window of 8 kB is faster and compresses almost as well. */
+const GZIP_OPTIONS = { level: constants.Z_BEST_SPEED, windowBits: 13, memLevel: 6, chunkSize: 65_536 }
+
+/** Sends a route's response, taking care of conditional requests, compression and HEAD requests. */
+async function sendResponse(response: ApiResponse, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
+  const { status = 200, type, body, headers = {} } = response
+  reply.code(status).headers(headers).type(type)
+  if (matchesEtag(headers['etag'], request.headers['if-none-match'])) return reply.code(304).send('')
+
+  const acceptsGzip = request.headers['accept-encoding']?.includes('gzip') === true
+  const isAlreadyCompressed = headers['content-encoding'] !== undefined
+  if (isAlreadyCompressed && !acceptsGzip) {
+    return reply.removeHeader('content-encoding').send(gunzipSync(body as Buffer))
+  }
+  if (acceptsGzip && typeof body === 'string' && body.length >= MIN_COMPRESSED_LENGTH) {
+    return reply.headers(GZIP_HEADERS).send(await compress(body, GZIP_OPTIONS))
+  }
+
+  const isHeadRequest = request.method === 'HEAD'
+  if (typeof body === 'function') {
+    if (isHeadRequest) return reply.send('')
+    await body(reply)
+    return reply
+  }
+  if (isHeadRequest && body instanceof Readable) {
+    // Fastify would read the whole stream, only to discard it.
+    body.destroy()
+    return reply.send('')
+  }
+  return reply.send(body)
+}
+
+/** Returns whether the client's cached copy is still current. */
 function matchesEtag(etag: string | undefined, ifNoneMatch = ''): boolean {
-  return etag !== undefined && ifNoneMatch.split(',').some((tag) => [etag, `W/${etag}`, '*'].includes(tag.trim()))
+  if (etag === undefined) return false
+  const matchingTags = new Set([etag, `W/${etag}`, '*'])
+  return ifNoneMatch.split(',').some((tag) => matchingTags.has(tag.trim()))
 }
-
-/** Routes have no schemas. Fastify would load its compilers for them all the same, which takes memory. */
-function compileNoSchema(): never {
-  throw new Error('fastify has no compiler for schemas here')
-}
-
-/** Health checks are often written with a slash at the end. */
-const SERVICE_WITH_SLASH = /^(\/(?:livez|readyz|healthz|metrics))\/(?=\?|$)/
 
 /**
- * Removes the path below which a reverse proxy serves the node: of `/eth/v1/prices` it leaves `/v1/prices`.
+ * Removes the path below which a reverse proxy serves the node, so that `/eth/v1/prices` becomes `/v1/prices`. The prefix is
+ * everything before the first segment with which one of our routes starts.
  *
- * @param firstParts - the first part of every route; empty for the dashboard's `/`
+ * @param firstSegments - the first segment of every route's path. It is the empty string for the dashboard's `/`.
  */
-function stripProxyPrefix(url: string, firstParts: ReadonlySet<string>): string {
+function stripProxyPrefix(url: string, firstSegments: ReadonlySet<string>): string {
   const [path = ''] = url.split('?', 1)
-  const parts = path.split('/')
-  const first = parts.findIndex(
-    (part, index) => index > 0 && firstParts.has(part) && (part !== '' || index === parts.length - 1),
-  )
-  const own = first === -1 ? url : `/${parts.slice(first).join('/')}${url.slice(path.length)}`
-  return own.replace(SERVICE_WITH_SLASH, '$1')
+  const queryString = url.slice(path.length)
+  const segments = path.split('/')
+
+  // The segment at index 0 is the empty string before the leading slash.
+  for (const [index, segment] of segments.entries()) {
+    // An empty segment only refers to the dashboard if it is the last one, as in `/eth/`.
+    const canStartRoute = index > 0 && (segment !== '' || index === segments.length - 1)
+    if (canStartRoute && firstSegments.has(segment)) return `/${segments.slice(index).join('/')}${queryString}`
+  }
+  return url
 }
 
-export interface ListenAddress {
-  readonly host: string
-  readonly port: number
-  /** How many ports to try, from `port` upwards; 1 when it must be this one. */
-  readonly tries: number
-}
-
-/** The HTTP server cannot listen at its address. */
-export class HttpAddressError extends Error {
-  override readonly name = 'HttpAddressError'
+/** Monitoring tools are often configured with a trailing slash, so it is tolerated on their routes. */
+function stripTrailingSlash(url: string): string {
+  return url.replace(/^(?<path>\/(?:livez|readyz|healthz|metrics))\/(?=\?|$)/, '$<path>')
 }
 
 /**
- * Checks that the HTTP server will be able to listen at this address.
+ * Checks that the HTTP server will be able to listen on an address, by briefly listening on it.
  *
- * @throws {HttpAddressError} when it will not
+ * @throws {HttpAddressError} if it won't
  */
 export async function assertAddressAvailable({ host, port }: Pick<ListenAddress, 'host' | 'port'>): Promise<void> {
   const probe = createServer()
@@ -222,24 +258,33 @@ export async function assertAddressAvailable({ host, port }: Pick<ListenAddress,
 }
 
 /**
- * Listens at the first free port of `address`.
+ * Listens on the first free port of an address.
  *
  * @returns `http://HOST:PORT`
- * @throws {HttpAddressError} when none is free
+ * @throws {HttpAddressError} if no port is free, or if the host is not available
  */
 async function listen(server: Server, { host, port, tries }: ListenAddress): Promise<string> {
   for (let attempt = 0; ; attempt++) {
     try {
       server.listen({ host, port: port + attempt })
       await once(server, 'listening')
-      const bound = server.address() as AddressInfo
-      return `http://${host.includes(':') ? `[${host}]` : host}:${bound.port}`
+      const boundPort = (server.address() as AddressInfo).port
+      const urlHost = host.includes(':') ? `[${host}]` : host
+      return `http://${urlHost}:${boundPort}`
     } catch (cause) {
-      const { code, message } = cause as NodeJS.ErrnoException
-      if (code === 'EADDRINUSE' && attempt + 1 < tries) continue
-      const reason =
-        code === 'EADDRINUSE' ? 'is in use: stop the process that uses it' : `is not available (${message})`
-      throw new HttpAddressError(`${host}:${port} ${reason}, or set GP_HTTPADDR to another address`, { cause })
+      const error = cause as NodeJS.ErrnoException
+      const canTryNextPort = error.code === 'EADDRINUSE' && attempt + 1 < tries
+      if (!canTryNextPort) throw createAddressError(`${host}:${port}`, error)
     }
   }
+}
+
+function createAddressError(address: string, cause: NodeJS.ErrnoException): HttpAddressError {
+  const advice = 'set GP_HTTPADDR to another address'
+  if (cause.code === 'EADDRINUSE') {
+    const message = `${address} is in use: stop the process that uses it, or ${advice}`
+    return new HttpAddressError('address-in-use', message, { cause })
+  }
+  const message = `${address} is not available (${cause.message}): ${advice}`
+  return new HttpAddressError('address-unavailable', message, { cause })
 }

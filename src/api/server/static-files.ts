@@ -1,54 +1,60 @@
+/** Responses that clients and proxies can cache: the files of the web pages, and the files of signed days. */
 import { createHash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
 import { type ApiResponse, type Endpoint, JSON_TYPE, type Routes } from '../route.ts'
 
-/** A file in memory. */
+/** A response whose body is held in memory. */
 export interface StaticFile extends ApiResponse {
-  /** Compressed if the headers say so. */
+  /** Compressed with gzip if the headers include `content-encoding`. */
   readonly body: Buffer
-  /** With a strong ETag. */
+  /** Always includes a strong ETag. */
   readonly headers: Readonly<Record<string, string>>
 }
 
-/** By URL path, from `/`. Large files that few need are read whenever they are requested. */
+/** Files by absolute URL path. A large file that is rarely needed is given as a function, and is read on every request. */
 export type StaticFiles = Iterable<readonly [path: string, StaticFile | (() => Promise<StaticFile>)]>
 
-/** Of a file whose content is compressed. */
+/** The headers of a response whose body is compressed. */
 export const GZIP_HEADERS = { 'content-encoding': 'gzip', vary: 'accept-encoding' }
 
-/** Others are compressed already, as fonts and archives are. */
-const TEXT = /^text\/|json|svg/
+/** Other types, such as fonts and archives, are already compressed. */
+const COMPRESSIBLE_TYPE_PATTERN = /^text\/|json|svg/
 
-/** Compresses text, unless the headers say that it is. */
+const YEAR_SECONDS = 31_536_000
+
+/** Prepares a file for serving. Text is compressed, unless `extraHeaders` shows that it already is. */
 export function createStaticFile(
   type: string,
   content: Buffer | string,
-  given: StaticFile['headers'] = {},
+  extraHeaders: StaticFile['headers'] = {},
 ): StaticFile {
-  const isPlain = TEXT.test(type) && given['content-encoding'] === undefined
-  const body = isPlain ? gzipSync(content) : Buffer.from(content)
-  const headers = isPlain ? { ...given, ...GZIP_HEADERS } : given
-  // A new version of the node has other files at the same URLs.
+  const shouldCompress = COMPRESSIBLE_TYPE_PATTERN.test(type) && extraHeaders['content-encoding'] === undefined
+  const body = shouldCompress ? gzipSync(content) : Buffer.from(content)
+  const headers = shouldCompress ? { ...extraHeaders, ...GZIP_HEADERS } : extraHeaders
+  // Browsers must revalidate these files, because a new release serves different content at the same URLs.
   return { type, body, headers: { ...headers, etag: computeEtag(body), 'cache-control': 'no-cache' } }
 }
 
-function computeEtag(content: Buffer | string): string {
-  return `"${createHash('sha256').update(content).digest('base64url').slice(0, 27)}"`
-}
-
 export function createStaticRoutes(files: StaticFiles): Routes<Endpoint> {
-  const routes = Array.from(files, ([path, file]) => [path, { handle: typeof file === 'function' ? file : () => file }])
-  return Object.fromEntries(routes)
+  const routes: Record<string, Endpoint> = {}
+  for (const [path, file] of files) {
+    routes[path] = { handle: typeof file === 'function' ? file : () => file }
+  }
+  return routes
 }
 
 /**
- * A response that browsers, proxies and CDNs may keep.
+ * Creates a response that browsers, proxies and CDNs may cache.
  *
- * @param seconds - for how long; Infinity if it never changes
+ * @param maxAgeSeconds - Infinity if the content never changes
  */
-export function createCacheableResponse(body: string | Buffer, seconds: number, type = JSON_TYPE): ApiResponse {
-  const kept = seconds === Infinity ? `${YEAR_SECONDS}, immutable` : Math.floor(seconds)
-  return { type, body, headers: { etag: computeEtag(body), 'cache-control': `public, max-age=${kept}` } }
+export function createCacheableResponse(body: string | Buffer, maxAgeSeconds: number, type = JSON_TYPE): ApiResponse {
+  const maxAge = maxAgeSeconds === Infinity ? `${YEAR_SECONDS}, immutable` : Math.floor(maxAgeSeconds)
+  return { type, body, headers: { etag: computeEtag(body), 'cache-control': `public, max-age=${maxAge}` } }
 }
 
-const YEAR_SECONDS = 31_536_000
+/** The ETag is the first 160 bits of the content's hash, which take 27 characters. */
+function computeEtag(content: Buffer | string): string {
+  const hash = createHash('sha256').update(content).digest('base64url')
+  return `"${hash.slice(0, 27)}"`
+}
