@@ -20,8 +20,8 @@ import {
   type VerifiedFile,
   type VerifiedIndex,
   ArchiveVerifier,
-  UntrustedIndexError,
   hasAllPrices,
+  isUntrustedIndexError,
   parseArchiveIndex,
 } from '../verify/archive.ts'
 import type { TrustSettings } from '../verify/trust-settings.ts'
@@ -206,7 +206,7 @@ export class ArchiveChecker {
       return await verify()
     } catch (error) {
       this.problems.set(path, toInvalidDataError(error).message)
-      if (error instanceof UntrustedIndexError) this.isUntrusted = true
+      if (isUntrustedIndexError(error)) this.isUntrusted = true
       return undefined
     }
   }

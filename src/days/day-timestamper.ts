@@ -11,7 +11,7 @@ import type { DayTimestamp } from '../protocol/days/day-proof.ts'
 import { type DayNumber, type SignedDay, formatDay } from '../protocol/days/day-record.ts'
 import { toBase64, toHex } from '../protocol/hex.ts'
 import { getTimestampRoots } from '../protocol/timestamps/authorities.ts'
-import { UnknownAuthorityError } from '../protocol/timestamps/timestamp-error.ts'
+import { isUnknownAuthorityError } from '../protocol/timestamps/timestamp-error.ts'
 import { verifyTimestampResponse, encodeTimestampRequest } from '../protocol/timestamps/timestamp.ts'
 import { listSignatures } from '../protocol/statement.ts'
 
@@ -211,7 +211,7 @@ function describeFailure(host: string, error: unknown): string {
   const advice = 'check GP_TIMESTAMPURL, or add another server to it'
   if (!isAxiosError(error)) {
     const failure = `${host} returned an invalid timestamp (${(error as Error).message})`
-    if (error instanceof UnknownAuthorityError) {
+    if (isUnknownAuthorityError(error)) {
       return `${failure}: if you trust this authority, add its certificate to GP_TIMESTAMPROOTS`
     }
     return `${failure}: ${advice}`

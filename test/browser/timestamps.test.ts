@@ -52,7 +52,7 @@ describe('the timestamp of a receipt', { skip: WITHOUT_BROWSER || WITHOUT_OPENSS
     )
     await page.locator('#summary:focus').waitFor()
     const [known = '', unknown = ''] = await page
-      .locator('article.good li:has-text("timestamp"):not(:has-text("does not count"))')
+      .locator('article.good li:has-text("timestamp"):not(:has-text("was not accepted"))')
       .allInnerTexts()
     assert.match(known, EXISTED)
     assert.match(unknown, NOT_CLAIMED)

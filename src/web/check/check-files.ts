@@ -8,7 +8,8 @@ import type { PriceList } from '../../protocol/proofs/price-list.ts'
 import type { TimestampVerifierOptions } from '../../protocol/timestamps/verify-timestamps.ts'
 import { type FileResult, checkFile } from '../../receipts/check-file.ts'
 import { type FoundRecord, findConflictingRecords, locateRecords } from '../../receipts/conflicting-records.ts'
-import { MAX_PROOF_FILE_MB, NoPriceError, TABLE_FILE_MESSAGE, readDocuments } from '../../receipts/other-files.ts'
+import { MAX_PROOF_FILE_MB, TABLE_FILE_MESSAGE, readDocuments } from '../../receipts/other-files.ts'
+import { isNotAProofError } from '../../receipts/proof-file-error.ts'
 import { type PageTrust, isMissingVersionsError } from './trust.ts'
 
 /** The result for a file that contains a proof. A file with one proof per line has a result for each line. */
@@ -75,7 +76,7 @@ export class CheckSession {
       })
     } catch (error) {
       const reason = explainError(error)
-      if (error instanceof NoPriceError && bytes !== undefined) return [{ name, reason, content: { name, bytes } }]
+      if (isNotAProofError(error) && bytes !== undefined) return [{ name, reason, content: { name, bytes } }]
       return [{ name, reason }]
     }
   }
@@ -138,7 +139,7 @@ function findConflictingRecord(
 }
 
 function explainError(error: unknown): string {
-  if (error instanceof NoPriceError || isMissingVersionsError(error)) return error.message
+  if (isNotAProofError(error) || isMissingVersionsError(error)) return error.message
   if (error instanceof DOMException) {
     return "it can't be read. If it is a folder, choose the files in it. Otherwise, copy it to this computer first"
   }

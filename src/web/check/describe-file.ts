@@ -44,7 +44,7 @@ const RESULT_LABELS: Readonly<Record<ListedResult, string>> = {
   'no-record': 'no record',
   signed: 'provisional',
   unproven: 'not proven',
-  fault: '✕',
+  invalid: '✕',
 }
 
 /** How the notes about timestamps refer to the prices and format their times. */
@@ -189,7 +189,7 @@ function listRows(prices: FilePrices, results?: readonly ListedResult[]): FileDe
 
   const rows = entries.map(({ texts: [dayOrTime, price, observedTime = ''] }, index) => {
     const cells = [dayOrTime, formatReadableNumber(price), observedTime]
-    if (results !== undefined) cells.push(RESULT_LABELS[results[index] ?? 'fault'])
+    if (results !== undefined) cells.push(RESULT_LABELS[results[index] ?? 'invalid'])
     return cells
   })
   return [header, ...rows]
@@ -240,8 +240,8 @@ function listNotes(result: SignedFile): readonly string[] {
   const timestamps = describeTimestamps(result.records, TIMESTAMP_WORDING)
   notes.push(
     ...describeUnsignedInputs(result.info, list),
-    ...timestamps.texts,
-    ...timestamps.faults,
+    ...timestamps.findings,
+    ...timestamps.problems,
     "signatures don't prove that a source reported the true market price",
   )
   return notes.map((note) => spellOutDates(toSentence(note)))

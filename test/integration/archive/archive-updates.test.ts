@@ -171,7 +171,7 @@ describe('a well-formed day file with wrong content', () => {
     const json = JSON.parse(text)
     const defects = [
       [keepSixteenRounds(text, 'ETH-USD'), 'only 16 of its 144 rounds were there'],
-      [JSON.stringify({ ...json, rounds: json.rounds.slice(0, 16) }), 'its rounds are not those that were signed'],
+      [JSON.stringify({ ...json, rounds: json.rounds.slice(0, 16) }), 'its rounds do not match the signed record'],
       [reverseRounds(text), 'its rounds are out of order'],
       [text.replace('"price":"', '"price":"9'), 'is not what was signed'],
       [files.get(getDayPath(TODAY - 2, 'ETH-EUR')) ?? '', 'is not what was signed'],

@@ -114,7 +114,7 @@ describe('gossip-price publish', () => {
     )
     const { exitCode, stderr } = await runCli(['publish', 'prices', '--url', url, ...PIN], { directory })
     assert.equal(exitCode, 1)
-    assert.match(stderr, /its days are not those/)
+    assert.match(stderr, /its days do not match the history/)
     await assert.rejects(readFile(join(directory, 'prices', DAY_INDEX_PATH)), { code: 'ENOENT' })
   })
 

@@ -63,7 +63,7 @@ describe('the table audit of a running node', { timeout: 300_000 }, () => {
     for (const { name, codes } of inserted.values()) {
       for (const code of codes) assert.ok(node.counters.count('gp_false_rows_total', { code }) > 0, `${name}: ${code}`)
     }
-    const belowQuorum = /^FALSE ROW in table prices: 2 of the signers have signed it, not 3/
+    const belowQuorum = /^FALSE ROW in table prices: it is signed by 2 trusted signers, but needs 3/
     assert.ok(node.line('error', belowQuorum), 'a new row needs the new quorum')
   })
 })

@@ -8,7 +8,7 @@ import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
 import { VERSIONS_PATH } from '../../../protocol/days/day-files.ts'
 import { formatDay, getDayStartMs } from '../../../protocol/days/day-record.ts'
-import { UNRECOGNIZED_DAYS_ADVICE, UntrustedIndexError, describeDays, formatDays } from '../../../verify/archive.ts'
+import { UNRECOGNIZED_DAYS_ADVICE, describeDays, formatDays, isUntrustedIndexError } from '../../../verify/archive.ts'
 import { NodeApi } from '../../connect/node-api.ts'
 import { CommandError } from '../../errors.ts'
 import { parseNodeUrl } from '../../options/parsers.ts'
@@ -88,7 +88,7 @@ async function updateArchive(directory: string, flags: PublishFlags): Promise<Pu
   } catch (cause) {
     if (!isInvalidData(cause)) throw cause
     let message = `the files of ${node.url} are not what your signers have signed: ${cause.message}`
-    if (cause instanceof UntrustedIndexError) message += `. ${UNTRUSTED_ADVICE}`
+    if (isUntrustedIndexError(cause)) message += `. ${UNTRUSTED_ADVICE}`
     throw new CommandError(message, { cause })
   } finally {
     bar.clear()

@@ -108,7 +108,7 @@ class DatabaseVerification {
   async run(node: Result<NodeSignedDays> | undefined): Promise<DatabaseReport> {
     const { rpc, trusted, recordComparison } = this.#context
     const startMs = performance.now()
-    const threads = chooseThreadCount(await this.#reader.blocks())
+    const threads = chooseThreadCount(await this.#reader.countBlocks())
     const { curve, fallback } = loadSecp256k1()
     if (fallback !== undefined) {
       process.stderr.write(`signatures are verified without libsecp256k1, about 30 times slower: ${fallback.reason}\n`)

@@ -6,7 +6,8 @@ import { type ComparedTables, compareTables } from '../../../payments/proof/comp
 import { matchTables } from '../../../payments/proof/match-tables.ts'
 import type { PriceList } from '../../../protocol/proofs/price-list.ts'
 import { type CheckOptions, type FileResult, checkFile } from '../../../receipts/check-file.ts'
-import { MAX_PROOF_FILE_MB, NoPriceError, readDocuments } from '../../../receipts/other-files.ts'
+import { MAX_PROOF_FILE_MB, readDocuments } from '../../../receipts/other-files.ts'
+import { isNotAProofError } from '../../../receipts/proof-file-error.ts'
 import { createPriceRulesLookup } from '../../../verify/trust-settings.ts'
 import { CommandError, formatError } from '../../errors.ts'
 import { withDefaultThreshold } from '../../options/trust-flags.ts'
@@ -95,7 +96,7 @@ async function catchAndReport<T>(fileName: string, action: () => Promise<T>): Pr
     return await action()
   } catch (cause) {
     let error = cause
-    if (cause instanceof NoPriceError) error = new CommandError(`${fileName} has no price: ${cause.message}`, { cause })
+    if (isNotAProofError(cause)) error = new CommandError(`${fileName} has no price: ${cause.message}`, { cause })
     process.stderr.write(formatError(error, { stack: false }))
     process.exitCode ??= EXIT_CODES.notVerified
     return undefined

@@ -15,7 +15,7 @@ import {
   TIMESTAMPS_DIRECTORY,
   findTimestamps,
 } from '../../../protocol/timestamps/day-timestamps.ts'
-import { UnknownAuthorityError } from '../../../protocol/timestamps/timestamp-error.ts'
+import { isUnknownAuthorityError } from '../../../protocol/timestamps/timestamp-error.ts'
 import {
   type DatedRecord,
   type TimestampVerifierOptions,
@@ -194,13 +194,13 @@ export class DayRecordComparison {
 
 /** Returns phrases that say since when the records are proven to have existed, and what is wrong with their timestamps. */
 export function describeRecordTimestamps(records: readonly DatedRecord[]): readonly string[] {
-  const { texts, faults: problems } = describeTimestamps(records, {
+  const { findings, problems } = describeTimestamps(records, {
     singular: 'the record',
     plural: 'the records',
     formatTime: formatUtcMinute,
   })
-  const phrases = [...texts, ...problems]
-  if (records.some(({ problem }) => problem instanceof UnknownAuthorityError)) {
+  const phrases = [...findings, ...problems]
+  if (records.some(({ problem }) => isUnknownAuthorityError(problem))) {
     phrases.push('if you trust this authority, pass its certificate with --stamp-roots FILE')
   }
   return phrases

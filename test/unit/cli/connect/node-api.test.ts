@@ -82,10 +82,10 @@ describe('a command with https:// for a node without TLS', () => {
 
 describe('a command whose request is rejected', () => {
   it('prints the error for each parameter once', async (t) => {
-    const detail = 'The request has parameters that are wrong: round.'
+    const detail = 'The request has invalid parameters: round.'
     const errors = [{ parameter: 'round', detail: 'it must be <= 9999999999' }]
     assert.equal(await errorMessageOf(t, { detail, errors }), `${detail} round: it must be <= 9999999999.`)
-    const whole = 'The parameter cursor is wrong: it is no cursor.'
+    const whole = 'The parameter cursor is invalid: it is no cursor.'
     assert.equal(
       await errorMessageOf(t, { detail: whole, errors: [{ parameter: 'cursor', detail: 'it is no cursor' }] }),
       whole,

@@ -30,7 +30,7 @@ describe('a proof of payments', () => {
 
   it('is rejected with an offset that its time zone never had, or with a different time', async () => {
     const other = { ...paymentsOfDay('America/Vancouver'), offsets: [{ from: 0, offset: -3 * HOUR_MS }] }
-    assert.throws(() => createPage(other), /Vancouver never was UTC-03:00/)
+    assert.throws(() => createPage(other), /Vancouver has never been UTC-03:00/)
     assert.match(await getVerdict(edit(createFormer(), '2025-06-30 04:00:05', '2025-06-30 05:30:05')), /^invalid/)
   })
 })

@@ -178,8 +178,8 @@ describe('payments on a day when the network signed the pair for only part of th
       const valued = await value(t, lines, { rule, archive: changing })
       assert.deepEqual([valued.count, valued.proven], [count, count])
       const text = JSON.stringify(valued.proof)
-      const { results, problem: fault } = evaluatePriceList(verifyMomentsProof(JSON.parse(text)), trust(...SIGNERS))
-      assert.deepEqual([results, fault], [['proven', 'proven'], undefined])
+      const { results, problem } = evaluatePriceList(verifyMomentsProof(JSON.parse(text)), trust(...SIGNERS))
+      assert.deepEqual([results, problem], [['proven', 'proven'], undefined])
     })
   }
 })
@@ -269,8 +269,8 @@ describe('the proof of payments', () => {
     const { proof } = await value(t, ['2025-04-02 10:00,1'])
     const prices = verifyMomentsProof(proof)
     assert.deepEqual(evaluatePriceList(prices, trust(...SIGNERS)).results, ['proven'])
-    const { results, problem: fault } = evaluatePriceList(prices, trust(alice, bob, dave))
-    assert.deepEqual([results, typeof fault], [['fault'], 'string'])
+    const { results, problem } = evaluatePriceList(prices, trust(alice, bob, dave))
+    assert.deepEqual([results, typeof problem], [['invalid'], 'string'])
   })
 })
 

@@ -263,7 +263,12 @@ describe('gossip-price verify FILE', () => {
     const invalid: readonly (readonly [reason: RegExp, ...args: string[]])[] = [
       [/^edited\.html: INVALID: it shows the price "3121\.455", but the signed data says "3021\.455"/m, 'edited.html'],
       [/^edited\.json: INVALID: its price, time or other data is not what was signed/m, 'edited.json', receipt],
-      [/INVALID: 2 of the signers have signed it, not 3$/m, receipt, '--signers', `${alice.address},${bob.address}`],
+      [
+        /INVALID: it is signed by 2 trusted signers, but needs 3$/m,
+        receipt,
+        '--signers',
+        `${alice.address},${bob.address}`,
+      ],
       [/INVALID: its proposer is not one/, receipt, '--signers', `${bob.address},${carol.address}`, '--threshold', '2'],
       [/INVALID: it is from the network test-network: .*--network/m, receipt, '--network', 'gossip-price'],
     ]
