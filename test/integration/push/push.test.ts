@@ -739,7 +739,7 @@ describe('the command gossip-price push', () => {
     const [first, second] = text.split('\n')
     assert.deepEqual([ready.status, first], [200, 'ready'])
     assert.doesNotMatch(`${text}${command.lines.join()}`, /-of-rpc/)
-    assert.ok(second?.includes(`${down}/: it cannot be reached`), second)
+    assert.ok(second?.includes(`${down}/: failed to connect`), second)
     const metrics = await (await fetch(`${health}/metrics`)).text()
     assert.match(metrics, new RegExp(`gp_push_total\\{feed="${feed}",pair="ETH-USD"\\} 1`))
     command.send('SIGTERM')
