@@ -23,13 +23,13 @@ export function readSettings<Key extends VariableKey>(...keys: readonly Key[]): 
 /** Creates the logger of a long-running process, such as a node. It writes to standard output. */
 export function createProcessLogger(options: LoggerOptions): FlushableLogger {
   const stream = reopenOtherUsersTerminal() ?? process.stdout
-  return createLogger({ stream, clock: systemClock }, { colour: supportsColor(stream), ...options })
+  return createLogger({ stream, clock: systemClock }, { color: supportsColor(stream), ...options })
 }
 
 /** Creates the logger of a short-lived command. It writes to standard error, because standard output is for the result. */
 export function createCommandLogger(level: LoggerOptions['level'] = 'warn'): FlushableLogger {
-  const colour = supportsColor(process.stderr)
-  return createLogger({ stream: process.stderr, clock: systemClock }, { level, format: 'text', colour })
+  const color = supportsColor(process.stderr)
+  return createLogger({ stream: process.stderr, clock: systemClock }, { level, format: 'text', color })
 }
 
 /**

@@ -82,7 +82,7 @@ export async function openRemoteSigner(
     let outcome = 'signed'
     try {
       const signature = verifySignature(digest, await call('eth_signTypedData', address, data))
-      if (failureReason !== undefined) logger.info(`signing again: the remote signer ${host} has recovered`)
+      if (failureReason !== undefined) logger.info(`signing has resumed: the remote signer ${host} has recovered`)
       failureReason = undefined
       return signature
     } catch (error) {

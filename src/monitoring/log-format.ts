@@ -25,9 +25,9 @@ export const PREFIX_COLORS = ['cyan', 'magenta', 'green', 'blue', 'yellow', 'whi
 
 export interface FormatOptions {
   /** Whether to use ANSI color codes. */
-  readonly colour: boolean
+  readonly color: boolean
   /** A label at the start of each line, which identifies the process when several share a terminal. */
-  readonly prefix?: { readonly text: string; readonly colour: (typeof PREFIX_COLORS)[number] } | undefined
+  readonly prefix?: { readonly text: string; readonly color: (typeof PREFIX_COLORS)[number] } | undefined
 }
 
 const LEVEL_COLORS = { debug: 'gray', info: 'cyan', warn: 'yellow', error: 'red' } as const
@@ -44,7 +44,7 @@ const HASH = /^0x[0-9a-f]{64}$/
  * has a stack trace, that follows on separate lines. Control characters are escaped.
  */
 export function formatRecord(record: LogRecord, options: FormatOptions): string {
-  const colors = pc.createColors(options.colour)
+  const colors = pc.createColors(options.color)
   const { level, time, part, msg, ...fields } = record
   const colorLevel = colors[LEVEL_COLORS[level]]
 
@@ -78,9 +78,9 @@ export function formatLine(line: string, options: FormatOptions): string {
   return formatPrefix(options) + escapeUnprintable(line)
 }
 
-function formatPrefix({ colour, prefix }: FormatOptions): string {
+function formatPrefix({ color, prefix }: FormatOptions): string {
   if (prefix === undefined) return ''
-  const colorPrefix = pc.createColors(colour)[prefix.colour]
+  const colorPrefix = pc.createColors(color)[prefix.color]
   return `${colorPrefix(prefix.text)} `
 }
 

@@ -39,7 +39,7 @@ const MAX_LOGGED_BYTES = 128
  */
 export function createLogger(
   { stream, clock }: { readonly stream: Writable; readonly clock: Clock },
-  { level: minLevel, format, colour = false, prefix }: LoggerOptions,
+  { level: minLevel, format, color = false, prefix }: LoggerOptions,
 ): FlushableLogger {
   const isTerminal = 'isTTY' in stream && stream.isTTY === true
   const isText = format === 'text' || (format === 'auto' && isTerminal)
@@ -59,7 +59,7 @@ export function createLogger(
     const time = new Date(clock.now().wallMs).toISOString()
     const header = component === undefined ? { level, time } : { level, time, part: component }
     const record: LogRecord = { ...header, ...serializeFields(fields, withStacks), msg: redactUrls(message) }
-    const line = isText ? formatRecord(record, { colour, prefix }) : escapeInvisibleInJson(JSON.stringify(record))
+    const line = isText ? formatRecord(record, { color, prefix }) : escapeInvisibleInJson(JSON.stringify(record))
     print(`${line}\n`)
   }
 

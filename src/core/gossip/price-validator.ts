@@ -99,7 +99,7 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
       if (attestation !== undefined) valid.push(attestation)
     }
 
-    const result = combineItemResults({ isNew: valid.length > 0, left: ignoreCodes })
+    const result = combineItemResults({ isNew: valid.length > 0, ignoreCodes })
     if (valid.length === 0) return result
     if (result.kind !== 'accept') {
       // The message is not forwarded. If every receiver republished its valid parts although nobody is missing them, one

@@ -114,15 +114,15 @@ interface ItemResults {
   /** Whether at least one item was valid and new. */
   readonly isNew: boolean
   /** The ignore codes of the items that were left out. */
-  readonly left: readonly IgnoreCode[]
+  readonly ignoreCodes: readonly IgnoreCode[]
 }
 
 /** Computes the result for a message with several items. It is accepted if one item is new and all are either new or known. */
-export function combineItemResults({ isNew, left }: ItemResults): ValidationResult {
+export function combineItemResults({ isNew, ignoreCodes }: ItemResults): ValidationResult {
   // `budget` takes precedence, so that the skipped items are validated when another peer sends the same message.
-  if (left.includes('budget')) return ignore('budget')
+  if (ignoreCodes.includes('budget')) return ignore('budget')
 
-  const ignoreCode = left.find((code) => code !== 'known')
+  const ignoreCode = ignoreCodes.find((code) => code !== 'known')
   if (ignoreCode !== undefined) return ignore(ignoreCode)
   return isNew ? accept : ignore('known')
 }

@@ -62,7 +62,7 @@ export function createRefusalValidator(components: RefusalValidatorComponents, r
     }
 
     if (accepted.length > 0) deliver(accepted)
-    return combineItemResults({ isNew: accepted.length > 0, left: ignoreCodes })
+    return combineItemResults({ isNew: accepted.length > 0, ignoreCodes })
   }
 
   /** @param accepted - the refusals from the same message that have been accepted so far */

@@ -14,7 +14,7 @@ const NOW_MS = Date.UTC(2025, 0, 1, 12)
 const MINUTE_MS = 60_000
 const never = new AbortController().signal
 
-/** Undefined when there is a reason instead. */
+/** Returns the observed price, or undefined if the result is a failure. */
 const priceOf = (result: Result): string | undefined => ('price' in result ? formatPrice(result.price) : undefined)
 const reasonOf = (result: Result): string => ('reason' in result ? result.reason : assert.fail(inspect(result)))
 
@@ -39,7 +39,7 @@ describe('LocalPrices', () => {
   /** Returns only stored observations: there is no time left for a request. */
   const kept = (observedAtMs: number, withinMs = MINUTE_MS): Promise<Result> =>
     prices.getNearest('ETH-USD', { observedAtMs, withinMs, untilMs: 0 })
-  /** Asks like the start of a round. */
+  /** Requests prices the way the round observer does. */
   const askForRound = async (): Promise<void> => {
     const need = { pairs: () => ['ETH-USD'], retry: { firstMs: 1_000, capMs: 1_000 }, spacingMs: 0, signal: never }
     for await (const _answer of prices.getQueue('ETH', getRoundAt(NOW_MS, CONSTANTS.intervalMs)).poll(need)) return

@@ -17,7 +17,7 @@ const rowOf = (roundsAgo: number): PriceRow => {
 const recent = rowOf(1)
 const old = [rowOf(300), rowOf(1_900)]
 
-/** A node that knows these rows from an earlier start, with a table that has them. */
+/** Creates a node that remembers these rows from an earlier run, with a table that contains them. */
 function createNode(rows: readonly PriceRow[], options: Parameters<typeof createTestWriter>[0] = {}): TestWriter {
   const node = createTestWriter(options)
   for (const row of rows) {
@@ -65,7 +65,7 @@ describe('rows that a database has lost', () => {
     node.writer.start()
     await clock.advance(200)
     assert.deepEqual(table.writes, [idsOf(old.slice(0, 1))])
-    // Another node writes the other one.
+    // Another node writes the other row.
     table.committed.add(old[1]?.attestation.id ?? assert.fail())
     await clock.advance(1_000)
     assert.equal(table.writes.length, 1)

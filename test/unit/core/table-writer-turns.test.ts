@@ -10,7 +10,7 @@ import { type TestWriter, createTestWriter, idsOf } from '../../helpers/core/tes
 const STAGGER_MS = 500
 const WRITE_DELAY_MS = 100
 const NOW = OBSERVED_AT / INTERVAL_MS
-/** Rows of this round, and of earlier ones; their turns are 0, 1, 2 … */
+/** Rows from the current and earlier rounds, whose write turns are 0, 1, 2 and so on. */
 const rows = Array.from({ length: 6 }, (_, index) => priceRow({ round: round(NOW), pair: `P${index}-USD` }))
 const [first = assert.fail(), second = assert.fail(), third = assert.fail()] = rows
 const unreachable = new TableUnavailableError('unreachable', 'The database is unreachable.')
@@ -18,7 +18,7 @@ const unreachable = new TableUnavailableError('unreachable', 'The database is un
 const known = (of: readonly PriceRow[]): KnownRow[] =>
   of.map(({ attestation }) => ({ id: attestation.id, attestation }))
 
-/** A started writer that has compared everything. */
+/** Starts a writer, and waits until its initial reconciliation has finished. */
 async function createWriter(): Promise<TestWriter> {
   const work = createTestWriter({ turnDelayMs: ({ statement }) => Number(statement.pair[1]) * STAGGER_MS })
   work.writer.start()

@@ -54,7 +54,7 @@ describe('a table writer', () => {
     writer.enqueue({ ...first, lastSignedAtMs: wallMs - 30_000 })
     assert.equal(writer.getOldestWaitMs(), 0)
     writer.enqueue({ ...second, lastSignedAtMs: wallMs - 60 * MINUTE_MS })
-    // A clock that was set back gives no row a negative age.
+    // Setting the clock back must not make a row's age negative.
     writer.enqueue({ ...third, lastSignedAtMs: wallMs + MINUTE_MS })
     await clock.advance(MINUTE_MS)
     assert.equal(writer.getOldestWaitMs(), 61 * MINUTE_MS)
@@ -258,7 +258,7 @@ describe('stop', () => {
     for (const row of rows) writer.enqueue(row)
     await Promise.all([writer.stop(), writer.stop()])
     assert.equal(table.writes.flat().length, rows.length)
-    // The disk has the answers now.
+    // The outcomes have been saved to disk by now.
     await clock.advance(RELEASE_DELAY_MS)
     assert.equal(clock.pending, 0)
   })

@@ -11,7 +11,7 @@ const RECORD: LogRecord = {
   pair: 'ETH-USD',
   signers: 3,
 }
-const PLAIN = { colour: false }
+const PLAIN = { color: false }
 const ESCAPE = '\u001b'
 
 describe('a log line in text format', () => {
@@ -24,16 +24,16 @@ describe('a log line in text format', () => {
   })
 
   it('starts with the prefix', () => {
-    const line = formatRecord(RECORD, { ...PLAIN, prefix: { text: 'node1', colour: 'cyan' } })
+    const line = formatRecord(RECORD, { ...PLAIN, prefix: { text: 'node1', color: 'cyan' } })
     assert.match(line, /^node1 03:04:05 INFO /)
   })
 
   it('contains color codes only when colors are enabled', () => {
-    const coloured = formatRecord(RECORD, { colour: true, prefix: { text: 'node1', colour: 'cyan' } })
+    const coloured = formatRecord(RECORD, { color: true, prefix: { text: 'node1', color: 'cyan' } })
     assert.ok(coloured.includes(ESCAPE))
     // eslint-disable-next-line no-control-regex
     const stripped = coloured.replaceAll(new RegExp(`${ESCAPE}\\[\\d+m`, 'g'), '')
-    assert.equal(stripped, formatRecord(RECORD, { ...PLAIN, prefix: { text: 'node1', colour: 'cyan' } }))
+    assert.equal(stripped, formatRecord(RECORD, { ...PLAIN, prefix: { text: 'node1', color: 'cyan' } }))
   })
 
   it('shortens digests, but not addresses', () => {
@@ -74,7 +74,7 @@ describe('a log line in text format', () => {
 })
 
 describe('a log line from another process', () => {
-  const prefix = { text: 'node1', colour: 'cyan' } as const
+  const prefix = { text: 'node1', color: 'cyan' } as const
 
   it('is formatted when it is a valid record', () => {
     assert.equal(formatLine(JSON.stringify(RECORD), { ...PLAIN, prefix }), formatRecord(RECORD, { ...PLAIN, prefix }))

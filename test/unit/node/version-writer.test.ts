@@ -33,7 +33,7 @@ test('network versions are stored once, and again after a failure, which logs on
   chain = TEST_CHAIN
   await write()
   assert.deepEqual(saved, [TEST_CHAIN.slice(0, 1), TEST_CHAIN])
-  // A restored backup may lack them.
+  // The versions may be missing from a restored backup.
   save({ kind: 'server' })
   await write()
   assert.equal(saved.length, 3)

@@ -34,8 +34,8 @@ export interface ClusterState {
 /** Returns the label for a process's log lines. Each signing node gets its own color. */
 export function getLogPrefix(name: string, { nodes }: ClusterOptions): FormatOptions['prefix'] {
   const nodeIndex = getNodeNames(nodes).indexOf(name)
-  const colour = PREFIX_COLORS[nodeIndex % PREFIX_COLORS.length] ?? 'white'
-  return { text: name.padEnd('bootstrap'.length), colour }
+  const color = PREFIX_COLORS[nodeIndex % PREFIX_COLORS.length] ?? 'white'
+  return { text: name.padEnd('bootstrap'.length), color }
 }
 
 /** Formats the top of the live screen, above the network overview. */

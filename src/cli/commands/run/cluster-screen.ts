@@ -100,7 +100,7 @@ class ClusterView {
 
   /** Writes a process's log line to the file, and shows it on the screen if it is an unusual warning or error. */
   recordLogLine(processName: string, jsonLine: string): void {
-    const text = formatLine(jsonLine, { colour: false, prefix: getLogPrefix(processName, this.#options) })
+    const text = formatLine(jsonLine, { color: false, prefix: getLogPrefix(processName, this.#options) })
     this.#appendToLog(`${text}\n`)
     this.#logTail = [...this.#logTail, text].slice(-LOG_TAIL_LINES)
 

@@ -94,7 +94,7 @@ async function runClusterWithLog(
   env: Environment,
   { level, format }: { readonly level: LogLevel; readonly format: 'json' | 'text' },
 ): Promise<void> {
-  const colour = supportsColor(process.stdout)
+  const color = supportsColor(process.stdout)
   const logger = createProcessLogger({ level, format, prefix: getLogPrefix('cluster', options) })
   const isRepeated = createRepeatFilter()
   let isStarting = true
@@ -105,7 +105,7 @@ async function runClusterWithLog(
       return
     }
     if (isStarting && isRepeated(name, line)) return
-    logger.print(`${formatLine(line, { colour, prefix: getLogPrefix(name, options) })}\n`)
+    logger.print(`${formatLine(line, { color, prefix: getLogPrefix(name, options) })}\n`)
   }
 
   async function start({ fail }: StopRequest): Promise<Cluster> {

@@ -44,7 +44,7 @@ function createNetwork(size: number, { localAheadMs = 0 } = {}) {
   }))
   let inFlight: { sender: (typeof senders)[number]; sequence: number; sentAt: number; arrivesAtMs: number }[] = []
 
-  /** Runs the network. @returns for how many seconds the node would not have proposed */
+  /** Runs the network, and returns the number of seconds for which the node would not have proposed. */
   function run(durationMs: number, getDelayMs: (sentAtMs: number) => number = () => 100 * random()): number {
     let stoppedSeconds = 0
     for (let elapsedMs = 0; elapsedMs < durationMs; elapsedMs += STEP_MS) {

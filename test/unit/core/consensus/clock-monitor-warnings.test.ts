@@ -8,7 +8,7 @@ import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.t
 import { alice, bob } from '../../../helpers/protocol/statements.ts'
 import { CONSTANTS } from '../../../helpers/p2p/test-sync.ts'
 
-/** A monitor of a clock whose offset is set with `setOffset`; undefined when too few other signers are known. */
+/** Creates a monitor whose offset is set with `setOffset`. An undefined offset means that too few signers are known. */
 function createMonitor() {
   const clock = new ManualClock()
   const logger = new RecordingLogger()
@@ -25,7 +25,7 @@ function createMonitor() {
   return { monitor, clock, logger, counters, measured, setOffset }
 }
 
-/** How far the clocks of the others were ahead in each line, milliseconds. */
+/** Returns how far the other signers' clocks were ahead according to each log line, in milliseconds. */
 function offsetsOf(logger: RecordingLogger, of: 'info' | 'warn'): readonly unknown[] {
   return logger.lines.filter(({ level }) => level === of).map(({ facts }) => facts?.['clockOffsetMs'])
 }

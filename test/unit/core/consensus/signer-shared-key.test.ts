@@ -17,14 +17,14 @@ import {
   statement,
 } from '../../../helpers/protocol/statements.ts'
 
-/** Processes with the key of alice on several machines, and the peers that pass on what they sign. */
+/** Simulates processes that use alice's key on several machines, and the peers that relay what they sign. */
 class Machines {
   readonly clock = new ManualClock()
   /** What the peers hold: the signed statements of each round. */
   readonly signed: Attestation[] = []
   readonly #running = new Map<string, Signer>()
 
-  /** Starts a process, as the node does: it asks its peers before it signs. */
+  /** Starts a process. Like a real node, it syncs with its peers before it signs. */
   start(name: string, history = this.newHistory()): { readonly signer: Signer; readonly logger: RecordingLogger } {
     const logger = new RecordingLogger()
     const key = createLocalSigner(createKeyedHashCurve(), alice)
@@ -39,14 +39,14 @@ class Machines {
     this.#running.delete(name)
   }
 
-  /** As `NodeDisk` begins one for a key that is not new. */
+  /** Creates an incomplete history, as `NodeDisk` does for an existing key. */
   newHistory(): SigningHistoryInMemory {
     const history = new SigningHistoryInMemory()
     history.completeFromMs = this.clock.now().wallMs + 10_000
     return history
   }
 
-  /** Lets all processes propose a price of their own in the next round, at the same moment. @returns who did */
+  /** Lets all processes propose different prices at the same time in the next round, and returns those that did. */
   async nextRound(): Promise<readonly string[]> {
     const intoRoundMs = (this.clock.now().wallMs - OBSERVED_AT) % INTERVAL_MS
     await this.clock.advance(INTERVAL_MS - intoRoundMs)
@@ -73,21 +73,21 @@ class Machines {
     for (const [name, signer] of this.#running) if (name !== from) signer.checkForeignStatus(status)
   }
 
-  /** Statements of rounds in which the key has signed more than one. */
+  /** Returns the statements of the rounds in which the key signed more than one. */
   signedTwice(): readonly StatementId[] {
     return this.signed
       .filter(({ statement: { round }, id }) => this.signed.some((o) => o.statement.round === round && o.id !== id))
       .map(({ id }) => id)
   }
 
-  /** Peers collect a round until the end of the next one. */
+  /** Peers keep a round's statements until the end of the next round. */
   #pending(): readonly Attestation[] {
     const oldest = this.clock.now().wallMs / INTERVAL_MS - 2
     return this.signed.filter(({ statement: { round } }) => round > oldest)
   }
 }
 
-/** A key that has been in use since it was made. */
+/** A key that has been in use since it was created. */
 async function runningOriginal() {
   const machines = new Machines()
   const history = new SigningHistoryInMemory()

@@ -284,7 +284,7 @@ describe('Signer: a signature from its key that is missing from its history', ()
   })
 })
 
-/** A remote key whose signatures differ each time. The test gives the answers. */
+/** A remote key whose signatures differ each time. The test supplies its responses. */
 function createRemoteKey() {
   const curve = createKeyedHashCurve()
   const requests: { readonly retryForMs: number | undefined; answer(signs: boolean): Promise<void> }[] = []

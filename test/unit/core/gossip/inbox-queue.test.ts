@@ -83,7 +83,7 @@ function createBlocked(label: TopicLabel = 'prices', limits: Partial<TrafficLimi
     results,
     release: () => gate.resolve(),
     async send(from: string, byte = 0) {
-      // The version, and a field that no message has.
+      // These bytes are the version and an unknown field.
       const result = await inbox.receive(Uint8Array.of(1 << 3, WIRE_VERSION, 15 << 3, byte), from)
       results.push(`${from}: ${'code' in result ? result.code : 'new'}`)
     },
