@@ -216,7 +216,7 @@ describe('the check page', { skip: WITHOUT_BROWSER }, () => {
       'forged.html': createWith(invented),
     })
     assert.match(genuine, /✓ /)
-    assert.match(forged, /✕ .*0 of the signers/s)
+    assert.match(forged, /✕ .*signed by 0 trusted signers/s)
   })
 
   it('does not call a price genuine if it does not know the signers', async (t) => {

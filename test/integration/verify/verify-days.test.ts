@@ -226,7 +226,7 @@ describe('verifying signed days', () => {
       found,
       [0, 1, 9].map((day) => ['false-record', day]),
     )
-    assert.match(faults[0]?.message ?? '', /^0 of the signers .* no record /)
+    assert.match(faults[0]?.message ?? '', /^the record of a day is signed by 0 trusted signers, .* no record /)
   })
 
   it('accepts rows by former signers only if a signed day contains them', async (t) => {

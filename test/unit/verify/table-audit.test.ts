@@ -93,7 +93,7 @@ describe('TableAudit', () => {
     audit.start()
     await clock.advance(3 * HOUR_MS)
     assert.equal(logger.at('error').length, 3)
-    assert.match(logger.at('error')[0] ?? '', /^FALSE ROW .* prices: .* digest 0x/)
+    assert.match(logger.at('error')[0] ?? '', /^FALSE ROW .* prices: .* digest is 0x/)
     assert.deepEqual(
       found.map(({ row }) => row.place),
       [newest?.place, older?.place, oldest?.place],

@@ -213,7 +213,7 @@ describe('findRowProblems reports a problem if', () => {
     assert.match(columns ?? '', /: a signed column was changed$/)
     assert.deepEqual(others, [])
     const [id, ...more] = messagesOf({ ...sound, id: `0x${'00'.repeat(32)}` })
-    assert.match(id ?? '', new RegExp(` digest ${sound.id}, .*: the id was changed$`))
+    assert.match(id ?? '', new RegExp(` digest is ${sound.id}, .*: the id was changed$`))
     assert.deepEqual(more, [])
   })
 

@@ -200,7 +200,10 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     const { exitCode: code, stdout } = await few.verify('archive')
     assert.deepEqual([code, /: valid: /.test(stdout), /may have joined/.test(stdout)], [0, true, true])
     const { stderr } = await few.verify(await few.prove(13), '--stamps', 'archive')
-    assert.match(stderr, /^archive: no valid timestamp for .* and 4 more: 2 of the signers.*\n.*NOT compared.*\n$/)
+    assert.match(
+      stderr,
+      /^archive: no valid timestamp for .* and 4 more: the timestamped record is signed by 2 trusted signers.*\n.*NOT compared.*\n$/,
+    )
 
     const { table, publish, archive } = await startPast(t, authority, { stamped: [12] })
     const day = (FIRST + 13) as DayNumber

@@ -68,7 +68,7 @@ describe('proving a price with the record of its day', () => {
   it("works if the day's own record is the signed one", () => {
     const signers = FORMER.map(({ address }) => address)
     assert.equal(verify(proofOf(old), signers), 'price')
-    assert.throws(() => verify(proofOf(old), PRESENT_LIST), /0 of the signers/)
+    assert.throws(() => verify(proofOf(old), PRESENT_LIST), /signed by 0 trusted signers/)
   })
 
   it('fails if only former signers signed the record, because they could have backdated it', () => {

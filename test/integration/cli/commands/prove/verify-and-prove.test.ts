@@ -56,7 +56,7 @@ describe('gossip-price verify', () => {
     assert.match(stdout, /^\d+ rows of prices verified .*: all are valid\n/)
     assert.match(
       stdout,
-      /\n[^\n]* signer set .* not checked: .* --signers, .* --pin\n[^\n]* number [^\n]+\n[^\n]* missing rows [^\n]+\n$/,
+      /\n[^\n]* signer set .* not checked: .* --signers, .* --pin if .* fingerprint\n[^\n]* number [^\n]+\n[^\n]* missing rows [^\n]+\n$/,
     )
 
     await writeFile(join(directory, 'signers.txt'), `${SIGNERS.replaceAll(',', '  # one\n')}\n`)
@@ -119,7 +119,7 @@ describe('gossip-price verify', () => {
     await tableOf(database).saveVersions([first, other])
     const refused = await cli('verify', '--pin', first.id)
     assert.deepEqual([refused.exitCode, refused.stdout], [2, ''])
-    for (const text of [next.id, other.id, carol.address, 'Pin a newer version'])
+    for (const text of [next.id, other.id, carol.address, 'Get the fingerprint of a newer version'])
       assert.ok(refused.stderr.includes(text))
     assert.equal((await cli('verify', '--pin', next.id)).exitCode, 1)
   })
@@ -178,7 +178,7 @@ describe('gossip-price verify', () => {
     assert.match(lines[0] ?? '', /^row +table +reason$/)
     const priceChanged = lines.filter((line) => line.startsWith(rows[0]?.attestation.id ?? '-'))
     assert.equal(priceChanged.length, 1)
-    assert.match(priceChanged[0] ?? '', /^0x[0-9a-f]{64} {2}prices {9}.* digest 0x/)
+    assert.match(priceChanged[0] ?? '', /^0x[0-9a-f]{64} {2}prices {9}.* digest is 0x/)
     assert.ok(!`${text.stdout}${json.stdout}`.includes('\u001b'), 'escape sequences in a row are not printed')
     assert.match(text.stdout, /\n.* at \(\d+,\d+\) +prices +id .*: NULL\n/)
     assert.match(text.stdout, new RegExp(`\n${rows.length} rows .*: ${FALSE_ROW_CASES.length} findings .*\n`))
@@ -448,7 +448,10 @@ describe('gossip-price verify FILE', () => {
     const { signers, signedDay } = JSON.parse((await verify('today.json', '--json')).stdout)
     assert.deepEqual([signers, signedDay.role, signedDay.signers.length], [[], 'price', 3])
     const former = await verify('former.json')
-    assert.deepEqual([former.exitCode, former.stdout.startsWith('former.json: INVALID: 0 of the signers')], [1, true])
+    assert.deepEqual(
+      [former.exitCode, former.stdout.startsWith('former.json: INVALID: it is signed by 0 trusted signers')],
+      [1, true],
+    )
     assert.match(former.stderr, /gossip-price prove ID --html/)
   })
 })
