@@ -158,7 +158,12 @@ describe('latestPrice', () => {
     const nodes = [honest.server.url, dishonest.server.url]
     await assert.rejects(latestPrice('ETH-USD', { nodes, pin: first.id }), (error: PriceError) => {
       assert.deepEqual([error.code, error.problems.map(({ node }) => node)], ['invalid', nodes.map((url) => `${url}/`)])
-      assert.match(error.message, new RegExp(`${second.id}.*${alice.address}.*Pin a newer.*${other.id}.*Pin a newer`))
+      assert.match(
+        error.message,
+        new RegExp(
+          `${second.id}.*${alice.address}.*Get the fingerprint of a newer.*${other.id}.*Get the fingerprint of a newer`,
+        ),
+      )
       return true
     })
     const { price } = await latestPrice('ETH-USD', { nodes: nodes.slice(0, 1), pin: second.id })
