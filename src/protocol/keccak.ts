@@ -12,11 +12,10 @@ interface NodeProcess {
  */
 let wasmHasher: IHasher | undefined
 
-// oxlint-disable-next-line no-restricted-globals -- both implementations return the same hashes, so this stays deterministic
-const isNodeJs = (globalThis as { readonly process?: NodeProcess }).process?.versions?.node !== undefined
-
 // Browsers always use JavaScript, because many pages have a content security policy that blocks and reports WebAssembly.
-if (isNodeJs) void loadWasmHasher()
+// The condition has to stay inline, so that esbuild can remove hash-wasm from the bundles for browsers.
+// oxlint-disable-next-line no-restricted-globals -- both implementations return the same hashes, so this stays deterministic
+if ((globalThis as { readonly process?: NodeProcess }).process?.versions?.node !== undefined) void loadWasmHasher()
 
 async function loadWasmHasher(): Promise<void> {
   try {
