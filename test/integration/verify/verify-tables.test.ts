@@ -302,7 +302,7 @@ describe('the validation thread pool', () => {
     const pool = new ValidationPool({ threads: 1 })
     t.after(() => pool.close())
     // An undefined row makes the thread throw.
-    await assert.rejects(pool.validate([undefined as never]), /thread .* failed/)
-    await assert.rejects(pool.validate([]), /thread .* failed/)
+    await assert.rejects(pool.validate([undefined as never]), /row validation thread failed/)
+    await assert.rejects(pool.validate([]), /row validation thread failed/)
   })
 })
