@@ -76,9 +76,9 @@ export const addresses: Target = {
  */
 function checkListParser(parse: Parser<readonly string[]>, text: string): boolean {
   const parsed = parse(text)
-  if ('faults' in parsed) {
+  if ('error' in parsed) {
     assertRule(
-      parsed.faults.length > 0 && parsed.faults.every(({ expected }) => expected !== ''),
+      parsed.error.length > 0 && parsed.error.every(({ expected }) => expected !== ''),
       'every error says what was expected',
     )
     return false

@@ -30,7 +30,7 @@ function parseKeyFile(text: string): Uint8Array | undefined {
   const contents = text.replace(/\s/g, '')
   // A message can contain a short string by coincidence.
   if (contents.length < 16) return undefined
-  for (const { expected } of parsed.faults) {
+  for (const { expected } of parsed.error) {
     assertRule(!expected.includes(contents), "no error message contains the file's contents")
   }
   return undefined

@@ -1,87 +1,106 @@
+import * as v from 'valibot'
 import type { Clock } from '../lib/clock.ts'
+import { CodedError } from '../lib/errors.ts'
 import type { Logger } from '../lib/logger.ts'
-import { REDACTED, type SecretValue } from '../lib/secret-value.ts'
-import { tryParseJson, escapeUnprintable } from '../lib/text.ts'
+import type { SecretValue } from '../lib/secret-value.ts'
+import { escapeUnprintable, tryParseJson } from '../lib/text.ts'
 import { TokenBucket } from '../lib/token-bucket.ts'
 import type { Hex } from '../protocol/hex.ts'
+import { type RpcEndpoint, parseEndpoint, redactSecrets } from './rpc-endpoint.ts'
 import { type RpcErrorKind, classifyRpcError } from './rpc-errors.ts'
 import { isFromFile } from './rpc-url-file.ts'
 
-/** For a whole request, milliseconds. */
-const TIMEOUT_MS = 10_000
-/** Characters of an error message that are shown. */
+const REQUEST_TIMEOUT_MS = 10_000
+/** How many characters of the endpoint's error message we quote. */
 const MAX_MESSAGE_LENGTH = 200
-/** How often a request is sent that fails for a moment only, and the time between. */
+/** How many times a request is sent if it keeps failing with a temporary error. */
 const MAX_ATTEMPTS = 3
 const RETRY_DELAY_MS = 1_000
 
-/** What requests cost where a second has a limit, as with Infura, whose free plan has 500 credits a second. */
+/** We pace requests by what they cost at Infura, so that we stay below its free plan's limit of 500 credits per second. */
 const REQUEST_CREDITS = 80
 const ESTIMATE_GAS_CREDITS = 300
 const CREDIT_BUDGET = { capacity: 100, refillPerSecond: 400 }
-/** Requests are sent half as often after each refusal for their number, down to this part, and more often after a quiet time. */
+
+/** Every rate-limit error halves our request rate, down to this fraction (1/16) of the normal rate. */
 const MAX_SLOWDOWN = 16
+/** The request rate doubles again after this long without a rate-limit error. */
 const SLOWDOWN_RECOVERY_MS = 600_000
-/** The longest time without a request that a server can ask for, milliseconds. */
+/** The longest `Retry-After` that we honor. */
 const MAX_PAUSE_MS = 3_600_000
 
-/** Parts of a URL that are at least as long can be secrets, unlike `v3`. */
-const MIN_SECRET_LENGTH = 4
+/** A body that isn't a JSON object is treated as a response without any fields. */
+const RpcResponseSchema = v.fallback(
+  v.object({ id: v.optional(v.unknown()), result: v.optional(v.unknown()), error: v.optional(v.unknown()) }),
+  {},
+)
 
-/** What a client needs of `fetch`. */
+/** The subset of `fetch` that the client needs. */
 export type Fetch = (
   url: string,
   options: { method: 'POST'; headers: Readonly<Record<string, string>>; body: string; signal: AbortSignal },
 ) => Promise<Pick<Response, 'status' | 'text'> & { readonly headers: Pick<Headers, 'get'> }>
 
+interface HttpResponse {
+  readonly status: number
+  readonly headers: Pick<Headers, 'get'>
+  readonly body: string
+}
+
 interface ChainClientOptions {
-  /** What errors call the server, if its host is secret too. */
+  /** What errors call the endpoint. Set this if its host is secret too. */
   readonly name?: string
+  /** Replaces the global `fetch`. */
   readonly send?: Fetch
-  /** Long-running processes pass a logger: a URL from a file is then reloaded for each request. */
+  /** Long-running processes pass a logger. A URL that came from a file is then reloaded for each request. */
   readonly logger?: Logger | undefined
 }
 
+/** `wrong-chain` means that the endpoint serves a different chain than we need. */
+type ChainErrorCode = RpcErrorKind | 'wrong-chain'
+
 interface ChainErrorOptions {
-  readonly kind?: RpcErrorKind
+  readonly code?: ChainErrorCode
   readonly data?: Hex | undefined
   readonly isTemporary?: boolean
 }
 
-/** The chain gave no result. */
-export class ChainError extends Error {
+/** A request to an RPC endpoint failed, or returned something unusable. The message contains no secrets. */
+export class ChainError extends CodedError<ChainErrorCode> {
   override readonly name = 'ChainError'
-  readonly kind: RpcErrorKind
-  /** What a contract returned when it reverted, if the server says so. */
+  /** The revert data of a contract call, if the endpoint reported it. */
   readonly data: Hex | undefined
-  /** Whether the same request may succeed in a moment. */
+  /** Whether the same request may succeed if it is retried soon. */
   readonly isTemporary: boolean
 
-  constructor(message: string, { kind = 'other', data, isTemporary = false }: ChainErrorOptions = {}) {
-    super(message)
-    this.kind = kind
+  constructor(message: string, { code = 'other', data, isTemporary = false }: ChainErrorOptions = {}) {
+    super(code, message)
     this.data = data
     this.isTemporary = isTemporary
   }
 }
 
 /**
- * Calls methods of an Ethereum node: JSON-RPC 2.0 over HTTP. The URL can have a secret in each part but its host, so errors name
- * only that, and have no other part, even if the server repeats it.
+ * An Ethereum JSON-RPC client with retries and rate limiting.
+ *
+ * Any component of the URL except the host may contain an API key. Errors therefore only mention the host, and the other components
+ * are redacted even if the endpoint echoes them back.
  */
 export class ChainClient {
+  /** The endpoint's name in messages. */
   readonly host: string
   readonly #getUrl: () => string
   readonly #isHostSecret: boolean
   readonly #clock: Clock
   readonly #send: Fetch | undefined
   readonly #credits: TokenBucket
-  #requests = 0
-  /** How much more than usual a request costs. */
-  #slowness = 1
-  /** When the server last refused a request for their number, and when it takes the next one, on the monotonic clock. */
-  #refusedMs = -Infinity
-  #resumeMs = -Infinity
+  #lastRequestId = 0
+  /** The factor by which the request rate is currently reduced. */
+  #slowdown = 1
+  /** When we were last rate-limited, or last raised the rate again, on the monotonic clock. */
+  #slowdownChangedAtMs = -Infinity
+  /** No request is sent before this time on the monotonic clock. */
+  #pausedUntilMs = -Infinity
 
   constructor(url: SecretValue<string>, clock: Clock, { name, send, logger }: ChainClientOptions = {}) {
     this.#send = send
@@ -92,161 +111,123 @@ export class ChainClient {
     this.#credits = new TokenBucket(CREDIT_BUDGET, clock.now().monoMs)
   }
 
-  /** @throws {ChainError} */
+  /**
+   * Calls a method and returns its result. Temporary errors are retried.
+   *
+   * @throws {ChainError}
+   */
   async call(method: string, ...params: readonly unknown[]): Promise<unknown> {
     for (let attempt = 1; ; attempt++) {
       await this.#waitForRateLimit(method)
       try {
         return await this.#request(method, params)
       } catch (error) {
-        if (attempt === MAX_ATTEMPTS || !(error as ChainError).isTemporary) throw error
+        const isTemporary = error instanceof ChainError && error.isTemporary
+        if (!isTemporary || attempt === MAX_ATTEMPTS) throw error
         await this.#clock.sleep(RETRY_DELAY_MS)
       }
     }
   }
 
-  /** Calls a method whose result is a number. @throws {ChainError} */
+  /**
+   * Calls a method whose result is a number.
+   *
+   * @throws {ChainError}
+   */
   async callForNumber(method: string, ...params: readonly unknown[]): Promise<bigint> {
     const result = await this.call(method, ...params)
     if (isQuantity(result)) return BigInt(result)
-    throw this.#error(`answers ${method} without a number`)
+    throw new ChainError(`${this.host} returned an invalid result for ${method}: expected a number`)
   }
 
-  /** Waits until the server takes another request. @throws {ChainError} if it has asked for a long pause */
+  /** Waits until we may send another request. If the endpoint asked for a long pause, this throws instead of blocking the caller. */
   async #waitForRateLimit(method: string): Promise<void> {
     const nowMs = this.#clock.now().monoMs
-    const pauseMs = this.#resumeMs - nowMs
-    if (pauseMs > TIMEOUT_MS) {
-      throw this.#error(
-        `has refused requests since there were too many, and gets none for ${Math.ceil(pauseMs / 1_000)} s`,
-        { kind: 'rate-limited' },
-      )
+    const pauseMs = this.#pausedUntilMs - nowMs
+    if (pauseMs > REQUEST_TIMEOUT_MS) {
+      const message = `${this.host} reported too many requests, so requests are paused for ${Math.ceil(pauseMs / 1_000)} s`
+      throw new ChainError(message, { code: 'rate-limited' })
     }
-    if (this.#slowness > 1 && nowMs >= this.#refusedMs + SLOWDOWN_RECOVERY_MS) {
-      this.#slowness /= 2
-      this.#refusedMs = nowMs
+
+    if (this.#slowdown > 1 && nowMs >= this.#slowdownChangedAtMs + SLOWDOWN_RECOVERY_MS) {
+      this.#slowdown /= 2
+      this.#slowdownChangedAtMs = nowMs
     }
-    this.#credits.charge(
-      (method === 'eth_estimateGas' ? ESTIMATE_GAS_CREDITS : REQUEST_CREDITS) * this.#slowness,
-      nowMs,
-    )
+
+    const credits = method === 'eth_estimateGas' ? ESTIMATE_GAS_CREDITS : REQUEST_CREDITS
+    this.#credits.charge(credits * this.#slowdown, nowMs)
     const waitMs = Math.max(pauseMs, this.#credits.getDebtMs(nowMs))
     if (waitMs > 0) await this.#clock.sleep(waitMs)
   }
 
-  /** Sends fewer requests from now on, and none for some time. @param retryAfter - the header, in seconds or a date */
+  /** Reacts to a rate-limit error by pausing, and by lowering the request rate. */
   #slowDown(retryAfter: string | null): void {
     const { monoMs, wallMs } = this.#clock.now()
-    // Those that were under way at the same time are refused for the same reason.
-    if (monoMs >= this.#resumeMs) this.#slowness = Math.min(2 * this.#slowness, MAX_SLOWDOWN)
-    const seconds = Number(retryAfter ?? 0)
-    const askedMs = Number.isNaN(seconds) ? Date.parse(retryAfter ?? '') - wallMs : seconds * 1_000
-    const pauseMs = Math.min(Math.max(askedMs || 0, RETRY_DELAY_MS * this.#slowness), MAX_PAUSE_MS)
-    this.#refusedMs = monoMs
-    this.#resumeMs = Math.max(this.#resumeMs, monoMs + pauseMs)
-  }
+    // Requests that were already in flight fail for the same reason, so they don't lower the rate again.
+    const isPaused = monoMs < this.#pausedUntilMs
+    if (!isPaused) this.#slowdown = Math.min(2 * this.#slowdown, MAX_SLOWDOWN)
+    this.#slowdownChangedAtMs = monoMs
 
-  async #post(
-    { url, headers }: Endpoint,
-    body: string,
-  ): Promise<{ readonly response: Awaited<ReturnType<Fetch>>; readonly text: string }> {
-    const response = await (this.#send ?? fetch)(url, {
-      method: 'POST',
-      headers,
-      body,
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    })
-    return { response, text: await response.text() }
+    const pauseMs = Math.max(parseRetryAfterMs(retryAfter, wallMs), RETRY_DELAY_MS * this.#slowdown)
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, monoMs + Math.min(pauseMs, MAX_PAUSE_MS))
   }
 
   async #request(method: string, params: readonly unknown[]): Promise<unknown> {
-    const id = ++this.#requests
-    const body = JSON.stringify({ jsonrpc: '2.0', id, method, params })
-    const endpoint = parseEndpoint(this.#getUrl(), this.#isHostSecret)
-    const { response, text } = await this.#post(endpoint, body).catch((error: unknown) => {
-      const isTemporary = (error as Error).name !== 'TimeoutError'
-      throw this.#error(`cannot be reached: ${redact(describeFetchError(error), endpoint)}`, { isTemporary })
-    })
-    const { status, headers } = response
-    const answer = tryParseJson(text) as RpcResponse | undefined
-    const hasError = answer?.error !== undefined && answer.error !== null
+    this.#lastRequestId++
+    const id = this.#lastRequestId
+    const requestBody = JSON.stringify({ jsonrpc: '2.0', id, method, params })
+    const endpoint = parseEndpoint(this.#getUrl(), { isHostSecret: this.#isHostSecret })
+    const { status, headers, body } = await this.#post(endpoint, requestBody)
+
+    const response = v.parse(RpcResponseSchema, tryParseJson(body))
+    const hasError = response.error !== undefined && response.error !== null
     if (hasError || status >= 300) {
-      const { kind, isTemporary, message, data, advice } = classifyRpcError(status, answer?.error)
+      const { kind, isTemporary, message, data, advice } = classifyRpcError(status, response.error)
       if (kind === 'rate-limited') this.#slowDown(headers.get('retry-after'))
       const reason = message === undefined ? `HTTP ${status}` : quoteMessage(message, endpoint)
-      const description = `answers ${method} with ${reason}`
-      throw this.#error(advice === undefined ? description : `${description}: ${advice}`, { kind, isTemporary, data })
+      let description = `${this.host} responded to ${method} with ${reason}`
+      if (advice !== undefined) description += `: ${advice}`
+      throw new ChainError(description, { code: kind, isTemporary, data })
     }
-    if (answer?.result === undefined || answer.id !== id) {
-      throw this.#error(`does not answer ${method} as an Ethereum node does: check the URL`)
+
+    if (response.result === undefined || response.id !== id) {
+      throw new ChainError(`${this.host} sent an invalid JSON-RPC response to ${method}: check the URL`)
     }
-    return answer.result
+    return response.result
   }
 
-  /** @param text - what follows the name of the server */
-  #error(text: string, options?: ChainErrorOptions): ChainError {
-    return new ChainError(`${this.host} ${text}`, options)
-  }
-}
-
-/** Where a request is sent. Every field contains secrets. */
-interface Endpoint {
-  readonly url: string
-  readonly headers: Readonly<Record<string, string>>
-  /** The parts of the URL that errors must not show, longest first. */
-  readonly secrets: readonly string[]
-}
-
-function parseEndpoint(url: string, isHostSecret: boolean): Endpoint {
-  const { host, hostname, username, password, pathname, search, href } = new URL(url)
-  const credentials = Buffer.from(`${decodeUrlComponent(username)}:${decodeUrlComponent(password)}`).toString('base64')
-  const parts = [href, pathname, search, username, password, credentials, ...`${pathname}${search}`.split(/[/?&=]/)]
-  if (isHostSecret) parts.push(host, hostname)
-  const secrets = parts
-    .flatMap((part) => [part, decodeUrlComponent(part)])
-    .filter(({ length }) => length >= MIN_SECRET_LENGTH)
-  return {
-    // `fetch` refuses URLs with a user.
-    url: href.replace(/\/\/[^/]*@/, '//'),
-    headers: {
-      'content-type': 'application/json',
-      'user-agent': 'gossip-price',
-      ...(username + password !== '' && { authorization: `Basic ${credentials}` }),
-    },
-    secrets: secrets.toSorted((a, b) => b.length - a.length),
+  async #post(endpoint: RpcEndpoint, body: string): Promise<HttpResponse> {
+    const send = this.#send ?? fetch
+    try {
+      const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
+      const response = await send(endpoint.url, { method: 'POST', headers: endpoint.headers, body, signal })
+      return { status: response.status, headers: response.headers, body: await response.text() }
+    } catch (error) {
+      const { name, message, cause } = error as Error & { readonly cause?: { readonly code?: string } }
+      const hasTimedOut = name === 'TimeoutError'
+      // In Node.js the error's own message is only "fetch failed", and the useful code is in its cause.
+      const reason = hasTimedOut ? `timed out after ${REQUEST_TIMEOUT_MS / 1_000} s` : (cause?.code ?? message)
+      const description = `${this.host} cannot be reached: ${redactSecrets(reason, endpoint)}`
+      throw new ChainError(description, { isTemporary: !hasTimedOut })
+    }
   }
 }
 
-function redact(text: string, { secrets }: Endpoint): string {
-  return secrets.reduce((rest, secret) => rest.replaceAll(secret, REDACTED), text)
-}
-
-function quoteMessage(message: string, endpoint: Endpoint): string {
-  return `"${escapeUnprintable(redact(message, endpoint)).slice(0, MAX_MESSAGE_LENGTH)}"`
-}
-
-interface RpcResponse {
-  readonly id?: unknown
-  readonly result?: unknown
-  readonly error?: unknown
-}
-
-/** Whether a value is a number, as Ethereum nodes write it. */
+/** Whether a value is a JSON-RPC quantity: a number written as a hexadecimal string. */
 export function isQuantity(value: unknown): value is Hex {
   return typeof value === 'string' && /^0x[0-9a-f]+$/i.test(value)
 }
 
-/** In Node.js, the message of the error itself is only "fetch failed". */
-function describeFetchError(error: unknown): string {
-  const { name, message, cause } = error as Error & { readonly cause?: { readonly code?: string } }
-  return name === 'TimeoutError' ? `no answer in ${TIMEOUT_MS / 1_000} s` : (cause?.code ?? message)
+/** Parses a `Retry-After` header, which contains either seconds or a date. Returns 0 if it is missing or invalid. */
+function parseRetryAfterMs(header: string | null, nowMs: number): number {
+  if (header === null) return 0
+  const seconds = Number(header)
+  if (!Number.isNaN(seconds)) return seconds * 1_000
+  const dateMs = Date.parse(header)
+  return Number.isNaN(dateMs) ? 0 : dateMs - nowMs
 }
 
-/** A part of a URL as it was before it was encoded. */
-function decodeUrlComponent(part: string): string {
-  try {
-    return decodeURIComponent(part)
-  } catch {
-    return part
-  }
+function quoteMessage(message: string, endpoint: RpcEndpoint): string {
+  const safeMessage = escapeUnprintable(redactSecrets(message, endpoint))
+  return `"${safeMessage.slice(0, MAX_MESSAGE_LENGTH)}"`
 }

@@ -1,16 +1,32 @@
-import { request as http } from 'node:http'
-import { request as https } from 'node:https'
+import { type IncomingMessage, request as httpRequest } from 'node:http'
+import { request as httpsRequest } from 'node:https'
 import { text } from 'node:stream/consumers'
 import type { Fetch } from './chain-client.ts'
 
-/** For nodes: `fetch` takes twice the CPU time, which would add some percent to each round. It follows no redirects. */
+/**
+ * A minimal replacement for `fetch` that nodes use for their RPC requests. The real `fetch` needs twice the CPU time, which would add
+ * a few percent to the cost of every round. Unlike `fetch`, this doesn't follow redirects.
+ */
 export const lightFetch: Fetch = (url, { body, ...options }) =>
   new Promise((resolve, reject) => {
-    const fail = (cause: unknown): void =>
-      reject(options.signal.aborted ? (options.signal.reason as Error) : new Error('the request failed', { cause }))
-    const request = (url.startsWith('https:') ? https : http)(url, options, (response) => {
-      const headers = { get: (name: string): string | null => response.headers[name]?.toString() ?? null }
-      text(response).then((all) => resolve({ status: response.statusCode ?? 0, headers, text: async () => all }), fail)
+    // Like `fetch`, we reject with the abort reason, or else with a generic error whose cause has the details.
+    function onError(cause: unknown): void {
+      if (options.signal.aborted) reject(options.signal.reason as Error)
+      else reject(new Error('the request failed', { cause }))
+    }
+
+    const sendRequest = url.startsWith('https:') ? httpsRequest : httpRequest
+    const request = sendRequest(url, options, (response) => {
+      text(response).then((responseBody) => resolve(toFetchResponse(response, responseBody)), onError)
     })
-    request.on('error', fail).end(body)
+    request.on('error', onError)
+    request.end(body)
   })
+
+function toFetchResponse(response: IncomingMessage, body: string): Awaited<ReturnType<Fetch>> {
+  return {
+    status: response.statusCode ?? 0,
+    headers: { get: (name) => response.headers[name]?.toString() ?? null },
+    text: async () => body,
+  }
+}

@@ -1,5 +1,6 @@
+import * as v from 'valibot'
 import { formatUtcTime } from '../lib/text.ts'
-import { type Price, integerToPrice } from '../protocol/price.ts'
+import { type Price, integerToPrice, isPriceParseError } from '../protocol/price.ts'
 import { UNISWAP, computePriceAtTick } from '../protocol/uniswap-v3.ts'
 import { type ChainClient, ChainError } from './chain-client.ts'
 import {
@@ -11,15 +12,23 @@ import {
   encodeObserve,
 } from './pool-abi.ts'
 
-/** Ethereum has at most one block in this time. */
+/** Ethereum produces at most one block per slot. */
 export const ETHEREUM_SLOT_MS = 12_000
-/** How far back a block has prices: the pool keeps an observation of each of the last 723 blocks with a swap. */
+/** How far back we can get prices from a single block. The pool keeps an observation for each of the last 723 blocks with a swap. */
 const MAX_LOOKBACK_MS = 8_100_000
-/** No pool's tick can be greater than this, or less than its negative. */
+/** Uniswap's limit for the absolute value of a tick. */
 const MAX_TICK = 887_272
+/** The revert reason `OLD` in hexadecimal. */
+const OLD_REASON_HEX = '4f4c44'
 
-const NO_ARCHIVE = 'it is not an archive node, which prices older than about two hours require'
+const NOT_AN_ARCHIVE_NODE = 'it is not an archive node, which is required for prices older than about two hours'
 const NOT_SYNCED = 'it is missing the state of its newest block, so it may still be syncing'
+
+/** The result is null for an unknown block, which is treated as a block without any fields. */
+const BlockSchema = v.fallback(
+  v.object({ number: v.optional(v.unknown()), hash: v.optional(v.unknown()), timestamp: v.optional(v.unknown()) }),
+  {},
+)
 
 export interface Block {
   readonly number: number
@@ -28,134 +37,185 @@ export interface Block {
 }
 
 export interface ComputedPrice {
-  /** The start of its round, milliseconds since the Unix epoch. */
+  /** The start of the round, as a Unix timestamp. */
   readonly startMs: number
-  /** Undefined if the pool has none, as before it existed. */
+  /** Undefined if the pool has no price for that time, for example because it didn't exist yet. */
   readonly price: Price | undefined
-  /** The number of the block that was read. */
+  /** The number of the block that the price was read from. */
   readonly block: number
 }
 
-/** `overwritten`: the pool no longer has an observation that is old enough. `no-pool`: the pool did not exist yet. */
-type Observed = readonly (Price | undefined)[] | 'overwritten' | 'no-pool'
+/** The prices for the requested rounds, or the reason why a block has none. */
+type ObserveResult =
+  | readonly (Price | undefined)[]
+  /** The pool no longer had an observation that is old enough. */
+  | 'overwritten'
+  /** The pool didn't exist yet. */
+  | 'no-pool'
 
-/** The server is of another chain. A fork of Ethereum has the same pool, with other prices. */
-export class OtherChainError extends ChainError {}
+type RpcClient = Pick<ChainClient, 'host' | 'call' | 'callForNumber'>
 
-/** Computes prices of the source `uniswap-v3` from what an Ethereum server answers. All methods throw {@link ChainError}. */
+/**
+ * Computes the prices of the source `uniswap-v3` by reading the pool through an Ethereum RPC endpoint. The price of a round is the
+ * pool's time-weighted average price over a fixed window that ends when the round starts.
+ *
+ * All methods throw {@link ChainError}.
+ */
 export class PoolReader {
-  readonly #client: Pick<ChainClient, 'host' | 'call' | 'callForNumber'>
-  #isEthereum = false
+  readonly #client: RpcClient
+  #hasCheckedChain = false
   #hasCheckedPastState = false
 
-  constructor(client: Pick<ChainClient, 'host' | 'call' | 'callForNumber'>) {
+  constructor(client: RpcClient) {
     this.#client = client
   }
 
-  /** The first call also checks the chain. @throws {OtherChainError} */
+  /**
+   * Returns the newest block. The first call also checks that the endpoint serves Ethereum mainnet, because a fork of Ethereum has the
+   * same pool with different prices. If it doesn't, the error has the code `wrong-chain`.
+   */
   async getNewestBlock(): Promise<Block> {
-    const chainId = this.#isEthereum ? UNISWAP.chainId : await this.#client.callForNumber('eth_chainId')
-    this.#isEthereum = chainId === UNISWAP.chainId
-    if (this.#isEthereum) return this.#block('latest')
-    const { host } = this.#client
-    throw new OtherChainError(`${host} is of the chain ${chainId}, and not of Ethereum's mainnet, which is chain 1`)
+    if (!this.#hasCheckedChain) {
+      const chainId = await this.#client.callForNumber('eth_chainId')
+      if (chainId !== UNISWAP.chainId) {
+        const message = `${this.#client.host} serves chain ${chainId} instead of Ethereum mainnet (chain 1)`
+        throw new ChainError(message, { code: 'wrong-chain' })
+      }
+      this.#hasCheckedChain = true
+    }
+    return this.#fetchBlock('latest')
   }
 
   /**
-   * Yields the prices of rounds, as many at a time as one block has. Those of the last two hours need no archive.
+   * Yields the prices of rounds in batches. Each batch contains as many rounds as can be read from one block. Rounds that are more than
+   * about two hours old require an archive node.
    *
-   * @param starts - of the rounds, in descending order: whole seconds in milliseconds, none after `newest`
+   * @param roundStarts - Unix timestamps in whole seconds but expressed in milliseconds, newest first, and none after `newestBlock`
    */
-  async *computePrices(starts: readonly number[], newest: Block): AsyncGenerator<readonly ComputedPrice[], undefined> {
-    let block = newest
-    let reachMs = MAX_LOOKBACK_MS
-    for (let next = 0; next < starts.length;) {
-      const newestMs = starts[next] as number
-      block = await this.#blockAfter(newestMs, { from: block, withinMs: reachMs })
-      // A time without blocks has no observations either.
-      const oldestMs = (block.timeMs > newestMs + reachMs ? newestMs : block.timeMs) - reachMs
-      let end = next + 1
-      while ((starts[end] ?? -Infinity) >= oldestMs) end++
-      const observed = await this.#readPrices(starts.slice(next, end), block, block.number === newest.number)
-      if (observed === 'overwritten' && reachMs > 0) {
-        // The pool kept fewer observations in its first months.
-        reachMs = reachMs > 4 * ETHEREUM_SLOT_MS ? reachMs / 2 : 0
+  async *computePrices(
+    roundStarts: readonly number[],
+    newestBlock: Block,
+  ): AsyncGenerator<readonly ComputedPrice[], undefined> {
+    let block = newestBlock
+    let lookbackMs = MAX_LOOKBACK_MS
+    let batchStart = 0
+    while (batchStart < roundStarts.length) {
+      const newestStartMs = roundStarts[batchStart] as number
+      block = await this.#findBlockAfter(newestStartMs, { laterBlock: block, toleranceMs: lookbackMs })
+
+      // If the block is much later than the round, there were no blocks in between, and so no observations were overwritten either.
+      const isAfterGap = block.timeMs > newestStartMs + lookbackMs
+      const oldestStartMs = (isAfterGap ? newestStartMs : block.timeMs) - lookbackMs
+      let batchEnd = batchStart + 1
+      while ((roundStarts[batchEnd] ?? -Infinity) >= oldestStartMs) batchEnd++
+
+      const isNewestBlock = block.number === newestBlock.number
+      const result = await this.#readPrices(roundStarts.slice(batchStart, batchEnd), block, isNewestBlock)
+      if (result === 'overwritten' && lookbackMs > 0) {
+        // The pool kept fewer observations during its first months, so we try again with a shorter lookback.
+        lookbackMs = lookbackMs > 4 * ETHEREUM_SLOT_MS ? lookbackMs / 2 : 0
         continue
       }
-      if (observed === 'no-pool') end = starts.length
-      const prices = typeof observed === 'string' ? [] : observed
-      const { number } = block
-      yield starts.slice(next, end).map((startMs, index) => ({ startMs, price: prices[index], block: number }))
-      next = end
+      // If the pool didn't exist for these rounds, it didn't for any older ones either.
+      if (result === 'no-pool') batchEnd = roundStarts.length
+
+      const prices = typeof result === 'string' ? [] : result
+      const blockNumber = block.number
+      const batch = roundStarts.slice(batchStart, batchEnd)
+      yield batch.map((startMs, index) => ({ startMs, price: prices[index], block: blockNumber }))
+      batchStart = batchEnd
     }
   }
 
-  /** A block that is not before a time, and within `withinMs` of it, or the first one. @param options - `from`: a later one */
-  async #blockAfter(
+  /**
+   * Finds a block at or after `timeMs`, and at most `toleranceMs` later. If there is none that close, it returns the first block after
+   * that time. This is an interpolation search that goes backwards from `laterBlock`.
+   */
+  async #findBlockAfter(
     timeMs: number,
-    { from, withinMs }: { readonly from: Block; readonly withinMs: number },
+    { laterBlock, toleranceMs }: { readonly laterBlock: Block; readonly toleranceMs: number },
   ): Promise<Block> {
-    const aimMs = timeMs + withinMs / 16
-    let after = from
-    let before: Block | undefined
-    for (let first = 0; after.timeMs > timeMs + withinMs && after.number > first;) {
-      // Slots without a block make the first guess too early.
-      const blockMs =
-        before === undefined ? ETHEREUM_SLOT_MS : (after.timeMs - before.timeMs) / (after.number - before.number)
-      const guess = Math.max(first, after.number - Math.ceil((after.timeMs - aimMs) / blockMs))
-      const block = await this.#block(`0x${guess.toString(16)}`)
-      if (block.timeMs >= timeMs) after = block
-      else [before, first] = [block, guess + 1]
+    // Aiming a little after the time makes it less likely that a guess is too early.
+    const targetMs = timeMs + toleranceMs / 16
+    let upper = laterBlock
+    let lower: Block | undefined
+    let minNumber = 0
+    while (upper.timeMs > timeMs + toleranceMs && upper.number > minNumber) {
+      // The first guess assumes one block per slot, so missed slots make it too early. Later guesses use the measured block time.
+      let blockTimeMs = ETHEREUM_SLOT_MS
+      if (lower !== undefined) blockTimeMs = (upper.timeMs - lower.timeMs) / (upper.number - lower.number)
+      const guess = Math.max(minNumber, upper.number - Math.ceil((upper.timeMs - targetMs) / blockTimeMs))
+
+      const block = await this.#fetchBlock(`0x${guess.toString(16)}`)
+      if (block.timeMs >= timeMs) {
+        upper = block
+      } else {
+        lower = block
+        minNumber = guess + 1
+      }
     }
-    return after
+    return upper
   }
 
-  async #block(tag: string): Promise<Block> {
+  /** @param tag - `latest`, or a block number in hexadecimal */
+  async #fetchBlock(tag: string): Promise<Block> {
+    const isLatest = tag === 'latest'
     const result = await this.#client.call('eth_getBlockByNumber', tag, false).catch((error: unknown) => {
-      throw explainMissingState(error, tag === 'latest')
+      throw explainMissingState(error, isLatest)
     })
-    const { number, hash, timestamp } = (result ?? {}) as Readonly<Record<string, unknown>>
+
+    const { number, hash, timestamp } = v.parse(BlockSchema, result)
     const block = { number: Number(number), hash: String(hash), timeMs: Number(timestamp) * 1_000 }
-    const isAsked = tag === 'latest' ? Number.isSafeInteger(block.number) : block.number === Number(tag)
-    if (isAsked && Number.isSafeInteger(block.timeMs)) return block
-    const which = tag === 'latest' ? 'newest block' : `block ${Number(tag)}: ${NO_ARCHIVE}`
-    throw new ChainError(`${this.#client.host} has no ${which}`)
+    const isRequestedBlock = isLatest ? Number.isSafeInteger(block.number) : block.number === Number(tag)
+    if (isRequestedBlock && Number.isSafeInteger(block.timeMs)) return block
+
+    const { host } = this.#client
+    if (isLatest) throw new ChainError(`${host} did not return its newest block`)
+    throw new ChainError(`${host} does not have block ${Number(tag)}: ${NOT_AN_ARCHIVE_NODE}`)
   }
 
-  async #readPrices(starts: readonly number[], block: Block, isNewest: boolean): Promise<Observed> {
+  async #readPrices(roundStarts: readonly number[], block: Block, isNewestBlock: boolean): Promise<ObserveResult> {
     try {
-      const observed = await this.#observe(starts, block)
-      if (!isNewest && !this.#hasCheckedPastState && typeof observed !== 'string') {
+      const result = await this.#observe(roundStarts, block)
+      const hasPrices = typeof result !== 'string'
+      if (hasPrices && !isNewestBlock && !this.#hasCheckedPastState) {
         await this.#checkNewestObservation(block)
         this.#hasCheckedPastState = true
       }
-      return observed
+      return result
     } catch (error) {
-      throw explainMissingState(error, isNewest)
+      throw explainMissingState(error, isNewestBlock)
     }
   }
 
-  async #observe(starts: readonly number[], block: Block): Promise<Observed> {
-    const times = starts.flatMap((startMs) => [startMs - UNISWAP.windowMs, startMs])
+  /** Calls the pool's `observe` function for the start and the end of each round's window. */
+  async #observe(roundStarts: readonly number[], block: Block): Promise<ObserveResult> {
+    const windowEdges = roundStarts.flatMap((startMs) => [startMs - UNISWAP.windowMs, startMs])
+    const secondsAgos = windowEdges.map((timeMs) => (block.timeMs - timeMs) / 1_000)
     let result: unknown
     try {
-      result = await this.#callPool(encodeObserve(times.map((timeMs) => (block.timeMs - timeMs) / 1_000)), block)
+      result = await this.#callPool(encodeObserve(secondsAgos), block)
     } catch (error) {
       if (isOldRevert(error)) return 'overwritten'
       throw error
     }
+
     if (result === '0x') {
       // Calling an address without code returns nothing, but so does Erigon when it has pruned the state.
-      if (times.every((timeMs) => timeMs < UNISWAP.createdMs + UNISWAP.windowMs)) return 'no-pool'
-      throw this.#createStateError('returns nothing', block)
+      if (windowEdges.every((timeMs) => timeMs < UNISWAP.createdMs + UNISWAP.windowMs)) return 'no-pool'
+      throw this.#createResultError('nothing', block, 'missing-state')
     }
-    const cumulatives = decodeTickCumulatives(result, times.length) ?? this.#failMalformed(block)
+    const cumulatives = decodeTickCumulatives(result, windowEdges.length)
+    if (cumulatives === undefined) throw this.#createResultError('a malformed result', block)
     if (!cumulatives.every((cumulative) => isPossibleCumulative(cumulative, block))) {
-      throw this.#createStateError('returns a later state', block)
+      throw this.#createResultError('a later state', block, 'missing-state')
     }
-    return starts.map((_, index) =>
-      computePrice(cumulatives[2 * index] as bigint, cumulatives[2 * index + 1] as bigint),
-    )
+
+    return roundStarts.map((_, index) => {
+      const startCumulative = cumulatives[2 * index] as bigint
+      const endCumulative = cumulatives[2 * index + 1] as bigint
+      return computePrice(startCumulative, endCumulative)
+    })
   }
 
   /**
@@ -163,11 +223,12 @@ export class PoolReader {
    * those that {@link isPossibleCumulative} rejects. The check costs two requests, so it is made only for the first past block.
    */
   async #checkNewestObservation(block: Block): Promise<void> {
-    const slot0 = await this.#callPool(SLOT0_CALL, block)
-    const index = decodeObservationIndex(slot0) ?? this.#failMalformed(block)
-    const observation = await this.#callPool(encodeObservations(index), block)
-    const observedMs = decodeObservationTimeMs(observation) ?? this.#failMalformed(block)
-    if (observedMs > block.timeMs) throw this.#createStateError('returns a later state', block)
+    const index = decodeObservationIndex(await this.#callPool(SLOT0_CALL, block))
+    if (index === undefined) throw this.#createResultError('a malformed result', block)
+
+    const observedMs = decodeObservationTimeMs(await this.#callPool(encodeObservations(index), block))
+    if (observedMs === undefined) throw this.#createResultError('a malformed result', block)
+    if (observedMs > block.timeMs) throw this.#createResultError('a later state', block, 'missing-state')
   }
 
   /** Specifies the block by its hash. Behind a load balancer or after a reorganization, its number may refer to another block. */
@@ -175,21 +236,19 @@ export class PoolReader {
     return this.#client.call('eth_call', { to: UNISWAP.pool, data }, { blockHash: block.hash })
   }
 
-  #createStateError(behavior: string, { number, timeMs }: Block): ChainError {
-    const message = `${this.#client.host} ${behavior} for the pool at block ${number} (${formatUtcTime(timeMs)})`
-    return new ChainError(message, { kind: 'missing-state' })
-  }
-
-  #failMalformed({ number, timeMs }: Block): never {
-    throw new ChainError(
-      `${this.#client.host} returns a malformed result for the pool at block ${number} (${formatUtcTime(timeMs)})`,
-    )
+  /** @param returned - describes what the endpoint returned instead of a usable result */
+  #createResultError(returned: string, block: Block, code: 'missing-state' | 'other' = 'other'): ChainError {
+    const time = formatUtcTime(block.timeMs)
+    const message = `${this.#client.host} returned ${returned} for the pool at block ${block.number} (${time})`
+    return new ChainError(message, { code })
   }
 }
 
-/** Whether the pool reverted with the reason `OLD`. Some servers return the reason only as bytes. */
+/** Whether the pool reverted with the reason `OLD`, which means that it has no observation that old. */
 function isOldRevert(error: unknown): boolean {
-  return error instanceof ChainError && (/\bOLD\b/.test(error.message) || error.data?.includes('4f4c44') === true)
+  if (!(error instanceof ChainError)) return false
+  // Some servers return the reason only as bytes.
+  return /\bOLD\b/.test(error.message) || error.data?.includes(OLD_REASON_HEX) === true
 }
 
 /**
@@ -197,20 +256,21 @@ function isOldRevert(error: unknown): boolean {
  * in the future, and its 32-bit clock wraps around: it adds 136 years at the current tick, which is far more than its age allows.
  */
 function isPossibleCumulative(tickCumulative: bigint, block: Block): boolean {
-  const ageSeconds = (block.timeMs - UNISWAP.createdMs) / 1_000
-  return Math.abs(Number(tickCumulative)) <= MAX_TICK * ageSeconds
+  const poolAgeSeconds = (block.timeMs - UNISWAP.createdMs) / 1_000
+  return Math.abs(Number(tickCumulative)) <= MAX_TICK * poolAgeSeconds
 }
 
 /** Computes a price from the cumulative ticks at the start and the end of its window. */
 function computePrice(startCumulative: bigint, endCumulative: bigint): Price | undefined {
-  const tick = Math.floor(Number(endCumulative - startCumulative) / (UNISWAP.windowMs / 1_000))
-  if (Math.abs(tick) > MAX_TICK) return undefined
-  const price = integerToPrice(computePriceAtTick(tick))
-  return typeof price === 'bigint' ? price : undefined
+  const meanTick = Math.floor(Number(endCumulative - startCumulative) / (UNISWAP.windowMs / 1_000))
+  if (Math.abs(meanTick) > MAX_TICK) return undefined
+  const price = integerToPrice(computePriceAtTick(meanTick))
+  return isPriceParseError(price) ? undefined : price
 }
 
 /** Adds the likely cause to an error about missing state. Other errors are returned unchanged. */
 function explainMissingState(error: unknown, isNewestBlock: boolean): unknown {
-  if (!(error instanceof ChainError) || error.kind !== 'missing-state') return error
-  return new ChainError(`${error.message}: ${isNewestBlock ? NOT_SYNCED : NO_ARCHIVE}`, { kind: error.kind })
+  if (!(error instanceof ChainError) || error.code !== 'missing-state') return error
+  const likelyCause = isNewestBlock ? NOT_SYNCED : NOT_AN_ARCHIVE_NODE
+  return new ChainError(`${error.message}: ${likelyCause}`, { code: error.code })
 }

@@ -1,3 +1,4 @@
+import * as v from 'valibot'
 import type { Hex } from '../protocol/hex.ts'
 
 export type RpcErrorKind =
@@ -9,12 +10,12 @@ export type RpcErrorKind =
   | 'server-error'
   | 'other'
 
-/** An error response of an RPC endpoint. */
+/** A failed response from an RPC endpoint, classified independently of the provider that sent it. */
 export interface RpcError {
   readonly kind: RpcErrorKind
   /** Whether the same request may succeed a second later. */
   readonly isTemporary: boolean
-  /** The endpoint's own words, which may contain secrets. It is undefined if the response had only an HTTP status. */
+  /** The endpoint's message, which may contain secrets. It is undefined if the response had only an HTTP status. */
   readonly message: string | undefined
   /** What the contract returned when it reverted. */
   readonly data: Hex | undefined
@@ -97,23 +98,30 @@ const RULES: readonly Rule[] = [
 ]
 
 /** Only the start of a message is matched, because some servers append a whole stack trace. */
-const MATCHED_LENGTH = 500
+const MAX_MATCHED_LENGTH = 500
+
+/** An `error` field that isn't an object is treated as one without any fields. */
+const ErrorObjectSchema = v.fallback(
+  v.object({ code: v.optional(v.unknown()), message: v.optional(v.unknown()), data: v.optional(v.unknown()) }),
+  {},
+)
+const WrappedDataSchema = v.object({ data: v.nonNullish(v.unknown()) })
 
 /**
- * Classifies the response to a failed request.
+ * Classifies the response to a failed request. Providers and Ethereum clients all report the same failures in different ways.
  *
  * @param error - the `error` field of the response, which is undefined or null if only the HTTP status indicates the failure
  */
 export function classifyRpcError(status: number, error: unknown): RpcError {
   const { code, message, data } = parseErrorField(error)
-  const messageStart = message?.slice(0, MATCHED_LENGTH) ?? ''
-  const rule = RULES.find(
-    ({ codes = [], matchesStatus, patterns = [] }) =>
-      codes.includes(code as number) ||
-      matchesStatus?.(status) === true ||
-      patterns.some((pattern) => pattern.test(messageStart)),
-  )
+  const messageStart = message?.slice(0, MAX_MATCHED_LENGTH) ?? ''
+  const rule = RULES.find(({ codes = [], matchesStatus, patterns = [] }) => {
+    if (typeof code === 'number' && codes.includes(code)) return true
+    if (matchesStatus?.(status) === true) return true
+    return patterns.some((pattern) => pattern.test(messageStart))
+  })
   if (rule !== undefined) return { kind: rule.kind, isTemporary: rule.isTemporary, message, data, advice: rule.advice }
+
   const advice = message === undefined ? 'check the URL' : undefined
   return { kind: 'other', isTemporary: false, message, data, advice }
 }
@@ -128,7 +136,8 @@ function parseErrorField(error: unknown): ErrorField {
   if (error === undefined || error === null) return {}
   // Ankr sends a string instead of an object.
   if (typeof error === 'string') return { message: error }
-  const { code, message, data } = error as Readonly<Record<string, unknown>>
+
+  const { code, message, data } = v.parse(ErrorObjectSchema, error)
   let fullMessage = typeof message === 'string' ? message : JSON.stringify(error)
   // Nethermind sends a generic message, and puts the details into `data`.
   if (typeof data === 'string' && !data.startsWith('0x')) fullMessage += ` (${data})`
@@ -137,7 +146,7 @@ function parseErrorField(error: unknown): ErrorField {
 
 /** Hardhat wraps the bytes in an object, and Nethermind puts a word in front of them. */
 function parseRevertData(data: unknown): Hex | undefined {
-  const unwrapped = (data as { readonly data?: unknown } | null | undefined)?.data ?? data
+  const unwrapped = v.is(WrappedDataSchema, data) ? data.data : data
   if (typeof unwrapped !== 'string') return undefined
   return /^(?:Reverted |err: )?(?<bytes>0x[0-9a-f]*)(?: |$)/i.exec(unwrapped)?.groups?.['bytes'] as Hex | undefined
 }

@@ -2,7 +2,7 @@ import { followFile } from '../lib/follow-file.ts'
 import type { Logger } from '../lib/logger.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 
-/** Doesn't use `instanceof`, because the bundle of `push` has its own copy of the class. */
+/** Whether the URL came from a file. This avoids `instanceof`, because the separate bundle for `push` has its own copy of the class. */
 export function isFromFile(url: SecretValue<string>): url is RpcUrlFromFile {
   return 'follow' in url
 }
@@ -12,21 +12,21 @@ export class RpcUrlFromFile extends SecretValue<string> {
   readonly #path: string
   readonly #readAgain: () => string | undefined
 
-  /** @param readAgain - returns the URL that is in the file now; undefined if there is none */
+  /** @param readAgain - returns the URL that the file contains now, or undefined if it has no valid one */
   constructor(url: string, path: string, readAgain: () => string | undefined) {
     super(url)
     this.#path = path
     this.#readAgain = readAgain
   }
 
-  /** Returns a function that returns the current URL. */
+  /** Returns a function that gives the file's current URL. If the file becomes invalid, that function keeps the last valid URL. */
   follow(logger: Logger): () => string {
     const initial = this.reveal()
     const { origin } = new URL(initial)
     const read = (): string => {
       const url = this.#readAgain()
       if (url === undefined || !URL.canParse(url)) throw new Error('it contains no valid URL')
-      // Which chain an endpoint serves is checked only at startup.
+      // We only check at startup which chain an endpoint serves, so the server must stay the same.
       if (new URL(url).origin !== origin) throw new Error('it specifies another server, which requires a restart')
       return url
     }

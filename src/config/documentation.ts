@@ -1,6 +1,8 @@
 import { type Section, VARIABLES, type Variable } from './variables.ts'
 
-/** What the documentation shows of a variable. */
+// This file generates `.env.example` and the tables in docs/configuration.md from the definitions of the variables.
+
+/** The fields of a variable that the documentation shows. */
 type DocumentedVariable = Pick<Variable<unknown>, 'default' | 'description'> & { readonly name: string }
 
 interface DocumentedSection {
@@ -9,7 +11,7 @@ interface DocumentedSection {
   readonly variables: readonly DocumentedVariable[]
 }
 
-const HEADINGS: Record<Section, Omit<DocumentedSection, 'variables'>> = {
+const SECTION_HEADERS: Record<Section, Omit<DocumentedSection, 'variables'>> = {
   network: {
     title: 'Network settings',
     introduction:
@@ -58,13 +60,13 @@ const ENV_EXAMPLE_INTRODUCTION =
   '.env from the working directory. Variables that are set in the environment take precedence. Put single quotes around ' +
   'values that contain $, # or \\.'
 
-/** Every variable, grouped as in `.env.example` and docs/configuration.md. */
+/** Returns all variables, grouped into the sections of `.env.example` and docs/configuration.md. */
 export function listSections(): readonly DocumentedSection[] {
-  const all = Object.values<Variable<unknown>>(VARIABLES)
-  const nodeSections = Object.entries(HEADINGS).map(([section, { title, introduction }]) => ({
+  const allVariables = Object.values<Variable<unknown>>(VARIABLES)
+  const nodeSections = Object.entries(SECTION_HEADERS).map(([section, { title, introduction }]) => ({
     title,
     introduction,
-    variables: all.filter((variable) => variable.section === section),
+    variables: allVariables.filter((variable) => variable.section === section),
   }))
   return [...nodeSections, COMPOSE_SECTION]
 }
@@ -73,7 +75,7 @@ export function describeDefault(variable: DocumentedVariable): string {
   return typeof variable.default === 'string' ? variable.default : variable.default.text
 }
 
-/** The lines of a Markdown table. */
+/** Returns the lines of a Markdown table that lists the variables. */
 export function renderVariableTable(variables: readonly DocumentedVariable[]): readonly string[] {
   const rows = variables.map((variable) => {
     const defaultCell = typeof variable.default === 'string' ? `\`${variable.default}\`` : variable.default.text
@@ -82,7 +84,7 @@ export function renderVariableTable(variables: readonly DocumentedVariable[]): r
   return ['| Variable | Default | Meaning |', '| --- | --- | --- |', ...rows]
 }
 
-/** The contents of `.env.example`. Every assignment is commented out, so copying the file changes nothing. */
+/** Returns the contents of `.env.example`. Every assignment is commented out, so copying the file changes nothing. */
 export function renderEnvExample(): string {
   const blocks = [formatComment(ENV_EXAMPLE_INTRODUCTION)]
   for (const { title, introduction, variables } of listSections()) {
@@ -102,5 +104,7 @@ function formatEnvEntry(variable: DocumentedVariable): string {
 
 /** Wraps the text into comment lines of at most 120 characters. */
 function formatComment(text: string): string {
-  return [...text.matchAll(/\S.{0,117}(?=\s|$)/g)].map(([line]) => `# ${line}`).join('\n')
+  // Each match is as many whole words as fit after "# ".
+  const lines = text.match(/\S.{0,117}(?=\s|$)/g) ?? []
+  return lines.map((line) => `# ${line}`).join('\n')
 }

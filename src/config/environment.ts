@@ -9,124 +9,164 @@ import { parseFilePath, parseDirectoryPath, describeReadError } from './parse.ts
 import { ConfigError, type ConfigProblem } from './problem.ts'
 import { type Environment, VARIABLES, VARIABLE_NAMES, type Variable } from './variables.ts'
 
-/**
- * The environment of this process, and below it the variables of the file `.env` in the working directory.
- *
- * @param warn - @default writes to standard error, each message once
- * @throws {ConfigError} when `.env` cannot be read, or has lines without effect
- */
-export function readEnvironment(warn: Warn = warnOnce): Environment {
-  const file = readEnvFile(warn)
-  // Connections to Postgres take it from the process. Other PG* variables of the file may be for another database.
-  if (file['PGPASSWORD'] !== undefined) process.env['PGPASSWORD'] ??= file['PGPASSWORD']
-  return normalizeValues({ ...file, ...process.env }, warn)
-}
+/** Matches a line that sets one of our variables, or the password for GP_DATABASEURL. */
+const ASSIGNMENT = /^[ \t]*(?:export +)?(?<name>GP_\w*|PGPASSWORD)[ \t]*=(?<rawValue>.*)$/
 
-function readEnvFile(warn: Warn): Environment {
-  let text
-  try {
-    // What is not UTF-8 matters only in values of ours.
-    text = readTextFileLeniently('.env')
-  } catch (error) {
-    if (getErrorCode(error) === 'ENOENT') return {}
-    const expected = `a file that can be read (${describeReadError(error)})`
-    throw new ConfigError([{ variable: '.env', place: '.env', expected }])
-  }
-  const { env, problems, warnings } = parseEnvFile(text, (name) => process.env[name] !== undefined)
-  if (problems.length > 0) throw new ConfigError(problems)
-  for (const warning of warnings) warn(warning)
-  return env
-}
+/** Matches a line that was probably meant as such an assignment, but uses another program's syntax or a wrong spelling. */
+const MALFORMED_ASSIGNMENT = new RegExp(
+  [
+    // Leading punctuation that doesn't start a comment.
+    /^[^\w#;/]*/,
+    // An optional command from another shell or tool, such as `set`, `$env:`, `declare -x` or `-e`.
+    /(?:(?:export|setx?|env|declare|typeset|e)\b[^\w#;/]*(?:x\s+)?)?/,
+    /(?<name>GP[\w-]*|PGPASSWORD)/,
+    // Any kind of separator before the value, including a full-width equals sign.
+    /(?:[^\w=:＝]*[=:＝]|\s+\S)/,
+  ]
+    .map(({ source }) => source)
+    .join(''),
+  'i',
+)
 
-/** The variables of a `.env` file, and what is wrong with its lines. Problems and warnings hold no secrets. */
-export interface EnvFile {
-  readonly env: Environment
-  readonly problems: readonly ConfigProblem[]
-  /** About lines that docker compose reads differently. */
-  readonly warnings: readonly string[]
-}
-
-/** A line that sets a variable of this program, or the password for GP_DATABASEURL. */
-const ASSIGNMENT = /^[ \t]*(?:export +)?(GP_\w*|PGPASSWORD)[ \t]*=(.*)$/
-/** A line that would do so in another shell or program, or with another spelling. */
-const MALFORMED_ASSIGNMENT =
-  /^[^\w#;/]*(?:(?:export|setx?|env|declare|typeset|e)\b[^\w#;/]*(?:x\s+)?)?(GP[\w-]*|PGPASSWORD)(?:[^\w=:＝]*[=:＝]|\s+\S)/i
-
-/** Values that Node and docker compose read in the same way, quoted or not. */
+/** The forms of a value that Node and Docker Compose parse in the same way. */
 const PORTABLE_VALUES = [
+  // Unquoted, without `$` or `#`, except in a trailing comment.
   /^(?:[^\s'"`#$][^#$]*(?: #.*)?)?$/,
+  // In single quotes, without an escaped quote.
   /^'(?:[^'\\]|\\[^'])*'\s*(?:#.*)?$/,
+  // In double quotes, without `$` or any escape other than `\n`.
   /^"(?:[^"\\$]|\\n)*"\s*(?:#.*)?$/,
-  // The home directory in a path: where compose has not replaced it, we do.
+  // A path that starts with $HOME. Compose expands it, and so do we.
   /^"?\$(?:HOME|\{HOME\})(?:\/[^$#\\]*)?$/,
 ]
 
-/**
- * Parses a `.env` file as Node does, and checks its lines: none may be ignored silently, since a network without its list
- * of signers is open to all.
- *
- * @param isSet - whether the environment sets a variable, which overrides the file
- */
-export function parseEnvFile(text: string, isSet: (name: string) => boolean): EnvFile {
-  // Where only spaces follow the equals sign, Node takes the next line for the value.
-  const fixed = text.replace(/=[ \t]+$/gm, '=')
-  const env: Environment = parseEnv(fixed)
-  const problems: ConfigProblem[] = []
-  const warnings: string[] = []
-  for (const [index, line] of fixed.split('\n').entries()) {
-    const place = `line ${index + 1} of .env`
-    const [, assigned, raw = ''] = ASSIGNMENT.exec(line) ?? []
-    const written = assigned ?? MALFORMED_ASSIGNMENT.exec(line)?.[1]
-    const name = assigned ?? findIntendedVariable(written)
-    if (name === undefined || isSet(name)) continue
-    const value = env[name]
-    const addProblem = (expected: string): void => void problems.push({ variable: name, place, expected })
-    if (assigned === undefined) addProblem(`${name}=VALUE; ${written} is written there in a way that sets nothing`)
-    else if (value === undefined)
-      addProblem(`the quotes above it to be closed: they make ${name} a part of the value before`)
-    else if (value.includes('\uFFFD')) addProblem(`${name} in UTF-8: save the file as UTF-8`)
-    else if (!value.includes('\n') && !PORTABLE_VALUES.some((form) => form.test(raw.trim()))) {
-      warnings.push(
-        `${place}: docker compose reads ${name} differently, since $, #, \\ and quotes have other meanings there: ` +
-          `put the value in single quotes`,
-      )
-    }
-  }
-  return { env, problems, warnings }
-}
-
-/** The variable that a line means which sets none. */
-function findIntendedVariable(written: string | undefined): string | undefined {
-  // In lower case it belongs to another program.
-  if (written === undefined || written === 'PGPASSWORD') return written
-  return findClosestName(written, VARIABLE_NAMES) ?? (written.startsWith('GP_') ? written : undefined)
-}
-
+/** The names of the variables whose value is a path. */
 const PATH_VARIABLES = new Set<string>(
   Object.values<Variable<unknown>>(VARIABLES)
     .filter(({ parse }) => parse === parseDirectoryPath || parse === parseFilePath || parse === parseCertificates)
     .map(({ name }) => name),
 )
 
-/**
- * `env` with GP_* variables as they are meant: without the quotes that `docker run --env-file` leaves around values, and
- * with the home directory in paths, also behind `@`.
- */
-export function normalizeValues(env: Environment, warn: Warn): Environment {
-  return Object.fromEntries(
-    Object.entries(env).map(([name, text]) => {
-      if (text === undefined || !name.startsWith('GP_')) return [name, text]
-      const written = stripInvisible(text).trim()
-      const plain = unquote(written)
-      const at = plain.startsWith('@') ? '@' : ''
-      if (at === '' && !PATH_VARIABLES.has(name)) return [name, plain]
-      const path = expandHome(plain.slice(at.length), { written: written.slice(at.length), warn })
-      return [name, `${at}${path}`]
-    }),
-  )
+/** A parsed `.env` file. Its problems and warnings contain no secrets. */
+export interface EnvFile {
+  readonly env: Environment
+  readonly problems: readonly ConfigProblem[]
+  /** Warnings about lines that Docker Compose would parse differently. */
+  readonly warnings: readonly string[]
 }
 
+/**
+ * Returns this process's environment, merged with the file `.env` in the working directory. The environment takes precedence.
+ *
+ * @throws {ConfigError} if `.env` can't be read, or has a line that was meant to set one of our variables but doesn't
+ */
+export function readEnvironment(warn: Warn = warnOnce): Environment {
+  const fileEnv = readEnvFile(warn)
+  // Postgres connections read PGPASSWORD from `process.env`. We don't copy other PG* variables, which may be for another database.
+  if (fileEnv['PGPASSWORD'] !== undefined) process.env['PGPASSWORD'] ??= fileEnv['PGPASSWORD']
+  return normalizeValues({ ...fileEnv, ...process.env }, warn)
+}
+
+function readEnvFile(warn: Warn): Environment {
+  let text
+  try {
+    // Invalid UTF-8 only matters in the values of our own variables, which `parseEnvFile` checks.
+    text = readTextFileLeniently('.env')
+  } catch (error) {
+    if (getErrorCode(error) === 'ENOENT') return {}
+    const expected = `a readable file (${describeReadError(error)})`
+    throw new ConfigError([{ variable: '.env', place: '.env', expected }])
+  }
+
+  const { env, problems, warnings } = parseEnvFile(text, (name) => process.env[name] !== undefined)
+  if (problems.length > 0) throw new ConfigError(problems)
+  for (const warning of warnings) warn(warning)
+  return env
+}
+
+/**
+ * Parses a `.env` file in the same way as Node, and checks that every line for one of our variables takes effect. Silently ignoring
+ * a line would be dangerous: without its GP_SIGNERS line, for example, a network is open to anybody.
+ *
+ * @param isOverridden - whether the environment already sets a variable, so that its line in the file doesn't matter
+ */
+export function parseEnvFile(text: string, isOverridden: (name: string) => boolean): EnvFile {
+  // If only spaces follow the equals sign, Node would use the next line as the value.
+  const trimmedText = text.replace(/=[ \t]+$/gm, '=')
+  const env: Environment = parseEnv(trimmedText)
+  const problems: ConfigProblem[] = []
+  const warnings: string[] = []
+
+  for (const [index, line] of trimmedText.split('\n').entries()) {
+    const place = `line ${index + 1} of .env`
+    const { name, rawValue = '' } = ASSIGNMENT.exec(line)?.groups ?? {}
+    if (name === undefined) {
+      const problem = findMalformedAssignment(line, place)
+      if (problem !== undefined && !isOverridden(problem.variable)) problems.push(problem)
+      continue
+    }
+    if (isOverridden(name)) continue
+
+    const value = env[name]
+    if (value === undefined) {
+      const expected = `a closing quote on an earlier line: without it, ${name} is part of the previous value`
+      problems.push({ variable: name, place, expected })
+    } else if (value.includes('\uFFFD')) {
+      problems.push({ variable: name, place, expected: `${name} in UTF-8: save the file as UTF-8` })
+    } else if (!value.includes('\n') && !isPortable(rawValue)) {
+      warnings.push(
+        `${place}: Docker Compose would read ${name} differently, because it treats $, #, \\ and quotes specially: ` +
+          'put the value in single quotes',
+      )
+    }
+  }
+  return { env, problems, warnings }
+}
+
+function isPortable(rawValue: string): boolean {
+  return PORTABLE_VALUES.some((pattern) => pattern.test(rawValue.trim()))
+}
+
+/** Returns a problem if the line looks like a failed attempt to set one of our variables. */
+function findMalformedAssignment(line: string, place: string): ConfigProblem | undefined {
+  const writtenName = MALFORMED_ASSIGNMENT.exec(line)?.groups?.['name']
+  if (writtenName === undefined) return undefined
+  const variable = findIntendedVariable(writtenName)
+  if (variable === undefined) return undefined
+  return { variable, place, expected: `${variable}=VALUE, because this syntax does not set ${writtenName}` }
+}
+
+function findIntendedVariable(writtenName: string): string | undefined {
+  // PGPASSWORD must match exactly, because in lower case it belongs to another program.
+  if (writtenName === 'PGPASSWORD') return writtenName
+  const closestName = findClosestName(writtenName, VARIABLE_NAMES)
+  if (closestName !== undefined) return closestName
+  return writtenName.startsWith('GP_') ? writtenName : undefined
+}
+
+/**
+ * Cleans up the values of GP_* variables. It removes invisible characters and the quotes that `docker run --env-file` leaves around
+ * values, and it expands the home directory in paths and `@FILE` references.
+ */
+export function normalizeValues(env: Environment, warn: Warn): Environment {
+  const entries = Object.entries(env).map(([name, text]) => {
+    const isOurs = text !== undefined && name.startsWith('GP_')
+    return [name, isOurs ? normalizeValue(name, text, warn) : text]
+  })
+  return Object.fromEntries(entries)
+}
+
+function normalizeValue(name: string, text: string, warn: Warn): string {
+  const written = stripInvisible(text).trim()
+  const value = unquote(written)
+  if (value.startsWith('@')) return `@${expandHome(value.slice(1), { written: written.slice(1), warn })}`
+  if (PATH_VARIABLES.has(name)) return expandHome(value, { written, warn })
+  return value
+}
+
+/** Removes a pair of surrounding quotes, together with any comment after them. */
 function unquote(text: string): string {
-  const [, quote = '', inside = ''] = /^(["'])(.*)\1(?:\s+#.*)?$/s.exec(text) ?? []
-  return quote === '' || inside.includes(quote) ? text : inside
+  const { quote, content = '' } = /^(?<quote>["'])(?<content>.*)\k<quote>(?:\s+#.*)?$/s.exec(text)?.groups ?? {}
+  if (quote === undefined || content.includes(quote)) return text
+  return content
 }

@@ -5,120 +5,140 @@ import { SecretValue } from '../lib/secret-value.ts'
 import { type Address, parseAddress } from '../protocol/address.ts'
 import { fromHex, toHex } from '../protocol/hex.ts'
 import { type Invitation, parseInvitation } from '../protocol/members/invitation.ts'
-import { type SignerSet, createSignerSet, findOverlappingEntries, parseSignerEntry } from '../protocol/signer-set.ts'
-import { type ParseProblem, EXPECTED_NO_EMPTY_ITEM, type Parser, rejectValue, allowFromFile } from './parse.ts'
+import {
+  type SignerEntry,
+  type SignerSet,
+  createSignerSet,
+  findOverlappingEntries,
+  parseSignerEntry,
+} from '../protocol/signer-set.ts'
+import { EXPECTED_NO_EMPTY_ITEM, type ParseProblem, type Parser, allowFromFile, rejectValue } from './parse.ts'
 
-/** A secp256k1 private key in hexadecimal, with or without 0x. */
+// This file contains the parsers for variables that hold keys, invitations, signer addresses and certificates.
+
+/** Matches a spreadsheet's header row: no digits, and a word that people use for a column of addresses, in any of several languages. */
+const HEADER_ROW = /^\D*(?:addres|adres|signer|account|wallet)\D*$/i
+
+const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g
+const EXPECTED_PEM_FILE =
+  'an existing file with certificates in PEM format (convert other formats with openssl x509 -in FILE.crt -out FILE.pem)'
+
+/** Parses a secp256k1 private key in hexadecimal, with or without `0x`. */
 export const parsePrivateKey: Parser<SecretValue<Uint8Array>> = (text) => {
   const key = parseHexKey(text)
   if (key === undefined) return rejectValue('0x and 64 hexadecimal digits')
-  return deriveAddress(key) === undefined
-    ? rejectValue('a private key above 0 and below the group order of secp256k1')
-    : { value: new SecretValue(key) }
+  if (deriveAddress(key) === undefined)
+    return rejectValue('a private key above 0 and below the group order of secp256k1')
+  return { value: new SecretValue(key) }
 }
 
 export const parseSignerAddress: Parser<Address> = (text) => {
-  const value = parseAddress(text)
-  return value === undefined ? rejectValue('an address: 0x and 40 hexadecimal digits') : { value }
+  const address = parseAddress(text)
+  if (address === undefined) return rejectValue('an address: 0x and 40 hexadecimal digits')
+  return { value: address }
 }
 
-/** The key of a private network: 32 bytes, in hexadecimal or in a file, which may be a libp2p swarm.key. */
+/** Parses the 32-byte key of a private network. It is given in hexadecimal, or as `@FILE`, which may also be a libp2p swarm.key. */
 export const parseNetworkKey: Parser<SecretValue<Uint8Array>> = allowFromFile((content) => {
   const key = parseHexKey(extractSwarmKey(content) ?? content.trim())
-  return key === undefined
-    ? rejectValue('64 hexadecimal digits, or @FILE with such digits or a libp2p swarm.key in it')
-    : { value: new SecretValue(key) }
+  if (key === undefined) return rejectValue('64 hexadecimal digits, or @FILE that contains them or a libp2p swarm.key')
+  return { value: new SecretValue(key) }
 })
 
-/** The key in a swarm.key, which has a line for its kind, one for its encoding, and one for the key. */
+/** Returns the key from a swarm.key file in hexadecimal. Such a file has three lines: the format, the encoding and the key. */
 function extractSwarmKey(text: string): string | undefined {
-  const [kind, encoding, key = '', ...others] = text.split(/\s+/).filter((line) => line !== '')
-  if (kind !== '/key/swarm/psk/1.0.0/' || others.length > 0) return undefined
+  const [format, encoding, key = '', ...extraLines] = text.split(/\s+/).filter((line) => line !== '')
+  if (format !== '/key/swarm/psk/1.0.0/' || extraLines.length > 0) return undefined
   if (encoding === '/base64/' && /^[\w+/]{43}=$/.test(key)) return toHex(Buffer.from(key, 'base64'))
   return encoding === '/base16/' ? key : undefined
 }
 
-/** An invitation to a network, or a file with one. It may contain the key of a private network. */
-export const parseInvitationValue: Parser<SecretValue<Invitation>> = allowFromFile((content) => {
-  const invitation = parseInvitation(content)
-  return isErr(invitation)
-    ? rejectValue(`an invitation, as gossip-price network invite prints it (${invitation.error})`)
-    : { value: new SecretValue(invitation) }
-})
-
 function parseHexKey(text: string): Uint8Array | undefined {
-  const digits = /^(?:0x)?([0-9a-fA-F]{64})$/.exec(text)?.[1]
+  const digits = /^(?:0x)?(?<digits>[0-9a-fA-F]{64})$/.exec(text)?.groups?.['digits']
   return digits === undefined ? undefined : fromHex(`0x${digits.toLowerCase()}`)
 }
 
-/**
- * Signers, separated by commas, semicolons or spaces, or `@FILE` with them and with comments from # to the end of a line.
- * The file may come from a spreadsheet, with quotes, empty cells and a heading.
- */
-export const parseSigners: Parser<SignerSet> = allowFromFile((content, file) => {
-  const items = file === undefined ? splitList(content) : splitFile(content, file)
-  const parsed = items.map(({ item, label }) => ({
-    label,
-    entry: item === '' ? { expected: EXPECTED_NO_EMPTY_ITEM } : parseSignerEntry(item),
-  }))
-  const entries = parsed.flatMap(({ entry }) => ('address' in entry ? entry : []))
-  const repeated = findOverlappingEntries(entries)
-  const faults = parsed.flatMap(({ label, entry }): ParseProblem | readonly ParseProblem[] => {
-    if ('expected' in entry) return { item: label, expected: `${entry.expected}${mayBeFile(label) ? OR_FILE : ''}` }
-    return repeated.has(entry) ? { item: label, expected: 'every address once, or in rounds that do not overlap' } : []
-  })
-  if (faults.length > 0) return { faults }
-  // An empty file must not open a network that was meant to be closed.
-  return entries.length === 0
-    ? rejectValue('at least one address, or an empty GP_SIGNERS for an open network')
-    : { value: createSignerSet(entries) }
+/** Parses an invitation to a network, or `@FILE` with one. It is secret because it may contain the key of a private network. */
+export const parseInvitationValue: Parser<SecretValue<Invitation>> = allowFromFile((content) => {
+  const invitation = parseInvitation(content)
+  if (isErr(invitation)) return rejectValue(`an invitation from gossip-price network invite (${invitation.error})`)
+  return { value: new SecretValue(invitation) }
 })
 
-const OR_FILE = ', or @ and the name of a file with addresses'
-
-function mayBeFile(item: string): boolean {
-  return /^[^@]/.test(item) && !/^0x/i.test(item)
-}
-
-/** An item, and how a problem names it. */
-interface Item {
-  readonly item: string
+/** One item in a list of signers. */
+interface ListItem {
+  readonly text: string
+  /** How a problem refers to the item. */
   readonly label: string
 }
 
-function splitList(text: string): readonly Item[] {
-  const items = text
-    .replace(/["']/g, ' ')
-    .trim()
-    .split(/\s*[,;]\s*|\s+/)
-  return items.map((item) => ({ item, label: item }))
+/**
+ * Parses a list of signers that are separated by commas, semicolons or spaces, or `@FILE` with such a list. The file may contain
+ * comments that start with `#`. It may also be exported from a spreadsheet, with quotes, empty cells and a header row.
+ */
+export const parseSigners: Parser<SignerSet> = allowFromFile((content, fileLabel) => {
+  const items = fileLabel === undefined ? splitList(content) : splitFile(content, fileLabel)
+  const parsedItems = items.map(({ text, label }) => ({ label, entry: parseSignerItem(text) }))
+  const entries = parsedItems.map(({ entry }) => entry).filter((entry) => 'address' in entry)
+  const overlapping = findOverlappingEntries(entries)
+
+  const problems: ParseProblem[] = []
+  for (const { label, entry } of parsedItems) {
+    if ('expected' in entry) {
+      const fileHint = looksLikeFileName(label) ? ', or @FILE to read the addresses from a file' : ''
+      problems.push({ item: label, expected: entry.expected + fileHint })
+    } else if (overlapping.has(entry)) {
+      problems.push({ item: label, expected: 'each address only once, or with round ranges that do not overlap' })
+    }
+  }
+  if (problems.length > 0) return { error: problems }
+
+  // An empty file must not open a network that was meant to be closed.
+  if (entries.length === 0) return rejectValue('at least one address, or an empty GP_SIGNERS for an open network')
+  return { value: createSignerSet(entries) }
+})
+
+function parseSignerItem(text: string): SignerEntry | { readonly expected: string } {
+  return text === '' ? { expected: EXPECTED_NO_EMPTY_ITEM } : parseSignerEntry(text)
 }
 
-const HEADING = /^\D*(?:addres|adres|signer|account|wallet)\D*$/i
-
-/** Items are named by their lines, so that the content of the file is not shown. */
-function splitFile(content: string, file: string): readonly Item[] {
-  const lines = content.split('\n').map((line) => line.split(/[\s,;"']+/).filter((item) => item !== ''))
-  const first = lines.findIndex((items) => items.length > 0)
-  return lines.flatMap((items, index) => {
-    if (index === first && HEADING.test(items.join(' '))) return []
-    return items.map((item) => ({ item, label: `${file} line ${index + 1}` }))
-  })
+/** Whether an invalid item might be a file name without its `@`, as opposed to a mistyped address. */
+function looksLikeFileName(label: string): boolean {
+  return label !== '' && !label.startsWith('@') && !/^0x/i.test(label)
 }
 
-/** The certificates in a PEM file, in base64. */
+function splitList(list: string): readonly ListItem[] {
+  const withoutQuotes = list.replace(/["']/g, ' ').trim()
+  return withoutQuotes.split(/\s*[,;]\s*|\s+/).map((text) => ({ text, label: text }))
+}
+
+/** Items from a file are labeled with their line number, so that errors don't reveal the file's contents. */
+function splitFile(content: string, fileLabel: string): readonly ListItem[] {
+  const items: ListItem[] = []
+  let isFirstRow = true
+  for (const [index, line] of content.split('\n').entries()) {
+    const cells = line.split(/[\s,;"']+/).filter((cell) => cell !== '')
+    if (cells.length === 0) continue
+    const isHeader = isFirstRow && HEADER_ROW.test(cells.join(' '))
+    isFirstRow = false
+    if (isHeader) continue
+    for (const text of cells) items.push({ text, label: `${fileLabel} line ${index + 1}` })
+  }
+  return items
+}
+
+/** Reads the certificates in a PEM file, and returns them in base64. The value is always a path, so its `@` is optional. */
 export const parseCertificates: Parser<readonly string[]> = (text, files) => {
-  const parsed = parsePem(text.replace(/^@?/, '@'), files)
-  return 'value' in parsed ? parsed : rejectValue(PEM)
+  const fileReference = text.startsWith('@') ? text : `@${text}`
+  const parsed = parsePem(fileReference, files)
+  return isErr(parsed) ? rejectValue(EXPECTED_PEM_FILE) : parsed
 }
-
-const PEM = 'an existing file with certificates in PEM; openssl x509 -in FILE.crt -out FILE.pem converts others'
 
 const parsePem = allowFromFile((content) => {
-  const blocks = content.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [content]
+  const blocks = content.match(PEM_CERTIFICATE) ?? [content]
   try {
     return { value: blocks.map((block) => new X509Certificate(block).raw.toString('base64')) }
   } catch {
-    return rejectValue(PEM)
+    return rejectValue(EXPECTED_PEM_FILE)
   }
 })

@@ -2,96 +2,133 @@ import { isIP } from 'node:net'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type Component, multiaddr } from '@multiformats/multiaddr'
 import { getErrorMessage } from '../lib/errors.ts'
+import { type Err, type Result, isErr } from '../lib/result.ts'
 import { isHostname } from './parse-url.ts'
-import { type Parser, rejectValue, createListParser } from './parse.ts'
+import { type Parser, createListParser, rejectValue } from './parse.ts'
 
-const LISTEN = 'a multiaddr to listen on, as /ip4/0.0.0.0/tcp/8000, or /ip4/127.0.0.1/tcp/8001/ws behind an HTTPS proxy'
-const DIAL =
-  'a multiaddr to dial, as /ip4/192.0.2.7/tcp/8000, /dns4/HOST/tcp/8000/p2p/PEER-ID or /dns4/HOST/tcp/443/wss'
-const NO_TLS =
-  'no TLS here: a proxy ends it and passes on to /ws, and GP_ANNOUNCEADDR tells others of /dns4/HOST/tcp/443/wss'
+// This file contains the parsers for libp2p addresses (multiaddrs) and peer ids. People often write an address as HOST:PORT or as a
+// URL instead, so the parsers suggest the multiaddr that was probably meant.
 
-/** Multiaddrs of this machine: an IP address and a TCP port, 0 for any free one, and `/ws` for WebSocket. */
-export const parseListenAddresses = parseMultiaddrs(listenFault, ({ host, port, rest }) => {
-  // This machine can listen on its own IP addresses only, and without TLS.
-  const own = host === 'localhost' || isIP(host) > 0 ? host : '0.0.0.0'
-  return formatMultiaddr({ host: own, port, rest: /^\/(?:tls\/)?wss?(?:\/|$)/.test(rest) ? '/ws' : '' })
+const EXPECTED_LISTEN_ADDRESS =
+  'a multiaddr to listen on, for example /ip4/0.0.0.0/tcp/8000, or /ip4/127.0.0.1/tcp/8001/ws behind an HTTPS proxy'
+const EXPECTED_DIAL_ADDRESS =
+  'a multiaddr to dial, for example /ip4/192.0.2.7/tcp/8000, /dns4/HOST/tcp/8000/p2p/PEER-ID or /dns4/HOST/tcp/443/wss'
+const TLS_NOT_SUPPORTED =
+  'TLS is not supported here: let a proxy terminate it and forward to /ws, and set GP_ANNOUNCEADDR to /dns4/HOST/tcp/443/wss'
+
+/** Longer input is rejected without parsing it, because decoding base58 takes quadratic time. */
+const MAX_ADDRESS_LENGTH = 1_000
+const DEFAULT_PORT = '8000'
+
+/** What we could make of an invalid address. */
+interface GuessedAddress {
+  readonly host: string
+  readonly port: string
+  /** Whatever follows the port in a multiaddr, such as `/ws`, `/wss` or `/p2p/…`. */
+  readonly suffix: string
+}
+
+const DEFAULTS_BY_SCHEME: Readonly<Record<string, Omit<GuessedAddress, 'host'>>> = {
+  '': { port: DEFAULT_PORT, suffix: '' },
+  'tcp://': { port: DEFAULT_PORT, suffix: '' },
+  'http://': { port: DEFAULT_PORT, suffix: '' },
+  'ws://': { port: '80', suffix: '/ws' },
+  'wss://': { port: '443', suffix: '/wss' },
+  'https://': { port: '443', suffix: '/wss' },
+}
+
+/** Matches multiaddrs with common mistakes, such as `/ip4/HOST/udp/PORT`, `/ip4/NAME/tcp/PORT`, `/dns4/HOST` or `/HOST/tcp/PORT`. */
+const SLOPPY_MULTIADDR =
+  /^(?:\/(?:ip4|ip6|dns|dns4|dns6|dnsaddr))?\/(?<host>[^/]+)(?:\/(?:tcp|udp)\/(?<port>\d+)(?<suffix>\/.+)?)?\/?$/
+const URL_WITHOUT_PATH = /^(?<scheme>[a-z]+:\/\/)?(?<authority>[^/\s]*)\/?$/i
+/** Matches `HOST:PORT`, `[IPV6]:PORT`, `:PORT` and `HOST`. */
+const HOST_AND_PORT = /^(?:\[(?<ipv6>[^\]]+)\]|(?<name>[^:[\]]*))(?::(?<port>\d+))?$/
+
+/** Parses the addresses to listen on. Each has an IP address, a TCP port (0 for any free one), and optionally `/ws` for WebSocket. */
+export const parseListenAddresses = createMultiaddrListParser(validateListenAddress, suggestListenAddress)
+
+/** Parses the addresses of other nodes. Each has an IP address or host name, a TCP port, and optionally WebSocket and a peer id. */
+export const parseDialAddresses = createMultiaddrListParser(validateDialAddress, formatMultiaddr)
+
+/** Parses the addresses at which other nodes can reach this one. */
+export const parseAnnounceAddresses = createMultiaddrListParser(validateAnnounceAddress, formatMultiaddr)
+
+export const parsePeerIds: Parser<readonly string[]> = createListParser((text) => {
+  const peerId = normalizePeerId(text)
+  if (peerId !== undefined) return { value: peerId }
+  // The user may have pasted a whole multiaddr.
+  const suggestion = /\/p2p\/(?<peerId>[^/\s]{1,100})\/?$/.exec(text)?.groups?.['peerId']
+  return rejectValue('a peer id, which is the part after /p2p/ in an address', suggestion)
 })
 
-/** Multiaddrs of other nodes: an IP address or a name, a TCP port, optionally WebSocket and a peer id. */
-export const parseDialAddresses = parseMultiaddrs(dialFault)
-
-/** Multiaddrs at which other nodes reach this one. */
-export const parseAnnounceAddresses = parseMultiaddrs((text) =>
-  /^\/ip(?:4\/0\.0\.0\.0|6\/::)\//.test(text)
-    ? 'an address at which others reach this node, not one that stands for all of its own'
-    : dialFault(text),
-)
-
-/** @param faultOf - what is expected in place of an invalid one; undefined for a valid one */
-function parseMultiaddrs(
-  faultOf: (text: string) => string | undefined,
-  suggest = formatMultiaddr,
+/** @param validate - its error describes what was expected */
+function createMultiaddrListParser(
+  validate: (text: string) => Err | undefined,
+  suggest: (guess: GuessedAddress) => string,
 ): Parser<readonly string[]> {
   return createListParser((text) => {
-    const expected = faultOf(text)
-    if (expected === undefined) return { value: text }
-    const meant = readOtherNotation(text)
-    return rejectValue(expected, meant && suggest(meant))
+    const invalid = validate(text)
+    if (invalid === undefined) return { value: text }
+    const guess = guessAddress(text)
+    return rejectValue(invalid.error, guess && suggest(guess))
   })
 }
 
-function listenFault(text: string): string | undefined {
-  const components = readMultiaddr(text)
-  if (typeof components === 'string') return `${LISTEN} (${components})`
-  const [host, tcp, ...rest] = components
-  const transport = getTransport(rest)
-  if (!/^ip[46]$/.test(host?.name ?? '') || tcp?.name !== 'tcp' || transport === undefined) return LISTEN
-  return transport === 'wss' ? `${LISTEN} (${NO_TLS})` : undefined
+function validateListenAddress(text: string): Err | undefined {
+  const components = parseMultiaddr(text)
+  if (isErr(components)) return { error: `${EXPECTED_LISTEN_ADDRESS} (${components.error})` }
+
+  const [host, tcp, ...transportComponents] = components
+  const isIpAddress = host?.name === 'ip4' || host?.name === 'ip6'
+  const transport = getTransport(transportComponents)
+  if (!isIpAddress || tcp?.name !== 'tcp' || transport === undefined) return { error: EXPECTED_LISTEN_ADDRESS }
+  if (transport === 'wss') return { error: `${EXPECTED_LISTEN_ADDRESS} (${TLS_NOT_SUPPORTED})` }
+  return undefined
 }
 
-function dialFault(text: string): string | undefined {
-  const components = readMultiaddr(text)
-  if (typeof components === 'string') return `${DIAL} (${components})`
+function validateDialAddress(text: string): Err | undefined {
+  const reject = (reason: string): Err => ({ error: `${EXPECTED_DIAL_ADDRESS} (${reason})` })
+  const components = parseMultiaddr(text)
+  if (isErr(components)) return reject(components.error)
+
   const [host, tcp, ...rest] = components
-  const peer = rest.at(-1)?.name === 'p2p' ? rest.pop() : undefined
-  const isHost = /^(?:ip[46]|dns[46]?)$/.test(host?.name ?? '')
-  if (host === undefined || !isHost || tcp?.name !== 'tcp' || getTransport(rest) === undefined) return DIAL
-  if (host.name.startsWith('dns') && !isHostname(host.value ?? '')) return `${DIAL} (invalid host name)`
-  if (tcp.value === '0') return `${DIAL} (port 0 cannot be dialled)`
-  return peer !== undefined && readPeerId(peer.value ?? '') === undefined ? `${DIAL} (invalid peer id)` : undefined
+  const peer = rest.at(-1)?.name === 'p2p' ? rest.at(-1) : undefined
+  const transport = getTransport(peer === undefined ? rest : rest.slice(0, -1))
+  const hasHost = host !== undefined && /^(?:ip[46]|dns[46]?)$/.test(host.name)
+  if (!hasHost || tcp?.name !== 'tcp' || transport === undefined) return { error: EXPECTED_DIAL_ADDRESS }
+
+  if (host.name.startsWith('dns') && !isHostname(host.value ?? '')) return reject('invalid host name')
+  if (tcp.value === '0') return reject('port 0 cannot be dialed')
+  if (peer !== undefined && normalizePeerId(peer.value ?? '') === undefined) return reject('invalid peer id')
+  return undefined
 }
 
-/** The transport over TCP, by what follows the port; undefined when it is not supported. */
+function validateAnnounceAddress(text: string): Err | undefined {
+  const isWildcard = text.startsWith('/ip4/0.0.0.0/') || text.startsWith('/ip6/::/')
+  if (isWildcard) return { error: 'an address at which others can reach this node, not a wildcard address' }
+  return validateDialAddress(text)
+}
+
+/** Identifies the transport from the components after the TCP port. Returns undefined if we don't support it. */
 function getTransport(components: readonly Component[]): 'plain' | 'ws' | 'wss' | undefined {
-  const names = components.map(({ name }) => name).join('/')
-  if (names === '') return 'plain'
-  if (names === 'ws') return 'ws'
-  return names === 'wss' || names === 'tls/ws' ? 'wss' : undefined
+  const protocols = components.map(({ name }) => name).join('/')
+  if (protocols === '') return 'plain'
+  if (protocols === 'ws') return 'ws'
+  if (protocols === 'wss' || protocols === 'tls/ws') return 'wss'
+  return undefined
 }
 
-/** Peer ids, as they stand after /p2p/ in an address. */
-export const parsePeerIds: Parser<readonly string[]> = createListParser((text) => {
-  const value = readPeerId(text)
-  const [, meant] = /\/p2p\/([^/\s]{1,100})\/?$/.exec(text) ?? []
-  return value === undefined ? rejectValue('a peer id, as it stands after /p2p/ in an address', meant) : { value }
-})
-
-/** Reading base58 takes time that grows with the square of its length. */
-const MAX_ADDRESS_LENGTH = 1_000
-
-/** The components of a multiaddr, or why it is invalid. */
-function readMultiaddr(text: string): readonly Component[] | string {
-  if (text.length > MAX_ADDRESS_LENGTH) return `longer than ${MAX_ADDRESS_LENGTH} characters`
+function parseMultiaddr(text: string): Result<readonly Component[]> {
+  if (text.length > MAX_ADDRESS_LENGTH) return { error: `longer than ${MAX_ADDRESS_LENGTH} characters` }
   try {
     return multiaddr(text).getComponents()
   } catch (error) {
-    return getErrorMessage(error)
+    return { error: getErrorMessage(error) }
   }
 }
 
-/** A peer id in the spelling that libp2p prints. */
-function readPeerId(text: string): string | undefined {
+/** Returns the peer id in the encoding that libp2p prints, or undefined if it is invalid. */
+function normalizePeerId(text: string): string | undefined {
   if (text.length > MAX_ADDRESS_LENGTH) return undefined
   try {
     return peerIdFromString(text).toString()
@@ -100,46 +137,36 @@ function readPeerId(text: string): string | undefined {
   }
 }
 
-function formatMultiaddr({ host, port, rest }: OtherNotation): string {
-  const name = host === 'localhost' ? '127.0.0.1' : host
-  const kind = isIP(name) === 0 ? 'dns4' : `ip${isIP(name)}`
-  return `/${kind}/${name}/tcp/${port}${rest}`
-}
-
-/** An address in another notation than that of multiaddrs, or a multiaddr with mistakes. */
-interface OtherNotation {
-  readonly host: string
-  readonly port: string
-  /** What follows the port: `/ws`, `/wss`, `/p2p/…`. */
-  readonly rest: string
-}
-
-const DEFAULT_PORT = '8000'
-
-/** The default port and the transport by the scheme of a URL. */
-const SCHEMES: Readonly<Record<string, { readonly port: string; readonly rest: string }>> = {
-  '': { port: DEFAULT_PORT, rest: '' },
-  'tcp://': { port: DEFAULT_PORT, rest: '' },
-  'http://': { port: DEFAULT_PORT, rest: '' },
-  'ws://': { port: '80', rest: '/ws' },
-  'wss://': { port: '443', rest: '/wss' },
-  'https://': { port: '443', rest: '/wss' },
-}
-
-function readOtherNotation(text: string): OtherNotation | undefined {
+/** Tries to find a host and a port in a multiaddr with mistakes, in `HOST:PORT` and its variants, or in a URL. */
+function guessAddress(text: string): GuessedAddress | undefined {
   if (text.startsWith('/')) {
-    // `/ip4/HOST/udp/PORT`, `/ip4/NAME/tcp/PORT`, `/dns4/HOST`, `/HOST/tcp/PORT` …
-    const match = /^(?:\/(?:ip4|ip6|dns|dns4|dns6|dnsaddr))?\/([^/]+)(?:\/(?:tcp|udp)\/(\d+)(\/.+)?)?\/?$/.exec(text)
-    const [, host, port = DEFAULT_PORT, rest = ''] = match ?? []
-    return host === undefined ? undefined : { host, port, rest }
+    const { host, port = DEFAULT_PORT, suffix = '' } = SLOPPY_MULTIADDR.exec(text)?.groups ?? {}
+    return host === undefined ? undefined : { host, port, suffix }
   }
-  // `HOST:PORT`, `[IPV6]:PORT`, `:PORT`, `PORT`, `HOST`, or any of them as a URL.
-  const [, scheme = '', place = ''] = /^([a-z]+:\/\/)?([^/\s]*)\/?$/i.exec(text) ?? []
-  const known = SCHEMES[scheme.toLowerCase()]
-  if (known === undefined || place === '') return undefined
-  if (isIP(place) === 6) return { host: place, ...known }
-  if (/^\d+$/.test(place)) return { host: '0.0.0.0', port: place, rest: known.rest }
-  const match = /^(?:\[([^\]]+)\]|([^:[\]]*))(?::(\d+))?$/.exec(place)
-  const [, ipv6, name = '', port = known.port] = match ?? []
-  return match === null ? undefined : { host: ipv6 ?? (name || '0.0.0.0'), port, rest: known.rest }
+
+  const { scheme = '', authority = '' } = URL_WITHOUT_PATH.exec(text)?.groups ?? {}
+  const defaults = DEFAULTS_BY_SCHEME[scheme.toLowerCase()]
+  if (defaults === undefined || authority === '') return undefined
+  if (isIP(authority) === 6) return { ...defaults, host: authority }
+  const isOnlyPort = /^\d+$/.test(authority)
+  if (isOnlyPort) return { ...defaults, host: '0.0.0.0', port: authority }
+
+  const groups = HOST_AND_PORT.exec(authority)?.groups
+  if (groups === undefined) return undefined
+  const { ipv6, name = '', port = defaults.port } = groups
+  return { ...defaults, host: ipv6 ?? (name || '0.0.0.0'), port }
+}
+
+/** A node can only listen on an IP address, and without TLS. */
+function suggestListenAddress({ host, port, suffix }: GuessedAddress): string {
+  const canListenOnHost = host === 'localhost' || isIP(host) > 0
+  const isWebSocket = /^\/(?:tls\/)?wss?(?:\/|$)/.test(suffix)
+  return formatMultiaddr({ host: canListenOnHost ? host : '0.0.0.0', port, suffix: isWebSocket ? '/ws' : '' })
+}
+
+function formatMultiaddr({ host, port, suffix }: GuessedAddress): string {
+  const address = host === 'localhost' ? '127.0.0.1' : host
+  const ipVersion = isIP(address)
+  const protocol = ipVersion === 0 ? 'dns4' : `ip${ipVersion}`
+  return `/${protocol}/${address}/tcp/${port}${suffix}`
 }

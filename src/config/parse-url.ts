@@ -2,80 +2,102 @@ import { isIP } from 'node:net'
 import { RpcUrlFromFile } from '../chain/rpc-url-file.ts'
 import { ConnectionStringError, parseConnectionString } from '../lib/connection-string.ts'
 import { findClosestName } from '../lib/closest-name.ts'
+import { isErr } from '../lib/result.ts'
 import { SecretValue } from '../lib/secret-value.ts'
-import { type Parser, rejectValue, allowFromFile, createIntegerParser, createListParser } from './parse.ts'
+import { type Parser, allowFromFile, createIntegerParser, createListParser, rejectValue } from './parse.ts'
 
-/** Where the HTTP API listens: not at all, exactly there, or on the first free port from there. */
+// This file contains the parsers for variables that hold URLs, host names and the address of the HTTP API.
+
+const EXPECTED_HTTP_URL = 'a URL that begins with http:// or https://'
+
+/** Where the HTTP API listens. With `first-free`, it uses the first free port from `port` upwards. */
 export type HttpAddress =
   | { readonly kind: 'off' }
   | { readonly kind: 'exact' | 'first-free'; readonly host: string; readonly port: number }
 
 const parsePort = createIntegerParser({ from: 0, to: 65_535 })
 
-/** `HOST:PORT`, `[IPV6]:PORT`, or `:PORT` for all addresses of the machine. */
+/** Parses `HOST:PORT`, `[IPV6]:PORT`, or `:PORT` for all of the machine's addresses. */
 export const parseHttpAddress: Parser<HttpAddress> = (text) => {
-  const [, ipv6, name, digits = ''] = /^(?:\[([^\]]*)\]|([^:/\s]*)):(\d+)$/.exec(text) ?? []
-  const host = ipv6 ?? (name === '' ? '::' : (name ?? ''))
-  const port = parsePort(digits)
-  const isHost = ipv6 === undefined ? isIP(host) > 0 || isHostname(host) : isIP(ipv6) === 6
-  if (isHost && 'value' in port) return { value: { kind: 'exact', host, port: port.value } }
-  const [, meant] = /^(?:http:\/\/[^/:]*:)?(\d+)\/?$/.exec(text) ?? []
-  return rejectValue('HOST:PORT, as 127.0.0.1:8080, or nothing at all for no HTTP', meant && `127.0.0.1:${meant}`)
+  const { ipv6, name, port = '' } = /^(?:\[(?<ipv6>[^\]]*)\]|(?<name>[^:/\s]*)):(?<port>\d+)$/.exec(text)?.groups ?? {}
+  const host = toListenHost(ipv6, name)
+  const parsedPort = parsePort(port)
+  if (host !== undefined && !isErr(parsedPort)) return { value: { kind: 'exact', host, port: parsedPort.value } }
+
+  // The user may have given only a port, or a whole URL.
+  const intendedPort = /^(?:http:\/\/[^/:]*:)?(?<port>\d+)\/?$/.exec(text)?.groups?.['port']
+  const suggestion = intendedPort && `127.0.0.1:${intendedPort}`
+  return rejectValue('HOST:PORT, for example 127.0.0.1:8080, or an empty value to turn HTTP off', suggestion)
 }
 
-/** Names or IP addresses of hosts, without a port; in lower case. */
+/** Returns the host from an address that has either an IPv6 address in brackets or a name. Returns undefined if it is invalid. */
+function toListenHost(ipv6: string | undefined, name: string | undefined): string | undefined {
+  if (ipv6 !== undefined) return isIP(ipv6) === 6 ? ipv6 : undefined
+  if (name === '') return '::'
+  return name !== undefined && isHostOrIp(name) ? name : undefined
+}
+
+/** Parses a list of host names or IP addresses without ports, and converts them to lower case. */
 export const parseHostNames: Parser<readonly string[]> = createListParser((text) => {
-  if (isIP(text) > 0 || isHostname(text)) return { value: text.toLowerCase() }
-  const [, meant] = /^(?:https?:\/\/)?([^/:\s]+)(?::\d+)?(?:\/.*)?$/i.exec(text) ?? []
-  return rejectValue('a host name, as prices.example.com', meant)
+  if (isHostOrIp(text)) return { value: text.toLowerCase() }
+  const hostInUrl = /^(?:https?:\/\/)?(?<host>[^/:\s]+)(?::\d+)?(?:\/.*)?$/i.exec(text)?.groups?.['host']
+  return rejectValue('a host name, for example prices.example.com', hostInUrl)
 })
 
-export function isHostname(text: string): boolean {
-  return /^(?=.{1,253}$)[a-z0-9_](?:[a-z0-9_-]{0,62})(?:\.[a-z0-9_](?:[a-z0-9_-]{0,62}))*\.?$/i.test(text)
+function isHostOrIp(text: string): boolean {
+  return isIP(text) > 0 || isHostname(text)
 }
 
-const HTTP_URL = 'a URL that begins with http:// or https://'
+/** Whether the text is a DNS name: at most 253 characters, in labels of up to 63. Underscores are allowed too. */
+export function isHostname(text: string): boolean {
+  if (text.length > 253) return false
+  const labels = text.replace(/\.$/, '').split('.')
+  return labels.every((label) => /^\w[\w-]{0,62}$/.test(label))
+}
 
 export const parseHttpUrl: Parser<URL> = (text) => {
-  const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(text)?.[1]?.toLowerCase()
-  if (scheme === undefined) return rejectValue(HTTP_URL)
+  const scheme = /^(?<scheme>[a-z][a-z0-9+.-]*):\/\//i.exec(text)?.groups?.['scheme']?.toLowerCase()
+  if (scheme === undefined) return rejectValue(EXPECTED_HTTP_URL)
   if (scheme !== 'http' && scheme !== 'https') {
-    const meant = findClosestName(scheme, ['http', 'https'])
-    // What follows the scheme may hold a password.
+    const intendedScheme = findClosestName(scheme, ['http', 'https'])
+    // The suggestion must not repeat a password.
     const rest = text.includes('@') ? '…' : text.slice(scheme.length + '://'.length)
-    return rejectValue(HTTP_URL, meant && `${meant}://${rest}`)
+    return rejectValue(EXPECTED_HTTP_URL, intendedScheme && `${intendedScheme}://${rest}`)
   }
-  if (!URL.canParse(text)) return rejectValue(`${HTTP_URL}; in a password, / ? # and @ are written %2F %3F %23 and %40`)
-  const value = new URL(text)
-  return value.hash === '' ? { value } : rejectValue(`${HTTP_URL}, without #; in a password it is written %23`)
+
+  const url = URL.parse(text)
+  if (url === null) return rejectValue(`${EXPECTED_HTTP_URL}; in a password, write / ? # and @ as %2F %3F %23 and %40`)
+  if (url.hash !== '') return rejectValue(`${EXPECTED_HTTP_URL}, without #; in a password, write it as %23`)
+  return { value: url }
 }
 
-/** Like {@link parseHttpUrl}, for a URL that no log may show. */
+/** Like {@link parseHttpUrl}, but for a URL that must never appear in logs. */
 export const parseSecretUrl: Parser<SecretValue<URL>> = (text) => {
   const parsed = parseHttpUrl(text)
-  return 'value' in parsed ? { value: new SecretValue(parsed.value) } : parsed
+  return isErr(parsed) ? parsed : { value: new SecretValue(parsed.value) }
 }
 
-/** A URL of which every part is secret, or `@FILE` with it. */
+/** Parses the URL of an RPC endpoint, all of which is secret. If it is given as `@FILE`, the result can reload that file later. */
 export const parseRpcUrl: Parser<SecretValue<string>> = (text, files) => {
-  const parsed = readRpcUrl(text, files)
-  if ('faults' in parsed || !text.startsWith('@')) return parsed
+  const parsed = parseRpcUrlOnce(text, files)
+  if (isErr(parsed) || !text.startsWith('@')) return parsed
+
   const readAgain = (): string | undefined => {
-    const current = readRpcUrl(text, files)
-    return 'value' in current ? current.value.reveal() : undefined
+    const current = parseRpcUrlOnce(text, files)
+    return isErr(current) ? undefined : current.value.reveal()
   }
   return { value: new RpcUrlFromFile(parsed.value.reveal(), text.slice(1), readAgain) }
 }
 
-const readRpcUrl: Parser<SecretValue<string>> = allowFromFile((text) => {
-  const parsed = parseHttpUrl(text.trim())
-  // Without a suggestion, which would repeat it.
-  return 'value' in parsed
-    ? { value: new SecretValue(text.trim()) }
-    : rejectValue(parsed.faults[0]?.expected ?? HTTP_URL)
+const parseRpcUrlOnce: Parser<SecretValue<string>> = allowFromFile((content) => {
+  const url = content.trim()
+  const parsed = parseHttpUrl(url)
+  // The suggestion is dropped, because it would repeat the secret URL.
+  if (isErr(parsed)) return rejectValue(parsed.error[0]?.expected ?? EXPECTED_HTTP_URL)
+  return { value: new SecretValue(url) }
 })
 
-/** A connection string of a Postgres database, kept as it was written. */
+/** Validates a Postgres connection string, and returns it unchanged. */
 export const parseDatabaseUrl: Parser<SecretValue<string>> = (text) => {
   try {
     parseConnectionString(text)

@@ -2,44 +2,68 @@ import { getErrorCode } from '../lib/errors.ts'
 import { TextFileError } from '../lib/decode-text.ts'
 import { readTextFile } from '../lib/files.ts'
 import { findClosestName } from '../lib/closest-name.ts'
+import { type Err, type Result, isErr } from '../lib/result.ts'
+import { DAY_MS } from '../lib/time.ts'
 import { stripInvisible } from '../lib/text.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { EXCHANGE_NAMES, isExchange, toSignedSource } from '../sources/exchanges.ts'
 import { DEVIATION_SCALE, MAX_PAIRS } from '../protocol/network.ts'
 import { isValidName, isPair } from '../protocol/statement.ts'
 
-/** The value that a text stands for, or all of its mistakes. */
-export type ParseResult<T> = { readonly value: T } | { readonly faults: readonly ParseProblem[] }
+/** Parses the text of a variable or a command-line option. The text is already trimmed, and is not empty. */
+export type Parser<T> = (text: string, files?: FileReader) => ParseResult<T>
+
+/** Either the parsed value, or all problems with the text. */
+export type ParseResult<T> = Result<{ readonly value: T }, readonly ParseProblem[]>
 
 export interface ParseProblem {
-  /** The part of the text that is wrong; the whole text when left out. */
+  /** The invalid item, if the problem only concerns one item of a list. */
   readonly item?: string
+  /** Describes a valid value. In the message, it follows the word "expected". */
   readonly expected: string
-  /** What may have been meant; it is shown only if it is valid. */
+  /** What the user may have meant. It is only shown if it is valid itself. */
   readonly suggestion?: string | undefined
 }
 
-/** Parses the text of a variable, which is trimmed and not empty. */
-export type Parser<T> = (text: string, files?: FileReader) => ParseResult<T>
+interface UnreadableFile {
+  readonly reason: string
+  /** If only the encoding is wrong: the file's text, with U+FFFD in place of invalid bytes. */
+  readonly partialText?: string | undefined
+}
 
-/** Files that variables name. */
+/** Reads the files that variables refer to. */
 export interface FileReader {
-  /** The text, or why it cannot be read; `partly` is what can be, with U+FFFD for what is not UTF-8. */
-  read(path: string): { readonly text: string } | { readonly reason: string; readonly partly?: string | undefined }
+  read(path: string): { readonly text: string } | UnreadableFile
 }
 
 export const NO_SUCH_FILE = 'no such file'
+export const EXPECTED_NO_EMPTY_ITEM = 'a list without empty items (is there an extra comma?)'
 
-const REASONS: Readonly<Record<string, string>> = {
+const READ_ERROR_REASONS: Readonly<Record<string, string>> = {
   ENOENT: NO_SUCH_FILE,
-  EACCES: 'no permission to read it',
+  EACCES: 'permission denied',
   EISDIR: 'it is a directory',
   ENOTDIR: 'part of its path is not a directory',
 }
 
-/** Why a file cannot be read. */
+/** The character that replaces bytes which aren't valid UTF-8. */
+const REPLACEMENT_CHARACTER = '\uFFFD'
+
+/** The longest duration that can be configured is a week, which is well within the 24 days that timers support. */
+const MAX_SECONDS = 7 * 24 * 3600
+const MAX_HISTORY_DAYS = 36_500
+
+/**
+ * Matches a path that contains shell syntax: a variable, a comment, quotes, or a leading `~`. The match extends to the end of the last
+ * path segment with such syntax.
+ */
+const UNEXPANDED_SHELL_SYNTAX = /^(?:.*(?:\$\w|\$\{|%\w+%|\s#\s|["'“”]$)|[~"'“”„])[^\\/]*/s
+
+/** Returns a short reason why a file couldn't be read. */
 export function describeReadError(error: unknown): string {
-  return error instanceof TextFileError ? error.reason : (REASONS[getErrorCode(error)] ?? getErrorCode(error))
+  if (error instanceof TextFileError) return error.reason
+  const code = getErrorCode(error)
+  return READ_ERROR_REASONS[code] ?? code
 }
 
 const systemFileReader: FileReader = {
@@ -47,63 +71,70 @@ const systemFileReader: FileReader = {
     try {
       return { text: readTextFile(path) }
     } catch (error) {
-      return {
-        reason: describeReadError(error),
-        partly: error instanceof TextFileError ? error.partialText : undefined,
-      }
+      const partialText = error instanceof TextFileError ? error.partialText : undefined
+      return { reason: describeReadError(error), partialText }
     }
   },
 }
 
-export function rejectValue(expected: string, suggestion?: string): { readonly faults: readonly ParseProblem[] } {
-  return { faults: [{ expected, suggestion }] }
+/** Creates the result for an invalid value that has a single problem. */
+export function rejectValue(expected: string, suggestion?: string): Err<readonly ParseProblem[]> {
+  return { error: [{ expected, suggestion }] }
 }
 
-export const EXPECTED_NO_EMPTY_ITEM = 'no empty item in the list (a comma too many?)'
-
-/** Parses a comma-separated list without repeated items. */
+/** Creates a parser for a comma-separated list. Duplicate items are rejected. */
 export function createListParser<T>(parseItem: (item: string) => ParseResult<T>): Parser<readonly T[]> {
   return (text) => {
     const items = text.split(',').map((item) => item.trim())
-    const faults: ParseProblem[] = []
-    const values = new Map<string, T>()
+    const problems: ParseProblem[] = []
+    const valuesByItem = new Map<string, T>()
     for (const item of items) {
       const parsed = item === '' ? rejectValue(EXPECTED_NO_EMPTY_ITEM) : parseItem(item)
-      if ('faults' in parsed) {
-        for (const { expected, suggestion } of parsed.faults) {
-          // A suggestion that is in the list already was not meant.
-          const isListed = suggestion !== undefined && items.includes(suggestion)
-          faults.push({ item, expected, suggestion: isListed ? undefined : suggestion })
+      if (isErr(parsed)) {
+        for (const { expected, suggestion } of parsed.error) {
+          // The user can't have meant something that is already in the list.
+          const isAlreadyListed = suggestion !== undefined && items.includes(suggestion)
+          problems.push({ item, expected, suggestion: isAlreadyListed ? undefined : suggestion })
         }
-      } else if (values.has(item)) faults.push({ item, expected: 'every item once' })
-      else values.set(item, parsed.value)
+      } else if (valuesByItem.has(item)) {
+        problems.push({ item, expected: 'each item only once' })
+      } else {
+        valuesByItem.set(item, parsed.value)
+      }
     }
-    return faults.length === 0 ? { value: [...values.values()] } : { faults }
+    if (problems.length > 0) return { error: problems }
+    return { value: [...valuesByItem.values()] }
   }
 }
 
 /**
- * Parses a text, or with `@FILE` the content of that file without its comments, which may be in any encoding. A file that
- * is named without the @ is suggested with it.
+ * Extends a parser so that it also accepts `@FILE`, and then parses that file's contents. Comments that start with `#` are removed
+ * first, so they may be in any encoding. If the user gives a valid file but forgets the `@`, the error suggests it.
  *
- * @param parse - gets the content, and `@FILE` when it comes from a file
+ * @param parse - receives the text to parse and, if that came from a file, `@FILE` for use in messages
  */
-export function allowFromFile<T>(parse: (content: string, file: string | undefined) => ParseResult<T>): Parser<T> {
-  const parseFileContent = (path: string, files: FileReader): ParseResult<T> => {
+export function allowFromFile<T>(parse: (content: string, fileLabel: string | undefined) => ParseResult<T>): Parser<T> {
+  function parseFile(path: string, files: FileReader): ParseResult<T> {
     const file = files.read(path)
-    const content = ('text' in file ? file.text : (file.partly ?? '\uFFFD'))
-      .replace(/#.*/g, '')
-      .replace(/.+/g, stripInvisible)
-    return 'reason' in file && content.includes('\uFFFD')
-      ? rejectValue(`@ and a file that can be read (${file.reason})`)
-      : parse(content, `@${path}`)
+    if ('text' in file) return parse(cleanFileContent(file.text), `@${path}`)
+
+    // A file with invalid UTF-8 is still usable if that only affects its comments.
+    const content = file.partialText === undefined ? undefined : cleanFileContent(file.partialText)
+    if (content !== undefined && !content.includes(REPLACEMENT_CHARACTER)) return parse(content, `@${path}`)
+    return rejectValue(`a readable file after the @ (${file.reason})`)
   }
+
   return (text, files = systemFileReader) => {
-    if (text.startsWith('@')) return parseFileContent(text.slice(1), files)
+    if (text.startsWith('@')) return parseFile(text.slice(1), files)
     const parsed = parse(text, undefined)
-    const isFile = 'faults' in parsed && 'value' in parseFileContent(text, files)
-    return isFile ? rejectValue('@ before the name of a file', `@${text}`) : parsed
+    const isMissingAtSign = isErr(parsed) && !isErr(parseFile(text, files))
+    return isMissingAtSign ? rejectValue('@ before the name of a file', `@${text}`) : parsed
   }
+}
+
+/** Removes comments, and the invisible characters in each line. */
+function cleanFileContent(text: string): string {
+  return text.replace(/#.*/g, '').replace(/.+/g, stripInvisible)
 }
 
 export const parseBoolean: Parser<boolean> = (text) => {
@@ -112,111 +143,111 @@ export const parseBoolean: Parser<boolean> = (text) => {
   return rejectValue('true or false', findClosestName(text, ['true', 'false']))
 }
 
-/** A whole number; both ends belong to the range. */
+/** Creates a parser for a whole number in a range that includes both ends. */
 export function createIntegerParser(range: { readonly from: number; readonly to: number }): Parser<number> {
   return (text) => {
-    const value = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN
-    return value >= range.from && value <= range.to
-      ? { value }
-      : rejectValue(`a whole number from ${range.from} to ${range.to}`)
+    const value = Number(text)
+    if (/^\d{1,15}$/.test(text) && value >= range.from && value <= range.to) return { value }
+    return rejectValue(`a whole number from ${range.from} to ${range.to}`)
   }
 }
 
-/** A week, within the 24 days that timers hold. */
-const MAX_SECONDS = 7 * 24 * 3600
-
-/** Seconds above 0; the value is in milliseconds. */
+/** Parses a positive number of seconds, and returns milliseconds. */
 export const parseSeconds: Parser<number> = (text) => {
-  const value = /^\d{1,9}(?:\.\d{1,3})?$/.test(text) ? Math.round(Number(text) * 1000) : 0
-  return value > 0 && value <= MAX_SECONDS * 1000
-    ? { value }
-    : rejectValue(`a number of seconds above 0 and up to ${MAX_SECONDS}, with at most 3 decimals`)
+  const isDecimal = /^\d{1,9}(?:\.\d{1,3})?$/.test(text)
+  const milliseconds = Math.round(Number(text) * 1000)
+  if (isDecimal && milliseconds > 0 && milliseconds <= MAX_SECONDS * 1000) return { value: milliseconds }
+  return rejectValue(`a number of seconds above 0 and up to ${MAX_SECONDS}, with at most 3 decimals`)
 }
 
-/** Whole seconds; the value is in milliseconds. */
+/** Parses a positive whole number of seconds, and returns milliseconds. */
 export const parseWholeSeconds: Parser<number> = (text) => {
-  const value = /^\d{1,9}$/.test(text) ? Number(text) : 0
-  return value > 0 && value <= MAX_SECONDS
-    ? { value: value * 1000 }
-    : rejectValue(`a whole number of seconds from 1 to ${MAX_SECONDS}`)
+  const seconds = Number(text)
+  if (/^\d{1,9}$/.test(text) && seconds > 0 && seconds <= MAX_SECONDS) return { value: seconds * 1000 }
+  return rejectValue(`a whole number of seconds from 1 to ${MAX_SECONDS}`)
 }
 
-/** Percent from 0 to 100 as parts of {@link DEVIATION_SCALE}, without floating-point numbers. */
+/** Parses a percentage exactly, without floating-point arithmetic. In the result, {@link DEVIATION_SCALE} stands for 100%. */
 export const parsePercent: Parser<bigint> = (text) => {
-  const [, whole, decimals = ''] = /^(\d{1,3})(?:\.(\d{1,7}))?$/.exec(text) ?? []
-  const value = whole === undefined ? -1n : BigInt(`${whole}${decimals.padEnd(7, '0')}`)
-  return value >= 0n && value <= DEVIATION_SCALE
-    ? { value }
-    : rejectValue('a percentage from 0 to 100, with at most 7 decimals and no sign')
+  const { whole, decimals = '' } = /^(?<whole>\d{1,3})(?:\.(?<decimals>\d{1,7}))?$/.exec(text)?.groups ?? {}
+  if (whole !== undefined) {
+    const value = BigInt(whole + decimals.padEnd(7, '0'))
+    if (value <= DEVIATION_SCALE) return { value }
+  }
+  return rejectValue('a percentage from 0 to 100, with at most 7 decimals and no sign')
 }
 
+/** Creates a parser that accepts any of the choices, ignoring case. */
 export function createChoiceParser<const T extends string>(choices: readonly T[]): Parser<T> {
   return (text) => {
     const value = choices.find((choice) => choice === text.toLowerCase())
-    return value === undefined ? rejectValue(`one of ${choices.join(', ')}`, findClosestName(text, choices)) : { value }
+    if (value !== undefined) return { value }
+    return rejectValue(`one of ${choices.join(', ')}`, findClosestName(text, choices))
   }
 }
 
-export const parseName: Parser<string> = (value) =>
-  isValidName(value)
-    ? { value }
-    : rejectValue('1 to 64 letters, digits, dots, underscores and hyphens, a letter or digit first')
-
-const parseExchanges = createListParser<string>((item) => {
-  if (item === UNISWAP.source)
-    return rejectValue(`${item} alone, or only exchanges: nobody could compute a median of both again`)
-  return isExchange(item)
-    ? { value: item }
-    : rejectValue(`one of ${EXCHANGE_NAMES.join(', ')}`, findClosestName(item, EXCHANGE_NAMES))
-})
-
-/** One name of any kind, or several exchanges. */
-export const parseSources: Parser<readonly string[]> = (text) => {
-  const parsed = text.includes(',') ? parseExchanges(text) : createListParser(parseName)(text)
-  const isTooLong = 'value' in parsed && !isValidName(toSignedSource(parsed.value))
-  return isTooLong ? rejectValue('names that have at most 64 characters together, with a point between them') : parsed
+/** Parses the name of a network or a source. */
+export const parseName: Parser<string> = (text) => {
+  if (isValidName(text)) return { value: text }
+  return rejectValue('1 to 64 letters, digits, dots, underscores and hyphens, starting with a letter or digit')
 }
 
-const parsePairList = createListParser<string>((value) =>
-  isPair(value)
-    ? { value }
-    : rejectValue('BASE-QUOTE in capital letters, as ETH-USD', value.toUpperCase().replace(/[/_:]/, '-')),
-)
+const parseExchangeList = createListParser<string>((item) => {
+  if (isExchange(item)) return { value: item }
+  if (item === UNISWAP.source) {
+    return rejectValue(`either ${item} alone or only exchanges, because a median of both could not be recomputed`)
+  }
+  return rejectValue(`one of ${EXCHANGE_NAMES.join(', ')}`, findClosestName(item, EXCHANGE_NAMES))
+})
+
+/** Parses GP_SOURCE, which is either a single source with any name, or a list of exchanges. */
+export const parseSources: Parser<readonly string[]> = (text) => {
+  const parse = text.includes(',') ? parseExchangeList : createListParser(parseName)
+  const parsed = parse(text)
+  if (isErr(parsed) || isValidName(toSignedSource(parsed.value))) return parsed
+  return rejectValue('names with a total length of at most 64 characters, including separators')
+}
+
+const parsePairList = createListParser<string>((item) => {
+  if (isPair(item)) return { value: item }
+  const suggestion = item.toUpperCase().replace(/[/_:]/, '-')
+  return rejectValue('BASE-QUOTE in capital letters, for example ETH-USD', suggestion)
+})
 
 export const parsePairs: Parser<readonly string[]> = (text) => {
   const parsed = parsePairList(text)
-  const isTooLong = 'value' in parsed && parsed.value.length > MAX_PAIRS
-  return isTooLong ? rejectValue(`at most ${MAX_PAIRS} pairs`) : parsed
+  if (isErr(parsed) || parsed.value.length <= MAX_PAIRS) return parsed
+  return rejectValue(`at most ${MAX_PAIRS} pairs`)
 }
 
-/** The beginning of a path up to the last part with something that a shell would have replaced. */
-const UNREPLACED = /^(?:.*(?:\$\w|\$\{|%\w+%|\s#\s|["'“”]$)|[~"'“”„])[^\\/]*/s
+/**
+ * Parses the path of a directory that doesn't have to exist yet. Shell syntax that nothing has expanded is rejected, because we would
+ * create a directory with that literal name. It is accepted if such a directory already exists.
+ */
+export const parseDirectoryPath: Parser<string> = (text, files = systemFileReader) => {
+  const suspiciousPrefix = UNEXPANDED_SHELL_SYNTAX.exec(text)?.[0]
+  if (suspiciousPrefix === undefined) return { value: text }
 
-/** The path of a directory, which may be missing. */
-export const parseDirectoryPath: Parser<string> = (value, files = systemFileReader) => {
-  const [part] = UNREPLACED.exec(value) ?? []
-  const file = part === undefined ? undefined : files.read(part)
-  return file === undefined || 'text' in file || file.reason !== NO_SUCH_FILE
-    ? { value }
-    : rejectValue('a path without quotes, comments, or variables other than ~ or $HOME at its beginning')
+  const file = files.read(suspiciousPrefix)
+  const exists = 'text' in file || file.reason !== NO_SUCH_FILE
+  if (exists) return { value: text }
+  return rejectValue('a path without quotes, comments or variables, except for a leading ~ or $HOME')
 }
 
-/** The path of a file that can be read. */
-export const parseFilePath: Parser<string> = (value, files = systemFileReader) => {
-  const file = files.read(value)
-  return 'text' in file || file.partly !== undefined
-    ? { value }
-    : rejectValue(`a file that can be read (${file.reason})`)
+/** Parses the path of a file that must be readable. Its encoding doesn't matter here. */
+export const parseFilePath: Parser<string> = (text, files = systemFileReader) => {
+  const file = files.read(text)
+  if ('text' in file || file.partialText !== undefined) return { value: text }
+  return rejectValue(`a readable file (${file.reason})`)
 }
 
-const parseDays = createIntegerParser({ from: 1, to: 36_500 })
+const parseDays = createIntegerParser({ from: 1, to: MAX_HISTORY_DAYS })
 
-/** How far back history goes, in milliseconds: 0 is none, Infinity all. */
+/** Parses GP_HISTORY, and returns milliseconds: 0 for `off`, and Infinity for `all`. */
 export const parseHistory: Parser<number> = (text) => {
   if (text.toLowerCase() === 'off') return { value: 0 }
   if (text.toLowerCase() === 'all') return { value: Infinity }
   const days = parseDays(text)
-  return 'value' in days
-    ? { value: days.value * 24 * 3_600_000 }
-    : rejectValue('off, all, or a whole number of days from 1 to 36500')
+  if (isErr(days)) return rejectValue(`off, all, or a whole number of days from 1 to ${MAX_HISTORY_DAYS}`)
+  return { value: days.value * DAY_MS }
 }

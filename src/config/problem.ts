@@ -1,91 +1,109 @@
+import { CodedError } from '../lib/errors.ts'
 import { REDACTED, redactUrls, redactUserInfo } from '../lib/secret-value.ts'
 import { escapeInvisibleInJson } from '../lib/text.ts'
 
-/** How much of a value is secret. */
+/** A list in a file can have thousands of problems, so only the first few are shown. */
+const MAX_PROBLEMS_PER_VARIABLE = 10
+/** Longer values are truncated in messages. */
+const MAX_VALUE_LENGTH = 120
+
+/** Matches anything that could be a private key or a network key. */
+const HEX_KEY = /[0-9a-fA-F]{64,}/g
+const SECRET_QUERY_PARAMETER = /(?<prefix>[?&](?:ssl)?(?:password|key|token|secret)=)[^&]*/gi
+
+/** How much of a variable's value is secret: all of it, or only the credentials in its URL. */
 export type Secrecy = 'whole' | 'url-password'
 
-const KEY = /[0-9a-fA-F]{64,}/g
-
-/** `text` without its secrets. */
-export function redact(text: string, secrecy?: Secrecy): string {
-  if (secrecy === 'whole') return text === '' ? '' : REDACTED
-  // Keys and URLs end up in the wrong variable, where they are no less secret.
-  return (secrecy === undefined ? redactUrls(text) : redactWholeUrl(text)).replace(KEY, REDACTED)
-}
-
-/**
- * A text that should be one URL, without its passwords. Up to the last `@` everything may belong to a password that was
- * not percent-encoded, and a text that is not a URL may be a password.
- */
-function redactWholeUrl(text: string): string {
-  const [scheme = ''] = /^[a-z][a-z0-9+.-]*:\/\//i.exec(text) ?? []
-  const at = text.lastIndexOf('@')
-  if (scheme === '' || (at === -1 && !URL.canParse(text))) return text === '' ? '' : `${scheme}${REDACTED}`
-  const [user = '', colon = ''] = /^[^@/?#:]*(:?)/.exec(text.slice(scheme.length, at)) ?? []
-  const withoutUser = at === -1 ? text : `${redactUserInfo(scheme, user.replace(':', ''), colon)}${text.slice(at + 1)}`
-  return withoutUser.replace(/([?&](?:ssl)?(?:password|key|token|secret)=)[^&]*/gi, `$1${REDACTED}`)
-}
-
-/** One mistake in the configuration. */
+/** One mistake in the configuration. It is shown as `VARIABLE="VALUE": expected …; did you mean …?`. */
 export interface ConfigProblem {
   readonly variable: string
-  /** The place of the mistake, when that is not the value of the variable. */
+  /** Where the mistake is, for example `line 3 of .env`. If this is set, it is shown instead of the variable and its value. */
   readonly place?: string | undefined
-  /** Undefined when the variable is unset. */
+  /** Undefined if the variable is not set. */
   readonly value?: string | undefined
-  /** What it should be instead, to follow the word "expected". */
+  /** Describes a valid value. In the message, it follows the word "expected". */
   readonly expected: string
-  /** What was probably meant. */
+  /** What the user probably meant. */
   readonly suggestion?: string | undefined
-  /** Of the value. Other texts, which may quote it, are redacted wherever they look secret. */
+  /** How to redact `value`. The other fields may quote the value, so anything in them that looks secret is always redacted. */
   readonly secrecy?: Secrecy | undefined
 }
 
-/** In one line. */
-export function formatProblem({ variable, place, value, expected, suggestion }: ConfigProblem): string {
-  const subject = place ?? (value === undefined ? `${variable} is unset` : `${variable}=${quote(value)}`)
-  const hint = suggestion === undefined ? '' : `; did you mean ${suggestion}?`
-  return toSingleLine(`${subject}: expected ${expected}${hint}`)
+/** The configuration is invalid. The message has one line per problem, and secrets are redacted in both it and `problems`. */
+export class ConfigError extends CodedError<'bad-configuration'> {
+  override readonly name = 'ConfigError'
+  readonly problems: readonly ConfigProblem[]
+
+  constructor(problems: readonly ConfigProblem[]) {
+    const redactedProblems = problems.map(redactProblem)
+    super('bad-configuration', formatProblems(redactedProblems).join('\n'))
+    this.problems = redactedProblems
+  }
 }
 
-/** A list in a file can have thousands of problems. */
-const MAX_PROBLEMS_PER_VARIABLE = 10
-
-/** One line for each problem; of a variable with many, only the first ten and their number. */
+/** Returns one line per problem. If a variable has too many problems, the rest are replaced with their total. */
 export function formatProblems(problems: readonly ConfigProblem[]): readonly string[] {
-  return [...Map.groupBy(problems, ({ variable }) => variable)].flatMap(([variable, own]) => {
-    const total =
-      own.length > MAX_PROBLEMS_PER_VARIABLE ? [`${toSingleLine(variable)} has ${own.length} problems in all`] : []
-    return own.slice(0, MAX_PROBLEMS_PER_VARIABLE).map(formatProblem).concat(total)
-  })
+  const lines: string[] = []
+  for (const [variable, variableProblems] of Map.groupBy(problems, (problem) => problem.variable)) {
+    lines.push(...variableProblems.slice(0, MAX_PROBLEMS_PER_VARIABLE).map(formatProblem))
+    if (variableProblems.length > MAX_PROBLEMS_PER_VARIABLE) {
+      lines.push(`${toSingleLine(variable)} has ${variableProblems.length} problems in total`)
+    }
+  }
+  return lines
 }
 
-const MAX_VALUE_LENGTH = 120
-
-function quote(value: string): string {
-  return escapeInvisibleInJson(
-    JSON.stringify(value.length > MAX_VALUE_LENGTH ? `${value.slice(0, MAX_VALUE_LENGTH)}…` : value),
-  )
+/** Formats a problem as a single line. */
+export function formatProblem(problem: ConfigProblem): string {
+  const { expected, suggestion } = problem
+  const hint = suggestion === undefined ? '' : `; did you mean ${suggestion}?`
+  return toSingleLine(`${formatSubject(problem)}: expected ${expected}${hint}`)
 }
 
+function formatSubject({ variable, place, value }: ConfigProblem): string {
+  if (place !== undefined) return place
+  if (value === undefined) return `${variable} is unset`
+  const shownValue = value.length > MAX_VALUE_LENGTH ? `${value.slice(0, MAX_VALUE_LENGTH)}…` : value
+  return `${variable}=${escapeInvisibleInJson(JSON.stringify(shownValue))}`
+}
+
+/** Replaces line breaks and other control characters with spaces. */
 function toSingleLine(text: string): string {
   return text.replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
 }
 
-/** The configuration cannot be used. The message has a line for each problem. Neither has secrets. */
-export class ConfigError extends Error {
-  override readonly name = 'ConfigError'
-  readonly code = 'bad-configuration'
-  readonly problems: readonly ConfigProblem[]
-
-  constructor(problems: readonly ConfigProblem[]) {
-    const redacted = problems.map(({ value, expected, suggestion, secrecy, ...problem }) => ({
-      ...problem,
-      value: value && redact(value, secrecy),
-      expected: redact(expected),
-      suggestion: suggestion && redact(suggestion),
-    }))
-    super(formatProblems(redacted).join('\n'))
-    this.problems = redacted
+function redactProblem({ value, expected, suggestion, secrecy, ...rest }: ConfigProblem): ConfigProblem {
+  return {
+    ...rest,
+    value: value && redact(value, secrecy),
+    expected: redact(expected),
+    suggestion: suggestion && redact(suggestion),
   }
+}
+
+/** Removes the secrets from a value. Keys and passwords in URLs are always removed, because people put them in the wrong variable. */
+export function redact(text: string, secrecy?: Secrecy): string {
+  if (text === '') return ''
+  if (secrecy === 'whole') return REDACTED
+  const withoutPasswords = secrecy === 'url-password' ? redactSingleUrl(text) : redactUrls(text)
+  return withoutPasswords.replace(HEX_KEY, REDACTED)
+}
+
+/** Removes the passwords from a value that is supposed to be a single URL, but may be malformed. */
+function redactSingleUrl(text: string): string {
+  const scheme = /^[a-z][a-z0-9+.-]*:\/\//i.exec(text)?.[0]
+  // A value that isn't a URL at all may be a bare password.
+  if (scheme === undefined) return REDACTED
+
+  // If the password isn't percent-encoded, it can contain anything, so it may extend up to the last `@`.
+  const atIndex = text.lastIndexOf('@')
+  if (atIndex === -1) return URL.canParse(text) ? redactQueryParameters(text) : scheme + REDACTED
+
+  const userInfo = text.slice(scheme.length, atIndex)
+  const { user = '', colon = '' } = /^(?<user>[^@/?#:]*)(?<colon>:?)/.exec(userInfo)?.groups ?? {}
+  return redactQueryParameters(redactUserInfo(scheme, user, colon) + text.slice(atIndex + 1))
+}
+
+function redactQueryParameters(url: string): string {
+  return url.replace(SECRET_QUERY_PARAMETER, `$<prefix>${REDACTED}`)
 }

@@ -42,37 +42,45 @@ import type { Secrecy } from './problem.ts'
 /** Environment variables, as in `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>
 
-/** The part of the documentation that lists a variable. */
+/** The section of the documentation that lists a variable. */
 export type Section = 'network' | 'connections' | 'storage' | 'source' | 'key' | 'http' | 'timestamps' | 'logging'
 
 /** A variable that configures a node. */
 export interface Variable<T> {
   readonly name: `GP_${string}`
   readonly section: Section
-  /** A string as the user would set it or, if no such string exists, a description together with the parsed value. */
+  /** The default as a user would write it. If it can't be written as a string, this is a description together with the parsed value. */
   readonly default: string | { readonly text: string; readonly value: T }
   /** What an empty string means. Without this, an empty variable is treated as unset. */
   readonly empty?: T
   readonly description: string
   readonly parse: Parser<T>
+  /** Set this if the value contains secrets, so that it is redacted in error messages. */
   readonly secrecy?: Secrecy
 }
 
 const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const satisfies readonly LogLevel[]
 const LOG_FORMATS = ['auto', 'text', 'json'] as const satisfies readonly LogFormat[]
 
-const FIRST_FREE: HttpAddress = { kind: 'first-free', host: '127.0.0.1', port: 8080 }
+const DEFAULT_HTTP_ADDRESS: HttpAddress = { kind: 'first-free', host: '127.0.0.1', port: 8080 }
 
-const define = <T>(variable: Variable<T>): Variable<T> => variable
+/** Returns its argument. It only exists so that TypeScript infers each variable's type from its parser. */
+function define<T>(variable: Variable<T>): Variable<T> {
+  return variable
+}
+
+/** Defines a variable without a default value. `unset` tells readers of the documentation what happens if it is not set. */
+function defineOptional<T>({
+  unset = 'none',
+  ...variable
+}: Omit<Variable<T>, 'default'> & { readonly unset?: string }): Variable<T | undefined> {
+  return { ...variable, default: { text: unset, value: undefined } }
+}
+
 /**
- * Defines a variable without a default value.
- *
- * @param unset - describes what happens when the variable is not set
+ * Every GP_* variable, with its default, its parser and its documentation. After a change, run `npm run docs:configuration` to
+ * regenerate `.env.example` and docs/configuration.md.
  */
-const optional = <T>({ unset = 'none', ...variable }: Omit<Variable<T>, 'default'> & { readonly unset?: string }) =>
-  define<T | undefined>({ ...variable, default: { text: unset, value: undefined } })
-
-/** All variables. After a change, run `npm run docs:configuration` to regenerate `.env.example` and docs/configuration.md. */
 export const VARIABLES = {
   bootstrap: define({
     name: 'GP_BOOTSTRAP',
@@ -82,7 +90,7 @@ export const VARIABLES = {
       'Whether to run as a bootstrap node, which helps other nodes find each other. A bootstrap node needs no signing key and no database.',
     parse: parseBoolean,
   }),
-  databaseUrl: optional({
+  databaseUrl: defineOptional({
     name: 'GP_DATABASEURL',
     section: 'storage',
     unset: 'embedded Postgres',
@@ -106,7 +114,7 @@ export const VARIABLES = {
       'Comma-separated multiaddrs of the nodes to contact first, usually bootstrap nodes. The /p2p/PEER-ID suffix is optional.',
     parse: parseDialAddresses,
   }),
-  join: optional({
+  join: defineOptional({
     name: 'GP_JOIN',
     section: 'connections',
     description:
@@ -157,7 +165,7 @@ export const VARIABLES = {
     description: `Where prices come from: an exchange (${EXCHANGE_NAMES.join(', ')}), a comma-separated list of exchanges to use their median, or uniswap-v3 to read Ethereum through GP_RPC. With GP_PRICEURL, any name is allowed.`,
     parse: parseSources,
   }),
-  priceUrl: optional({
+  priceUrl: defineOptional({
     name: 'GP_PRICEURL',
     section: 'source',
     unset: 'the exchange itself',
@@ -166,7 +174,7 @@ export const VARIABLES = {
     parse: parseHttpUrl,
     secrecy: 'url-password',
   }),
-  rpc: optional({
+  rpc: defineOptional({
     name: 'GP_RPC',
     section: 'source',
     description:
@@ -210,7 +218,7 @@ export const VARIABLES = {
     description: "Directory for the node's keys, signing history, pending rows, known peers and embedded Postgres.",
     parse: parseDirectoryPath,
   }),
-  privateKey: optional({
+  privateKey: defineOptional({
     name: 'GP_PRIVATEKEY',
     section: 'key',
     description:
@@ -218,27 +226,27 @@ export const VARIABLES = {
     parse: parsePrivateKey,
     secrecy: 'whole',
   }),
-  keyFile: optional({
+  keyFile: defineOptional({
     name: 'GP_KEYFILE',
     section: 'key',
     description:
       'Keystore file that contains the signing key, as written by geth and other wallets (Web3 Secret Storage, version 3).',
     parse: parseFilePath,
   }),
-  keyPasswordFile: optional({
+  keyPasswordFile: defineOptional({
     name: 'GP_KEYPASSWORDFILE',
     section: 'key',
     description: 'File whose first line is the password for GP_KEYFILE.',
     parse: parseFilePath,
   }),
-  remoteSigner: optional({
+  remoteSigner: defineOptional({
     name: 'GP_REMOTESIGNER',
     section: 'key',
     description: 'URL of a Web3signer (in eth1 mode) that holds the key and signs on behalf of this node.',
     parse: parseSecretUrl,
     secrecy: 'url-password',
   }),
-  remoteSignerAddress: optional({
+  remoteSignerAddress: defineOptional({
     name: 'GP_REMOTESIGNERADDRESS',
     section: 'key',
     unset: "the remote signer's only key",
@@ -246,13 +254,13 @@ export const VARIABLES = {
       'Address of the key to use in GP_REMOTESIGNER. Setting it also lets the node start while the remote signer is unavailable.',
     parse: parseSignerAddress,
   }),
-  remoteSignerCertFile: optional({
+  remoteSignerCertFile: defineOptional({
     name: 'GP_REMOTESIGNERCERTFILE',
     section: 'key',
     description: "PEM file with the TLS client certificate for GP_REMOTESIGNER and the certificate's private key.",
     parse: parseFilePath,
   }),
-  networkKey: optional({
+  networkKey: defineOptional({
     name: 'GP_NETWORKKEY',
     section: 'connections',
     description:
@@ -270,7 +278,7 @@ export const VARIABLES = {
   httpAddress: define({
     name: 'GP_HTTPADDR',
     section: 'http',
-    default: { text: '127.0.0.1, first free port from 8080', value: FIRST_FREE },
+    default: { text: '127.0.0.1, first free port from 8080', value: DEFAULT_HTTP_ADDRESS },
     empty: { kind: 'off' },
     description:
       'HOST:PORT for the HTTP API and the dashboard. If you set it, that port must be free. An empty value turns both off.',
@@ -331,7 +339,7 @@ export const VARIABLES = {
 
 export type VariableKey = keyof typeof VARIABLES
 
-/** The parsed values by key; times in milliseconds. */
+/** The parsed value of each variable. Durations are in milliseconds, even if the variable itself is in seconds. */
 export type VariableValues = {
   readonly [Key in VariableKey]: (typeof VARIABLES)[Key] extends Variable<infer T> ? T : never
 }

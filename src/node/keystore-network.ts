@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs'
 import { lstat } from 'node:fs/promises'
 import { ConfigError } from '../config/problem.ts'
-import { getNetworkFilePath } from '../config/config.ts'
+import { getNetworkFilePath } from '../config/network-file.ts'
 import { readTextFile, writeFileAtomically } from '../lib/files.ts'
 import type { Logger } from '../lib/logger.ts'
 import { type SavedNetwork, forgetInvitation } from '../members/saved-network.ts'

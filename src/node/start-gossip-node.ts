@@ -129,7 +129,7 @@ export async function startGossipNode(
     openDecisions: getOpenDecisions,
     isPrivate: config.networkKey !== undefined,
     sources: () => priceSource.getLatestPrices(),
-    getSourceProblem: priceSource.faultOf,
+    getSourceProblem: priceSource.getSourceProblem,
     getDiskProblem: () => diskWatch.getProblem(),
     getSigningProblem: () => key.getFailureReason(),
   })

@@ -1,6 +1,6 @@
-import { ChainClient } from '../chain/chain-client.ts'
+import { ChainClient, ChainError } from '../chain/chain-client.ts'
 import { lightFetch } from '../chain/light-fetch.ts'
-import { OtherChainError, PoolReader } from '../chain/pool-reader.ts'
+import { PoolReader } from '../chain/pool-reader.ts'
 import type { Config } from '../config/config.ts'
 import { ConfigError } from '../config/problem.ts'
 import type { Clock } from '../lib/clock.ts'
@@ -29,7 +29,8 @@ export async function openUniswapPool(rpc: Config['rpc'], clock: Clock, logger?:
     await pool.getNewestBlock()
     return { pool }
   } catch (error) {
-    if (!(error instanceof OtherChainError)) return { pool, fault: getErrorMessage(error) }
+    const isWrongChain = error instanceof ChainError && error.code === 'wrong-chain'
+    if (!isWrongChain) return { pool, fault: getErrorMessage(error) }
     throw new ConfigError([{ variable: 'GP_RPC', place: error.message, expected: 'another URL in GP_RPC' }])
   }
 }

@@ -6,62 +6,75 @@ import { type PriceSource, type SourceResponse, SourceError } from '../core/pric
 import { getRoundAt } from '../protocol/statement.ts'
 import { type SourceComponents, measureRequest } from './http-source.ts'
 
-/** A block reaches servers within this time, or is missed. */
-const ARRIVAL_MS = 4_000
-/** Between two requests for a block that is late. */
-const POLL_MS = 3_000
-/** Three blocks in a row are hardly ever missed. */
-const BEHIND_MS = 3 * ETHEREUM_SLOT_MS + ARRIVAL_MS
+/** A block reaches RPC endpoints within this time after its slot starts. If it hasn't by then, the slot was probably missed. */
+const BLOCK_PROPAGATION_MS = 4_000
+/** How often to poll for a block that is late. */
+const POLL_INTERVAL_MS = 3_000
+/** Three slots in a row are hardly ever missed, so an endpoint whose newest block is older than this has fallen behind. */
+const MAX_BLOCK_AGE_MS = 3 * ETHEREUM_SLOT_MS + BLOCK_PROPAGATION_MS
 
-/** Prices of the source `uniswap-v3`. A call waits until the price of its round is confirmed, which is no failure. */
+/**
+ * Creates the source `uniswap-v3`, which reads prices from Uniswap's pool on Ethereum.
+ *
+ * A round's price is only used once a block from sufficiently long after the round's start has confirmed it. `fetch` waits for that
+ * block, and doesn't treat the wait as a failure.
+ */
 export function createChainSource(
   components: SourceComponents,
   { pool, intervalMs }: { readonly pool: PoolReader; readonly intervalMs: number },
 ): PriceSource {
   const { clock } = components
-  const { source, pair, confirmationMs: confirmedMs } = UNISWAP
-  let newest: Block | undefined
+  const { source, pair, confirmationMs } = UNISWAP
+  let newestBlock: Block | undefined
 
-  /** Until the block that confirms a round should be there, so that one request for it is enough. */
-  function waitMs(startMs: number): number {
-    if (newest === undefined || newest.timeMs >= startMs + confirmedMs) return 0
-    const slots = Math.ceil((startMs + confirmedMs - newest.timeMs) / ETHEREUM_SLOT_MS)
-    return newest.timeMs + slots * ETHEREUM_SLOT_MS + ARRIVAL_MS - clock.now().wallMs
+  /** Estimates how long it will be until the confirming block is available, so that a single request for it is usually enough. */
+  function getTimeUntilConfirmedMs(roundStartMs: number): number {
+    const confirmedAtMs = roundStartMs + confirmationMs
+    if (newestBlock === undefined || newestBlock.timeMs >= confirmedAtMs) return 0
+    const remainingSlots = Math.ceil((confirmedAtMs - newestBlock.timeMs) / ETHEREUM_SLOT_MS)
+    const confirmingBlockMs = newestBlock.timeMs + remainingSlots * ETHEREUM_SLOT_MS
+    return confirmingBlockMs + BLOCK_PROPAGATION_MS - clock.now().wallMs
   }
 
-  /** @returns no observation while it is too early @throws {ChainError} */
-  async function read(startMs: number): Promise<SourceResponse> {
-    newest = await pool.getNewestBlock()
-    if (newest.timeMs < startMs + confirmedMs) {
-      const behindMs = clock.now().wallMs - newest.timeMs
-      if (behindMs <= BEHIND_MS) return { observations: [], failures: [] }
-      const age = `its newest block is ${Math.round(behindMs / 1_000)} s old, by the clock of this machine`
-      throw new ChainError(`the server of GP_RPC is behind: ${age}`)
+  /** Returns an empty response if the price isn't confirmed yet. */
+  async function readPrice(roundStartMs: number): Promise<SourceResponse> {
+    newestBlock = await pool.getNewestBlock()
+    if (newestBlock.timeMs < roundStartMs + confirmationMs) {
+      const blockAgeMs = clock.now().wallMs - newestBlock.timeMs
+      if (blockAgeMs <= MAX_BLOCK_AGE_MS) return { observations: [], failures: [] }
+      throw new ChainError(
+        `the endpoint in GP_RPC is behind: its newest block is ${Math.round(blockAgeMs / 1_000)} s old by this machine's clock`,
+      )
     }
-    const price = (await pool.computePrices([startMs], newest).next()).value?.[0]?.price
-    if (price === undefined) throw new ChainError('the pool has no price for this round at the server of GP_RPC')
+
+    const { value: firstBatch } = await pool.computePrices([roundStartMs], newestBlock).next()
+    const price = firstBatch?.[0]?.price
+    if (price === undefined) throw new ChainError('the endpoint in GP_RPC returned no pool price for this round')
     return { observations: [{ pair, price, observedAtMs: clock.now().wallMs }], failures: [] }
   }
 
-  async function ask(startMs: number, signal: AbortSignal): Promise<SourceResponse> {
+  async function requestPrice(roundStartMs: number, signal: AbortSignal): Promise<SourceResponse> {
     signal.throwIfAborted()
     try {
-      return await raceSignal(read(startMs), signal)
+      return await raceSignal(readPrice(roundStartMs), signal)
     } catch (cause) {
-      throw cause instanceof ChainError
-        ? new SourceError('error-answer', `${source}: ${cause.message}`, { cause })
-        : cause
+      if (!(cause instanceof ChainError)) throw cause
+      throw new SourceError('error-answer', `${source}: ${cause.message}`, { cause })
     }
   }
 
   return {
     async fetch(pairs, signal, round = getRoundAt(clock.now().wallMs, intervalMs)) {
-      const startMs = round * intervalMs
-      for (let leastMs = 0; ; leastMs = POLL_MS) {
-        const delayMs = Math.max(leastMs, waitMs(startMs))
+      const roundStartMs = round * intervalMs
+      let minDelayMs = 0
+      for (;;) {
+        const delayMs = Math.max(minDelayMs, getTimeUntilConfirmedMs(roundStartMs))
         if (delayMs > 0) await clock.sleep(delayMs, signal)
-        const answer = await measureRequest(components, { server: source, pairs, signal }, () => ask(startMs, signal))
-        if (answer.observations.length > 0) return answer
+
+        const request = { server: source, pairs, signal }
+        const response = await measureRequest(components, request, () => requestPrice(roundStartMs, signal))
+        if (response.observations.length > 0) return response
+        minDelayMs = POLL_INTERVAL_MS
       }
     },
   }

@@ -1,4 +1,5 @@
 import { tryParseJson, escapeInvisibleInJson } from '../lib/text.ts'
+import { type Err, type Result, isErr } from '../lib/result.ts'
 import type { Exchange } from './exchanges.ts'
 import { type Price, isPriceParseError, parseTruncatedPrice } from '../protocol/price.ts'
 import {
@@ -9,29 +10,26 @@ import {
   getBaseCurrency,
 } from '../core/price-source.ts'
 
-/** An exchange that repeats an older price does not work. */
-const STALE_AFTER_MS = 5 * 60_000
-/** Unix times below this are in seconds: in milliseconds it is a day in 1973. */
-const LEAST_MILLISECONDS = 1e11
+/** An exchange that serves an older price than this is considered broken. */
+const MAX_PRICE_AGE_MS = 5 * 60_000
+/** Unix times below this value must be in seconds, because in milliseconds it would be a date in 1973. */
+export const MIN_MILLISECOND_TIMESTAMP = 1e11
+/** How many characters of a response are quoted in a message. */
+const MAX_QUOTED_LENGTH = 60
 
-/** Writes the currencies of a pair, such as `ETH-USD`, into a URL or a path of {@link Exchange}. */
-export function fillTemplate(template: string, pair: string, { symbols }: Pick<Exchange, 'symbols'>): string {
-  const [base = '', quote = ''] = pair.split('-')
-  const symbolOf = (currency: string): string => symbols?.get(currency) ?? currency
-  return template
-    .replace('{BASE}', symbolOf(base))
-    .replace('{QUOTE}', symbolOf(quote))
-    .replace('{base}', symbolOf(base).toLowerCase())
-    .replace('{quote}', symbolOf(quote).toLowerCase())
-}
+/** The paths at which the various exchanges put their error messages. */
+const ERROR_MESSAGE_PATHS = ['errors.0.message', 'error.0', 'response_explanation', 'message']
 
-const FAULTS: Readonly<Record<Exclude<ReturnType<typeof parseTruncatedPrice>, Price>, string>> = {
-  'not-decimal': 'is not plain decimal text',
+const INVALID_PRICE_REASONS: Readonly<Record<Exclude<ReturnType<typeof parseTruncatedPrice>, Price>, string>> = {
+  'not-decimal': 'is not a plain decimal number',
   zero: 'is zero to 18 decimal places',
   'too-large': 'is 10^18 or more',
 }
 
-/** What the headers of a response say about time. */
+const CHECK_PAIRS = 'check GP_PAIRS if this persists'
+const CHECK_CLOCK = 'check the clock of this machine. If it is right, a cache may be serving old responses'
+
+/** The timing information in a response's headers. */
 export interface ResponseTimes {
   /** The `Age` header: how long the response has been in a cache. It doesn't depend on the local clock. */
   readonly cacheAgeMs: number | undefined
@@ -41,157 +39,201 @@ export interface ResponseTimes {
 
 export interface ResponseContext {
   readonly exchange: Exchange
-  /** Who was asked, as a sentence can begin. */
+  /** The server's name. Messages start with it. */
   readonly serverName: string
-  /** Those that have the URL in common. */
+  /** The pairs that were requested. They share one URL, and therefore one base currency. */
   readonly pairs: readonly string[]
-  /** When the answer was complete. */
+  /** When the response was fully received. */
   readonly observedAtMs: number
   readonly times?: ResponseTimes
 }
 
 /**
- * Reads the prices in the body of an answer.
+ * Extracts the prices from the body of an exchange's response. A problem with a single pair is returned as a failure for that pair.
  *
- * A price counts only as a JSON string: a JSON number has been, or will be, through binary floating point. Decimal places
- * beyond the 18th, which Coinbase gives for pairs such as ETH-BRL, are cut off.
+ * Prices must be JSON strings, because a JSON number passes through binary floating point and loses its exact digits. Decimals beyond
+ * the 18th, which Coinbase returns for pairs such as ETH-BRL, are truncated.
  *
- * @throws {SourceError} `not-json`, `error-answer` or `unexpected-shape`
+ * @throws {SourceError} if the response as a whole is unusable
  */
-export function parseExchangeResponse(body: string, asked: ResponseContext): SourceResponse {
-  const { serverName: of, pairs, exchange, observedAtMs } = asked
-  const answer = tryParseJson(body)
-  if (answer === undefined) {
-    const what = body.trimStart().startsWith('<')
-      ? 'HTML instead of JSON: check GP_PAIRS and GP_PRICEURL, and whether a login page or a proxy is in between'
-      : `what is not JSON: ${quoteRemoteValue(body)}`
-    throw new SourceError('not-json', `${of} answered with ${what}`)
-  }
-  checkShape(body, answer, asked)
-  const [base] = pairs.map(getBaseCurrency)
-  const named = exchange.basePath === undefined ? undefined : getValueAt(answer, exchange.basePath)
-  if (named !== undefined && named !== base) {
-    throw new SourceError('unexpected-shape', `${of} was asked for ${base} and answered for ${quoteRemoteValue(named)}`)
-  }
-  const read = pairs.map((pair): PairResult => {
-    const price = priceIn(answer, pair, asked)
-    return typeof price === 'string' ? { pair, reason: `${of} ${price}` } : { pair, price, observedAtMs }
+export function parseExchangeResponse(body: string, context: ResponseContext): SourceResponse {
+  const { serverName, pairs, observedAtMs } = context
+  const json = tryParseJson(body)
+  if (json === undefined) throw createNotJsonError(body, serverName)
+  if (!hasPriceContainer(json, context)) throw createUnexpectedResponseError(body, json, context)
+  checkBaseCurrency(json, context)
+
+  const results = pairs.map((pair): PairResult => {
+    const price = extractPrice(json, pair, context)
+    if (isErr(price)) return { pair, reason: `${serverName} ${price.error}` }
+    return { pair, price, observedAtMs }
   })
-  return toSourceResponse(read)
+  return toSourceResponse(results)
 }
 
-/** The price of a pair, or what the exchange gave instead. */
-function priceIn(answer: unknown, pair: string, asked: ResponseContext): Price | string {
+function createNotJsonError(body: string, serverName: string): SourceError {
+  if (body.trimStart().startsWith('<')) {
+    const advice = 'check GP_PAIRS and GP_PRICEURL, and whether a proxy or a login page intercepts the request'
+    return new SourceError('not-json', `${serverName} returned HTML instead of JSON: ${advice}`)
+  }
+  return new SourceError('not-json', `${serverName} returned invalid JSON: ${quoteRemoteValue(body)}`)
+}
+
+/** Whether the response has the array or object that should contain the price. The price itself may still be missing. */
+function hasPriceContainer(json: unknown, { exchange, pairs }: ResponseContext): boolean {
+  const location = locatePath(json, fillTemplate(exchange.pricePath, pairs[0] ?? '', exchange))
+  if (location === undefined) return false
+  const expectsArray = isArrayIndex(exchange.pricePath.split('.').at(-1) ?? '')
+  return Array.isArray(location.parent) === expectsArray
+}
+
+function createUnexpectedResponseError(body: string, json: unknown, context: ResponseContext): SourceError {
+  const { exchange, serverName } = context
+  const [pair = ''] = context.pairs
+
+  // Kraken reports errors with the status 200.
+  const errorMessage = findErrorMessage(body)
+  if (errorMessage !== undefined) {
+    return new SourceError('error-answer', `${serverName} returned the error ${errorMessage}: ${CHECK_PAIRS}`)
+  }
+  if (Array.isArray(json) && json.length === 0) {
+    return new SourceError('unexpected-shape', `${serverName} has no recent trades for ${pair}: ${CHECK_PAIRS}`)
+  }
+
+  const excerpt = escapeInvisibleInJson(JSON.stringify(json)).slice(0, MAX_QUOTED_LENGTH)
+  return new SourceError(
+    'unexpected-shape',
+    `${serverName} returned an unexpected response without ${exchange.pricePath} (${excerpt}): check that it lists ${pair} ` +
+      '(GP_PAIRS), and that any server in GP_PRICEURL uses the same format',
+  )
+}
+
+/** Throws if the response says that it is for a different base currency than we requested. */
+function checkBaseCurrency(json: unknown, { exchange, serverName, pairs }: ResponseContext): void {
+  if (exchange.basePath === undefined) return
+  const [requested] = pairs.map(getBaseCurrency)
+  const returned = getValueAt(json, exchange.basePath)
+  if (returned === undefined || returned === requested) return
+  const message = `${serverName} returned the wrong currency: expected ${requested}, got ${quoteRemoteValue(returned)}`
+  throw new SourceError('unexpected-shape', message)
+}
+
+/** Returns the price of one pair. An error is worded to follow the server's name. */
+function extractPrice(json: unknown, pair: string, context: ResponseContext): Result<Price> {
+  const { exchange } = context
   const quote = pair.slice(getBaseCurrency(pair).length + 1)
-  const text = getValueAt(answer, fillTemplate(asked.exchange.pricePath, pair, asked.exchange))
-  if (text === undefined) return `gave no ${quote}: check GP_PAIRS if this goes on`
-  if (typeof text === 'number') return `gave ${quote} as a JSON number, whose digits are not exact; text is needed`
-  if (typeof text !== 'string') return `gave ${quote} as something other than text`
-  const price = parseTruncatedPrice(text)
-  if (isPriceParseError(price)) return `gave ${quote} as ${quoteRemoteValue(text)}, which ${FAULTS[price]}`
-  return staleness(answer, pair, asked) ?? price
-}
-
-/** Where exchanges have the message of an error. */
-const ERROR_MESSAGES = ['errors.0.message', 'error.0', 'response_explanation', 'message']
-
-/** The error message in an answer, quoted. */
-export function findErrorMessage(body: string): string | undefined {
-  const answer = tryParseJson(body)
-  const message = ERROR_MESSAGES.map((path) => getValueAt(answer, path)).find((value) => typeof value === 'string')
-  return message === undefined ? undefined : quoteRemoteValue(message)
-}
-
-/** @throws {SourceError} when the answer has no place for a price, as Kraken reports errors with status 200 */
-function checkShape(
-  body: string,
-  answer: unknown,
-  { exchange, serverName: of, pairs: [pair = ''] }: ResponseContext,
-): void {
-  const last = exchange.pricePath.split('.').at(-1) ?? ''
-  const place = locatePath(answer, fillTemplate(exchange.pricePath, pair, exchange))
-  if (place !== undefined && Array.isArray(place.parent) === isPosition(last)) return
-  const message = findErrorMessage(body)
-  if (message !== undefined) {
-    throw new SourceError('error-answer', `${of} answered with the error ${message}: check GP_PAIRS if this goes on`)
+  const value = getValueAt(json, fillTemplate(exchange.pricePath, pair, exchange))
+  if (value === undefined) return { error: `returned no ${quote} price: ${CHECK_PAIRS}` }
+  if (typeof value === 'number') {
+    return { error: `returned the ${quote} price as a JSON number, which is not exact: expected a string` }
   }
-  if (Array.isArray(answer) && answer.length === 0) {
-    throw new SourceError('unexpected-shape', `${of} has no recent trade of ${pair}: check GP_PAIRS if this goes on`)
+  if (typeof value !== 'string') return { error: `returned an invalid ${quote} price: expected a string` }
+
+  const price = parseTruncatedPrice(value)
+  if (isPriceParseError(price)) {
+    return { error: `returned an invalid ${quote} price: ${quoteRemoteValue(value)} ${INVALID_PRICE_REASONS[price]}` }
   }
-  const shown = escapeInvisibleInJson(JSON.stringify(answer)).slice(0, SHOWN_CHARACTERS)
-  const hint = `check that it has ${pair} (GP_PAIRS), and that GP_PRICEURL, if it is set, answers in its format`
-  throw new SourceError('unexpected-shape', `${of} answered ${shown} without ${exchange.pricePath}: ${hint}`)
+  return validateFreshness(json, pair, context) ?? price
 }
 
-/** Explains why a price is too old, judging by the age of the response and by the time of the trade. */
-function staleness(
-  answer: unknown,
-  pair: string,
-  { exchange, observedAtMs, times }: ResponseContext,
-): string | undefined {
+/** Checks that a price is recent, judging by both the age of the response and the time of the trade. */
+function validateFreshness(json: unknown, pair: string, context: ResponseContext): Err | undefined {
+  const { exchange, observedAtMs, times } = context
   const { cacheAgeMs = 0, dateMs = observedAtMs } = times ?? {}
-  if (cacheAgeMs > STALE_AFTER_MS) {
+  if (cacheAgeMs > MAX_PRICE_AGE_MS) {
     const advice = 'check for a caching proxy or CDN between this node and the source'
-    return `gave a cached price of ${pair} that is ${formatMinutes(cacheAgeMs)} old (its Age header): ${advice}`
+    return { error: `returned a cached ${pair} price that is ${formatMinutes(cacheAgeMs)} old (Age header): ${advice}` }
   }
   if (exchange.timePath === undefined) return undefined
-  const given = getValueAt(answer, exchange.timePath)
-  if (given === undefined) return `gave a price of ${pair} without its time`
-  const time = Number(given)
-  if (!(time > 0)) return `gave ${quoteRemoteValue(given)} as the time of ${pair}, which is not a Unix time`
-  const tradeMs = time < LEAST_MILLISECONDS ? time * 1_000 : time
+
+  const timeValue = getValueAt(json, exchange.timePath)
+  if (timeValue === undefined) return { error: `returned a price for ${pair} without a timestamp` }
+  const timestamp = Number(timeValue)
+  if (Number.isNaN(timestamp) || timestamp <= 0) {
+    return {
+      error: `returned an invalid timestamp for ${pair}: expected a Unix time, got ${quoteRemoteValue(timeValue)}`,
+    }
+  }
+
+  const tradeMs = timestamp < MIN_MILLISECOND_TIMESTAMP ? timestamp * 1_000 : timestamp
   const ageMs = observedAtMs - tradeMs
-  if (ageMs <= STALE_AFTER_MS) return undefined
-  const ageAtServerMs = dateMs + cacheAgeMs - tradeMs
-  if (ageAtServerMs > STALE_AFTER_MS) return `gave a price of ${pair} that is ${formatMinutes(ageMs)} old`
-  return `gave a price of ${pair} that is current by its own clock, but ${formatMinutes(ageMs)} old by this machine's: ${CLOCK_ADVICE}`
+  if (ageMs <= MAX_PRICE_AGE_MS) return undefined
+
+  const age = formatMinutes(ageMs)
+  const ageByServerClockMs = dateMs + cacheAgeMs - tradeMs
+  if (ageByServerClockMs > MAX_PRICE_AGE_MS) return { error: `returned a stale price for ${pair} that is ${age} old` }
+  return {
+    error: `returned a price for ${pair} that is current by its own clock, but ${age} old by this machine's: ${CHECK_CLOCK}`,
+  }
 }
 
-const CLOCK_ADVICE = 'check the clock of this machine. If it is right, a cache may be serving old responses'
-
 /**
- * Warns about a response that is dated long ago but doesn't state its age. That is not a reason to reject its price: the
- * local clock or the server's may be wrong.
+ * Returns a warning if a response has an old `Date` header but no `Age` header. That is not a reason to reject its price, because
+ * either the local clock or the server's may simply be wrong.
  */
-export function getOldDateWarning({ serverName: of, observedAtMs, times }: ResponseContext): string | undefined {
+export function getOldDateWarning({ serverName, observedAtMs, times }: ResponseContext): string | undefined {
   if (times?.dateMs === undefined || times.cacheAgeMs !== undefined) return undefined
-  const behindMs = observedAtMs - times.dateMs
-  if (behindMs <= STALE_AFTER_MS) return undefined
-  return `The clock of this machine is ${formatMinutes(behindMs)} ahead of the Date header from ${of}: ${CLOCK_ADVICE}`
+  const aheadMs = observedAtMs - times.dateMs
+  if (aheadMs <= MAX_PRICE_AGE_MS) return undefined
+  return `The clock of this machine is ${formatMinutes(aheadMs)} ahead of the Date header from ${serverName}: ${CHECK_CLOCK}`
+}
+
+/** Returns the exchange's error message from a response body, quoted for use in our own message. */
+export function findErrorMessage(body: string): string | undefined {
+  const json = tryParseJson(body)
+  for (const path of ERROR_MESSAGE_PATHS) {
+    const message = getValueAt(json, path)
+    if (typeof message === 'string') return quoteRemoteValue(message)
+  }
+  return undefined
+}
+
+/** Fills in the currencies of a pair, such as `ETH-USD`, in an {@link Exchange}'s URL or path. */
+export function fillTemplate(template: string, pair: string, { symbols }: Pick<Exchange, 'symbols'>): string {
+  const [base = '', quote = ''] = pair.split('-')
+  const baseSymbol = symbols?.get(base) ?? base
+  const quoteSymbol = symbols?.get(quote) ?? quote
+  return template
+    .replace('{BASE}', baseSymbol)
+    .replace('{QUOTE}', quoteSymbol)
+    .replace('{base}', baseSymbol.toLowerCase())
+    .replace('{quote}', quoteSymbol.toLowerCase())
+}
+
+/** Resolves a path (see {@link Exchange.pricePath}) to the array or object that contains the value, and the value's key in it. */
+export function locatePath(json: unknown, path: string): { readonly parent: object; readonly key: string } | undefined {
+  const lastDot = path.lastIndexOf('.')
+  const parent = lastDot === -1 ? json : getValueAt(json, path.slice(0, lastDot))
+  const segment = path.slice(lastDot + 1)
+  if (typeof parent !== 'object' || parent === null) return undefined
+
+  if (Array.isArray(parent)) {
+    if (!isArrayIndex(segment)) return undefined
+    const isFromEnd = segment.startsWith('-')
+    return { parent, key: isFromEnd ? String(parent.length + Number(segment)) : segment }
+  }
+  if (segment === '*') return { parent, key: Object.keys(parent)[0] ?? segment }
+  return { parent, key: segment }
+}
+
+function getValueAt(json: unknown, path: string): unknown {
+  const location = locatePath(json, path)
+  if (location === undefined) return undefined
+  // Inherited properties such as `constructor` must not count.
+  return Object.getOwnPropertyDescriptor(location.parent, location.key)?.value
+}
+
+function isArrayIndex(segment: string): boolean {
+  return /^-?\d+$/.test(segment)
 }
 
 function formatMinutes(ms: number): string {
   return `${Math.round(ms / 60_000)} min`
 }
 
-function isPosition(step: string): boolean {
-  return /^-?\d+$/.test(step)
-}
-
-/** Where the value at a path as in {@link Exchange} is: the list or object that has it, and its position or name there. */
-export function locatePath(
-  answer: unknown,
-  path: string,
-): { readonly parent: object; readonly key: string } | undefined {
-  const last = path.lastIndexOf('.')
-  const parent = last === -1 ? answer : getValueAt(answer, path.slice(0, last))
-  const step = path.slice(last + 1)
-  if (typeof parent !== 'object' || parent === null) return undefined
-  if (!Array.isArray(parent)) return { parent, key: step === '*' ? (Object.keys(parent)[0] ?? step) : step }
-  return isPosition(step) ? { parent, key: step.startsWith('-') ? `${parent.length + Number(step)}` : step } : undefined
-}
-
-function getValueAt(answer: unknown, path: string): unknown {
-  const place = locatePath(answer, path)
-  return place && Object.getOwnPropertyDescriptor(place.parent, place.key)?.value
-}
-
-const SHOWN_CHARACTERS = 60
-
-/** The beginning of a remote text, escaped so that it cannot forge a line of the log. */
+/** Quotes the start of a value from a remote server, and escapes it so that it can't forge a log line. */
 function quoteRemoteValue(value: unknown): string {
   const text = typeof value === 'string' ? value : JSON.stringify(value)
-  return escapeInvisibleInJson(
-    JSON.stringify(text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text),
-  )
+  const excerpt = text.length > MAX_QUOTED_LENGTH ? `${text.slice(0, MAX_QUOTED_LENGTH)}…` : text
+  return escapeInvisibleInJson(JSON.stringify(excerpt))
 }

@@ -1,26 +1,23 @@
-/** What all nodes ask of an exchange, and which text of its answer they sign as the price. */
+/** Describes an exchange's API: which URL every node requests, and which value in the JSON response it signs as the price. */
 export interface Exchange {
-  /** `{BASE}` and `{QUOTE}` stand for the currencies of a pair, `{base}` and `{quote}` for them in lower case. */
+  /** `{BASE}` and `{QUOTE}` are replaced with the pair's currencies, and `{base}` and `{quote}` with the same in lower case. */
   readonly url: string
   /**
-   * Where the price is: members and positions, separated by points. `-1` is the last position, and `*` the first member,
-   * whatever its name.
+   * The path to the price, as field names and array indexes separated by dots. The index `-1` selects an array's last element, and
+   * `*` selects an object's first field, whatever its name.
    */
   readonly pricePath: string
-  /**
-   * Where the time of the trade at that price is, in seconds or milliseconds since the Unix epoch; undefined when there is
-   * none.
-   */
+  /** The path to the trade's Unix time, in seconds or milliseconds, if the response has one. */
   readonly timePath?: string
-  /** Where the answer repeats the base currency. */
+  /** The path to the base currency, if the response repeats it. */
   readonly basePath?: string
-  /** Currencies that have another name there. */
+  /** The exchange's own symbols for currencies that it names differently. */
   readonly symbols?: ReadonlyMap<string, string>
-  /** An answer for ETH-USD after the documentation, with invented values. Simulated prices have its form. */
+  /** A response for ETH-USD in the documented format, with invented values. The simulated exchanges use it as a template. */
   readonly example: unknown
 }
 
-const FORMATS = {
+const DEFINITIONS = {
   // https://docs.cdp.coinbase.com/coinbase-app/track-apis/exchange-rates
   coinbase: {
     url: 'https://api.coinbase.com/v2/exchange-rates?currency={BASE}',
@@ -45,7 +42,8 @@ const FORMATS = {
       },
     },
   },
-  // The time in a ticker is that of its publication. https://github.com/api-evangelist/bitstamp/blob/main/openapi/openapi.json
+  // We request the trades, because the ticker's timestamp is when it was published, not when the last trade happened.
+  // https://github.com/api-evangelist/bitstamp/blob/main/openapi/openapi.json
   bitstamp: {
     url: 'https://www.bitstamp.net/api/v2/transactions/{base}{quote}/?time=hour',
     pricePath: '0.price',
@@ -71,10 +69,10 @@ const FORMATS = {
   },
 } satisfies Readonly<Record<string, Exchange>>
 
-export type ExchangeName = keyof typeof FORMATS
+export type ExchangeName = keyof typeof DEFINITIONS
 
-/** Exchanges by their names in GP_SOURCE. All quote pairs such as ETH-USD in US dollars, not in a stablecoin. */
-export const EXCHANGES: Readonly<Record<ExchangeName, Exchange>> = FORMATS
+/** The supported exchanges, by their names in GP_SOURCE. All of them quote USD pairs in real dollars, not in a stablecoin. */
+export const EXCHANGES: Readonly<Record<ExchangeName, Exchange>> = DEFINITIONS
 
 export const EXCHANGE_NAMES = Object.keys(EXCHANGES) as readonly ExchangeName[]
 
@@ -83,20 +81,20 @@ export function isExchange(name: string): name is ExchangeName {
 }
 
 /**
- * The source that is signed: all configured names in alphabetical order, whichever of them answered, so that all nodes
- * sign the same text.
+ * Returns the `source` that is signed in a statement: all configured names in alphabetical order, joined with dots. It doesn't depend
+ * on which exchanges actually responded, so all nodes sign the same string.
  */
 export function toSignedSource(names: readonly string[]): string {
   return names.toSorted().join('.')
 }
 
-/** The names in a signed source. Another name than those of exchanges can have points in it. */
+/** The inverse of {@link toSignedSource}. A custom source name may itself contain dots, so only lists of exchanges are split. */
 export function splitSignedSource(source: string): readonly string[] {
   const names = source.split('.')
   return names.every(isExchange) ? names : [source]
 }
 
-/** A signed source for people. */
+/** Formats a signed source for display. */
 export function formatSource(source: string): string {
   const names = splitSignedSource(source)
   return names.length === 1 ? source : `median of ${names.join(', ')}`

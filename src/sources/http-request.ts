@@ -1,227 +1,274 @@
 import { Agent as HttpAgent } from 'node:http'
 import { Agent as HttpsAgent } from 'node:https'
 import process from 'node:process'
-import { type AxiosError, type AxiosResponse, create as createAxios, isAxiosError } from 'axios'
+import {
+  type AxiosError,
+  type AxiosRequestConfig,
+  type AxiosResponse,
+  create as createAxios,
+  isAxiosError,
+} from 'axios'
 import { SourceError } from '../core/price-source.ts'
 import type { Clock } from '../lib/clock.ts'
 import { isLoopback } from '../lib/loopback.ts'
 import { DAY_MS } from '../lib/time.ts'
 import { type ResponseTimes, findErrorMessage } from './exchange-response.ts'
 
+/** A longer `Retry-After` must be a mistake. Timers also can't wait for more than 24.8 days. */
+const MAX_RETRY_AFTER_MS = DAY_MS
+const HTTP_DATE = /^[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} GMT$/
+
 const http = createAxios({
   headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
   responseType: 'text',
-  // Bitstamp lists all trades of an hour, some 170 kB and several times as much on a turbulent day. Counted after
-  // decompression.
+  // This limit applies after decompression. Bitstamp returns all trades of the last hour, which is usually about 170 kB, but several
+  // times as much on a volatile day.
   maxContentLength: 5_000_000,
   maxRedirects: 3,
   validateStatus: () => true,
 })
 
-/** An HTTP proxy that an environment variable names. */
+/** A proxy that is configured in the environment. */
 interface Proxy {
+  /** The name of the variable, for example `HTTPS_PROXY`. */
   readonly variable: string
-  /** Host and port, without user and password. */
+  /** The host and port, without credentials. */
   readonly address: string
-  /** Whether it is an HTTP proxy, the only kind that can be used. */
+  /** Whether it is an HTTP proxy, which is the only kind that we support. */
   readonly isHttp: boolean
 }
 
-/** The server that was asked. */
-interface Server {
-  /** How a sentence about it begins. */
-  readonly name: string
-  /** Host and port. */
+/** Describes where a request went, for error messages. */
+interface Route {
+  /** The source's name and host, and any proxy. Messages start with it. */
+  readonly serverName: string
+  /** The host and port of the URL. */
   readonly host: string
-  /** Undefined when it was asked directly. */
+  /** Undefined for a direct connection. */
   readonly proxy: Proxy | undefined
-  /** The host that was asked last, when it is another one. */
+  /** The host of the last redirect, if it differs from `host`. */
   readonly redirectedTo: string | undefined
 }
 
-/**
- * Sends a GET request, with the proxy of the environment.
- *
- * @param source - the name of the server in messages
- * @param signal - aborts when `timeoutMs` are over. The timeout of axios would start again with every byte
- * @returns the body of a successful response, what its headers say about time, and how a sentence about its server begins
- * @throws {SourceError} without one
- */
-export async function sendRequest(
-  url: string,
-  { source, timeoutMs, clock }: { readonly source: string; readonly timeoutMs: number; readonly clock: Clock },
-  signal: AbortSignal,
-): Promise<{ readonly body: string; readonly of: string; readonly times: ResponseTimes }> {
-  const parsed = new URL(url)
-  const { host, hostname } = parsed
-  const isLocal = isLoopback(parsed)
-  const connected = new Set<string>()
-  let redirectedTo: string | undefined
-  const request = http.get<string>(url, {
-    httpAgent: createAgent(HttpAgent, connected, signal),
-    httpsAgent: createAgent(HttpsAgent, connected, signal),
-    ...(isLocal && { proxy: false }),
-    signal,
-    beforeRedirect(to, _response, from) {
-      if (from.url.startsWith('https:') && to['protocol'] !== 'https:') throw new Error('redirect without encryption')
-      const target = new URL(String(to['href'])).host
-      redirectedTo = target === host ? undefined : target
-    },
-  })
-  const response = await request.catch((error: unknown) => ({ error }))
+interface RequestOptions {
+  /** The source's name, for messages. */
+  readonly source: string
+  /** The timeout after which the caller aborts the signal. It is only used in the error message. */
+  readonly timeoutMs: number
+  readonly clock: Clock
+}
 
-  // axios uses the proxy of the environment unless NO_PROXY excludes the server.
-  const proxy = isLocal || connected.has(hostname.replace(/^\[|\]$/g, '')) ? undefined : findEnvironmentProxy(parsed)
-  const via = proxy === undefined ? '' : ` through the proxy ${proxy.address} of ${proxy.variable}`
-  const name = `${source} (${host}${via})`
-  const server = { name, host, proxy, redirectedTo }
-  if (!('error' in response)) {
-    if (response.status >= 200 && response.status <= 299)
-      return { body: response.data, of: name, times: readTimes(response) }
-    throw createStatusError(response, server, clock.now().wallMs)
-  }
-  if (proxy?.isHttp === false) {
-    const hint = `${proxy.variable} must be the URL of an HTTP proxy, as http://HOST:PORT`
-    // Without the cause, which may show the password in the variable.
-    throw new SourceError('unreachable', `${name} cannot be asked: ${hint}`)
-  }
-  if (signal.aborted) {
-    const hint = 'check the connection of this machine if this goes on'
-    throw new SourceError('timeout', `${name} gave no complete answer in ${timeoutMs / 1000} s: ${hint}`)
-  }
-  throw isAxiosError(response.error) ? createRequestError(response.error, server) : response.error
+interface SuccessfulResponse {
+  readonly body: string
+  readonly serverName: string
+  readonly times: ResponseTimes
 }
 
 /**
- * An agent for one request, which adds the hosts that it connects to to `connected`.
+ * Sends a GET request to a price source, through the proxy from the environment if there is one.
  *
- * @param signal - closes the connections: axios leaves one open to a proxy that does not answer
+ * @param signal - must abort when the request times out. We don't use axios's own timeout, because every received byte restarts it.
+ * @throws {SourceError} with advice for the operator, unless the response has a 2xx status
  */
-function createAgent(Agent: typeof HttpAgent, connected: Set<string>, signal: AbortSignal): HttpAgent {
-  // Minutes pass between requests: a connection that was kept would be closed by then.
+export async function sendRequest(
+  url: string,
+  { source, timeoutMs, clock }: RequestOptions,
+  signal: AbortSignal,
+): Promise<SuccessfulResponse> {
+  const parsedUrl = new URL(url)
+  const { host } = parsedUrl
+  const isLocal = isLoopback(parsedUrl)
+  const connectedHosts = new Set<string>()
+  let redirectedTo: string | undefined
+
+  const config: AxiosRequestConfig = {
+    httpAgent: createAgent(HttpAgent, connectedHosts, signal),
+    httpsAgent: createAgent(HttpsAgent, connectedHosts, signal),
+    signal,
+    beforeRedirect(to, _response, from) {
+      const isDowngrade = from.url.startsWith('https:') && to['protocol'] !== 'https:'
+      if (isDowngrade) throw new Error('redirect from HTTPS to an unencrypted URL')
+      const targetHost = new URL(String(to['href'])).host
+      redirectedTo = targetHost === host ? undefined : targetHost
+    },
+  }
+  if (isLocal) config.proxy = false
+  const outcome = await http.get<string>(url, config).catch((error: unknown) => ({ error }))
+
+  // axios doesn't tell us whether NO_PROXY applied, so we check whether it connected to the server itself.
+  const hostWithoutBrackets = parsedUrl.hostname.replace(/^\[|\]$/g, '')
+  const wasDirect = isLocal || connectedHosts.has(hostWithoutBrackets)
+  const proxy = wasDirect ? undefined : findEnvironmentProxy(parsedUrl)
+  const via = proxy === undefined ? '' : ` through ${describeProxy(proxy)}`
+  const route = { serverName: `${source} (${host}${via})`, host, proxy, redirectedTo }
+
+  if ('error' in outcome) throw explainFailedRequest(outcome.error, route, { timeoutMs, hasTimedOut: signal.aborted })
+  if (outcome.status < 200 || outcome.status > 299) throw createStatusError(outcome, route, clock.now().wallMs)
+  return { body: outcome.data, serverName: route.serverName, times: parseResponseTimes(outcome) }
+}
+
+/**
+ * Creates an agent for a single request, which records the hosts that it connects to.
+ *
+ * @param signal - closes the agent's connections. axios would otherwise leave a connection to an unresponsive proxy open.
+ */
+function createAgent(Agent: typeof HttpAgent, connectedHosts: Set<string>, signal: AbortSignal): HttpAgent {
+  // Requests are minutes apart, so the server would close an idle connection before we could reuse it.
   const options = { keepAlive: false, signal }
   const agent = new Agent(options)
-  const connect = agent.createConnection.bind(agent)
-  agent.createConnection = (to, callback) => {
-    connected.add(String(to.host))
-    return connect(to, callback)
+  const createConnection = agent.createConnection.bind(agent)
+  agent.createConnection = (target, callback) => {
+    connectedHosts.add(String(target.host))
+    return createConnection(target, callback)
   }
   return agent
 }
 
-/** Looks for the variable in the order in which axios does. */
+/** Finds the proxy for a URL. It checks the variables in the same order as axios. */
 function findEnvironmentProxy(url: URL): Proxy | undefined {
-  const names = [`${url.protocol.slice(0, -1)}_proxy`, 'all_proxy'].flatMap((name) => [name, name.toUpperCase()])
-  const variable = names.find((name) => process.env[name])
+  const schemeVariable = `${url.protocol.slice(0, -1)}_proxy`
+  const candidates = [schemeVariable, schemeVariable.toUpperCase(), 'all_proxy', 'ALL_PROXY']
+  const variable = candidates.find((name) => process.env[name])
   if (variable === undefined) return undefined
+
   const value = process.env[variable] ?? ''
-  // Without a scheme axios takes that of the request.
-  const parsed = URL.parse(value.includes('://') ? value : `${url.protocol}//${value}`)
+  // If the value has no scheme, axios uses the request's.
+  const proxyUrl = URL.parse(value.includes('://') ? value : `${url.protocol}//${value}`)
   return {
     variable,
-    // A text that is not a URL may be a password.
-    address: parsed?.host || '(not readable)',
-    isHttp: value.startsWith('https://') || parsed?.protocol === 'http:',
+    // A value that isn't a URL is not shown, because it may be a password.
+    address: proxyUrl?.host || '(invalid URL)',
+    isHttp: value.startsWith('https://') || proxyUrl?.protocol === 'http:',
   }
-}
-
-/** Explains an answer whose status is not 2xx. */
-function createStatusError(
-  { status, headers, data }: AxiosResponse<string>,
-  server: Server,
-  nowMs: number,
-): SourceError {
-  const { name, proxy } = server
-  if (status === 407 && proxy !== undefined) {
-    const hint = `write them into ${proxy.variable}, as http://USER:PASSWORD@HOST:PORT`
-    return new SourceError('unreachable', `${describeProxy(proxy)} asks for a user and a password (HTTP 407): ${hint}`)
-  }
-  const retryAfterMs = parseRetryAfter({ retryAfter: headers['retry-after'], date: headers['date'] }, nowMs)
-  const wait = retryAfterMs === undefined ? '' : `, and asks us to wait ${Math.ceil(retryAfterMs / 1000)} s`
-  if (status === 429) {
-    const message = `${name} limits the rate of requests (HTTP 429)${wait}: other programs may ask from this address`
-    return new SourceError('rate-limited', message, { retryAfterMs })
-  }
-  const side = proxy === undefined ? 'its side' : 'its side, or the proxy does not reach it'
-  const hint = status >= 500 ? `the fault is on ${side}` : 'check GP_PAIRS and GP_PRICEURL'
-  const said = findErrorMessage(data)
-  const message = `${name} answered HTTP ${status}${said === undefined ? '' : ` ${said}`}${wait}: ${hint}`
-  return new SourceError('http-status', message, { retryAfterMs })
-}
-
-/** Explains a request without an answer. */
-function createRequestError(error: AxiosError, server: Server): SourceError {
-  // Not the axios error itself, which holds the whole request with its credentials.
-  const options = error.cause === undefined ? {} : { cause: error.cause }
-  const { name } = server
-  // axios shares the code of this error with others.
-  if (error.message.startsWith('maxContentLength')) {
-    return new SourceError('unexpected-shape', `${name} answered with too much data: check GP_PRICEURL`)
-  }
-  const code = error.code ?? 'no code'
-  if (code === 'ERR_FR_TOO_MANY_REDIRECTS' || code === 'ERR_FR_REDIRECTION_FAILURE') {
-    const how = code === 'ERR_FR_TOO_MANY_REDIRECTS' ? 'too often' : 'to an unsafe address'
-    return new SourceError('http-status', `${name} redirects ${how}: check GP_PAIRS and GP_PRICEURL`, options)
-  }
-  return new SourceError('unreachable', describeConnectionError(code, server), options)
-}
-
-function describeConnectionError(code: string, { name, host, proxy, redirectedTo }: Server): string {
-  const target = redirectedTo ?? host
-  const why = redirectedTo === undefined ? `(${code})` : `(${code}), where ${host} redirects us`
-  if (/CERT|SELF_SIGNED|TLS/.test(code)) {
-    return `The certificate of ${target} is not trusted ${why}: check the clock of this machine, and whether something intercepts TLS`
-  }
-  if (proxy !== undefined) {
-    const { variable } = proxy
-    return `${describeProxy(proxy)} cannot be reached, or closed the connection ${why}: start it, correct ${variable}, or list ${target} in NO_PROXY`
-  }
-  if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') {
-    return `The name of ${target} cannot be resolved ${why}: check connection and DNS of this machine, or GP_PRICEURL`
-  }
-  if (code === 'ECONNREFUSED') {
-    return `Nothing listens at ${target} ${why}: start the price server, or correct GP_PRICEURL`
-  }
-  return `${redirectedTo ?? name} cannot be reached, or closed the connection ${why}: check the connection of this machine and GP_PRICEURL`
 }
 
 function describeProxy({ address, variable }: Proxy): string {
-  return `The proxy ${address} of ${variable}`
+  return `the proxy ${address} from ${variable}`
 }
 
-/** A longer wait is a mistake of the server, and timers hold no more than 24.8 days. */
-const MAX_RETRY_AFTER_MS = DAY_MS
-const HTTP_DATE = /^[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} GMT$/
+/** Creates the error for a response whose status is not 2xx. */
+function createStatusError(response: AxiosResponse<string>, { serverName, proxy }: Route, nowMs: number): SourceError {
+  const { status, headers, data } = response
+  if (status === 407 && proxy !== undefined) {
+    const advice = `set ${proxy.variable} to http://USER:PASSWORD@HOST:PORT`
+    return new SourceError('unreachable', `Authentication is required by ${describeProxy(proxy)} (HTTP 407): ${advice}`)
+  }
+
+  const retryAfterMs = parseRetryAfter({ retryAfter: headers['retry-after'], date: headers['date'] }, nowMs)
+  const retryHint = retryAfterMs === undefined ? '' : `, retry after ${Math.ceil(retryAfterMs / 1000)} s`
+  if (status === 429) {
+    const likelyCause = 'other programs may be sending requests from the same IP address'
+    const message = `${serverName} is rate limiting requests (HTTP 429${retryHint}): ${likelyCause}`
+    return new SourceError('rate-limited', message, { retryAfterMs })
+  }
+
+  let message = `${serverName} returned HTTP ${status}`
+  const errorMessage = findErrorMessage(data)
+  if (errorMessage !== undefined) message += ` ${errorMessage}`
+  message += `${retryHint}: ${getStatusAdvice(status, proxy)}`
+  return new SourceError('http-status', message, { retryAfterMs })
+}
+
+function getStatusAdvice(status: number, proxy: Proxy | undefined): string {
+  if (status < 500) return 'check GP_PAIRS and GP_PRICEURL'
+  if (proxy === undefined) return 'the problem is on the server'
+  return 'the problem is on the server, or the proxy cannot reach it'
+}
+
+/** Returns the error to throw for a request that got no complete response. Unexpected errors are returned unchanged. */
+function explainFailedRequest(
+  error: unknown,
+  route: Route,
+  { timeoutMs, hasTimedOut }: { readonly timeoutMs: number; readonly hasTimedOut: boolean },
+): unknown {
+  const { serverName, proxy } = route
+  if (proxy?.isHttp === false) {
+    const advice = `${proxy.variable} must be the URL of an HTTP proxy, such as http://HOST:PORT`
+    // This error has no cause, because that could reveal a password in the variable.
+    return new SourceError('unreachable', `Cannot connect to ${serverName}: ${advice}`)
+  }
+  if (hasTimedOut) {
+    const advice = "check this machine's network connection if this persists"
+    return new SourceError('timeout', `${serverName} timed out after ${timeoutMs / 1000} s: ${advice}`)
+  }
+  return isAxiosError(error) ? convertAxiosError(error, route) : error
+}
+
+function convertAxiosError(error: AxiosError, route: Route): SourceError {
+  const { serverName } = route
+  // axios has no separate code for this error.
+  if (error.message.startsWith('maxContentLength')) {
+    return new SourceError('unexpected-shape', `${serverName} returned a response that is too large: check GP_PRICEURL`)
+  }
+
+  // The axios error itself must not become the cause, because it contains the whole request, including any credentials.
+  const options = error.cause === undefined ? {} : { cause: error.cause }
+  const code = error.code ?? 'no code'
+  const advice = 'check GP_PAIRS and GP_PRICEURL'
+  if (code === 'ERR_FR_TOO_MANY_REDIRECTS') {
+    return new SourceError('http-status', `${serverName} redirected too many times: ${advice}`, options)
+  }
+  if (code === 'ERR_FR_REDIRECTION_FAILURE') {
+    return new SourceError('http-status', `${serverName} redirected to an unsafe address: ${advice}`, options)
+  }
+  return new SourceError('unreachable', describeConnectionError(code, route), options)
+}
+
+function describeConnectionError(code: string, { serverName, host, proxy, redirectedTo }: Route): string {
+  const target = redirectedTo ?? host
+  const details = redirectedTo === undefined ? `(${code})` : `(${code}, after a redirect from ${host})`
+
+  if (/CERT|SELF_SIGNED|TLS/.test(code)) {
+    const advice = "check this machine's clock, and whether something intercepts TLS"
+    return `The certificate of ${target} is not trusted ${details}: ${advice}`
+  }
+  if (proxy !== undefined) {
+    const advice = `start the proxy, correct ${proxy.variable}, or add ${target} to NO_PROXY`
+    return `The connection to ${describeProxy(proxy)} failed ${details}: ${advice}`
+  }
+  if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') {
+    return `Cannot resolve ${target} ${details}: check this machine's network connection and DNS, and GP_PRICEURL`
+  }
+  if (code === 'ECONNREFUSED') {
+    return `Connection refused by ${target} ${details}: start the price server, or correct GP_PRICEURL`
+  }
+  const advice = "check this machine's network connection and GP_PRICEURL"
+  return `The connection to ${redirectedTo ?? serverName} failed ${details}: ${advice}`
+}
 
 /**
- * How long a server asks clients to wait, from its `Retry-After`: seconds, or a date, which is compared with the `Date`
- * of the same answer where there is one, so that clocks that differ do no harm.
+ * Parses a `Retry-After` header, which contains either seconds or a date. A date is compared with the response's own `Date` header if
+ * it has one, so that clock skew doesn't matter.
  *
- * @returns milliseconds, at most one day; undefined when the header is missing or malformed
+ * @returns the delay in milliseconds, which is at most one day, or undefined if the header is missing or malformed
  * @see https://www.rfc-editor.org/rfc/rfc9110#name-retry-after
  */
 export function parseRetryAfter(
   { retryAfter, date }: { readonly retryAfter: unknown; readonly date: unknown },
   nowMs: number,
 ): number | undefined {
-  const isSeconds = typeof retryAfter === 'string' && /^\d{1,15}$/.test(retryAfter)
-  const untilMs = readDate(retryAfter)
-  if (!isSeconds && untilMs === undefined) return undefined
-  const waitMs = untilMs === undefined ? Number(retryAfter) * 1000 : untilMs - (readDate(date) ?? nowMs)
-  return Math.min(Math.max(0, waitMs), MAX_RETRY_AFTER_MS)
+  if (typeof retryAfter === 'string' && /^\d{1,15}$/.test(retryAfter)) {
+    return Math.min(Number(retryAfter) * 1000, MAX_RETRY_AFTER_MS)
+  }
+
+  const retryAtMs = parseHttpDate(retryAfter)
+  if (retryAtMs === undefined) return undefined
+  const delayMs = retryAtMs - (parseHttpDate(date) ?? nowMs)
+  return Math.min(Math.max(0, delayMs), MAX_RETRY_AFTER_MS)
 }
 
 /** @see https://www.rfc-editor.org/rfc/rfc9111#name-age */
-function readTimes({ headers }: AxiosResponse<string>): ResponseTimes {
-  // Of a list, the first value counts. An invalid value is ignored.
+function parseResponseTimes({ headers }: AxiosResponse<string>): ResponseTimes {
+  // If the header is a list, its first value counts. An invalid value is ignored.
   const ageSeconds = /^(?<seconds>\d+)\s*(?:,|$)/.exec(String(headers['age']))?.groups?.['seconds']
   return {
     cacheAgeMs: ageSeconds === undefined ? undefined : Number(ageSeconds) * 1_000,
-    dateMs: readDate(headers['date']),
+    dateMs: parseHttpDate(headers['date']),
   }
 }
 
-function readDate(text: unknown): number | undefined {
-  const ms = typeof text === 'string' && HTTP_DATE.test(text) ? Date.parse(text) : Number.NaN
-  return Number.isNaN(ms) ? undefined : ms
+function parseHttpDate(header: unknown): number | undefined {
+  if (typeof header !== 'string' || !HTTP_DATE.test(header)) return undefined
+  const timeMs = Date.parse(header)
+  return Number.isNaN(timeMs) ? undefined : timeMs
 }

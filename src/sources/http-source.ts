@@ -2,11 +2,11 @@ import { raceSignal, withTimeout } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
 import type { Counters, Histograms } from '../lib/measurements.ts'
 import type { Exchange } from './exchanges.ts'
-import { fillTemplate, getOldDateWarning, parseExchangeResponse } from './exchange-response.ts'
+import { type ResponseContext, fillTemplate, getOldDateWarning, parseExchangeResponse } from './exchange-response.ts'
 import { sendRequest } from './http-request.ts'
 import { type SourceResponse, SourceError, type PriceSource, getBaseCurrency } from '../core/price-source.ts'
 
-/** For a whole request, including redirects and the last byte of the body. */
+/** The timeout covers the whole request, including redirects and the last byte of the body. */
 export const DEFAULT_REQUEST_TIMEOUT_MS = 5_000
 
 export interface SourceComponents extends Pick<Components, 'clock' | 'logger'> {
@@ -14,83 +14,99 @@ export interface SourceComponents extends Pick<Components, 'clock' | 'logger'> {
   readonly histograms?: Histograms
 }
 
+interface HttpSourceOptions {
+  /** The source's name, for messages. */
+  readonly source: string
+  readonly exchange: Exchange
+  readonly timeoutMs?: number
+}
+
 /**
- * Prices of one exchange over HTTP.
+ * Creates a source that fetches prices from one exchange over HTTP.
  *
- * Each call sends its requests once. But while the server asks clients to wait (`Retry-After`), calls fail at once with a
- * `rate-limited` error that has the time left.
- *
- * @param options - `source`: the name of the exchange in messages; `timeoutMs`: for a whole request
+ * `fetch` doesn't retry. If the server has sent a `Retry-After` header, `fetch` sends no requests until that time has passed, and
+ * immediately fails with a `rate-limited` error that contains the remaining time.
  */
-export function createHttpSource(
-  components: SourceComponents,
-  options: { readonly source: string; readonly exchange: Exchange; readonly timeoutMs?: number },
-): PriceSource {
+export function createHttpSource(components: SourceComponents, options: HttpSourceOptions): PriceSource {
   const { clock, logger } = components
   const { source, exchange, timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options
   const server = `${source} (${new URL(exchange.url).host})`
-  let notBeforeMs = Number.NEGATIVE_INFINITY
-  /** URLs whose last response had an old `Date` header, which is logged only once. */
+  let pausedUntilMs = Number.NEGATIVE_INFINITY
+  /** The URLs whose last response had an old `Date` header. We only warn when the first one is added. */
   const urlsWithOldDate = new Set<string>()
 
-  async function ask(url: string, pairs: readonly string[], signal: AbortSignal): Promise<SourceResponse> {
-    const leftMs = notBeforeMs - clock.now().monoMs
-    if (leftMs > 0) {
-      const message = `${server} asked us to wait, for another ${Math.ceil(leftMs / 1000)} s`
-      throw new SourceError('rate-limited', message, { retryAfterMs: leftMs })
+  function warnAboutOldDate(url: string, context: ResponseContext): void {
+    const warning = getOldDateWarning(context)
+    if (warning === undefined) {
+      urlsWithOldDate.delete(url)
+      return
     }
-    const send = (limit: AbortSignal) => sendRequest(url, { source, timeoutMs, clock }, limit)
+    if (urlsWithOldDate.size === 0) logger.warn(warning)
+    urlsWithOldDate.add(url)
+  }
+
+  async function fetchUrl(url: string, pairs: readonly string[], signal: AbortSignal): Promise<SourceResponse> {
+    const remainingPauseMs = pausedUntilMs - clock.now().monoMs
+    if (remainingPauseMs > 0) {
+      const message = `${server} asked us to wait, so requests are paused for another ${Math.ceil(remainingPauseMs / 1000)} s`
+      throw new SourceError('rate-limited', message, { retryAfterMs: remainingPauseMs })
+    }
+
     try {
-      const { body, of, times } = await raceSignal(withTimeout({ clock, ms: timeoutMs, signal }, send), signal)
-      const asked = { exchange, serverName: of, pairs, times, observedAtMs: clock.now().wallMs }
-      const warning = getOldDateWarning(asked)
-      if (warning !== undefined && urlsWithOldDate.size === 0) logger.warn(warning)
-      if (warning === undefined) urlsWithOldDate.delete(url)
-      else urlsWithOldDate.add(url)
-      return parseExchangeResponse(body, asked)
+      const request = withTimeout({ clock, ms: timeoutMs, signal }, (timeoutSignal) =>
+        sendRequest(url, { source, timeoutMs, clock }, timeoutSignal),
+      )
+      const { body, serverName, times } = await raceSignal(request, signal)
+      const context = { exchange, serverName, pairs, times, observedAtMs: clock.now().wallMs }
+      warnAboutOldDate(url, context)
+      return parseExchangeResponse(body, context)
     } catch (error) {
-      const waitMs = error instanceof SourceError ? error.retryAfterMs : undefined
-      notBeforeMs = Math.max(notBeforeMs, clock.now().monoMs + (waitMs ?? 0))
+      if (error instanceof SourceError && error.retryAfterMs !== undefined) {
+        pausedUntilMs = Math.max(pausedUntilMs, clock.now().monoMs + error.retryAfterMs)
+      }
       throw error
     }
   }
 
   return {
-    async fetch(pairs, signal) {
+    async fetch(allPairs, signal) {
       signal.throwIfAborted()
-      const pairsByUrl = Map.groupBy(pairs, (pair) => fillTemplate(exchange.url, pair, exchange))
-      const requests = [...pairsByUrl].map(async ([url, some]): Promise<SourceResponse> => {
+      // Some exchanges return several pairs in one response.
+      const pairsByUrl = Map.groupBy(allPairs, (pair) => fillTemplate(exchange.url, pair, exchange))
+      const requests = [...pairsByUrl].map(async ([url, pairs]): Promise<SourceResponse> => {
         try {
-          return await measureRequest(components, { server, pairs: some, signal }, () => ask(url, some, signal))
+          return await measureRequest(components, { server, pairs, signal }, () => fetchUrl(url, pairs, signal))
         } catch (error) {
-          // An exchange that does not have one pair may have the others.
+          // One failed request doesn't fail the others, because the exchange may just not list that pair.
           if (pairsByUrl.size === 1 || !(error instanceof SourceError)) throw error
-          return { observations: [], failures: some.map((pair) => ({ pair, reason: error.message })) }
+          return { observations: [], failures: pairs.map((pair) => ({ pair, reason: error.message })) }
         }
       })
-      const answers = await Promise.all(requests)
+
+      const responses = await Promise.all(requests)
       return {
-        observations: answers.flatMap(({ observations }) => observations),
-        failures: answers.flatMap(({ failures: faults }) => faults),
+        observations: responses.flatMap(({ observations }) => observations),
+        failures: responses.flatMap(({ failures }) => failures),
       }
     },
   }
 }
 
-/** Counts and logs what becomes of a request. */
+/** Runs a request to a source, and records its outcome and duration in the metrics and the debug log. */
 export async function measureRequest(
   { clock, logger, counters, histograms }: SourceComponents,
   request: { readonly server: string; readonly pairs: readonly string[]; readonly signal: AbortSignal },
-  ask: () => Promise<SourceResponse>,
+  send: () => Promise<SourceResponse>,
 ): Promise<SourceResponse> {
   const { server, pairs, signal } = request
   const [base = ''] = pairs.map(getBaseCurrency)
   const startMs = clock.now().monoMs
   let outcome = 'internal-error'
   try {
-    const answer = await ask()
-    outcome = answer.failures.length === 0 ? 'answered' : 'unsound'
-    return answer
+    const response = await send()
+    // The metric label `unsound` means that the response had no usable price for at least one pair.
+    outcome = response.failures.length === 0 ? 'answered' : 'unsound'
+    return response
   } catch (error) {
     if (signal.aborted) outcome = 'aborted'
     else if (error instanceof SourceError) outcome = error.code
@@ -98,6 +114,6 @@ export async function measureRequest(
   } finally {
     counters?.add('gp_feed_requests_total', { base, outcome })
     histograms?.observe('gp_feed_seconds', (clock.now().monoMs - startMs) / 1_000, { base, outcome })
-    logger.debug(`Asked ${server} for ${base}: ${outcome}`, { base, pairs, outcome })
+    logger.debug(`Requested ${base} prices from ${server}: ${outcome}`, { base, pairs, outcome })
   }
 }

@@ -3,18 +3,22 @@ import type { Clock } from '../lib/clock.ts'
 import { type HttpServer, startListening } from '../lib/http-server.ts'
 import type { Logger } from '../lib/logger.ts'
 import { getBaseCurrency } from '../core/price-source.ts'
-import { fillTemplate, locatePath } from './exchange-response.ts'
+import { MIN_MILLISECOND_TIMESTAMP, fillTemplate, locatePath } from './exchange-response.ts'
 import { EXCHANGES, EXCHANGE_NAMES, type Exchange, type ExchangeName } from './exchanges.ts'
 import { SIMULATED_CURRENCIES, computeSimulatedRates } from './simulated-prices.ts'
 
-/** How an exchange can fail: it closes connections, never answers, repeats an old price, or is 10 % too high. */
+/** The ways in which a simulated exchange can fail: by closing connections, never responding, or serving an old or wrong price. */
 export const SIMULATED_FAILURES = ['down', 'slow', 'stale', 'wrong'] as const
 export type SimulatedFailure = (typeof SIMULATED_FAILURES)[number]
 
-const STALE_MS = 60 * 60_000
+const STALE_PRICE_AGE_MS = 60 * 60_000
+const WRONG_PRICE_FACTOR = 1.1
 
-/** The exchange endpoints that release 0.2 requests. */
-const EARLIER: Partial<Record<ExchangeName, Exchange>> = {
+/** Splits a request's path into an optional exchange name and the path on that exchange. */
+const REQUEST_PATH = new RegExp(`^(?:/(?<name>${EXCHANGE_NAMES.join('|')})(?=/))?(?<path>.*)$`)
+
+/** The endpoints that nodes of release 0.2 request instead of the current ones. */
+const LEGACY_ENDPOINTS: Partial<Record<ExchangeName, Exchange>> = {
   bitstamp: {
     url: 'https://www.bitstamp.net/api/v2/ticker/{base}{quote}/',
     pricePath: 'last',
@@ -23,120 +27,149 @@ const EARLIER: Partial<Record<ExchangeName, Exchange>> = {
   },
 }
 
-/** What an answer depends on. */
-interface Situation {
+/** Everything that determines a simulated response, apart from the request. */
+interface SimulationState {
   readonly seed: string
-  /** Wall clock, milliseconds since the Unix epoch. */
+  /** The current Unix time. */
   readonly timeMs: number
   readonly failure: SimulatedFailure | undefined
 }
 
-interface Options {
+interface SimulatedServerOptions {
   /** Servers with the same seed serve the same prices. */
   readonly seed: string
   readonly host: string
-  /** 0 is any free one. */
+  /** With 0, any free port is used. */
   readonly port: number
-  /** Exchanges that fail; read at each request. @default none */
+  /** The exchanges that should fail. The map is read for every request, so it can be changed while the server runs. */
   readonly failures?: ReadonlyMap<ExchangeName, SimulatedFailure>
 }
 
+interface Reply {
+  readonly status: number
+  readonly body: unknown
+}
+
 /**
- * Serves {@link computeSimulatedRates} over HTTP in the formats of all exchanges, for machines without a connection to them.
+ * Starts an HTTP server that imitates all supported exchanges with simulated prices, for machines that can't reach the real ones.
  *
- * - `GET /v2/exchange-rates?currency=ETH`: `{"data":{"currency":"ETH","rates":{"USD":"3021.45",…}}}`, as Coinbase
- * - `GET /kraken/0/public/Trades?…`: as Kraken; likewise for the others
- * - `GET /livez`: 200, for health checks
+ * - `GET /v2/exchange-rates?currency=ETH` responds like Coinbase: `{"data":{"currency":"ETH","rates":{"USD":"3021.45",…}}}`.
+ * - `GET /kraken/0/public/Trades?…` responds like Kraken, and likewise for the other exchanges.
+ * - `GET /livez` responds with 200, for health checks.
  *
- * @throws when it cannot listen; the message says what to do
+ * @throws if it can't listen on the address
  */
 export async function startSimulatedPriceServer(
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
-  { seed, host, port, failures = new Map() }: Options,
+  { seed, host, port, failures = new Map() }: SimulatedServerOptions,
 ): Promise<HttpServer> {
   const server = createServer((request, response) => {
-    const [, name = 'coinbase', target = ''] = PATH.exec(request.url ?? '') ?? []
+    const { name = 'coinbase', path = '' } = REQUEST_PATH.exec(request.url ?? '')?.groups ?? {}
     const exchange = name as ExchangeName
-    const failure = target === '/livez' ? undefined : failures.get(exchange)
-    if (failure === 'down') return request.destroy()
-    if (failure === 'slow') return undefined
-    const isGet = request.method === 'GET'
-    if (!isGet) response.setHeader('allow', 'GET')
-    const { status, body } = isGet
-      ? answerTo(exchange, target, { seed, timeMs: clock.now().wallMs, failure })
-      : failed(405, 'method_not_allowed', 'Only GET is supported')
-    response.writeHead(status, { 'content-type': 'application/json', 'cache-control': 'no-store' })
-    return response.end(JSON.stringify(body))
+    const failure = path === '/livez' ? undefined : failures.get(exchange)
+    if (failure === 'slow') return
+    if (failure === 'down') {
+      request.destroy()
+      return
+    }
+
+    let reply: Reply
+    if (request.method === 'GET') {
+      reply = handleGet(exchange, path, { seed, timeMs: clock.now().wallMs, failure })
+    } else {
+      response.setHeader('allow', 'GET')
+      reply = createErrorReply(405, 'method_not_allowed', 'Only GET is supported')
+    }
+    response.writeHead(reply.status, { 'content-type': 'application/json', 'cache-control': 'no-store' })
+    response.end(JSON.stringify(reply.body))
   })
-  const served = await startListening(server, 'Simulated prices', { host, port })
-  server.on('error', (error) => logger.error('The server of simulated prices failed: restart it', { error }))
-  return served
+
+  const listeningServer = await startListening(server, 'Simulated prices', { host, port })
+  server.on('error', (error) => logger.error('The simulated price server failed: restart it', { error }))
+  return listeningServer
 }
 
-/** An exchange, and what is asked of it. */
-const PATH = new RegExp(`^(?:/(${EXCHANGE_NAMES.join('|')})(?=/))?(.*)$`)
+/** @param path - the path on the exchange, including the query string */
+function handleGet(exchange: ExchangeName, path: string, state: SimulationState): Reply {
+  const url = URL.parse(path, 'http://localhost') ?? new URL('http://localhost')
+  if (url.pathname === '/livez') return { status: 200, body: { status: 'ok' } }
+  if (exchange === 'coinbase') return handleCoinbaseGet(url, state)
 
-type Reply = { readonly status: number; readonly body: unknown }
-
-function answerTo(exchange: ExchangeName, target: string, at: Situation): Reply {
-  const { pathname, searchParams } = URL.parse(target, 'http://localhost') ?? new URL('http://localhost')
-  if (pathname === '/livez') return { status: 200, body: { status: 'ok' } }
-  if (exchange !== 'coinbase') {
-    const body = createSimulatedResponse(exchange, target, at)
-    return body === undefined ? failed(404, 'not_found', `${exchange} has no ${target}`) : { status: 200, body }
-  }
-  if (pathname !== '/v2/exchange-rates') return failed(404, 'not_found', 'Ask for /v2/exchange-rates?currency=ETH')
-  const [currency = '', ...others] = searchParams.getAll('currency')
-  if (others.length > 0 || !/^[A-Z0-9]{1,16}$/.test(currency)) {
-    const message = 'Name one currency, as ?currency=ETH: 1 to 16 capital letters or digits'
-    return failed(400, 'invalid_request', message)
-  }
-  return { status: 200, body: { data: { currency, rates: ratesOf(currency, at) } } }
+  const body = createSimulatedResponse(exchange, path, state)
+  if (body === undefined) return createErrorReply(404, 'not_found', `${exchange} has no endpoint ${path}`)
+  return { status: 200, body }
 }
 
-function failed(status: number, id: string, message: string): Reply {
+/** Unlike the other exchanges, the simulated Coinbase has prices for any base currency. */
+function handleCoinbaseGet({ pathname, searchParams }: URL, state: SimulationState): Reply {
+  if (pathname !== '/v2/exchange-rates') {
+    return createErrorReply(404, 'not_found', 'Not found. Try /v2/exchange-rates?currency=ETH')
+  }
+  const [currency = '', ...extraCurrencies] = searchParams.getAll('currency')
+  if (extraCurrencies.length > 0 || !/^[A-Z0-9]{1,16}$/.test(currency)) {
+    const message = 'Specify one currency with 1 to 16 capital letters or digits, for example ?currency=ETH'
+    return createErrorReply(400, 'invalid_request', message)
+  }
+  return { status: 200, body: { data: { currency, rates: computeServedRates(currency, state) } } }
+}
+
+/** Errors use Coinbase's format. */
+function createErrorReply(status: number, id: string, message: string): Reply {
   return { status, body: { errors: [{ id, message }] } }
 }
 
-/** Answers a request for a path and query as `exchange` does; undefined when it has no such address. */
-export function createSimulatedResponse(exchange: ExchangeName, target: string, at: Situation): unknown {
-  return answerIn(EXCHANGES[exchange], target, at) ?? answerIn(EARLIER[exchange], target, at)
+/** Returns the JSON that the exchange would send for a path and query string, or undefined if it has no such endpoint. */
+export function createSimulatedResponse(exchange: ExchangeName, path: string, state: SimulationState): unknown {
+  const response = fillExampleResponse(EXCHANGES[exchange], path, state)
+  const legacyEndpoint = LEGACY_ENDPOINTS[exchange]
+  if (response !== undefined || legacyEndpoint === undefined) return response
+  return fillExampleResponse(legacyEndpoint, path, state)
 }
 
-function answerIn(format: Exchange | undefined, target: string, at: Situation): unknown {
-  if (format === undefined) return undefined
-  const pairs = SIMULATED_CURRENCIES.flatMap((base) => SIMULATED_CURRENCIES.map((quote) => `${base}-${quote}`))
-  const { host } = new URL(format.url)
-  // More than one where an answer has the prices of several pairs.
-  const asked = pairs.filter((pair) => fillTemplate(format.url, pair, format).endsWith(`${host}${target}`))
-  const [first] = asked
-  if (first === undefined) return undefined
-  const base = getBaseCurrency(first)
-  const rates = ratesOf(base, at)
-  const answer = structuredClone(format.example)
-  for (const pair of asked)
-    replace(answer, fillTemplate(format.pricePath, pair, format), () => rates[pair.slice(base.length + 1)])
-  if (format.basePath !== undefined) replace(answer, format.basePath, () => base)
-  const timeMs = at.failure === 'stale' ? at.timeMs - STALE_MS : at.timeMs
-  if (format.timePath !== undefined) replace(answer, format.timePath, (sample) => timeLike(sample, timeMs))
-  return answer
+/** Copies the endpoint's example response, and fills in the simulated values. Returns undefined if the path doesn't match. */
+function fillExampleResponse(endpoint: Exchange, path: string, state: SimulationState): unknown {
+  const allPairs = SIMULATED_CURRENCIES.flatMap((base) => SIMULATED_CURRENCIES.map((quote) => `${base}-${quote}`))
+  const { host } = new URL(endpoint.url)
+  // Several pairs match if one response contains the prices for all quote currencies.
+  const requestedPairs = allPairs.filter((pair) => fillTemplate(endpoint.url, pair, endpoint).endsWith(host + path))
+  const [firstPair] = requestedPairs
+  if (firstPair === undefined) return undefined
+
+  const base = getBaseCurrency(firstPair)
+  const rates = computeServedRates(base, state)
+  const response = structuredClone(endpoint.example)
+  for (const pair of requestedPairs) {
+    const quote = pair.slice(base.length + 1)
+    replaceAtPath(response, fillTemplate(endpoint.pricePath, pair, endpoint), () => rates[quote])
+  }
+  if (endpoint.basePath !== undefined) replaceAtPath(response, endpoint.basePath, () => base)
+  if (endpoint.timePath !== undefined) {
+    const tradeMs = state.failure === 'stale' ? state.timeMs - STALE_PRICE_AGE_MS : state.timeMs
+    replaceAtPath(response, endpoint.timePath, (exampleTime) => formatTimeLike(exampleTime, tradeMs))
+  }
+  return response
 }
 
-/** As an exchange gives them, which may fail. */
-function ratesOf(base: string, at: Situation): Readonly<Record<string, string>> {
-  const rates = computeSimulatedRates(base, at)
-  if (at.failure !== 'wrong') return rates
-  return Object.fromEntries(Object.entries(rates).map(([quote, rate]) => [quote, (Number(rate) * 1.1).toFixed(2)]))
+/** Returns the simulated rates, which are 10% too high if the exchange is set to serve wrong prices. */
+function computeServedRates(base: string, state: SimulationState): Readonly<Record<string, string>> {
+  const rates = computeSimulatedRates(base, state)
+  if (state.failure !== 'wrong') return rates
+
+  const wrongRates: Record<string, string> = {}
+  for (const [quote, rate] of Object.entries(rates)) wrongRates[quote] = (Number(rate) * WRONG_PRICE_FACTOR).toFixed(2)
+  return wrongRates
 }
 
-/** In the unit and type of `sample`. */
-function timeLike(sample: unknown, timeMs: number): unknown {
-  if (typeof sample === 'string') return String(Math.floor(timeMs / 1_000))
-  return Number(sample) < 1e11 ? timeMs / 1_000 : timeMs
+/** Expresses a time in the same unit and JSON type as the example. */
+function formatTimeLike(exampleTime: unknown, timeMs: number): string | number {
+  if (typeof exampleTime === 'string') return String(Math.floor(timeMs / 1_000))
+  const isInSeconds = Number(exampleTime) < MIN_MILLISECOND_TIMESTAMP
+  return isInSeconds ? timeMs / 1_000 : timeMs
 }
 
-function replace(answer: unknown, path: string, valueFor: (sample: unknown) => unknown): void {
-  const place = locatePath(answer, path)
-  if (place === undefined) throw new Error(`the example of an exchange has no ${path}`)
-  Reflect.set(place.parent, place.key, valueFor(Reflect.get(place.parent, place.key)))
+function replaceAtPath(json: unknown, path: string, getNewValue: (oldValue: unknown) => unknown): void {
+  const location = locatePath(json, path)
+  if (location === undefined) throw new Error(`the exchange's example response has no ${path}`)
+  const { parent, key } = location
+  Reflect.set(parent, key, getNewValue(Reflect.get(parent, key)))
 }

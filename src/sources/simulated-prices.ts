@@ -1,23 +1,24 @@
-/** How often simulated prices change, milliseconds: nodes that ask within one second get the same price. */
+/** Simulated prices change once per step, so nodes that request them within the same second get the same price. */
 const STEP_MS = 1_000
 
 /**
- * The value of a currency is its mean value times 1 plus value noise: octave k interpolates between random values from −1
- * to 1 that are PERIOD × 4^k steps apart, scaled by AMPLITUDE × 2^k. That looks like a random walk, but any moment can be
- * computed by itself, and a value stays within AMPLITUDE × (1 + 2 + … + 64) = 5.1 % of its mean. A price changes by less
- * than 0.02 % a step.
+ * A currency's value is its mean value times (1 + noise), where the noise is a sum of octaves of value noise. Octave k interpolates
+ * between random values from −1 to 1 that are BASE_PERIOD_STEPS × 4^k steps apart, and is scaled by BASE_AMPLITUDE × 2^k.
  *
- * Only additions, products and integer hashes are used, so that every machine gets the same digits.
+ * The result looks like a random walk, but the value at any time can be computed directly. It changes by less than 0.02% per step, and
+ * stays within BASE_AMPLITUDE × (1 + 2 + … + 64) = 5.1% of the mean.
+ *
+ * The computation only uses basic arithmetic and integer hashes, so that every machine gets exactly the same digits.
  */
 const OCTAVES = 7
-const PERIOD_STEPS = 30
-const AMPLITUDE = 0.000_4
+const BASE_PERIOD_STEPS = 30
+const BASE_AMPLITUDE = 0.000_4
 
-/** Fiat currencies change by this part of what cryptocurrencies do. */
-const FIAT_PART = 0.1
+/** How much fiat currencies move, relative to cryptocurrencies. */
+const FIAT_VOLATILITY = 0.1
 
-/** Mean values in US dollars. */
-const FIAT: Readonly<Record<string, number>> = {
+/** The mean values of the currencies, in US dollars. */
+const FIAT_MEAN_VALUES: Readonly<Record<string, number>> = {
   AUD: 0.65,
   CAD: 0.73,
   CHF: 1.12,
@@ -31,7 +32,7 @@ const FIAT: Readonly<Record<string, number>> = {
   USDC: 1,
   USDT: 1,
 }
-const CRYPTO: Readonly<Record<string, number>> = {
+const CRYPTO_MEAN_VALUES: Readonly<Record<string, number>> = {
   ADA: 0.45,
   BTC: 60_000,
   DOGE: 0.12,
@@ -40,75 +41,81 @@ const CRYPTO: Readonly<Record<string, number>> = {
   SOL: 150,
   XRP: 0.55,
 }
-/** Those that every simulated exchange has. */
-export const SIMULATED_CURRENCIES = [...Object.keys(FIAT), ...Object.keys(CRYPTO)].toSorted()
+
+/** The currencies that every simulated exchange lists. */
+export const SIMULATED_CURRENCIES = [...Object.keys(FIAT_MEAN_VALUES), ...Object.keys(CRYPTO_MEAN_VALUES)].toSorted()
 
 /**
- * The rates of one unit of `base` as decimal text, by quote currency.
+ * Computes the simulated price of `base` in every quote currency, as decimal strings.
  *
- * A pure function: the same seed, base and second give the same texts. Prices agree with each other, as ETH-EUR × EUR-USD
- * = ETH-USD up to rounding. An unknown base has a mean value between 1 and 1,000 dollars.
- *
- * @param at - `timeMs`: wall clock, milliseconds since the Unix epoch
+ * The result only depends on the seed, the base and the second of `timeMs` (a Unix timestamp). Cross rates are consistent, so
+ * ETH-EUR × EUR-USD equals ETH-USD apart from rounding.
  */
 export function computeSimulatedRates(
   base: string,
-  at: { readonly seed: string; readonly timeMs: number },
+  { seed, timeMs }: { readonly seed: string; readonly timeMs: number },
 ): Readonly<Record<string, string>> {
-  const step = Math.floor(at.timeMs / STEP_MS)
-  const valueOf = (currency: string): number => dollarsFor(currency, { seed: at.seed, step })
-  const baseValue = valueOf(base)
-  const rates = SIMULATED_CURRENCIES.map((quote) => [quote, decimalText(baseValue / valueOf(quote))] as const)
-  return Object.fromEntries([...rates, [base, '1.0']])
+  const step = Math.floor(timeMs / STEP_MS)
+  const baseValue = computeDollarValue(base, seed, step)
+  const rates = new Map<string, string>()
+  for (const quote of SIMULATED_CURRENCIES) {
+    rates.set(quote, formatRate(baseValue / computeDollarValue(quote, seed, step)))
+  }
+  rates.set(base, '1.0')
+  return Object.fromEntries(rates)
 }
 
-function dollarsFor(currency: string, { seed, step }: { readonly seed: string; readonly step: number }): number {
+function computeDollarValue(currency: string, seed: string, step: number): number {
   if (currency === 'USD') return 1
-  const change = noise(hashText(`${seed}/${currency}`), step)
-  const fiat = FIAT[currency]
-  if (fiat !== undefined) return fiat * (1 + FIAT_PART * change)
-  return (CRYPTO[currency] ?? 1 + (hashText(currency) % 1_000)) * (1 + change)
+  const noise = computeNoise(hashString(`${seed}/${currency}`), step)
+  const fiatMean = FIAT_MEAN_VALUES[currency]
+  if (fiatMean !== undefined) return fiatMean * (1 + FIAT_VOLATILITY * noise)
+
+  // An unknown currency gets a mean value between 1 and 1,000 dollars.
+  const mean = CRYPTO_MEAN_VALUES[currency] ?? 1 + (hashString(currency) % 1_000)
+  return mean * (1 + noise)
 }
 
-function noise(key: number, step: number): number {
+function computeNoise(key: number, step: number): number {
   let sum = 0
-  let period = PERIOD_STEPS
-  let amplitude = AMPLITUDE
+  let period = BASE_PERIOD_STEPS
+  let amplitude = BASE_AMPLITUDE
   for (let octave = 0; octave < OCTAVES; octave++) {
-    const octaveKey = mix(key + octave)
+    const octaveKey = mixBits(key + octave)
     const index = Math.floor(step / period)
-    const u = step / period - index
-    const from = randomValue(octaveKey, index)
-    const to = randomValue(octaveKey, index + 1)
-    sum += amplitude * (from + (to - from) * u * u * (3 - 2 * u))
+    const fraction = step / period - index
+    const from = getRandomValue(octaveKey, index)
+    const to = getRandomValue(octaveKey, index + 1)
+    // This is smoothstep interpolation.
+    sum += amplitude * (from + (to - from) * fraction * fraction * (3 - 2 * fraction))
     period *= 4
     amplitude *= 2
   }
   return sum
 }
 
-/** From −1 to 1. */
-function randomValue(key: number, index: number): number {
-  return mix(key ^ index) / 2 ** 31 - 1
+/** Returns a deterministic pseudorandom number from −1 to 1. */
+function getRandomValue(key: number, index: number): number {
+  return mixBits(key ^ index) / 2 ** 31 - 1
 }
 
-/** The finalizer of MurmurHash3: every bit in moves every bit out. */
-function mix(value: number): number {
+/** The finalizer of MurmurHash3, which makes every input bit affect every output bit. */
+function mixBits(value: number): number {
   let hash = Math.imul(value ^ (value >>> 16), 0x85ebca6b)
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
   return (hash ^ (hash >>> 16)) >>> 0
 }
 
-/** FNV-1a, finished by {@link mix}. */
-function hashText(text: string): number {
+/** Hashes a string with FNV-1a, followed by {@link mixBits}. */
+function hashString(text: string): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
-  return mix(hash)
+  return mixBits(hash)
 }
 
-/** At least two decimal places and six digits, so that rounding is small against the steps. */
-function decimalText(value: number): string {
-  let places = 2
-  for (let scaled = value * 100; scaled < 100_000; scaled *= 10) places++
-  return value.toFixed(places)
+/** Uses at least two decimals and six significant digits, so that the rounding error is small compared with a step's change. */
+function formatRate(rate: number): string {
+  let decimals = 2
+  for (let scaled = rate * 100; scaled < 100_000; scaled *= 10) decimals++
+  return rate.toFixed(decimals)
 }

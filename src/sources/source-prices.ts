@@ -3,6 +3,7 @@ import { UNISWAP, findUniswapProblems } from '../protocol/uniswap-v3.ts'
 import { exceedsDeviation, formatDeviation } from '../core/consensus/deviation.ts'
 import type { Logger } from '../lib/logger.ts'
 import { memoize } from '../lib/memoize.ts'
+import type { Err } from '../lib/result.ts'
 import { EXCHANGES, type Exchange, isExchange, splitSignedSource, toSignedSource } from './exchanges.ts'
 import { type ConstantsByRound, type NetworkConstants, SIMULATED_SOURCE } from '../protocol/network.ts'
 import { type Observation, type Price, formatPrice } from '../protocol/price.ts'
@@ -18,203 +19,256 @@ import {
   fetchPrices,
 } from '../core/price-source.ts'
 
+/** With several exchanges, a slow one may delay the price by at most this fraction of a round. */
+const MAX_ROUND_FRACTION_TO_WAIT = 0.25
+
 /** The latest price of one pair from one exchange. */
 export interface SourcePrice {
-  /** Of the exchange, as in GP_SOURCE. */
+  /** The exchange's name in GP_SOURCE. */
   readonly name: string
   readonly pair: string
-  /** Undefined until there is one. */
+  /** Undefined until the first price arrives. */
   readonly price: Price | undefined
-  /** When it was received, milliseconds since the Unix epoch. */
+  /** When the price was received, as a Unix timestamp. */
   readonly observedAtMs: number | undefined
-  /** Why the exchange was left out last time; undefined when it was not. */
+  /** Why the exchange was excluded from the most recent median, or undefined if it was included. */
   readonly problem: string | undefined
 }
 
-interface SourcePrices extends PriceSource {
-  /** By pair and exchange, in the order of the configuration. */
+/** A price source that is made up of one or more exchanges, and remembers what each of them returned. */
+interface CombinedSource extends PriceSource {
+  /** Returns an entry for each pair and exchange, in the configured order. */
   getLatestPrices(): readonly SourcePrice[]
 }
 
-/**
- * The prices of the configured exchanges: with several, the median of those that answer in time. All are asked at once and
- * have the same time for their answer.
- *
- * An exchange without a price, or with one that is far from the others, is left out. There is a price only while more than
- * half of the exchanges remain.
- */
-export function combineSources(
-  { logger, exchanges }: { readonly logger: Logger; readonly exchanges: ReadonlyMap<string, PriceSource> },
-  { pairs: configured, maxDeviation }: Pick<NetworkConstants, 'pairs' | 'maxDeviation'>,
-): SourcePrices {
-  let latest: readonly SourcePrice[] = configured.flatMap((pair) =>
-    [...exchanges.keys()].map((name) => ({
-      name,
-      pair,
-      price: undefined,
-      observedAtMs: undefined,
-      problem: undefined,
-    })),
-  )
-
-  function combine(pair: string, answers: ReadonlyMap<string, PairResult>): PairResult {
-    const middle = median([...answers.values()].filter((answer) => 'price' in answer))
-    const used: Observation[] = []
-    const problems: string[] = []
-    for (const [name, answer] of answers) {
-      const problem = 'reason' in answer ? answer.reason : distanceFault(name, answer, middle)
-      note(name, answer, problem)
-      if (problem !== undefined) problems.push(problem)
-      else if ('price' in answer) used.push(answer)
-    }
-    const price = median(used)
-    const needed = Math.floor(answers.size / 2) + 1
-    if (price !== undefined && used.length >= needed) {
-      return { pair, price, observedAtMs: Math.max(...used.map(({ observedAtMs }) => observedAtMs)) }
-    }
-    const count = `${used.length} of ${answers.size} exchanges gave a usable price of ${pair}, and ${needed} are needed`
-    return { pair, reason: `Only ${count}: ${problems.join('; ')}` }
-  }
-
-  function distanceFault(name: string, { pair, price }: Observation, middle: Price | undefined): string | undefined {
-    if (middle === undefined || !exceedsDeviation(price, { price: middle, maxDeviation })) return undefined
-    const away = `${formatDeviation(price, middle)} from the median ${formatPrice(middle)}`
-    return `${name} gave ${formatPrice(price)} for ${pair}, ${away}`
-  }
-
-  /** Keeps an answer. Logs when one of several exchanges is left out, and when it is used again. */
-  function note(name: string, answer: PairResult, problem: string | undefined): void {
-    const { pair } = answer
-    const before = latest.find((each) => each.name === name && each.pair === pair)
-    // Without a new price, the last one stays.
-    const news = 'price' in answer ? { ...answer, problem } : { problem }
-    latest = latest.map((each) => (each === before ? { ...each, ...news } : each))
-    if (exchanges.size === 1 || (before?.problem === undefined) === (problem === undefined)) return
-    if (problem === undefined) logger.info(`${name} counts again for ${pair}`, { source: name, pair })
-    else logger.warn(`Left out for ${pair}: ${problem}`, { source: name, pair })
-  }
-
-  return {
-    getLatestPrices: () => latest,
-    async fetch(pairs, signal, round) {
-      const requests = [...exchanges].map(async ([name, priceSource]) => {
-        return [name, await fetchPrices({ priceSource, logger }, pairs, signal, round)] as const
-      })
-      const answers = await Promise.all(requests)
-      signal.throwIfAborted()
-      // Also for a single exchange: its answers are noted there.
-      const combined = pairs.map((pair) =>
-        combine(pair, new Map(answers.map(([name, answer]) => [name, answerFor(pair, answer)]))),
-      )
-      // The caller reports the faults of the only exchange, and waits if it asks for that.
-      const [only, ...others] = answers
-      return only !== undefined && others.length === 0 ? only[1] : toSourceResponse(combined)
-    },
-  }
+interface NetworkSource extends CombinedSource {
+  /** Explains why this node's configuration can't provide prices for these network settings, or returns undefined if it can. */
+  readonly getSourceProblem: (constants: NetworkConstants) => string | undefined
 }
 
-function answerFor(pair: string, { observations, failures: faults }: SourceResponse): PairResult {
-  const answer = [...observations, ...faults].find((each) => each.pair === pair)
-  return answer ?? { pair, reason: `there is no answer for ${pair}` }
-}
-
-/** Of an even number of prices, the mean of the middle two, cut off after the 18th decimal; undefined of none. */
-function median(observations: readonly Observation[]): Price | undefined {
-  const sorted = observations.map(({ price }) => price).toSorted((a, b) => Number(a - b))
-  const [low, high] = [sorted[Math.ceil(sorted.length / 2) - 1], sorted[Math.floor(sorted.length / 2)]]
-  return low === undefined || high === undefined ? undefined : (((low + high) / 2n) as Price)
-}
-
-/** What GP_SOURCE and GP_PRICEURL say. */
+/** The values of GP_SOURCE and GP_PRICEURL. */
 interface SourceSettings {
   readonly sources: readonly string[]
   /**
-   * With one name, a server that answers in the format of Coinbase, whatever the name is; with several, a base URL that is
-   * followed by the name and the path of each exchange; undefined for the exchanges themselves.
+   * A server to use instead of the real exchanges. With a single source, it must respond in Coinbase's format, whatever the source is
+   * called. With several, it is a base URL to which each exchange's name and path are appended.
    */
   readonly priceUrl: URL | undefined
 }
 
-/** With several exchanges, one that is slow delays the price by this part of a round at most. */
-const WAIT_PART = 4
+/**
+ * Combines several exchanges into one source, whose price is their median. All exchanges are queried in parallel.
+ *
+ * An exchange is excluded if it returns no price, or one that is too far from the others. The combined source only returns a price if
+ * more than half of the exchanges remain.
+ */
+export function combineSources(
+  { logger, exchanges }: { readonly logger: Logger; readonly exchanges: ReadonlyMap<string, PriceSource> },
+  { pairs: configuredPairs, maxDeviation }: Pick<NetworkConstants, 'pairs' | 'maxDeviation'>,
+): CombinedSource {
+  let latestPrices = createEmptyPrices(configuredPairs, [...exchanges.keys()])
 
-/** The prices of the configured exchanges over HTTP. */
+  function combineResults(pair: string, resultsByExchange: ReadonlyMap<string, PairResult>): PairResult {
+    const observations = [...resultsByExchange.values()].filter((result) => 'price' in result)
+    const medianOfAll = computeMedian(observations)
+
+    const accepted: Observation[] = []
+    const problems: string[] = []
+    for (const [name, result] of resultsByExchange) {
+      const problem = 'reason' in result ? result.reason : validateDeviation(name, result, medianOfAll)?.error
+      recordResult(name, result, problem)
+      if (problem !== undefined) problems.push(problem)
+      else if ('price' in result) accepted.push(result)
+    }
+
+    const price = computeMedian(accepted)
+    const majority = Math.floor(resultsByExchange.size / 2) + 1
+    if (price !== undefined && accepted.length >= majority) {
+      return { pair, price, observedAtMs: Math.max(...accepted.map(({ observedAtMs }) => observedAtMs)) }
+    }
+    const reason =
+      `Only ${accepted.length} of ${resultsByExchange.size} exchanges returned a usable price for ${pair}, but ${majority} ` +
+      `are required: ${problems.join('; ')}`
+    return { pair, reason }
+  }
+
+  function validateDeviation(name: string, { pair, price }: Observation, median: Price | undefined): Err | undefined {
+    if (median === undefined || !exceedsDeviation(price, { price: median, maxDeviation })) return undefined
+    const distance = `${formatDeviation(price, median)} from the median ${formatPrice(median)}`
+    return { error: `${name} returned ${formatPrice(price)} for ${pair}, ${distance}` }
+  }
+
+  /** Updates an exchange's latest price. With several exchanges, it also logs when one is excluded or included again. */
+  function recordResult(name: string, result: PairResult, problem: string | undefined): void {
+    const { pair } = result
+    const previous = latestPrices.find((entry) => entry.name === name && entry.pair === pair)
+    // If there is no new price, the previous one is kept.
+    const update = 'price' in result ? { ...result, problem } : { problem }
+    latestPrices = latestPrices.map((entry) => (entry === previous ? { ...entry, ...update } : entry))
+
+    if (exchanges.size === 1) return
+    const wasExcluded = previous?.problem !== undefined
+    if (problem !== undefined && !wasExcluded) {
+      logger.warn(`Excluding ${name} from the median for ${pair}: ${problem}`, { source: name, pair })
+    } else if (problem === undefined && wasExcluded) {
+      logger.info(`Including ${name} in the median for ${pair} again`, { source: name, pair })
+    }
+  }
+
+  return {
+    getLatestPrices: () => latestPrices,
+
+    async fetch(pairs, signal, round) {
+      const requests = [...exchanges].map(async ([name, priceSource]) => {
+        const response = await fetchPrices({ priceSource, logger }, pairs, signal, round)
+        return { name, response }
+      })
+      const responses = await Promise.all(requests)
+      signal.throwIfAborted()
+
+      // This step also runs for a single exchange, because it records the latest prices.
+      const combinedResults: PairResult[] = []
+      for (const pair of pairs) {
+        const resultsByExchange = new Map(responses.map(({ name, response }) => [name, getPairResult(response, pair)]))
+        combinedResults.push(combineResults(pair, resultsByExchange))
+      }
+
+      // A single exchange's response is passed on unchanged, so that the caller reports its errors and honors its retry delay.
+      const [first] = responses
+      if (first !== undefined && responses.length === 1) return first.response
+      return toSourceResponse(combinedResults)
+    },
+  }
+}
+
+function createEmptyPrices(pairs: readonly string[], exchangeNames: readonly string[]): readonly SourcePrice[] {
+  return pairs.flatMap((pair) =>
+    exchangeNames.map((name) => ({ name, pair, price: undefined, observedAtMs: undefined, problem: undefined })),
+  )
+}
+
+function getPairResult({ observations, failures }: SourceResponse, pair: string): PairResult {
+  const result = [...observations, ...failures].find((candidate) => candidate.pair === pair)
+  return result ?? { pair, reason: `the response has no price for ${pair}` }
+}
+
+/** With an even number of prices, this returns the mean of the middle two, truncated to 18 decimals. */
+function computeMedian(observations: readonly Observation[]): Price | undefined {
+  const sorted = observations.map(({ price }) => price).toSorted((a, b) => Number(a - b))
+  const lowerMiddle = sorted[Math.ceil(sorted.length / 2) - 1]
+  const upperMiddle = sorted[Math.floor(sorted.length / 2)]
+  if (lowerMiddle === undefined || upperMiddle === undefined) return undefined
+  return ((lowerMiddle + upperMiddle) / 2n) as Price
+}
+
+/** Creates a source that fetches prices from the configured exchanges over HTTP. */
 export function createExchangeSources(
   components: SourceComponents,
   options: SourceSettings & Pick<NetworkConstants, 'pairs' | 'intervalMs' | 'maxDeviation'>,
-): SourcePrices {
-  const exchanges = [...resolveExchanges(options)]
-  const timeoutMs =
-    exchanges.length > 1
-      ? Math.min(DEFAULT_REQUEST_TIMEOUT_MS, options.intervalMs / WAIT_PART)
-      : DEFAULT_REQUEST_TIMEOUT_MS
-  const feeds = exchanges.map(
-    ([source, exchange]) => [source, createHttpSource(components, { source, exchange, timeoutMs })] as const,
-  )
-  return combineSources({ logger: components.logger, exchanges: new Map(feeds) }, options)
+): CombinedSource {
+  const definitions = resolveExchanges(options)
+  let timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS
+  if (definitions.size > 1) timeoutMs = Math.min(timeoutMs, options.intervalMs * MAX_ROUND_FRACTION_TO_WAIT)
+
+  const exchanges = new Map<string, PriceSource>()
+  for (const [source, exchange] of definitions) {
+    exchanges.set(source, createHttpSource(components, { source, exchange, timeoutMs }))
+  }
+  return combineSources({ logger: components.logger, exchanges }, options)
 }
 
-/** The prices of the source of each round: another source has feeds of its own. */
+/**
+ * Creates a node's price source. A network's members can change its source from one round to the next, so this delegates to whichever
+ * source applies to the requested round.
+ */
 export function createNetworkSource(
   components: SourceComponents,
   options: SourceSettings & { readonly pool?: PoolReader | undefined; readonly constants: ConstantsByRound },
-): SourcePrices & { readonly faultOf: (now: NetworkConstants) => string | undefined } {
-  const { sources, priceUrl, pool, constants } = options
-  const namesOf = ({ source }: NetworkConstants): readonly string[] =>
-    source === SIMULATED_SOURCE || source === toSignedSource(sources) ? sources : splitSignedSource(source)
-  /** Why this node cannot have prices with these constants, whatever servers answer. */
-  const faultOf = (now: NetworkConstants): string | undefined => {
-    if (now.source === UNISWAP.source && pool !== undefined) {
-      const [fault] = findUniswapProblems(now)
-      return fault && `the network needs ${fault.expected}`
-    }
-    if (priceUrl !== undefined || namesOf(now).every(isExchange)) return undefined
-    return now.source === UNISWAP.source
-      ? `the source ${now.source} needs GP_RPC: set it to the URL of an Ethereum server, and start the node again`
-      : `this version knows no source ${now.source}: update it, or set GP_PRICEURL to a server of its prices`
+): NetworkSource {
+  const { clock, logger } = components
+  const { sources, priceUrl, pool, constants: constantsByRound } = options
+
+  function getExchangeNames({ source }: NetworkConstants): readonly string[] {
+    const usesConfiguredNames = source === SIMULATED_SOURCE || source === toSignedSource(sources)
+    return usesConfiguredNames ? sources : splitSignedSource(source)
   }
-  const pricesOf = memoize((now: NetworkConstants) => {
-    const only = (feed: PriceSource): SourcePrices =>
-      combineSources({ logger: components.logger, exchanges: new Map([[now.source, feed]]) }, now)
-    const fault = faultOf(now)
-    if (fault !== undefined) return only({ fetch: () => Promise.reject(new SourceError('unknown-source', fault)) })
-    if (now.source === UNISWAP.source && pool !== undefined)
-      return only(createChainSource(components, { ...now, pool }))
-    return createExchangeSources(components, { ...now, sources: namesOf(now), priceUrl })
-  })
-  const currentRound = (): Round => getRoundAt(components.clock.now().wallMs, constants.intervalMs)
+
+  function getSourceProblem(constants: NetworkConstants): string | undefined {
+    const { source } = constants
+    if (source === UNISWAP.source && pool !== undefined) {
+      const [problem] = findUniswapProblems(constants)
+      return problem && `the network needs ${problem.expected}`
+    }
+    if (priceUrl !== undefined || getExchangeNames(constants).every(isExchange)) return undefined
+    if (source === UNISWAP.source) {
+      return `the source ${source} requires GP_RPC: set it to the URL of an Ethereum RPC endpoint, and restart the node`
+    }
+    return `this release does not support the source ${source}: upgrade, or set GP_PRICEURL to a server with its prices`
+  }
+
+  function createSource(constants: NetworkConstants): CombinedSource {
+    const wrapSingle = (source: PriceSource): CombinedSource =>
+      combineSources({ logger, exchanges: new Map([[constants.source, source]]) }, constants)
+
+    const problem = getSourceProblem(constants)
+    if (problem !== undefined) {
+      return wrapSingle({ fetch: () => Promise.reject(new SourceError('unknown-source', problem)) })
+    }
+    if (constants.source === UNISWAP.source && pool !== undefined) {
+      return wrapSingle(createChainSource(components, { ...constants, pool }))
+    }
+    return createExchangeSources(components, { ...constants, sources: getExchangeNames(constants), priceUrl })
+  }
+
+  const getSource = memoize(createSource)
+  const getCurrentRound = (): Round => getRoundAt(clock.now().wallMs, constantsByRound.intervalMs)
+
   return {
     async fetch(pairs, signal, round) {
-      const answer = await pricesOf(constants.at(round ?? currentRound())).fetch(pairs, signal, round)
-      if (round === undefined || pool !== undefined || round === currentRound()) return answer
-      throw new SourceError('unknown-source', `without GP_RPC, this node gets only the price of the current round`)
+      const source = getSource(constantsByRound.at(round ?? getCurrentRound()))
+      const response = await source.fetch(pairs, signal, round)
+      // Only the chain has prices for a specific round. An HTTP server just returns the current price.
+      const isForRequestedRound = round === undefined || pool !== undefined || round === getCurrentRound()
+      if (isForRequestedRound) return response
+      throw new SourceError('unknown-source', 'without GP_RPC, this node can only get the price of the current round')
     },
-    getLatestPrices: () => pricesOf(constants.at(currentRound())).getLatestPrices(),
-    faultOf,
+    getLatestPrices: () => getSource(constantsByRound.at(getCurrentRound())).getLatestPrices(),
+    getSourceProblem,
   }
 }
 
-/** @throws {RangeError} for an unknown name, unless it is the only one and there is a `priceUrl` */
+/**
+ * Returns the API definition for each configured source, with its URL adjusted for GP_PRICEURL.
+ *
+ * @throws {RangeError} if a name isn't a known exchange, unless it is the only source and GP_PRICEURL is set
+ */
 export function resolveExchanges({ sources, priceUrl }: SourceSettings): ReadonlyMap<string, Exchange> {
-  const [first = '', ...others] = sources
-  if (others.length === 0 && priceUrl !== undefined) {
-    return new Map([[first, { ...EXCHANGES.coinbase, url: coinbaseAt(priceUrl) }]])
+  if (sources.length <= 1 && priceUrl !== undefined) {
+    const [name = ''] = sources
+    return new Map([[name, { ...EXCHANGES.coinbase, url: toCoinbaseUrlTemplate(priceUrl) }]])
   }
-  return new Map(
-    sources.map((name) => {
-      if (!isExchange(name)) throw new RangeError(`${name} is not a known exchange`)
-      const exchange = EXCHANGES[name]
-      if (priceUrl === undefined) return [name, exchange]
-      const base = priceUrl.href.replace(/\/$/, '')
-      return [name, { ...exchange, url: exchange.url.replace(/^https:\/\/[^/]+/, `${base}/${name}`) }]
-    }),
-  )
+
+  const baseUrl = priceUrl?.href.replace(/\/$/, '')
+  const exchanges = new Map<string, Exchange>()
+  for (const name of sources) {
+    if (!isExchange(name)) throw new RangeError(`${name} is not a known exchange`)
+    const exchange = EXCHANGES[name]
+    if (baseUrl === undefined) {
+      exchanges.set(name, exchange)
+    } else {
+      const url = exchange.url.replace(/^https:\/\/[^/]+/, `${baseUrl}/${name}`)
+      exchanges.set(name, { ...exchange, url })
+    }
+  }
+  return exchanges
 }
 
-/** A URL without a path gets that of Coinbase. */
-function coinbaseAt(priceUrl: URL): string {
+/** Adds Coinbase's `currency` parameter to the URL, and also Coinbase's path if the URL has none. */
+function toCoinbaseUrlTemplate(priceUrl: URL): string {
   const url = new URL(priceUrl)
   if (url.pathname === '/') url.pathname = new URL(EXCHANGES.coinbase.url).pathname
   url.searchParams.delete('currency')
-  return `${url.href}${url.search === '' ? '?' : '&'}currency={BASE}`
+  // The placeholder is appended as a string, because `URL` would percent-encode its braces.
+  const separator = url.search === '' ? '?' : '&'
+  return `${url.href}${separator}currency={BASE}`
 }

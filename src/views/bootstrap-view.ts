@@ -2,50 +2,60 @@ import { roundOrNull } from '../api/formats/price-json.ts'
 import type { ApiJson } from '../api/schemas/api-schemas.ts'
 import type { NodeDirectory } from '../p2p/notices/node-directory.ts'
 import type { StatusReceiver } from '../p2p/notices/status-receiver.ts'
+import type { Address } from '../protocol/address.ts'
+import type { SignedStatus } from '../protocol/status.ts'
 import { type NetworkViewOptions, type RunningView, createNetworkView } from './network-view.ts'
 import { SeenNodes } from './seen-nodes.ts'
 
-/** After a start a node has this long to find others, milliseconds. */
-const START_MS = 60_000
-const ALONE = {
-  state: 'behind',
-  behindBecause: 'It is connected to no other nodes except bootstrap nodes, so it cannot exchange prices.',
-} as const
+/** A node that has just started gets this long to find other nodes before it is reported as isolated. */
+const STARTUP_GRACE_MS = 60_000
+const ISOLATED_REASON = 'It is connected to no other nodes except bootstrap nodes, so it cannot exchange prices.'
 
 interface BootstrapViewOptions extends NetworkViewOptions {
   readonly receiver: StatusReceiver
   readonly directory: NodeDirectory
 }
 
-/** What a bootstrap node shows through its API: the network, as its nodes describe themselves. It holds no statements. */
+/**
+ * Creates the view behind a bootstrap node's HTTP API. A bootstrap node has no statements, rounds or database, so it can only show the
+ * network as the other nodes describe it in their status messages.
+ */
 export function createBootstrapView(options: BootstrapViewOptions): RunningView {
   const { receiver, directory, peerList, clock, constants } = options
-  // Without a signer set anybody may sign, as far as this node knows.
-  const { open } = constants.signers
-  // A peer may sign with any number of keys, and is remembered once.
-  const seen = new SeenNodes({ directory, peerList, clock, getKey: open ? ({ status }) => status.peerId : undefined })
-  const signerOf: NodeDirectory['findSigner'] = (peerId) =>
-    directory.getNodes().find(({ status }) => status.peerId === peerId)?.signer
+  // A bootstrap node without a list of signers has to assume that anybody may sign.
+  const isOpenNetwork = constants.signers.open
+  // In an open network one peer can sign with any number of keys, so nodes are remembered by peer id instead of by signer.
+  const getKey = isOpenNetwork ? ({ status }: SignedStatus) => status.peerId : undefined
+  const seen = new SeenNodes({ directory, peerList, clock, getKey })
 
-  function shownNodes(): readonly ApiJson<'Node'>[] {
+  /** Unlike the directory's own `findSigner`, this also finds signers that aren't listed. */
+  function findAnySigner(peerId: string): Address | undefined {
+    return directory.getNodes().find(({ status }) => status.peerId === peerId)?.signer
+  }
+
+  function listNodes(): readonly ApiJson<'Node'>[] {
     const nodes = seen.listRecent()
-    const linked = linkedPeers(nodes)
-    return nodes.map((node) => {
-      const isStarted = node.uptimeMs !== null && node.uptimeMs > START_MS
-      const isAlone = nodes.length > 1 && node.state === 'here' && !linked.has(node.peerId) && isStarted
-      return Object.assign({}, node, isAlone ? ALONE : {}, { listed: node.listed || open })
-    })
+    const linkedPeers = findLinkedPeers(nodes)
+
+    function toShownNode(node: ApiJson<'Node'>): ApiJson<'Node'> {
+      const listed = node.listed || isOpenNetwork
+      const isPastStartup = node.uptimeMs !== null && node.uptimeMs > STARTUP_GRACE_MS
+      const isIsolated = nodes.length > 1 && node.state === 'here' && isPastStartup && !linkedPeers.has(node.peerId)
+      if (isIsolated) return { ...node, listed, state: 'behind', behindBecause: ISOLATED_REASON }
+      return { ...node, listed }
+    }
+    return nodes.map(toShownNode)
   }
 
   const view = createNetworkView(options, {
-    directory: open ? { findSigner: signerOf } : directory,
+    directory: isOpenNetwork ? { findSigner: findAnySigner } : directory,
     seen,
-    // It waits for nobody.
+    // A bootstrap node doesn't depend on anything, so it is always ready.
     getReadinessProblems: () => [],
     describeRole: () => ({
       self: null,
       role: 'bootstrap',
-      nodes: shownNodes(),
+      nodes: listNodes(),
       outage: null,
       nextPrice: null,
       requests: [],
@@ -54,19 +64,21 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
       stampRoots: [],
     }),
   })
+
   receiver.events.subscribe(({ signed, listed }) => {
-    seen.update(signed, { listed: listed || open })
-    const node = shownNodes().find(({ signer }) => signer === signed.signer)
+    seen.update(signed, { listed: listed || isOpenNetwork })
+    const node = listNodes().find(({ signer }) => signer === signed.signer)
     if (node !== undefined) view.publish({ kind: 'node', data: node })
   })
+
   return {
     ...view,
     getSignedDays: () => [],
     getOverdueDays: () => [],
     getPendingStatements: () => [],
     explainStatement(id) {
-      const sentence = 'A bootstrap node has no statements. Query a signer or an observer instead.'
-      return { id, phase: 'unknown', sentences: [sentence], missing: [], wouldPass: null }
+      const explanation = 'A bootstrap node has no statements. Query a signer or an observer instead.'
+      return { id, phase: 'unknown', sentences: [explanation], missing: [], wouldPass: null }
     },
     explainRound() {
       throw new Error('a bootstrap node has no rounds')
@@ -74,12 +86,16 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
   }
 }
 
-/** Peer ids of nodes that are connected to other nodes with a status, as either end reports. */
-function linkedPeers(nodes: readonly ApiJson<'Node'>[]): ReadonlySet<string> {
-  const known = new Set(nodes.map(({ peerId }) => peerId))
-  const linked = new Set<string>()
+/** Returns the peer ids of the nodes that are connected to another one of these nodes, according to either end of the connection. */
+function findLinkedPeers(nodes: readonly ApiJson<'Node'>[]): ReadonlySet<string> {
+  const knownPeerIds = new Set(nodes.map(({ peerId }) => peerId))
+  const linkedPeers = new Set<string>()
   for (const { peerId, peers } of nodes) {
-    for (const other of peers ?? []) if (other !== peerId && known.has(other)) linked.add(peerId).add(other)
+    for (const otherPeerId of peers ?? []) {
+      if (otherPeerId === peerId || !knownPeerIds.has(otherPeerId)) continue
+      linkedPeers.add(peerId)
+      linkedPeers.add(otherPeerId)
+    }
   }
-  return linked
+  return linkedPeers
 }

@@ -9,20 +9,23 @@ import { type ConstantsByRound, formatSignerLabel } from '../protocol/network.ts
 import type { Round } from '../protocol/statement.ts'
 import { MAX_REPORTED_SIGNERS } from '../protocol/status.ts'
 
+// This file contains the English text that `gossip-price why` and the dashboard show about statements and rounds.
+
+/** The API's explanation of one statement: its phase, its signers, and why any signatures are missing. */
 export type Story = ApiJson<'Story'>
 
-/** What is known beside the fields of a statement. */
-interface Circumstances {
+/** What we know about a statement apart from its own fields. */
+interface StatementContext {
   readonly row: RowLookupResult
-  /** Until its row is due, milliseconds. */
+  /** The time until the quiet period ends and the row is due. */
   readonly quietEndsInMs?: number | undefined
-  /** Sentences about connections, if they explain missing signatures. */
+  /** Complete sentences about connection problems that may explain missing signatures. */
   readonly causes?: readonly string[] | undefined
-  /** Why the table cannot be written now. */
-  readonly tableFault?: string | undefined
+  /** Why this node can't write to the database at the moment. */
+  readonly databaseProblem?: string | undefined
 }
 
-/** Why a proposal was left out of a round that has a price. Follows the words "was left out because". */
+/** Why a proposal was left out of a round that has a price. Each text follows the words "was left out because". */
 const LEFT_OUT_CAUSES: Readonly<Record<LeftOutReason, string>> = {
   edge: "its price is at the edge of the round's proposals, and no single signer may pull the price up or down",
   late: 'it was observed after the other signers had already agreed on a price',
@@ -33,181 +36,239 @@ export function explainLeftOut(subject: string, reason: LeftOutReason): string {
   return `${subject} was left out because ${LEFT_OUT_CAUSES[reason]}. This is normal: the round has a price from other proposals.`
 }
 
-/** The sentences about a statement: what was proposed, who has signed it, and what became of it. */
+/** Describes a statement in complete sentences: what was proposed, who signed it, and what happened to it. */
 export function describeStatement(
   { phase, statement, leftOut }: Pick<Story, 'phase' | 'statement' | 'leftOut'>,
   constants: ConstantsByRound,
-  { row, causes = [], quietEndsInMs = 0, tableFault }: Circumstances,
+  context: StatementContext,
 ): readonly string[] {
+  const sentences: string[] = []
   if (statement === undefined) {
-    const reasons = 'it never arrived, it is too old, or the node has restarted since then'
-    return [`This node has no record of the statement: ${reasons}.`, ...rowTexts(phase, row)]
-  }
-  const { pair, price, round, proposer, observedTime, signers, minimum } = statement
-  const nameOf = (signer: string): string => formatSignerLabel(constants, signer as Address)
-  const quorum = minimum === undefined ? '' : `, and a quorum requires ${minimum}`
-  const endsAt = formatUtcTime(getCollectWindowEndMs(round as Round, constants.intervalMs))
-  const outlook = {
-    collecting: `It has no quorum yet, and will expire at ${endsAt} unless it reaches one.`,
-    quorum: `It has a quorum. Its row is due in ${formatWholeSeconds(quietEndsInMs)}, or later if another signature arrives.`,
-    closed:
-      quietEndsInMs > 0
-        ? `It has a quorum and accepts no more signatures. Its row is due in ${formatWholeSeconds(quietEndsInMs)}.`
-        : dueText(tableFault),
-    disputed:
-      'It does not count, because another statement from the same proposer also reached a quorum in this round. Do not rely on either.',
-    parked: 'It has a quorum, but the database permanently rejected its row. The reason is in the log of this node.',
-    expired: `It expired at ${endsAt} without reaching a quorum. Later rounds are not affected.`,
-  }
-  const outcome: string[] = []
-  if (leftOut !== undefined) outcome.push(explainLeftOut('It', leftOut))
-  else if (phase !== 'committed' && phase !== 'unknown') outcome.push(outlook[phase])
-  return [
-    `${pair} at ${price}, proposed by ${nameOf(proposer)} in round ${round}, observed at ${formatUtcTime(Date.parse(observedTime))}.`,
-    `${signers.length} ${signers.length === 1 ? 'signer has' : 'signers have'} signed${quorum}: ${signers.map(nameOf).join(', ')}.`,
-    ...causes,
-    ...outcome,
-    ...rowTexts(phase, row),
-  ]
-}
-
-function dueText(tableFault: string | undefined): string {
-  return tableFault === undefined
-    ? 'Its quiet period is over, and its row is being written by this node or by another one.'
-    : toSentence(`its row is due, but this node cannot write to the database: ${tableFault}`)
-}
-
-/** What the table has of it. */
-function rowTexts(phase: Story['phase'], row: RowLookupResult): readonly string[] {
-  if (typeof row === 'object') {
-    return [
-      `Committed at ${formatUtcTime(row.createdAtMs)} with ${formatCount(row.attestation.signatures.size, 'signature')}.`,
-    ]
-  }
-  if (phase === 'committed') {
-    const now = {
-      'no row': ', but its row is no longer in the table, so it must have been deleted or changed',
-      unavailable: '. The database is not responding',
-      'no table': '',
+    const possibleReasons = 'it never arrived, it is too old, or the node has restarted since then'
+    sentences.push(`This node has no record of the statement: ${possibleReasons}.`)
+  } else {
+    sentences.push(describeProposal(statement, constants), describeSignatures(statement, constants))
+    sentences.push(...(context.causes ?? []))
+    if (leftOut !== undefined) {
+      sentences.push(explainLeftOut('It', leftOut))
+    } else if (phase !== 'committed' && phase !== 'unknown') {
+      const expiresAtMs = getCollectWindowEndMs(statement.round as Round, constants.intervalMs)
+      sentences.push(describePhase(phase, expiresAtMs, context))
     }
-    return [`It was committed${now[row]}.`]
   }
-  if (row === 'unavailable')
-    return ['The database is not responding, so this node cannot tell whether it was committed.']
-  return phase === 'unknown' && row === 'no row' ? ['The table has no row for it.'] : []
+
+  const rowDescription = describeRow(phase, context.row)
+  if (rowDescription !== undefined) sentences.push(rowDescription)
+  return sentences
 }
 
-const CONNECTIONS = {
+function describeProposal(statement: NonNullable<Story['statement']>, constants: ConstantsByRound): string {
+  const { pair, price, round } = statement
+  const proposer = formatSignerLabel(constants, statement.proposer as Address)
+  const observedAt = formatUtcTime(Date.parse(statement.observedTime))
+  return `${pair} at ${price}, proposed by ${proposer} in round ${round}, observed at ${observedAt}.`
+}
+
+function describeSignatures(
+  { signers, minimum }: NonNullable<Story['statement']>,
+  constants: ConstantsByRound,
+): string {
+  const subject = signers.length === 1 ? '1 signer has' : `${signers.length} signers have`
+  const quorum = minimum === undefined ? '' : `, and a quorum requires ${minimum}`
+  const labels = signers.map((signer) => formatSignerLabel(constants, signer as Address))
+  return `${subject} signed${quorum}: ${labels.join(', ')}.`
+}
+
+function describePhase(
+  phase: Exclude<Story['phase'], 'committed' | 'unknown'>,
+  expiresAtMs: number,
+  { quietEndsInMs = 0, databaseProblem }: StatementContext,
+): string {
+  const dueIn = formatWholeSeconds(quietEndsInMs)
+  switch (phase) {
+    case 'collecting':
+      return `It has no quorum yet, and will expire at ${formatUtcTime(expiresAtMs)} unless it reaches one.`
+    case 'quorum':
+      return `It has a quorum. Its row is due in ${dueIn}, or later if another signature arrives.`
+    case 'closed':
+      if (quietEndsInMs > 0) return `It has a quorum and accepts no more signatures. Its row is due in ${dueIn}.`
+      if (databaseProblem !== undefined) {
+        return toSentence(`its row is due, but this node cannot write to the database: ${databaseProblem}`)
+      }
+      return 'Its quiet period is over, and its row is being written by this node or by another one.'
+    case 'disputed':
+      return (
+        'It does not count, because another statement from the same proposer also reached a quorum in this round. Do not ' +
+        'rely on either.'
+      )
+    case 'parked':
+      return 'It has a quorum, but the database permanently rejected its row. The reason is in the log of this node.'
+    case 'expired':
+      return `It expired at ${formatUtcTime(expiresAtMs)} without reaching a quorum. Later rounds are not affected.`
+  }
+}
+
+/** Describes the result of looking up the statement in the table. Returns undefined if there is nothing to add. */
+function describeRow(phase: Story['phase'], row: RowLookupResult): string | undefined {
+  if (typeof row === 'object') {
+    const signatures = formatCount(row.attestation.signatures.size, 'signature')
+    return `Committed at ${formatUtcTime(row.createdAtMs)} with ${signatures}.`
+  }
+
+  if (phase === 'committed') {
+    if (row === 'unavailable') return 'It was committed. The database is not responding.'
+    if (row === 'no table') return 'It was committed.'
+    return 'It was committed, but its row is no longer in the table, so it must have been deleted or changed.'
+  }
+  if (row === 'unavailable') return 'The database is not responding, so this node cannot tell whether it was committed.'
+  if (row === 'no row' && phase === 'unknown') return 'The table has no row for it.'
+  return undefined
+}
+
+const CONNECTION_DESCRIPTIONS = {
   direct: 'connected directly',
   relayed: 'connected through a relay',
   indirect: 'reached through other nodes',
 } as const
 
-type AbsenceReason = 'late' | 'silent' | 'not-connected' | 'never-heard'
+const MAY_BE_INCOMPATIBLE = 'it may be a connected peer whose messages this node cannot read'
 
-/** What is known of a signer whose signature is missing. */
-interface Absence {
-  /** Undefined if its node has sent no status. */
+/** What we know about a signer that has neither signed a statement in time nor refused it. */
+interface AbsentSigner {
+  /** The signer's node, or undefined if we have never received a status message from it. */
   readonly node: ApiJson<'Node'> | undefined
-  readonly isOwn: boolean
-  /** When its signature came after the set had closed, wall clock in milliseconds. */
+  /** Whether the signer is this node. */
+  readonly isLocal: boolean
+  /** When its signature arrived, as a Unix timestamp, if that was after the statement had stopped accepting signatures. */
   readonly lateAtMs: number | undefined
+  /** The statement's proposer. */
   readonly proposer: Address
   readonly nowMs: number
-  /** Whether connected peers send messages that this node cannot read or rejects. */
+  /** Whether any connected peer sends messages that this node rejects or can't read. */
   readonly hasIncompatiblePeers: boolean
 }
 
-/** Why a signer that did not refuse has not signed: a code, and the end of a sentence about it. */
-export function describeAbsence(absence: Absence): readonly [reason: AbsenceReason, text: string] {
-  const { node, isOwn, lateAtMs, proposer, nowMs, hasIncompatiblePeers } = absence
+interface AbsenceExplanation {
+  /** The code for the API. */
+  readonly reason: 'late' | 'silent' | 'not-connected' | 'never-heard'
+  /** The rest of a sentence that starts with the signer's name. */
+  readonly text: string
+}
+
+/** Explains why a signature is missing, if the signer hasn't sent a refusal that says why. */
+export function describeAbsence(signer: AbsentSigner): AbsenceExplanation {
+  const { node, isLocal, lateAtMs, hasIncompatiblePeers } = signer
   if (lateAtMs !== undefined) {
-    const at = formatUtcTime(lateAtMs)
-    return ['late', `signed late: its signature arrived at ${at}, after the statement had stopped accepting signatures`]
+    const arrivedAt = formatUtcTime(lateAtMs)
+    const text = `signed late: its signature arrived at ${arrivedAt}, after the statement had stopped accepting signatures`
+    return { reason: 'late', text }
   }
-  if (isOwn)
-    return [
-      'silent',
-      'is this node, and has not signed: either it is waiting for its turn, or the reason is in its log',
-    ]
-  const maybeIncompatible = hasIncompatiblePeers
-    ? ': it may be a connected peer whose messages this node cannot read'
-    : ''
-  if (node === undefined)
-    return ['never-heard', `has sent no status message since this node started${maybeIncompatible}`]
-  const { signer, state, heardAgoMs, lostTime, received } = node
+  if (isLocal) {
+    const text = 'is this node, and has not signed: either it is waiting for its turn, or the reason is in its log'
+    return { reason: 'silent', text }
+  }
+  if (node === undefined) {
+    const text = 'has sent no status message since this node started'
+    return { reason: 'never-heard', text: hasIncompatiblePeers ? `${text}: ${MAY_BE_INCOMPATIBLE}` : text }
+  }
+  return describeAbsentNode(node, signer)
+}
+
+/** Explains a missing signature from what we know about the node's connection and its last status message. */
+function describeAbsentNode(
+  node: ApiJson<'Node'>,
+  { proposer, nowMs, hasIncompatiblePeers }: AbsentSigner,
+): AbsenceExplanation {
   const connection = node.connection ?? 'direct'
-  const lastStatus = formatUtcTime(nowMs - heardAgoMs)
-  if (lostTime !== null) {
-    return [
-      'not-connected',
-      `disconnected at ${formatUtcTime(Date.parse(lostTime))}, and has sent no status message since`,
-    ]
+  const lastStatusAt = formatUtcTime(nowMs - node.heardAgoMs)
+  if (node.lostTime !== null) {
+    const disconnectedAt = formatUtcTime(Date.parse(node.lostTime))
+    return { reason: 'not-connected', text: `disconnected at ${disconnectedAt}, and has sent no status message since` }
   }
-  if (state === 'gone') {
+
+  if (node.state === 'gone') {
+    const silence = `has sent no status message since ${lastStatusAt}`
     if (connection === 'direct' || connection === 'relayed') {
-      return ['silent', `is ${CONNECTIONS[connection]}, and has sent no status message since ${lastStatus}`]
+      return { reason: 'silent', text: `is ${CONNECTION_DESCRIPTIONS[connection]}, and ${silence}` }
     }
-    return hasIncompatiblePeers
-      ? ['silent', `has sent no status message since ${lastStatus}${maybeIncompatible}`]
-      : ['not-connected', `is not connected, and has sent no status message since ${lastStatus}`]
+    if (hasIncompatiblePeers) return { reason: 'silent', text: `${silence}: ${MAY_BE_INCOMPATIBLE}` }
+    return { reason: 'not-connected', text: `is not connected, and ${silence}` }
   }
+
   if (connection === 'none') {
-    const why = 'no node forwards prices between it and this node'
-    return ['not-connected', `is known but not connected: its status message arrived at ${lastStatus}, but ${why}`]
+    const text =
+      `is known but not connected: its status message arrived at ${lastStatusAt}, but no node forwards prices between it ` +
+      'and this node'
+    return { reason: 'not-connected', text }
   }
-  // A status counts only some of many signers.
-  const mayHaveReceived =
-    signer === proposer ||
-    received === null ||
-    received.length >= MAX_REPORTED_SIGNERS ||
-    received.some((count) => count.signer === proposer)
-  const missed = mayHaveReceived ? '' : ', had received nothing from the proposer by then'
-  return [
-    'silent',
-    `is ${CONNECTIONS[connection]}, sent its last status message at ${lastStatus}${missed}, and has neither signed nor refused`,
-  ]
+
+  const clauses = [`is ${CONNECTION_DESCRIPTIONS[connection]}`, `sent its last status message at ${lastStatusAt}`]
+  if (hasReceivedNothingFrom(node, proposer)) clauses.push('had received nothing from the proposer by then')
+  return { reason: 'silent', text: `${clauses.join(', ')}, and has neither signed nor refused` }
+}
+
+/** Whether the node's last status message shows for certain that it had received nothing from the proposer. */
+function hasReceivedNothingFrom({ signer, received }: ApiJson<'Node'>, proposer: Address): boolean {
+  if (signer === proposer || received === null) return false
+  // A status only has room for a limited number of signers, so a full list may be incomplete.
+  if (received.length >= MAX_REPORTED_SIGNERS) return false
+  return !received.some((entry) => entry.signer === proposer)
 }
 
 export function formatWholeSeconds(ms: number): string {
   return `${Math.ceil(ms / 1_000)} s`
 }
 
-/** What signers did that did not sign, by reason; every other reason means that they did not respond. */
-const ABSENCES: Readonly<Record<string, string>> = {
+/** Short descriptions of why a signer didn't sign, by reason code. Any other code means that the signer didn't respond. */
+const ABSENCE_SUMMARIES: Readonly<Record<string, string>> = {
   ...REFUSAL_DESCRIPTIONS,
   'not-needed': 'not needed',
   late: 'signed too late',
 }
 
-const ENDS: Readonly<Partial<Record<Story['phase'], string>>> = {
+/** Why a round can have no price even though one of its statements reached a quorum, by that statement's phase. */
+const FAILURES_AFTER_QUORUM: Readonly<Partial<Record<Story['phase'], string>>> = {
   committed: 'the price was written, but has since been deleted or disputed',
   disputed: 'a signer signed two prices',
   parked: 'the database rejected the price',
 }
 
-interface FailureOptions {
-  /** Why this node proposed no price; undefined if it did, or does not propose any. */
-  readonly own: string | undefined
-  readonly nameOf: (signer: string) => string
-  /** Whether the table cannot be written now. */
-  readonly isTableAway: boolean
+interface RoundFailureContext {
+  /** Returns how the message refers to a signer. */
+  readonly formatSigner: (signer: Address) => string
+  /** Why this node failed to propose a price. It is undefined if it did propose one, or isn't a signer. */
+  readonly localFailure: string | undefined
+  readonly isDatabaseDown: boolean
 }
 
-/** Why a pair has no price in a round. @param statements - of the pair and round that are known */
+/**
+ * Explains why a pair has no price in a round. The result is written to follow a colon.
+ *
+ * @param statements - all known statements for that pair and round
+ */
 export function describeRoundFailure(
   statements: readonly Story[],
-  { own, nameOf, isTableAway }: FailureOptions,
+  { formatSigner, localFailure, isDatabaseDown }: RoundFailureContext,
 ): string {
-  const ended = statements.map(({ phase }) => ENDS[phase]).find((text) => text !== undefined)
-  if (ended !== undefined) return ended
-  if (statements.some(({ phase }) => phase === 'quorum' || phase === 'closed'))
-    return `the price is signed, and will be written ${isTableAway ? 'when the database is available again' : 'soon'}`
-  const [nearest] = statements.toSorted((a, b) => a.missing.length - b.missing.length)
-  if (nearest === undefined)
-    return `no signer proposed a price${own === undefined ? '' : `; this node reports: ${own}`}`
-  const absences = nearest.missing.map(({ signer, reason }) => {
-    return { did: ABSENCES[reason] ?? 'no response', name: nameOf(signer) }
-  })
-  return ['too few signatures', ...(absences.length === 0 ? [] : [formatAbsences(absences)])].join('; ')
+  for (const { phase } of statements) {
+    const failure = FAILURES_AFTER_QUORUM[phase]
+    if (failure !== undefined) return failure
+  }
+  if (statements.some(({ phase }) => phase === 'quorum' || phase === 'closed')) {
+    const when = isDatabaseDown ? 'when the database is available again' : 'soon'
+    return `the price is signed, and will be written ${when}`
+  }
+
+  const [closestToQuorum] = statements.toSorted((a, b) => a.missing.length - b.missing.length)
+  if (closestToQuorum === undefined) {
+    if (localFailure === undefined) return 'no signer proposed a price'
+    return `no signer proposed a price; this node reports: ${localFailure}`
+  }
+
+  const absences = closestToQuorum.missing.map(({ signer, reason }) => ({
+    did: ABSENCE_SUMMARIES[reason] ?? 'no response',
+    name: formatSigner(signer as Address),
+  }))
+  if (absences.length === 0) return 'too few signatures'
+  return `too few signatures; ${formatAbsences(absences)}`
 }

@@ -4,6 +4,7 @@ import type { NodeActivity } from '../core/events.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
 import { waitAtMost } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
+import { getOrInsert } from '../lib/memoize.ts'
 import { toSentence, formatList, formatUtcTime } from '../lib/text.ts'
 import type { MonitoredNode } from '../monitoring/monitored-node.ts'
 import {
@@ -17,13 +18,15 @@ import { RoundGaps } from '../monitoring/round-gaps.ts'
 import { type MissedPair, SignerActivity } from '../monitoring/signer-activity.ts'
 import type { Address } from '../protocol/address.ts'
 import { type ConstantsByRound, getConstantsAtTime, formatSignerLabel } from '../protocol/network.ts'
-import { type Round, getRoundAt } from '../protocol/statement.ts'
+import { type Attestation, type Round, getRoundAt } from '../protocol/statement.ts'
 import { describeRoundFailure } from './explanation-text.ts'
 import type { RoundExplainer } from './round-explainer.ts'
 import type { StatementExplainer } from './statement-explainer.ts'
 
-/** A health check waits this long for the database, which is well within the timeouts of monitors. */
+/** A health check waits this long for the database, which is well within the timeouts of monitoring tools. */
 const CHECK_TIMEOUT_MS = 2_000
+/** How many characters of a signer's address are shown when a log line lists several signers. */
+const SHORT_ADDRESS_LENGTH = 10
 
 /** The part of a node's health that goes beyond readiness. */
 export type PriceProblems = Pick<ApiJson<'Health'>, 'problems' | 'notSigning'>
@@ -32,8 +35,8 @@ type Problem = PriceProblems['problems'][number]
 
 export interface PriceHealthOptions extends Pick<Components, 'clock' | 'logger'> {
   readonly constants: ConstantsByRound
-  /** The signer of this node. */
-  readonly own: Address
+  /** This node's signer. */
+  readonly localSigner: Address
   readonly writer: Pick<MonitoredNode['writer'], 'getProblem'>
   readonly prices: Pick<PriceReader, 'getLatestRounds'>
   readonly nodes: () => readonly ApiJson<'Node'>[]
@@ -41,85 +44,101 @@ export interface PriceHealthOptions extends Pick<Components, 'clock' | 'logger'>
   readonly rounds: Pick<RoundExplainer, 'explain'>
 }
 
-/** Reports overdue prices and signers that have stopped signing, with the causes that `why` gives. */
+/** Pairs whose prices stopped in the same round for the same reason, and which therefore share one message. */
+interface OverdueGroup {
+  readonly firstPrice: OverduePrice
+  readonly cause: string
+  readonly pairs: string[]
+}
+
+/** Reports overdue prices and signers that have stopped signing, with the same explanations as `gossip-price why`. */
 export class PriceHealth {
   readonly #options: PriceHealthOptions
-  readonly #prices: OverduePrices
-  readonly #signers = new SignerActivity()
-  readonly #gaps = new RoundGaps()
-  /** By pair: why this node has not proposed a price since it last observed one. */
+  readonly #overduePrices: OverduePrices
+  readonly #signerActivity = new SignerActivity()
+  readonly #roundGaps = new RoundGaps()
+  /** For each pair, why this node is currently failing to propose a price. An entry is removed when the node observes a price. */
   readonly #proposalFailures = new Map<string, string>()
   #overdueProblems: readonly Problem[] = []
   #refreshing: Promise<void> | undefined
+  /** The inactive signers that have already been logged. */
   #loggedSigners: ReadonlySet<string> = new Set()
 
   constructor(options: PriceHealthOptions) {
     this.#options = options
-    this.#prices = new OverduePrices({ ...options, isTableDown: () => this.#isTableDown })
+    this.#overduePrices = new OverduePrices({ ...options, isTableDown: () => this.#isDatabaseDown() })
   }
 
+  /** Call this with every event of the node. */
   handle(activity: NodeActivity): void {
-    if (activity.kind === 'observed') this.#proposalFailures.delete(activity.observation.pair)
-    if (activity.kind === 'not-proposed') this.#proposalFailures.set(activity.pair, activity.reason)
-    if (activity.kind === 'table' && activity.event.kind === 'committed') {
-      for (const { attestation } of activity.event.rows) {
-        if (attestation === undefined) {
-          this.#prices.recordUnknownRow()
-          continue
-        }
-        this.#prices.recordRow(attestation.statement)
-        this.#gaps.recordRow(attestation.statement)
+    if (activity.kind === 'observed') {
+      this.#proposalFailures.delete(activity.observation.pair)
+    } else if (activity.kind === 'not-proposed') {
+      this.#proposalFailures.set(activity.pair, activity.reason)
+    } else if (activity.kind === 'table' && activity.event.kind === 'committed') {
+      for (const { attestation } of activity.event.rows) this.#recordRow(attestation)
+    } else if (activity.kind === 'engine') {
+      for (const effect of activity.effects) {
+        if (effect.kind === 'moved' && effect.to === 'closed') this.#signerActivity.recordQuorum(effect.held)
       }
-    }
-    if (activity.kind !== 'engine') return
-    for (const effect of activity.effects) {
-      if (effect.kind === 'moved' && effect.to === 'closed') this.#signers.recordQuorum(effect.held)
     }
   }
 
   /** Keeps {@link getProblems} up to date. Call it every few seconds. */
   tick(): void {
     const { clock, constants, nodes } = this.#options
-    const reachable = nodes().filter(isReachableSigner)
+    const reachableNodes = nodes().filter(isReachableSigner)
+    const reachableSigners = reachableNodes.map(({ signer }) => signer as Address)
     const { pairs } = getConstantsAtTime(constants, clock.now().wallMs)
-    this.#signers.watch(
-      reachable.map(({ signer }) => signer as Address),
-      pairs,
-    )
+    this.#signerActivity.watch(reachableSigners, pairs)
+
     this.#logNewlyInactiveSigners()
-    if (this.#prices.needsRefresh()) void this.#refresh({ mayUseConfirmations: true })
+    if (this.#overduePrices.needsRefresh()) void this.#refresh({ mayUseConfirmations: true })
   }
 
-  /** Queries the table now. If the database is slow, the result arrives in {@link getProblems} after this has resolved. */
+  /** Queries the table now. If the database is slow, this resolves early, and {@link getProblems} gets the result later. */
   async check(): Promise<void> {
     await waitAtMost(this.#options.clock, CHECK_TIMEOUT_MS, this.#refresh({ mayUseConfirmations: false }))
   }
 
   getProblems(): PriceProblems {
-    const notSigning = Array.from(this.#signers.findInactiveSigners(), ([signer, missed]) => ({
+    const notSigning = Array.from(this.#signerActivity.findInactiveSigners(), ([signer, missedPairs]) => ({
       signer,
-      pairs: missed.map(({ pair }) => pair),
-      sentence: this.#describeInactiveSigner(signer, missed),
+      pairs: missedPairs.map(({ pair }) => pair),
+      sentence: this.#describeInactiveSigner(signer, missedPairs),
     }))
+
     const problems = [...this.#overdueProblems]
-    const { readError } = this.#prices
+    const { readError } = this.#overduePrices
     // During an outage, the readiness check already reports the same error.
-    if (readError !== undefined && !this.#isTableDown) {
+    if (readError !== undefined && !this.#isDatabaseDown()) {
       const sentence = toSentence(`prices cannot be read from the database: ${readError}`)
       problems.push({ code: 'unreadable', pairs: [], sentence })
     }
-    const self = notSigning.find(({ signer }) => signer === this.#options.own)
-    if (self !== undefined) problems.push({ code: 'not-signing', pairs: self.pairs, sentence: self.sentence })
+
+    // Another signer's inactivity doesn't make this node unhealthy, but its own does.
+    const local = notSigning.find(({ signer }) => signer === this.#options.localSigner)
+    if (local !== undefined) problems.push({ code: 'not-signing', pairs: local.pairs, sentence: local.sentence })
     return { problems, notSigning }
   }
 
-  /** What the operator should know about the prices, although it does not make the node unhealthy. */
+  /** Returns warnings about the prices that the operator should see, but that don't make the node unhealthy. */
   getWarnings(): readonly string[] {
     const { clock, constants } = this.#options
-    return this.#gaps.getWarnings(getRoundAt(clock.now().wallMs, constants.intervalMs))
+    return this.#roundGaps.getWarnings(getRoundAt(clock.now().wallMs, constants.intervalMs))
   }
 
-  get #isTableDown(): boolean {
+  /** @param attestation - undefined if another node wrote the row, and we only know its id */
+  #recordRow(attestation: Attestation | undefined): void {
+    if (attestation === undefined) {
+      this.#overduePrices.recordUnknownRow()
+      return
+    }
+    this.#overduePrices.recordRow(attestation.statement)
+    this.#roundGaps.recordRow(attestation.statement)
+  }
+
+  #isDatabaseDown(): boolean {
     return this.#options.writer.getProblem() !== undefined
   }
 
@@ -133,88 +152,99 @@ export class PriceHealth {
 
   async #updateOverdueProblems(options: RefreshOptions): Promise<void> {
     try {
-      await this.#prices.refresh(options)
-      this.#overdueProblems = this.#describeOverdue(this.#prices.overdue)
+      await this.#overduePrices.refresh(options)
+      this.#overdueProblems = this.#describeOverdue(this.#overduePrices.overdue)
     } catch (error) {
       this.#options.logger.error('The health check failed. Please report this', { error })
     }
   }
 
-  /** Pairs that stopped in the same round for the same reason share one sentence. */
-  #describeOverdue(overdue: readonly OverduePrice[]): readonly Problem[] {
-    if (overdue.length === 0) return []
+  #describeOverdue(overduePrices: readonly OverduePrice[]): readonly Problem[] {
+    if (overduePrices.length === 0) return []
     const { constants, rounds } = this.#options
-    const round = this.#lastDueRound()
-    // The table has no usable row for an overdue pair in that round.
+    const round = this.#getLastDueRound()
+    // An overdue pair has no usable row in that round, so we can pass an empty page instead of querying the table.
     const { statements } = rounds.explain(round, { prices: [], next: undefined })
-    const explained = overdue.map((price) => {
-      const cause = describeRoundFailure(
-        statements.filter(({ statement }) => statement?.pair === price.pair),
-        {
-          own: this.#proposalFailures.get(price.pair),
-          nameOf: (signer) => formatSignerLabel(constants, signer as Address),
-          isTableAway: this.#isTableDown,
-        },
-      )
+
+    const groups = new Map<string, OverdueGroup>()
+    for (const price of overduePrices) {
+      const pairStatements = statements.filter(({ statement }) => statement?.pair === price.pair)
+      const cause = describeRoundFailure(pairStatements, {
+        formatSigner: (signer) => formatSignerLabel(constants, signer),
+        localFailure: this.#proposalFailures.get(price.pair),
+        isDatabaseDown: this.#isDatabaseDown(),
+      })
       const stoppedInRound = getRoundAt(price.newestAtMs ?? price.watchedSinceMs, constants.intervalMs)
-      return { price, cause, key: `${stoppedInRound} ${cause}` }
-    })
-    const groups = Map.groupBy(explained, ({ key }) => key)
-    return [...groups.values()].flatMap(([first, ...others]) => {
-      if (first === undefined) return []
-      const pairs = [first, ...others].map(({ price }) => price.pair)
-      const { newestAtMs, watchedSinceMs } = first.price
-      const subject = `${formatList(pairs, Infinity)} ${pairs.length === 1 ? 'is' : 'are'} overdue`
-      const age =
-        newestAtMs === undefined
-          ? `no price has been written since ${formatUtcTime(watchedSinceMs)}`
-          : `the newest price in the table is from ${formatUtcTime(newestAtMs)}`
-      const sentence = `${subject}: ${age}. ${toSentence(`round ${round}: ${first.cause}`)} ${formatWhyHint(round)}`
-      return [{ code: 'overdue' as const, pairs, sentence }]
-    })
+      const group = getOrInsert(groups, `${stoppedInRound} ${cause}`, () => ({ firstPrice: price, cause, pairs: [] }))
+      group.pairs.push(price.pair)
+    }
+    return Array.from(groups.values(), (group) => toOverdueProblem(group, round))
   }
 
-  /** The newest round whose price should be in the table by now. It need not have ended. */
-  #lastDueRound(): Round {
+  /** Returns the newest round whose price should be in the table by now. That round may still be running. */
+  #getLastDueRound(): Round {
     const { clock, constants } = this.#options
     const { wallMs } = clock.now()
+    // Round 0 starts at time 0, so this is the delay from the start of any round.
     const delayMs = getPriceExpectedAtMs(0 as Round, getConstantsAtTime(constants, wallMs)) + WRITE_ALLOWANCE_MS
     return getRoundAt(wallMs - delayMs, constants.intervalMs)
   }
 
-  #describeInactiveSigner(signer: Address, missed: readonly MissedPair[]): string {
-    const { constants, own } = this.#options
-    const who = signer === own ? 'This node' : `Signer ${formatSignerLabel(constants, signer)}`
-    const pairs = formatList(missed.map(({ pair }) => pair))
-    const summary = `${who} is online but not signing ${pairs}: the others have reached a quorum without it for several rounds.`
-    const [example] = missed
-    if (example === undefined) return summary
-    return [summary, this.#explainAbsence(signer, example) ?? [], formatWhyHint(example.lastRound)].flat().join(' ')
+  #describeInactiveSigner(signer: Address, missedPairs: readonly MissedPair[]): string {
+    const { constants, localSigner } = this.#options
+    const subject = signer === localSigner ? 'This node' : `Signer ${formatSignerLabel(constants, signer)}`
+    const pairs = formatList(missedPairs.map(({ pair }) => pair))
+    const sentences = [
+      `${subject} is online but not signing ${pairs}: the others have reached a quorum without it for several rounds.`,
+    ]
+
+    const [example] = missedPairs
+    if (example !== undefined) {
+      const explanation = this.#explainAbsence(signer, example)
+      if (explanation !== undefined) sentences.push(explanation)
+      sentences.push(formatWhyHint(example.lastRound))
+    }
+    return sentences.join(' ')
   }
 
   #explainAbsence(signer: Address, { pair, lastStatement }: MissedPair): string | undefined {
-    const { constants, own, statements } = this.#options
-    const failure = signer === own ? this.#proposalFailures.get(pair) : undefined
-    if (failure !== undefined) return toSentence(`it is not proposing a price: ${failure}`)
+    const { constants, localSigner, statements } = this.#options
+    const localFailure = signer === localSigner ? this.#proposalFailures.get(pair) : undefined
+    if (localFailure !== undefined) return toSentence(`it is not proposing a price: ${localFailure}`)
+
     const { missing } = statements.explain(lastStatement, 'no table')
-    return missing
-      .find((absence) => absence.signer === signer)
-      ?.sentence.replace(formatSignerLabel(constants, signer), 'It')
+    const absence = missing.find((entry) => entry.signer === signer)
+    // The previous sentence has already named the signer.
+    return absence?.sentence.replace(formatSignerLabel(constants, signer), 'It')
   }
 
   /** Nothing else logs this condition, because every round still has a price. */
   #logNewlyInactiveSigners(): void {
-    const { notSigning } = this.getProblems()
     const { constants, logger } = this.#options
+    const { notSigning } = this.getProblems()
     const [first, ...others] = notSigning.filter(({ signer }) => !this.#loggedSigners.has(signer))
     if (first !== undefined) {
-      const names = formatList(others.map(({ signer }) => formatSignerLabel(constants, signer as Address, 10)))
-      const alsoInactive =
-        others.length === 0 ? '' : ` Also not signing: ${names}. "gossip-price health" gives the reasons.`
-      logger.warn(first.sentence + alsoInactive)
+      let message = first.sentence
+      if (others.length > 0) {
+        const labels = others.map(({ signer }) => formatSignerLabel(constants, signer as Address, SHORT_ADDRESS_LENGTH))
+        message += ` Also not signing: ${formatList(labels)}. "gossip-price health" gives the reasons.`
+      }
+      logger.warn(message)
     }
     this.#loggedSigners = new Set(notSigning.map(({ signer }) => signer))
   }
+}
+
+function toOverdueProblem({ firstPrice, cause, pairs }: OverdueGroup, round: Round): Problem {
+  const subject = `${formatList(pairs, Infinity)} ${pairs.length === 1 ? 'is' : 'are'} overdue`
+  const explanation = toSentence(`round ${round}: ${cause}`)
+  const sentence = `${subject}: ${describeNewestPrice(firstPrice)}. ${explanation} ${formatWhyHint(round)}`
+  return { code: 'overdue', pairs, sentence }
+}
+
+function describeNewestPrice({ newestAtMs, watchedSinceMs }: OverduePrice): string {
+  if (newestAtMs === undefined) return `no price has been written since ${formatUtcTime(watchedSinceMs)}`
+  return `the newest price in the table is from ${formatUtcTime(newestAtMs)}`
 }
 
 function formatWhyHint(round: Round): string {

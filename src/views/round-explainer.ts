@@ -9,38 +9,37 @@ import { toSentence, formatCount, formatUtcTime } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
 import { formatSignerLabel } from '../protocol/network.ts'
 import type { PriceStatement, Round } from '../protocol/statement.ts'
-import { explainLeftOut, describeRoundFailure } from './explanation-text.ts'
+import { type Story, describeRoundFailure, explainLeftOut } from './explanation-text.ts'
 import type { StatementExplainer, StatementExplainerOptions } from './statement-explainer.ts'
 
-/** Rounds that can be explained. */
-const ROUNDS_LIMIT = 1_024
+const MAX_REMEMBERED_ROUNDS = 1_024
 
-/** What this node saw of a round. */
-interface RoundNotes {
-  /** Statements that arrived. */
-  arrived: number
-  /** Why this node had no price, or did not propose it, by pair. */
-  readonly faults: Map<string, string>
-  /** The most peers of the network that were connected at once; undefined when that was never checked. */
-  mostPeers?: number
-  /** Why a quorum was out of reach during the whole round; undefined when it was not. */
-  reachFault?: string | undefined
+/** What this node observed during a round. */
+interface RoundRecord {
+  /** The number of statements that arrived. */
+  statementCount: number
+  /** For each pair, why this node didn't propose a price. */
+  readonly proposalFailures: Map<string, string>
+  /** The largest number of peers that were connected at once, or undefined if that was never checked. */
+  maxPeerCount?: number
+  /** Why too few signers were reachable for a quorum, if that was the case during the whole round. */
+  reachProblem?: string | undefined
 }
 
-interface RoundExplainerOptions extends Pick<StatementExplainerOptions, 'clock' | 'constants' | 'own'> {
+interface RoundExplainerOptions extends Pick<StatementExplainerOptions, 'clock' | 'constants' | 'localSigner'> {
   readonly node: Pick<StatementExplainerOptions['node'], 'writer'>
   readonly statements: Pick<StatementExplainer, 'listIdsInRound' | 'explain'>
-  /** Those of which the table lacks signed prices; undefined if the node signs no days. */
+  /** The rounds whose signed prices are missing from the table. It is undefined if the node doesn't sign days. */
   readonly incompleteRounds: Pick<IncompleteRoundsMonitor, 'getRounds'> | undefined
 }
 
-type Stories = readonly ApiJson<'Story'>[]
+type RoundExplanation = ApiJson<'RoundStory'>
 
-/** Explains what came of a round, and why it has no price. */
+/** Records what happens in each round, so that `gossip-price why ROUND` can explain the outcome, and especially a missing price. */
 export class RoundExplainer {
   readonly #options: RoundExplainerOptions
   readonly #startedAtMs: number
-  readonly #rounds = new RecentMap<Round, RoundNotes>({ limit: ROUNDS_LIMIT })
+  readonly #records = new RecentMap<Round, RoundRecord>({ limit: MAX_REMEMBERED_ROUNDS })
 
   constructor(options: RoundExplainerOptions) {
     this.#options = options
@@ -48,127 +47,183 @@ export class RoundExplainer {
   }
 
   recordStatement({ round, pair, proposer }: Pick<PriceStatement, 'round' | 'pair' | 'proposer'>): void {
-    const notes = this.#notesOf(round)
-    notes.arrived += 1
-    // This node has proposed a price after all.
-    if (proposer === this.#options.own) notes.faults.delete(pair)
+    const record = this.#getOrCreateRecord(round)
+    record.statementCount += 1
+    // An earlier failure no longer matters once this node has proposed a price.
+    if (proposer === this.#options.localSigner) record.proposalFailures.delete(pair)
   }
 
-  /** @param reason - why this node proposes no price of `pair` */
+  /** Records why this node didn't propose a price for a pair. */
   recordNotProposed(round: Round, pair: string, reason: string): void {
-    this.#notesOf(round).faults.set(pair, reason)
+    this.#getOrCreateRecord(round).proposalFailures.set(pair, reason)
   }
 
-  /** Takes note of the connections of this node at some time of the round. */
-  recordConnections(round: Round, peers: number, reachFault: string | undefined): void {
-    const notes = this.#notesOf(round)
-    const isFirst = notes.mostPeers === undefined
-    notes.mostPeers = Math.max(notes.mostPeers ?? 0, peers)
-    // Once enough signers could be reached, the reason is another one.
-    if (isFirst || notes.reachFault !== undefined) notes.reachFault = reachFault
+  /** Records a sample of this node's connections. Call it periodically. */
+  recordConnections(round: Round, peerCount: number, reachProblem: string | undefined): void {
+    const record = this.#getOrCreateRecord(round)
+    const isFirstSample = record.maxPeerCount === undefined
+    record.maxPeerCount = Math.max(record.maxPeerCount ?? 0, peerCount)
+    // If enough signers were reachable even once, then reachability doesn't explain the round's failure.
+    if (isFirstSample || record.reachProblem !== undefined) record.reachProblem = reachProblem
   }
 
-  /** @param page - what the table has of the round; undefined when the database does not answer */
-  explain(round: Round, page: PricePage | undefined): ApiJson<'RoundStory'> {
-    const { clock, constants, statements: explanations, incompleteRounds } = this.#options
-    const notes = this.#rounds.get(round)
-    const [startMs, endMs] = [round * constants.intervalMs, (round + 1) * constants.intervalMs]
-    const remembered = explanations.listIdsInRound(round)
-    const rows = new Map(page?.prices.map((row) => [row.attestation.id, row]))
-    const isComplete = page !== undefined && page.next === undefined
-    const statements = Array.from(new Set([...remembered, ...rows.keys()]), (id) =>
-      explanations.explain(id, rows.get(id) ?? (isComplete ? 'no row' : 'no table')),
-    )
-    const incomplete = incompleteRounds?.getRounds().flatMap((each) => (each.round === round ? [each.pair] : [])) ?? []
-    const inTable =
-      page === undefined
-        ? 'The database is not responding, so this node cannot tell whether the round has prices.'
-        : `The table has ${isComplete ? '' : 'at least '}${rows.size === 0 ? 'no prices' : formatCount(rows.size, 'price')} for this round.`
+  /** @param page - the round's rows from the table, or undefined if the database isn't responding */
+  explain(round: Round, page: PricePage | undefined): RoundExplanation {
+    const { clock, constants, statements: statementExplainer, incompleteRounds } = this.#options
+    const record = this.#records.get(round)
+    const startMs = round * constants.intervalMs
+    const endMs = startMs + constants.intervalMs
+    const nowMs = clock.now().wallMs
+
+    // The statements that this node remembers come first, followed by those that are only in the table.
+    const rememberedIds = statementExplainer.listIdsInRound(round)
+    const rowsById = new Map(page?.prices.map((row) => [row.attestation.id, row]))
+    const hasAllRows = page !== undefined && page.next === undefined
+    const resultIfNoRow = hasAllRows ? 'no row' : 'no table'
+    const ids = new Set([...rememberedIds, ...rowsById.keys()])
+    const statements = Array.from(ids, (id) => statementExplainer.explain(id, rowsById.get(id) ?? resultIfNoRow))
+    const rememberedStatements = statements.slice(0, rememberedIds.length)
+
+    const incompletePairs = (incompleteRounds?.getRounds() ?? [])
+      .filter((incomplete) => incomplete.round === round)
+      .map(({ pair }) => pair)
+
     return {
       round,
       startTime: formatApiTime(startMs),
       endTime: formatApiTime(endMs),
-      known: notes !== undefined || clock.now().wallMs < startMs || incomplete.length > 0 || statements.length > 0,
+      known: record !== undefined || nowMs < startMs || incompletePairs.length > 0 || statements.length > 0,
       sentences: [
-        ...this.#describe(round, notes, statements.slice(0, remembered.length)),
-        ...statements.flatMap((story) => this.#describeLeftOut(story)),
-        ...incomplete.map((pair) => `The database is missing ${pair} prices that were signed in this round.`),
-        inTable,
+        ...this.#describeRound(round, record, rememberedStatements),
+        ...this.#describeLeftOutProposals(statements),
+        ...incompletePairs.map((pair) => `The database is missing ${pair} prices that were signed in this round.`),
+        describeTable(page, rowsById.size),
       ],
       statements,
-      failures: clock.now().wallMs < endMs ? [] : this.#failures(round, statements, incomplete),
+      failures: nowMs < endMs ? [] : this.#listFailures(round, statements, incompletePairs),
     }
   }
 
-  #describeLeftOut({ statement, leftOut }: ApiJson<'Story'>): readonly string[] {
-    if (statement === undefined || leftOut === undefined) return []
-    const proposer = formatSignerLabel(this.#options.constants, statement.proposer as Address)
-    return [explainLeftOut(`The proposal of ${statement.pair} at ${statement.price} by ${proposer}`, leftOut)]
+  #getOrCreateRecord(round: Round): RoundRecord {
+    return getOrInsert(this.#records, round, () => ({ statementCount: 0, proposalFailures: new Map() }))
   }
 
-  /** Why pairs have no price. */
-  #failures(round: Round, statements: Stories, incomplete: readonly string[]): ApiJson<'RoundStory'>['failures'] {
-    const { constants, node } = this.#options
-    const notes = this.#rounds.get(round)
-    const nameOf = (signer: string): string => formatSignerLabel(constants, signer as Address)
-    const isTableAway = node.writer.getProblem() !== undefined
-    const wasOff = round * constants.intervalMs < this.#startedAtMs
-    const unknown = `the reason is unknown, because this node ${wasOff ? 'was started later' : 'only remembers more recent rounds'}`
-    return constants.at(round).pairs.flatMap((pair) => {
-      const those = statements.filter(({ statement }) => statement?.pair === pair)
-      if (those.some(({ phase, price }) => price !== undefined && phase === 'committed')) return []
-      if (incomplete.includes(pair)) return { pair, reason: 'the price was signed, but is missing from the database' }
-      // What became of statements is forgotten before their rounds are.
-      const isUnknown = notes === undefined || (those.length === 0 && (wasOff || statements.length < notes.arrived))
-      const own = notes?.faults.get(pair)
-      return { pair, reason: isUnknown ? unknown : describeRoundFailure(those, { own, nameOf, isTableAway }) }
-    })
-  }
-
-  #notesOf(round: Round): RoundNotes {
-    return getOrInsert(this.#rounds, round, () => ({ arrived: 0, faults: new Map() }))
-  }
-
-  /** @param statements - those that this node remembers */
-  #describe(round: Round, notes: RoundNotes | undefined, statements: Stories): readonly string[] {
-    const { clock, constants, own } = this.#options
-    const { intervalMs, signers } = constants
-    const [startMs, endMs] = [round * intervalMs, (round + 1) * intervalMs]
+  /** Describes when the round ran, and what this node saw of it. */
+  #describeRound(round: Round, record: RoundRecord | undefined, statements: readonly Story[]): readonly string[] {
+    const { clock, constants } = this.#options
+    const startMs = round * constants.intervalMs
+    const endMs = startMs + constants.intervalMs
     const nowMs = clock.now().wallMs
     if (nowMs < startMs) return [`Round ${round} has not started yet. It starts at ${formatUtcTime(startMs)}.`]
-    const times = `Round ${round} ${nowMs < endMs ? 'runs' : 'ran'} from ${formatUtcTime(startMs)} to ${formatUtcTime(endMs)}.`
-    const startedAt = formatUtcTime(this.#startedAtMs)
-    if (endMs <= this.#startedAtMs) return [times, `This node was started later, at ${startedAt}.`]
-    const wasOff = startMs < this.#startedAtMs
-    const head = wasOff ? [times, `This node was started during the round, at ${startedAt}.`] : [times]
-    if (notes === undefined) {
-      return [
-        ...head,
-        wasOff ? 'This node received nothing for this round.' : 'This node only remembers more recent rounds.',
-      ]
+
+    const verb = nowMs < endMs ? 'runs' : 'ran'
+    const sentences = [`Round ${round} ${verb} from ${formatUtcTime(startMs)} to ${formatUtcTime(endMs)}.`]
+    const nodeStartedAt = formatUtcTime(this.#startedAtMs)
+    if (endMs <= this.#startedAtMs) return [...sentences, `This node was started later, at ${nodeStartedAt}.`]
+
+    const hasMissedStart = startMs < this.#startedAtMs
+    if (hasMissedStart) sentences.push(`This node was started during the round, at ${nodeStartedAt}.`)
+
+    if (record !== undefined) sentences.push(...this.#describeActivity(round, record, statements))
+    else if (hasMissedStart) sentences.push('This node received nothing for this round.')
+    else sentences.push('This node only remembers more recent rounds.')
+    return sentences
+  }
+
+  /** Describes the statements that arrived, this node's own proposals, and its connections. */
+  #describeActivity(round: Round, record: RoundRecord, statements: readonly Story[]): readonly string[] {
+    const { clock, constants, localSigner } = this.#options
+    const { statementCount, proposalFailures, maxPeerCount, reachProblem } = record
+    const { pairs, source } = constants.at(round)
+    const sentences: string[] = []
+
+    if (statementCount > 0) {
+      sentences.push(describeStatementCounts(statementCount, statements))
+    } else {
+      const isWaitingForChain = clock.now().wallMs < round * constants.intervalMs + getSourceDelayMs(source)
+      if (isWaitingForChain) sentences.push('The chain has not confirmed its price yet.')
+      else sentences.push('No statements arrived for this round: no reachable node proposed a price.')
+      // If there are statements, their own explanations already mention this.
+      if (reachProblem !== undefined) sentences.push(toSentence(reachProblem))
     }
-    const { arrived, faults, mostPeers, reachFault } = notes
-    const notProposed = constants.at(round).pairs.flatMap((pair) => {
-      const reason = faults.get(pair)
-      return reason === undefined ? [] : [`This node did not propose a price for ${pair}: ${reason}.`]
-    })
-    const peers = mostPeers === 0 ? 'no other node' : `at most ${formatCount(mostPeers ?? 0, 'other node')}`
-    const isEarly = nowMs < startMs + getSourceDelayMs(constants.at(round).source)
-    return [
-      ...head,
-      arrived === 0 && isEarly ? 'The chain has not confirmed its price yet.' : countText(arrived, statements),
-      // The explanation of a statement says it itself.
-      ...(arrived === 0 && reachFault !== undefined ? [toSentence(reachFault)] : []),
-      ...(signers.allows(own, round) ? notProposed : ['This node is an observer, so it does not propose prices.']),
-      ...(mostPeers === undefined ? [] : [`This node was connected to ${peers} during the round.`]),
-    ]
+
+    if (constants.signers.allows(localSigner, round)) {
+      for (const pair of pairs) {
+        const reason = proposalFailures.get(pair)
+        if (reason !== undefined) sentences.push(`This node did not propose a price for ${pair}: ${reason}.`)
+      }
+    } else {
+      sentences.push('This node is an observer, so it does not propose prices.')
+    }
+
+    if (maxPeerCount !== undefined) {
+      const peers = maxPeerCount === 0 ? 'no other node' : `at most ${formatCount(maxPeerCount, 'other node')}`
+      sentences.push(`This node was connected to ${peers} during the round.`)
+    }
+    return sentences
+  }
+
+  #describeLeftOutProposals(statements: readonly Story[]): readonly string[] {
+    const sentences: string[] = []
+    for (const { statement, leftOut } of statements) {
+      if (statement === undefined || leftOut === undefined) continue
+      const proposer = formatSignerLabel(this.#options.constants, statement.proposer as Address)
+      sentences.push(explainLeftOut(`The proposal of ${statement.pair} at ${statement.price} by ${proposer}`, leftOut))
+    }
+    return sentences
+  }
+
+  /** Gives a reason for each pair that has no price in the round. */
+  #listFailures(
+    round: Round,
+    statements: readonly Story[],
+    incompletePairs: readonly string[],
+  ): RoundExplanation['failures'] {
+    const { constants, node } = this.#options
+    const record = this.#records.get(round)
+    const formatSigner = (signer: Address): string => formatSignerLabel(constants, signer)
+    const isDatabaseDown = node.writer.getProblem() !== undefined
+    const hasMissedStart = round * constants.intervalMs < this.#startedAtMs
+    // Statements are forgotten sooner than rounds.
+    const hasForgottenStatements = record !== undefined && statements.length < record.statementCount
+
+    function explainFailure(pair: string, pairStatements: readonly Story[]): string {
+      if (incompletePairs.includes(pair)) return 'the price was signed, but is missing from the database'
+
+      const mayHaveMissedStatements = pairStatements.length === 0 && (hasMissedStart || hasForgottenStatements)
+      if (record === undefined || mayHaveMissedStatements) {
+        const cause = hasMissedStart ? 'was started later' : 'only remembers more recent rounds'
+        return `the reason is unknown, because this node ${cause}`
+      }
+      const localFailure = record.proposalFailures.get(pair)
+      return describeRoundFailure(pairStatements, { formatSigner, localFailure, isDatabaseDown })
+    }
+
+    const failures = []
+    for (const pair of constants.at(round).pairs) {
+      const pairStatements = statements.filter(({ statement }) => statement?.pair === pair)
+      const hasPrice = pairStatements.some(({ phase, price }) => phase === 'committed' && price !== undefined)
+      if (!hasPrice) failures.push({ pair, reason: explainFailure(pair, pairStatements) })
+    }
+    return failures
   }
 }
 
-function countText(arrived: number, statements: Stories): string {
-  if (arrived === 0) return 'No statements arrived for this round: no reachable node proposed a price.'
-  const byState = Map.groupBy(statements, ({ phase, leftOut }) => (leftOut === undefined ? phase : 'left out'))
-  const counts = Array.from(byState, ([state, stories]) => `${stories.length} ${state}`)
-  const forgotten = arrived - statements.length
-  return `${formatCount(arrived, 'statement')} arrived for this round: ${[...counts, ...(forgotten > 0 ? [`${forgotten} no longer in memory`] : [])].join(', ')}.`
+/** Says how many statements arrived, broken down by their phase. */
+function describeStatementCounts(total: number, rememberedStatements: readonly Story[]): string {
+  const byState = Map.groupBy(rememberedStatements, ({ phase, leftOut }) =>
+    leftOut === undefined ? phase : 'left out',
+  )
+  const counts = Array.from(byState, ([state, statements]) => `${statements.length} ${state}`)
+  const forgottenCount = total - rememberedStatements.length
+  if (forgottenCount > 0) counts.push(`${forgottenCount} no longer in memory`)
+  return `${formatCount(total, 'statement')} arrived for this round: ${counts.join(', ')}.`
+}
+
+function describeTable(page: PricePage | undefined, rowCount: number): string {
+  if (page === undefined)
+    return 'The database is not responding, so this node cannot tell whether the round has prices.'
+  const qualifier = page.next === undefined ? '' : 'at least '
+  const prices = rowCount === 0 ? 'no prices' : formatCount(rowCount, 'price')
+  return `The table has ${qualifier}${prices} for this round.`
 }

@@ -11,120 +11,146 @@ import type { AgreedConstants, NodeStatus, SignedStatus } from '../protocol/stat
 
 type SeenNode = ApiJson<'Node'>
 
-/** A node, and what its newest status says; this node is described as if it had just sent itself one. */
-interface DescribedNode extends Pick<KnownNode, 'signer' | 'listed' | 'receivedAtMs'> {
+/** A node with its newest status message. The local node is represented as if it had just received its own status. */
+interface NodeWithStatus extends Pick<KnownNode, 'signer' | 'listed' | 'receivedAtMs'> {
   readonly status: Omit<NodeStatus, 'instance' | 'sequence' | 'constants'> & Partial<Pick<NodeStatus, 'constants'>>
 }
 
-/** Offline signers that are shown, and for how long, milliseconds. */
-const OFFLINE_LIMIT = 256
-const OFFLINE_MS = 24 * 3_600_000
-/** A status that is later than this was missed. */
-const MISSED_INTERVALS = 1.5
-/** A row follows its quorum by at most so many quiet periods. */
-const QUIET_PERIODS = 3
+const MAX_REMEMBERED_NODES = 256
+/** How long an offline node is still listed as recent. */
+const MAX_OFFLINE_MS = 24 * 3_600_000
+/** A status message counts as missed after this many status intervals. */
+const MISSED_STATUS_INTERVALS = 1.5
+/** A row is written at most this many quiet periods after its statement reaches a quorum. */
+const MAX_QUIET_PERIODS = 3
 
 export interface SeenNodesOptions {
   readonly directory: NodeDirectory
   readonly peerList: Pick<PeerList, 'connections'>
   readonly clock: Clock
-  /** What identifies a node that is offline. @default its signer */
+  /** Returns the key under which a node is remembered after it goes offline. By default, that is its signer. */
   readonly getKey?: ((signed: SignedStatus) => string) | undefined
-  /** Of the network now. @default what each node reports */
+  /** Returns the network's current timing. Without this, each node is judged by the timing that it reports itself. */
   readonly getTiming?: () => Pick<AgreedConstants, 'intervalMs' | 'quietPeriodMs'>
-  /** This node, if it sends statuses. */
-  readonly getLocalNode?: () => DescribedNode
+  /** Returns the local node. A bootstrap node leaves this out, because it sends no status messages. */
+  readonly getLocalNode?: () => NodeWithStatus
 }
 
-/** The nodes of the network, online or not long offline, as their newest statuses describe them. */
+/**
+ * Lists the network's nodes for the API, based on the status messages that every node sends regularly. Each node is `here`, `behind`
+ * or `gone`. Unlike the node directory, this class also remembers nodes that have gone offline.
+ */
 export class SeenNodes {
   readonly #options: SeenNodesOptions
-  readonly #keyOf: (signed: SignedStatus) => string
-  readonly #last = new RecentMap<string, KnownNode>({ limit: OFFLINE_LIMIT })
-  /** When connections to nodes in `#last` ended, by peer id; monotonic clock. */
-  readonly #lostAtMs = new RecentMap<string, number>({ limit: OFFLINE_LIMIT })
+  readonly #getKey: (signed: SignedStatus) => string
+  /** The last status of each listed node, which is a node whose signer is in the signer set. */
+  readonly #rememberedNodes = new RecentMap<string, KnownNode>({ limit: MAX_REMEMBERED_NODES })
+  /** When our connection to a remembered node ended, by peer id, on the monotonic clock. */
+  readonly #disconnectedAtMs = new RecentMap<string, number>({ limit: MAX_REMEMBERED_NODES })
 
   constructor(options: SeenNodesOptions) {
     this.#options = options
-    this.#keyOf = options.getKey ?? (({ signer }) => signer)
+    this.#getKey = options.getKey ?? (({ signer }) => signer)
   }
 
-  /** Takes a valid status. @returns the node, unless it is this one */
+  /** Records a validated status message. Returns the updated node, or undefined if the status is from our own signer. */
   update({ signer, status, signature }: SignedStatus, { listed }: { readonly listed: boolean }): SeenNode | undefined {
-    const own = this.#options.getLocalNode?.()
-    if (signer === own?.signer) return undefined
+    const localNode = this.#options.getLocalNode?.()
+    if (signer === localNode?.signer) return undefined
+
     const node = { signer, status, signature, listed, receivedAtMs: this.#options.clock.now().monoMs }
-    if (listed) this.#last.set(this.#keyOf(node), node)
-    return this.#show([node], own)[0]
+    if (listed) this.#rememberedNodes.set(this.#getKey(node), node)
+    return this.#toSeenNodes([node], localNode)[0]
   }
 
-  /** A connection of this node has begun or ended. */
+  /** Records that a peer has connected to this node or disconnected from it. */
   recordConnection(peerId: string, isConnected: boolean): void {
-    // Unknown peers could otherwise push out the others.
-    if (![...this.#last.values()].some(({ status }) => status.peerId === peerId)) return
-    if (isConnected) this.#lostAtMs.delete(peerId)
-    else this.#lostAtMs.set(peerId, this.#options.clock.now().monoMs)
+    // Unknown peers are ignored, because they could otherwise evict the entries of known nodes.
+    const isRemembered = [...this.#rememberedNodes.values()].some(({ status }) => status.peerId === peerId)
+    if (!isRemembered) return
+    if (isConnected) this.#disconnectedAtMs.delete(peerId)
+    else this.#disconnectedAtMs.set(peerId, this.#options.clock.now().monoMs)
   }
 
-  /** This node first, if it sends statuses, then the others in order of signers. */
+  /** Like {@link listAll}, but without the nodes that have been offline for more than a day. */
   listRecent(): readonly SeenNode[] {
-    return this.listAll().filter(({ heardAgoMs }) => heardAgoMs <= OFFLINE_MS)
+    return this.listAll().filter(({ heardAgoMs }) => heardAgoMs <= MAX_OFFLINE_MS)
   }
 
-  /** As {@link listRecent}, with those that have been offline for longer, as far as this node remembers. */
+  /** Returns the local node first, followed by all other known nodes in order of their signers. */
   listAll(): readonly SeenNode[] {
-    const own = this.#options.getLocalNode?.()
-    const online = this.#options.directory.getNodes().filter(({ signer }) => signer !== own?.signer)
-    const keys = new Set(online.flatMap((node) => [node.signer, this.#keyOf(node)]))
-    const offline = [...this.#last.values()].filter((node) => !keys.has(node.signer) && !keys.has(this.#keyOf(node)))
-    const bySigner = new Map([...offline, ...online].map((node) => [node.signer, node]))
-    const sorted = [...bySigner.values()].toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
-    return this.#show(own === undefined ? sorted : [own, ...sorted], own)
+    const localNode = this.#options.getLocalNode?.()
+    const onlineNodes = this.#listOtherOnlineNodes(localNode)
+    const onlineKeys = new Set(onlineNodes.flatMap((node) => [node.signer, this.#getKey(node)]))
+    const offlineNodes = [...this.#rememberedNodes.values()].filter(
+      (node) => !onlineKeys.has(node.signer) && !onlineKeys.has(this.#getKey(node)),
+    )
+
+    const nodesBySigner = new Map([...offlineNodes, ...onlineNodes].map((node) => [node.signer, node]))
+    const nodes: NodeWithStatus[] = [...nodesBySigner.values()].toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
+    if (localNode !== undefined) nodes.unshift(localNode)
+    return this.#toSeenNodes(nodes, localNode)
+  }
+
+  #listOtherOnlineNodes(localNode: NodeWithStatus | undefined): readonly KnownNode[] {
+    return this.#options.directory.getNodes().filter(({ signer }) => signer !== localNode?.signer)
   }
 
   /**
-   * When the newest row was observed that at least half of the nodes have, including those that know of no row. So a few
-   * false reports, or a clock that is ahead, make nobody look late.
+   * Returns the time of the newest row that at least half of the nodes have. Nodes without any row count towards the total. Because
+   * this is a median, a few false reports or a clock that is ahead can't make everybody else look behind.
    */
-  #newestRowMs(own: DescribedNode | undefined): number | undefined {
-    const others = this.#options.directory.getNodes().filter(({ signer }) => signer !== own?.signer)
-    const listed = others.filter((node) => node.listed)
-    // Signers outside the set cost nothing, and count only where no set is known.
-    const nodes = own === undefined ? (listed.length === 0 ? others : listed) : [...listed, own]
-    const latestMs = this.#options.clock.now().wallMs + MAX_CO_SIGN_AHEAD_MS
-    const newestFirst = nodes
-      .flatMap(({ status }) => status.report.lastCommittedAtMs ?? [])
-      .filter((ms) => ms <= latestMs)
-      .toSorted((a, b) => b - a)
-    return newestFirst[Math.ceil(nodes.length / 2) - 1]
+  #findMajorityRowTimeMs(localNode: NodeWithStatus | undefined): number | undefined {
+    const otherNodes = this.#listOtherOnlineNodes(localNode)
+    let voters: readonly NodeWithStatus[] = otherNodes.filter(({ listed }) => listed)
+    // Anybody can create unlisted nodes, so they only count if we know of no others.
+    if (localNode !== undefined) voters = [...voters, localNode]
+    else if (voters.length === 0) voters = otherNodes
+
+    const maxPlausibleMs = this.#options.clock.now().wallMs + MAX_CO_SIGN_AHEAD_MS
+    const rowTimes: number[] = []
+    for (const { status } of voters) {
+      const { lastCommittedAtMs } = status.report
+      if (lastCommittedAtMs !== undefined && lastCommittedAtMs <= maxPlausibleMs) rowTimes.push(lastCommittedAtMs)
+    }
+    rowTimes.sort((a, b) => b - a)
+    return rowTimes[Math.ceil(voters.length / 2) - 1]
   }
 
-  #show(nodes: readonly DescribedNode[], own: DescribedNode | undefined): readonly SeenNode[] {
+  #toSeenNodes(nodes: readonly NodeWithStatus[], localNode: NodeWithStatus | undefined): readonly SeenNode[] {
     const { directory, peerList, clock } = this.#options
     const { monoMs, wallMs } = clock.now()
-    const newestMs = this.#newestRowMs(own)
+    const majorityRowTimeMs = this.#findMajorityRowTimeMs(localNode)
     const connections = peerList.connections()
-    let reached: ReadonlySet<string> | undefined
-    const throughOthers = (peerId: string): 'indirect' | 'none' => {
-      reached ??= findReachablePeers(connections.keys(), directory.getNodes())
-      return reached.has(peerId) ? 'indirect' : 'none'
+
+    // Searching the whole network is only necessary if we have no connection to one of the nodes.
+    let reachablePeers: ReadonlySet<string> | undefined
+    function getConnection(peerId: string): SeenNode['connection'] {
+      const connection = connections.get(peerId)
+      if (connection !== undefined) return connection
+      reachablePeers ??= findReachablePeers(connections.keys(), directory.getNodes())
+      return reachablePeers.has(peerId) ? 'indirect' : 'none'
     }
+
     return nodes.map((node) => {
       const { peerId, agent, sentAt, report } = node.status
       const heardAgoMs = monoMs - node.receivedAtMs
-      const lostAtMs = this.#lostAtMs.get(peerId) ?? -Infinity
-      const isLost = lostAtMs >= node.receivedAtMs
-      const isOffline =
-        heardAgoMs > (isLost ? MISSED_INTERVALS * directory.getStatusIntervalMs() : directory.getOfflineAfterMs())
-      const behindBecause = isOffline ? undefined : this.#whyBehind(node, heardAgoMs, newestMs)
+      const disconnectedAtMs = this.#disconnectedAtMs.get(peerId) ?? -Infinity
+      const isDisconnected = disconnectedAtMs >= node.receivedAtMs
+      // If the node has disconnected since its last status, one missed status is enough to consider it offline.
+      const offlineAfterMs = isDisconnected ? this.#getMissedStatusMs() : directory.getOfflineAfterMs()
+      const isOffline = heardAgoMs > offlineAfterMs
+      const behindBecause = isOffline ? undefined : this.#explainWhyBehind(node, heardAgoMs, majorityRowTimeMs)
+      const onlineState = behindBecause === undefined ? 'here' : 'behind'
+
       return {
         signer: node.signer,
         peerId,
         agent,
         listed: node.listed,
-        connection: node === own ? null : (connections.get(peerId) ?? throughOthers(peerId)),
+        connection: node === localNode ? null : getConnection(peerId),
         heardAgoMs: Math.round(heardAgoMs),
-        lostTime: isLost ? formatApiTime(wallMs - (monoMs - lostAtMs)) : null,
+        lostTime: isDisconnected ? formatApiTime(wallMs - (monoMs - disconnectedAtMs)) : null,
         sentTime: formatApiTime(sentAt),
         uptimeMs: report.uptimeMs,
         peers: report.peers,
@@ -133,32 +159,45 @@ export class SeenNodes {
         outbox: report.outbox,
         lastCommittedTime: report.lastCommittedAtMs === undefined ? null : formatApiTime(report.lastCommittedAtMs),
         historyRoot: report.historyRoot ?? null,
-        state: isOffline ? 'gone' : behindBecause === undefined ? 'here' : 'behind',
+        state: isOffline ? 'gone' : onlineState,
         behindBecause: behindBecause ?? null,
       }
     })
   }
 
-  /**
-   * Why a status is late, or the newest row in it is older than that of the others; undefined when neither is. One round is
-   * allowed, since rows come at another moment everywhere, and the time that a quiet period and a status of it may take.
-   */
-  #whyBehind({ status }: DescribedNode, heardAgoMs: number, newestMs: number | undefined): string | undefined {
-    const statusMs = this.#options.directory.getStatusIntervalMs()
-    if (heardAgoMs > MISSED_INTERVALS * statusMs) {
-      return `Its last status message arrived ${Math.round(heardAgoMs / 1_000)} s ago, but one is expected every ${statusMs / 1_000} s.`
+  #getMissedStatusMs(): number {
+    return MISSED_STATUS_INTERVALS * this.#options.directory.getStatusIntervalMs()
+  }
+
+  /** A node is behind if its status is late, or if its newest row is older than that of the others. Otherwise, returns undefined. */
+  #explainWhyBehind(
+    { status }: NodeWithStatus,
+    heardAgoMs: number,
+    majorityRowTimeMs: number | undefined,
+  ): string | undefined {
+    if (heardAgoMs > this.#getMissedStatusMs()) {
+      const ageSeconds = Math.round(heardAgoMs / 1_000)
+      const intervalSeconds = this.#options.directory.getStatusIntervalMs() / 1_000
+      return `Its last status message arrived ${ageSeconds} s ago, but one is expected every ${intervalSeconds} s.`
     }
+
     const timing = this.#options.getTiming?.() ?? status.constants
-    if (newestMs === undefined || timing === undefined) return undefined
+    if (majorityRowTimeMs === undefined || timing === undefined) return undefined
     const { intervalMs, quietPeriodMs } = timing
     const { lastCommittedAtMs, uptimeMs } = status.report
-    // A node that has just started need not know what was there before.
-    const rounds =
-      getRoundAt(newestMs, intervalMs) - getRoundAt(lastCommittedAtMs ?? status.sentAt - uptimeMs, intervalMs)
-    if (rounds * intervalMs <= intervalMs + QUIET_PERIODS * quietPeriodMs + MISSED_INTERVALS * statusMs)
-      return undefined
-    return lastCommittedAtMs === undefined
-      ? `It has not seen a price in its database since it started. The other nodes have a price from ${rounds} rounds after its start.`
-      : `The latest price in its database is ${rounds} rounds behind the other nodes.`
+    // A node that hasn't seen a row yet is judged by its start time, because it needn't know about earlier rows.
+    const upToDateAsOfMs = lastCommittedAtMs ?? status.sentAt - uptimeMs
+    const roundsBehind = getRoundAt(majorityRowTimeMs, intervalMs) - getRoundAt(upToDateAsOfMs, intervalMs)
+
+    // Nodes see a row at different times, so we allow for one round, plus the time to write a row and report it in a status.
+    const allowedLagMs = intervalMs + MAX_QUIET_PERIODS * quietPeriodMs + this.#getMissedStatusMs()
+    if (roundsBehind * intervalMs <= allowedLagMs) return undefined
+    if (lastCommittedAtMs !== undefined) {
+      return `The latest price in its database is ${roundsBehind} rounds behind the other nodes.`
+    }
+    return (
+      'It has not seen a price in its database since it started. The other nodes have a price from ' +
+      `${roundsBehind} rounds after its start.`
+    )
   }
 }

@@ -5,6 +5,7 @@ import type { PoolView } from '../core/consensus/statement-pool.ts'
 import type { StatementSnapshot, Phase } from '../core/consensus/statement-state.ts'
 import { MAX_CO_SIGN_AGE_MS, getCollectWindowEndMs } from '../core/consensus/timing.ts'
 import type { NodeActivity } from '../core/events.ts'
+import type { CommittedRow } from '../db/read/price-reader.ts'
 import type { Clock } from '../lib/clock.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import { toSentence, formatCount, formatUtcTime } from '../lib/text.ts'
@@ -16,178 +17,229 @@ import type { SignedRefusal } from '../protocol/refusal.ts'
 import type { Attestation, PriceStatement, Round, StatementId } from '../protocol/statement.ts'
 import { type Story, describeAbsence, formatWholeSeconds, describeStatement } from './explanation-text.ts'
 
-/** Statements that are explained after their end, at most a few kilobytes each, and the missing signers listed of each. */
-const ENDED_LIMIT = 1_024
-const MISSING_LIMIT = 64
-/** In an open network, signers that sent a status within this time are expected to sign, milliseconds. */
-const EXPECTED_FOR_MS = 3_600_000
+/** How many finished statements can still be explained. Each takes at most a few kilobytes. */
+const MAX_FINISHED_STATEMENTS = 1_024
+/** How many missing signers are listed for one statement. */
+const MAX_LISTED_MISSING = 64
+/** An open network has no list of signers, so we expect a signature from every node that sent a status within this time. */
+const OPEN_NETWORK_ACTIVITY_MS = 3_600_000
 
 const FINAL_PHASES: ReadonlySet<Phase> = new Set(['committed', 'disputed', 'parked', 'expired'])
-/** What this node concludes about signers that did not respond. */
-const UNEXPLAINED: ReadonlySet<string> = new Set(['silent', 'not-connected', 'never-heard'])
+/** The reason codes for signers from which we received neither a signature nor a refusal. */
+const NO_RESPONSE_REASONS: ReadonlySet<string> = new Set(['silent', 'not-connected', 'never-heard'])
 
-/** What was known of a statement at some time. */
-interface Known extends Pick<Story, 'phase' | 'missing' | 'wouldPass' | 'leftOut'> {
+/** What this node knew about a statement at one point in time. */
+interface StatementAnalysis extends Pick<Story, 'phase' | 'missing' | 'wouldPass'> {
   readonly statement: NonNullable<Story['statement']>
+  readonly leftOut: Story['leftOut']
   readonly quietEndsInMs: number | undefined
+  /** Complete sentences about connection problems that may explain missing signatures. */
   readonly causes: readonly string[]
 }
 
 export interface StatementExplainerOptions {
   readonly node: Pick<MonitoredNode, 'lateSignatures' | 'writer' | 'findReachProblem' | 'incompatiblePeers'>
   readonly pool: Pick<PoolView, 'get' | 'getIds'>
-  /** All nodes that this one remembers, and this one. */
+  /** Returns all nodes that this node remembers, including itself. */
   readonly nodes: () => readonly ApiJson<'Node'>[]
   readonly clock: Clock
   readonly constants: ConstantsByRound
-  /** The signer of this node. */
-  readonly own: Address
+  /** This node's signer. */
+  readonly localSigner: Address
 }
 
 /**
- * Explains what is known of a statement and why signatures are missing. What is known when it ends is kept: nobody can tell
- * later who was connected.
+ * Explains a statement for `gossip-price why ID`: who has signed it, and why other signatures are missing.
+ *
+ * The analysis of a statement is saved when it reaches a final phase, because afterwards we could no longer tell which nodes were
+ * connected at the time.
  */
 export class StatementExplainer {
   readonly #options: StatementExplainerOptions
-  readonly #ended = new RecentMap<StatementId, Known>({ limit: ENDED_LIMIT })
+  readonly #finished = new RecentMap<StatementId, StatementAnalysis>({ limit: MAX_FINISHED_STATEMENTS })
 
   constructor(options: StatementExplainerOptions) {
     this.#options = options
   }
 
+  /** Call this with every event of the node. */
   handle(activity: NodeActivity): void {
-    if (activity.kind === 'late-signature') this.#update(activity.id)
+    if (activity.kind === 'late-signature') this.#updateIfFinished(activity.id)
     if (activity.kind !== 'engine') return
     for (const effect of activity.effects) {
       if (effect.kind === 'moved' && FINAL_PHASES.has(effect.to)) {
-        this.#ended.set(effect.held.id, this.#describe(effect.held))
+        this.#finished.set(effect.held.id, this.#analyze(effect.held))
       }
-      if (effect.kind === 'refused') this.#update(effect.id)
+      if (effect.kind === 'refused') this.#updateIfFinished(effect.id)
     }
   }
 
-  /** The statements of a round that this node remembers. */
+  /** Returns the ids of the round's statements that this node remembers. */
   listIdsInRound(round: Round): readonly StatementId[] {
     const { pool } = this.#options
-    const ended = [...this.#ended].filter(([, { statement }]) => statement.round === round).map(([id]) => id)
-    return [...new Set([...ended, ...[...pool.getIds()].filter((id) => pool.get(id)?.statement.round === round)])]
+    const ids = new Set<StatementId>()
+    for (const [id, { statement }] of this.#finished) {
+      if (statement.round === round) ids.add(id)
+    }
+    for (const id of pool.getIds()) {
+      if (pool.get(id)?.statement.round === round) ids.add(id)
+    }
+    return [...ids]
   }
 
-  /** @param row - what the table has takes precedence over what this node knows */
+  /** @param row - the result of looking up the statement in the table. A row takes precedence over what this node remembers. */
   explain(id: StatementId, row: RowLookupResult): Story {
     const { constants, node } = this.#options
-    const known = this.#ended.get(id) ?? this.#describeHeld(id)
-    const { phase = 'unknown', statement, missing = [], wouldPass = null, leftOut } = known ?? {}
-    const fields =
-      typeof row === 'string'
-        ? { id, phase, missing, wouldPass, ...(statement && { statement }), ...(leftOut && { leftOut }) }
-        : {
-            id,
-            phase: row.excluded ? ('disputed' as const) : ('committed' as const),
-            missing: missing.filter(({ signer }) => !row.attestation.signatures.has(signer as Address)),
-            wouldPass: null,
-            statement: { ...statement, ...toProposalJson(row.attestation) },
-            price: toPriceJson(row),
-          }
-    return {
-      ...fields,
-      sentences: describeStatement(fields, constants, { ...known, row, tableFault: node.writer.getProblem() }),
-    }
+    const analysis = this.#finished.get(id) ?? this.#analyzeFromPool(id)
+    const fields = typeof row === 'string' ? toFieldsWithoutRow(id, analysis) : toFieldsWithRow(id, analysis, row)
+    const sentences = describeStatement(fields, constants, {
+      row,
+      quietEndsInMs: analysis?.quietEndsInMs,
+      causes: analysis?.causes,
+      databaseProblem: node.writer.getProblem(),
+    })
+    return { ...fields, sentences }
   }
 
-  /** Refusals and late signatures also arrive after the end. */
-  #update(id: StatementId): void {
-    const known = this.#ended.has(id) ? this.#describeHeld(id) : undefined
-    if (known !== undefined) this.#ended.set(id, known)
+  /** Refusals and late signatures can still arrive after a statement has reached a final phase. */
+  #updateIfFinished(id: StatementId): void {
+    if (!this.#finished.has(id)) return
+    const analysis = this.#analyzeFromPool(id)
+    if (analysis !== undefined) this.#finished.set(id, analysis)
   }
 
-  #describeHeld(id: StatementId): Known | undefined {
+  #analyzeFromPool(id: StatementId): StatementAnalysis | undefined {
     const { pool, clock } = this.#options
-    const held = pool.get(id)?.snapshot(clock.now())
-    return held && this.#describe(held)
+    const snapshot = pool.get(id)?.snapshot(clock.now())
+    return snapshot && this.#analyze(snapshot)
   }
 
-  #describe(held: StatementSnapshot): Known {
-    const { statement, phase, quietEndsInMs, leftOut } = held
-    const { constants, own, node } = this.#options
-    const incompatible = node.incompatiblePeers()
-    const missing = this.#missing(held, incompatible.length > 0)
-    const isMissingQuorum = (phase === 'collecting' || phase === 'expired') && leftOut === undefined
-    const fault = isMissingQuorum ? node.findReachProblem() : undefined
-    const unlisted = missing.length - MISSING_LIMIT
+  #analyze(snapshot: StatementSnapshot): StatementAnalysis {
+    const { statement, phase, quietEndsInMs, leftOut } = snapshot
+    const { constants, localSigner, node } = this.#options
+    const incompatiblePeerMessages = node.incompatiblePeers()
+    const missing = this.#listMissingSigners(snapshot, incompatiblePeerMessages.length > 0)
+
+    const causes: string[] = []
+    // It is normal for a proposal that was left out to have no quorum.
+    const needsQuorum = (phase === 'collecting' || phase === 'expired') && leftOut === undefined
+    const reachProblem = needsQuorum ? node.findReachProblem() : undefined
+    if (reachProblem !== undefined) causes.push(toSentence(reachProblem.reason))
+    const hasSilentPeer = missing.some(
+      ({ signer, reason }) => signer !== localSigner && NO_RESPONSE_REASONS.has(reason),
+    )
+    if (hasSilentPeer) causes.push(...incompatiblePeerMessages)
+    const unlistedCount = missing.length - MAX_LISTED_MISSING
+    if (unlistedCount > 0) causes.push(`${formatCount(unlistedCount, 'more signer')} did not sign.`)
+
+    const canStillPass = phase === 'collecting' && leftOut === undefined
     return {
       phase,
-      statement: { ...toProposalJson(held), minimum: constants.at(statement.round).minimumSigners },
-      missing: missing.slice(0, MISSING_LIMIT),
-      wouldPass: phase === 'collecting' && leftOut === undefined ? this.#neededText(held, missing.length) : null,
-      ...(leftOut && { leftOut }),
+      statement: { ...toProposalJson(snapshot), minimum: constants.at(statement.round).minimumSigners },
+      missing: missing.slice(0, MAX_LISTED_MISSING),
+      wouldPass: canStillPass ? this.#describeWhatIsNeeded(snapshot, missing.length) : null,
+      leftOut,
       quietEndsInMs,
-      causes: [
-        ...(fault === undefined ? [] : [toSentence(fault.reason)]),
-        ...(missing.some(({ signer, reason }) => signer !== own && UNEXPLAINED.has(reason)) ? incompatible : []),
-        ...(unlisted > 0 ? [`${formatCount(unlisted, 'more signer')} did not sign.`] : []),
-      ],
+      causes,
     }
   }
 
-  /** Who has not signed: first those that said why. */
-  #missing(held: StatementSnapshot, hasIncompatiblePeers: boolean): readonly ApiJson<'Refusal'>[] {
-    const { id, statement, signatures, refusals } = held
-    const { constants, own, nodes, node: self, clock } = this.#options
-    const late = self.lateSignatures.getArrivalTimes(id)
-    const expected = constants.signers.open
-      ? nodes().flatMap(({ signer, heardAgoMs }) => (heardAgoMs <= EXPECTED_FOR_MS ? [signer as Address] : []))
-      : constants.signers.getSignersAt(statement.round)
-    const awaited = new Set([...refusals.keys(), ...late.keys(), ...expected])
-    const missing = [...awaited].filter((signer) => !signatures.has(signer))
-    const known = new Map(missing.length === 0 ? [] : nodes().map((node) => [node.signer, node]))
-    const isFull = signatures.size >= constants.maximumSigners
-    return missing.map((signer) => {
+  /** Lists the signers that haven't signed, each with an explanation. Those that sent a refusal come first. */
+  #listMissingSigners(snapshot: StatementSnapshot, hasIncompatiblePeers: boolean): readonly ApiJson<'Refusal'>[] {
+    const { id, statement, signatures, refusals } = snapshot
+    const { constants, localSigner, nodes, node, clock } = this.#options
+    const lateArrivals = node.lateSignatures.getArrivalTimes(id)
+    const candidates = new Set([
+      ...refusals.keys(),
+      ...lateArrivals.keys(),
+      ...this.#listExpectedSigners(statement.round),
+    ])
+    const missingSigners = [...candidates].filter((signer) => !signatures.has(signer))
+    if (missingSigners.length === 0) return []
+
+    const nodesBySigner = new Map(nodes().map((seenNode) => [seenNode.signer, seenNode]))
+    const hasMaxSignatures = signatures.size >= constants.maximumSigners
+    return missingSigners.map((signer) => {
       const refusal = refusals.get(signer)
       if (refusal !== undefined) return toRefusalJson(refusal, statement, constants)
-      const [reason, text] = describeAbsence({
-        node: known.get(signer),
-        isOwn: signer === own,
-        lateAtMs: late.get(signer),
+
+      const { reason, text } = describeAbsence({
+        node: nodesBySigner.get(signer),
+        isLocal: signer === localSigner,
+        lateAtMs: lateArrivals.get(signer),
         proposer: statement.proposer,
         nowMs: clock.now().wallMs,
         hasIncompatiblePeers,
       })
-      const name = formatSignerLabel(constants, signer)
-      if (reason === 'silent' && isFull) {
-        const sentence = `${name} was not needed, because the statement already has the maximum number of signatures.`
+      const label = formatSignerLabel(constants, signer)
+      if (reason === 'silent' && hasMaxSignatures) {
+        const sentence = `${label} was not needed, because the statement already has the maximum number of signatures.`
         return { signer, reason: 'not-needed', sentence }
       }
-      return { signer, reason, sentence: `${name} ${text}.` }
+      return { signer, reason, sentence: `${label} ${text}.` }
     })
   }
 
-  /** What a statement needs for a quorum. @param missing - how many have not signed */
-  #neededText({ statement, signatures, refusals }: StatementSnapshot, missing: number): string {
+  #listExpectedSigners(round: Round): readonly Address[] {
+    const { constants, nodes } = this.#options
+    if (!constants.signers.open) return constants.signers.getSignersAt(round)
+    const activeNodes = nodes().filter(({ heardAgoMs }) => heardAgoMs <= OPEN_NETWORK_ACTIVITY_MS)
+    return activeNodes.map(({ signer }) => signer as Address)
+  }
+
+  /** Describes what the statement still needs to reach a quorum, and whether it can get that. */
+  #describeWhatIsNeeded({ statement, signatures, refusals }: StatementSnapshot, missingCount: number): string {
     const { clock, constants } = this.#options
-    const lacking = constants.at(statement.round).minimumSigners - signatures.size
-    const willing = missing - refusals.size
-    const needed = formatCount(lacking, 'more signature')
-    const { open } = constants.signers
-    if (!open && willing < lacking) {
-      return `${needed}, but ${willing === 0 ? 'nobody' : `only ${formatCount(willing, 'signer')}`} can still sign, so the statement will expire.`
+    const isOpenNetwork = constants.signers.open
+    const neededCount = constants.at(statement.round).minimumSigners - signatures.size
+    const undecidedCount = missingCount - refusals.size
+    const needed = formatCount(neededCount, 'more signature')
+    if (!isOpenNetwork && undecidedCount < neededCount) {
+      const remaining = undecidedCount === 0 ? 'nobody' : `only ${formatCount(undecidedCount, 'signer')}`
+      return `${needed}, but ${remaining} can still sign, so the statement will expire.`
     }
-    const endsAtMs = getCollectWindowEndMs(statement.round, constants.intervalMs)
-    const untilMs = Math.min(statement.observedAt + MAX_CO_SIGN_AGE_MS, endsAtMs)
-    const leftMs = untilMs - clock.now().wallMs
-    return leftMs > 0
-      ? `${needed}: ${open ? 'anybody' : formatCount(willing, 'signer')} can sign for another ${formatWholeSeconds(leftMs)}.`
-      : `${needed}. Signing ended at ${formatUtcTime(untilMs)}, so only signatures that are still in transit can count.`
+
+    const windowEndMs = getCollectWindowEndMs(statement.round, constants.intervalMs)
+    const signingEndsAtMs = Math.min(statement.observedAt + MAX_CO_SIGN_AGE_MS, windowEndMs)
+    const remainingMs = signingEndsAtMs - clock.now().wallMs
+    if (remainingMs <= 0) {
+      const endedAt = formatUtcTime(signingEndsAtMs)
+      return `${needed}. Signing ended at ${endedAt}, so only signatures that are still in transit can count.`
+    }
+    const candidates = isOpenNetwork ? 'anybody' : formatCount(undecidedCount, 'signer')
+    return `${needed}: ${candidates} can sign for another ${formatWholeSeconds(remainingMs)}.`
   }
 }
 
-/** What a statement says, and who has signed it. */
+type StoryFields = Omit<Story, 'sentences'>
+
+function toFieldsWithoutRow(id: StatementId, analysis: StatementAnalysis | undefined): StoryFields {
+  if (analysis === undefined) return { id, phase: 'unknown', missing: [], wouldPass: null }
+  const { phase, missing, wouldPass, statement, leftOut } = analysis
+  const fields = { id, phase, missing, wouldPass, statement }
+  return leftOut === undefined ? fields : { ...fields, leftOut }
+}
+
+function toFieldsWithRow(id: StatementId, analysis: StatementAnalysis | undefined, row: CommittedRow): StoryFields {
+  // The node that wrote the row may have collected signatures that this node never received.
+  const { signatures } = row.attestation
+  const missing = (analysis?.missing ?? []).filter(({ signer }) => !signatures.has(signer as Address))
+  return {
+    id,
+    phase: row.excluded ? 'disputed' : 'committed',
+    missing,
+    wouldPass: null,
+    statement: { ...analysis?.statement, ...toProposalJson(row.attestation) },
+    price: toPriceJson(row),
+  }
+}
+
+/** Returns the statement's fields together with its signers. */
 function toProposalJson({ statement, signatures }: Pick<Attestation, 'statement' | 'signatures'>) {
   return { ...toStatementFields(statement), signers: [...signatures.keys()].toSorted() }
 }
 
-/** The refusal of a signer as the API shows it. */
+/** Converts a signer's refusal to API JSON, with a sentence that explains it. */
 export function toRefusalJson(
   { signer, refusal }: SignedRefusal,
   statement: PriceStatement,

@@ -116,7 +116,7 @@ describe('gossip-price cluster', OPTIONS, () => {
           // script from util-linux runs a command in a new pseudo-terminal.
           through: ['sh', '-c', 'exec script -qec "stty rows 24 cols 80; exec $*" /dev/null', 'sh'],
         })
-        await shown.printed(/COINBASE CANNOT BE REACHED: Nothing listens at/)
+        await shown.printed(/COINBASE CANNOT BE REACHED: Connection refused by/)
         await shown.printed(/PRICES ARE SIMULATED/)
         await shown.printed(/ nodes +[123] of 3\b/)
         await shown.printed(/● Ready: 3 of 3 signers online; newest price \d+ s old, the next one in \d+ s\./)

@@ -6,17 +6,20 @@ import { closeClient, connectDatabase } from './connection.ts'
 import { toUnavailableError } from './database-errors.ts'
 import { describeDatabase } from './database-target.ts'
 import { findLockHolder } from './lock-holder.ts'
+import { SQL_STATE, isConnectionFailure } from './sql-state.ts'
 
-// Rounds are minutes apart, and an idle connection costs the database some megabytes.
+/** Idle connections are closed because rounds are minutes apart, and each connection costs the server a few megabytes. */
 const IDLE_TIMEOUT_MS = 30_000
-const STATEMENT_TIMEOUT_MS = 30_000
-const QUEUE_TIMEOUT_MS = 10_000
-const STATEMENT_TIMEOUT = '57014'
-// For a host that has disappeared: longer than the server's own limit, whose error explains more.
-const ANSWER_SHARE = 1.25
+const DEFAULT_STATEMENT_TIMEOUT_MS = 30_000
+const DEFAULT_QUEUE_TIMEOUT_MS = 10_000
+/**
+ * The client's query timeout, as a multiple of the server's statement timeout. It only matters when the host has disappeared.
+ * Otherwise the server should time out first, because its error is more informative.
+ */
+const CLIENT_TIMEOUT_FACTOR = 1.25
 
-/** The first table that has row-level security for this role, without a policy that shows all rows. */
-const FIND_HIDDEN = `
+/** Finds a table on which row-level security is active for this role, without a policy that exposes all rows. */
+const FIND_RESTRICTED_TABLE = `
 SELECT relname AS name, current_user AS role
 FROM pg_class
 WHERE oid IN (to_regclass('public.prices'), to_regclass('public.equivocations'), to_regclass('public.networks'))
@@ -37,143 +40,176 @@ LIMIT 1`
 export type PoolComponents = Pick<Components, 'logger'> & Partial<Pick<Components, 'counters'>>
 
 interface PoolOptions {
-  /** Connection string of a Postgres. */
+  /** A Postgres connection string. */
   readonly url: string
-  /** How many connections at most. */
+  /** The maximum number of connections. */
   readonly size: number
-  /** How long a connection is waited for, be it for one that is free, milliseconds. @default that of the URL */
+  /**
+   * How long to wait for a new connection, and how long to wait for a free one when all are busy.
+   *
+   * @default the URL's `connect_timeout` for a new connection, and 10 seconds for a free one
+   */
   readonly connectTimeoutMs?: number
-  /** How long the server may take for a statement, milliseconds; Infinity leaves it to the server. @default 30000 */
+  /**
+   * How long the server may spend on a statement. With Infinity, the server's own setting applies.
+   *
+   * @default 30_000
+   */
   readonly statementTimeoutMs?: number
-  /** Further statements are refused while so many wait for a connection. @default any number */
+  /**
+   * New queries are rejected while this many are waiting for a connection.
+   *
+   * @default no limit
+   */
   readonly maxQueueLength?: number
-  /** A further setting of the server for each statement, as `row_security = off`. */
+  /** An additional server setting for every statement, for example `row_security = off`. */
   readonly setting?: string
-  /** Called when a connection breaks while it is idle. Idle ones are kept open for this. */
+  /** Called when an idle connection breaks. Setting this keeps idle connections open, so that a break can be noticed. */
   readonly onConnectionLost?: () => void
 }
 
 /**
- * Connections to the database, opened when they are needed. Each statement is a transaction that begins with its settings,
- * since a pooler may give the session to another client afterwards. All of it is sent at once, so that it takes no longer
- * than the statement alone. The `Pool` of `pg` cannot connect to one of several servers, or retry without encryption.
+ * A pool of Postgres connections, which are opened on demand. We don't use the `Pool` of `pg`, because it can't choose between
+ * several servers or retry without TLS.
+ *
+ * Every statement runs in its own transaction, which applies our settings with `SET LOCAL`. Session settings wouldn't work
+ * behind a pooler such as PgBouncer, which may hand the session to another client afterwards. The whole transaction is
+ * pipelined, so it costs no extra round trips.
  */
 export class ConnectionPool {
-  /** Where the database is, for people. */
+  /** The database's user, host, port and name, for messages. */
   readonly name: string
   readonly #components: PoolComponents
   readonly #options: PoolOptions
-  readonly #begin: string
-  readonly #answerTimeoutMs: number | undefined
+  readonly #beginStatement: string
+  readonly #queryTimeoutMs: number | undefined
+  /** The idle connections, each with the timer that will close it. */
   readonly #idle = new Map<Client, NodeJS.Timeout | undefined>()
   readonly #busy = new Set<Client>()
-  /** Statements that wait for a connection. */
+  /** The queries that are waiting for a connection. */
   readonly #queue: PromiseWithResolvers<void>[] = []
-  readonly #running = new Set<Promise<unknown>>()
+  readonly #runningQueries = new Set<Promise<unknown>>()
   readonly #closing = new AbortController()
-  /** How many further statements may run. */
-  #free: number
+  /** How many more queries can start without waiting. */
+  #freeCapacity: number
 
   constructor(components: PoolComponents, options: PoolOptions) {
     this.name = describeDatabase(options.url)
     this.#components = components
     this.#options = options
-    this.#free = options.size
-    const { statementTimeoutMs = STATEMENT_TIMEOUT_MS, setting } = options
-    const isLimited = Number.isFinite(statementTimeoutMs)
-    this.#answerTimeoutMs = isLimited ? statementTimeoutMs * ANSWER_SHARE : undefined
-    // Compiling a statement takes longer than running it.
-    const settings = ['jit = off', isLimited ? `statement_timeout = ${statementTimeoutMs}` : [], setting ?? []].flat()
-    this.#begin = ['BEGIN ISOLATION LEVEL READ COMMITTED', ...settings].join('; SET LOCAL ')
+    this.#freeCapacity = options.size
+
+    const { statementTimeoutMs = DEFAULT_STATEMENT_TIMEOUT_MS, setting } = options
+    // For our statements, JIT compilation takes longer than execution.
+    const settings = ['jit = off']
+    if (Number.isFinite(statementTimeoutMs)) {
+      settings.push(`statement_timeout = ${statementTimeoutMs}`)
+      this.#queryTimeoutMs = statementTimeoutMs * CLIENT_TIMEOUT_FACTOR
+    }
+    if (setting !== undefined) settings.push(setting)
+    this.#beginStatement = ['BEGIN ISOLATION LEVEL READ COMMITTED', ...settings].join('; SET LOCAL ')
   }
 
   /**
-   * The rows of one statement. One that begins with the comment `-- name: NAME` is counted under this name.
+   * Runs one statement and returns its rows. A statement that starts with the comment `-- name: NAME` is counted under that
+   * name in the metric `gp_sql_statements_total`.
    *
-   * @throws {TableUnavailableError} with the error of `pg` as its cause; always after {@link close}
+   * @throws {TableUnavailableError} if the query fails, with the error from `pg` as its cause, or if the pool is closed
    */
   async query<R extends QueryResultRow>(text: string, values: readonly unknown[] = []): Promise<R[]> {
     if (this.#queue.length === this.#options.maxQueueLength) {
-      throw new TableUnavailableError('other', `${this.name} is asked for more than it can answer: ask again later.`)
+      const message = `Too many queries are waiting for Postgres at ${this.name}. Try again later.`
+      throw new TableUnavailableError('other', message)
     }
-    const statement = /^-- name: (\w+)/.exec(text)?.[1]
+    const statement = /^-- name: (?<name>\w+)/.exec(text)?.groups?.['name']
     if (statement !== undefined) this.#components.counters?.add('gp_sql_statements_total', { statement })
+
     this.#closing.signal.throwIfAborted()
-    if (this.#free === 0) await this.#waitInQueue()
-    else this.#free -= 1
-    const running = this.#run<R>(text, values)
-    this.#running.add(running)
+    if (this.#freeCapacity === 0) await this.#waitInQueue()
+    else this.#freeCapacity -= 1
+
+    const running = this.#execute<R>(text, values)
+    this.#runningQueries.add(running)
     try {
       return await running
     } catch (error) {
-      const isLate = getErrorCode(error) === STATEMENT_TIMEOUT
-      const find = (sql: string, parameters: string[]) => this.#run<{ holder: string }>(sql, parameters)
-      throw toUnavailableError(
-        error,
-        this.#options.url,
-        isLate ? await findLockHolder(find, 'AccessShareLock') : undefined,
-      )
+      const hasTimedOut = getErrorCode(error) === SQL_STATE.queryCanceled
+      const lockHolder = hasTimedOut ? await this.#findLockHolder() : undefined
+      throw toUnavailableError(error, this.#options.url, lockHolder)
     } finally {
-      this.#running.delete(running)
-      const next = this.#queue.shift()
-      if (next === undefined) this.#free += 1
-      else next.resolve()
+      this.#runningQueries.delete(running)
+      const nextInQueue = this.#queue.shift()
+      if (nextInQueue === undefined) this.#freeCapacity += 1
+      else nextInQueue.resolve()
     }
   }
 
-  /** The row of a statement that always has exactly one. */
+  /** Runs a statement that always returns exactly one row. */
   async queryOne<R extends QueryResultRow>(text: string, values?: readonly unknown[]): Promise<R> {
     const [row] = await this.query<R>(text, values)
-    if (row === undefined) throw new Error('the database returned no line')
+    if (row === undefined) throw new Error('expected one row from the database, got none')
     return row
   }
 
-  /** Row-level security, which some managed databases turn on by default, hides rows without an error. This throws one. */
+  /**
+   * Throws if row-level security hides rows from this role. Some managed databases enable it by default, and queries then return
+   * incomplete results without an error.
+   */
   async requireAllRows(): Promise<void> {
-    const [hidden] = await this.query<{ name: string; role: string }>(FIND_HIDDEN)
-    if (hidden === undefined) return
+    const [table] = await this.query<{ name: string; role: string }>(FIND_RESTRICTED_TABLE)
+    if (table === undefined) return
     throw new TableUnavailableError(
       'no-permission',
-      `Row-level security hides rows of ${hidden.name} in ${this.name} from the role ${hidden.role}: turn it off with ` +
-        `ALTER TABLE public.${hidden.name} DISABLE ROW LEVEL SECURITY, or connect as the role that owns the tables.`,
+      `Row-level security hides rows of the table ${table.name} in ${this.name} from the role ${table.role}. Run ` +
+        `ALTER TABLE public.${table.name} DISABLE ROW LEVEL SECURITY, or connect as the role that owns the tables.`,
     )
   }
 
-  /** Ends all connections, also one whose answer is waited for; idempotent. */
+  /** Closes all connections, including those with a running query. It is safe to call more than once. */
   async close(): Promise<void> {
     this.#closing.abort(new TableUnavailableError('other', `The connections to ${this.name} are closed.`))
-    for (const turn of this.#queue.splice(0)) turn.reject(this.#closing.signal.reason)
+    for (const waiter of this.#queue.splice(0)) waiter.reject(this.#closing.signal.reason)
     for (const client of this.#busy) client.connection.stream.destroy()
+
     const idle = [...this.#idle.keys()]
     for (const client of idle) this.#removeIdle(client)
-    await Promise.all([...idle.map(closeClient), Promise.allSettled(this.#running)])
+    await Promise.all([...idle.map(closeClient), Promise.allSettled(this.#runningQueries)])
   }
 
   async #waitInQueue(): Promise<void> {
-    const turn = Promise.withResolvers<void>()
-    this.#queue.push(turn)
-    const timeout = setTimeout(() => {
-      this.#queue.splice(this.#queue.indexOf(turn), 1)
-      turn.reject(toUnavailableError(new Error('timeout: all connections are in use'), this.#options.url))
-    }, this.#options.connectTimeoutMs ?? QUEUE_TIMEOUT_MS)
-    await turn.promise.finally(() => clearTimeout(timeout))
+    const waiter = Promise.withResolvers<void>()
+    this.#queue.push(waiter)
+    const timer = setTimeout(() => {
+      this.#queue.splice(this.#queue.indexOf(waiter), 1)
+      // `toUnavailableError` recognizes this error by the word "timeout".
+      waiter.reject(toUnavailableError(new Error('timeout: all connections are in use'), this.#options.url))
+    }, this.#options.connectTimeoutMs ?? DEFAULT_QUEUE_TIMEOUT_MS)
+    await waiter.promise.finally(() => clearTimeout(timer))
   }
 
-  async #run<R extends QueryResultRow>(text: string, values: readonly unknown[]): Promise<R[]> {
-    const idle = this.#idle.keys().next().value
-    if (idle !== undefined) this.#removeIdle(idle)
-    const client = idle ?? (await this.#connect())
+  async #execute<R extends QueryResultRow>(text: string, values: readonly unknown[]): Promise<R[]> {
+    const idleClient = this.#idle.keys().next().value
+    if (idleClient !== undefined) this.#removeIdle(idleClient)
+    const client = idleClient ?? (await this.#connect())
     this.#busy.add(client)
+    // If the pool was closed while we were connecting, this makes the statements below fail.
     if (this.#closing.signal.aborted) client.connection.stream.destroy()
-    const sent = [client.query(this.#begin), client.query<R>(text, [...values]), client.query('COMMIT')] as const
-    await Promise.allSettled(sent)
+
+    const pipeline = [
+      client.query(this.#beginStatement),
+      client.query<R>(text, [...values]),
+      client.query('COMMIT'),
+    ] as const
+    // Even after an error, the connection is busy until the server has responded to all three statements.
+    await Promise.allSettled(pipeline)
     this.#busy.delete(client)
+
     try {
-      const [, { rows }] = await Promise.all(sent)
-      this.#keep(client)
-      return rows
+      const [, result] = await Promise.all(pipeline)
+      this.#release(client)
+      return result.rows
     } catch (error) {
-      if (isUsableAfter(error)) this.#keep(client)
+      if (isConnectionReusableAfter(error)) this.#release(client)
       else client.connection.stream.destroy()
       throw error
     }
@@ -182,36 +218,47 @@ export class ConnectionPool {
   async #connect(): Promise<Client> {
     const client = await connectDatabase(this.#components, this.#options.url, {
       timeoutMs: this.#options.connectTimeoutMs,
-      queryTimeoutMs: this.#answerTimeoutMs,
+      queryTimeoutMs: this.#queryTimeoutMs,
       pipeline: true,
       signal: this.#closing.signal,
     })
-    return client.on('end', () => {
-      if (this.#removeIdle(client)) this.#options.onConnectionLost?.()
+    client.on('end', () => {
+      const wasIdle = this.#removeIdle(client)
+      if (wasIdle) this.#options.onConnectionLost?.()
     })
+    return client
   }
 
-  /** @returns whether it was idle */
+  /** Finds the connection that blocked one of our queries. Other readers can't have, so their locks are ignored. */
+  #findLockHolder(): Promise<string | undefined> {
+    return findLockHolder((text, values) => this.#execute<{ holder: string }>(text, values), 'AccessShareLock')
+  }
+
+  /** Returns whether the connection was idle. */
   #removeIdle(client: Client): boolean {
     clearTimeout(this.#idle.get(client))
     return this.#idle.delete(client)
   }
 
-  #keep(client: Client): void {
-    const end = (): void => {
+  /** Returns a connection to the pool. */
+  #release(client: Client): void {
+    const close = (): void => {
       this.#removeIdle(client)
       void closeClient(client)
     }
-    if (this.#closing.signal.aborted) end()
-    else
-      this.#idle.set(
-        client,
-        this.#options.onConnectionLost === undefined ? setTimeout(end, IDLE_TIMEOUT_MS) : undefined,
-      )
+    if (this.#closing.signal.aborted) {
+      close()
+      return
+    }
+    const shouldStayOpen = this.#options.onConnectionLost !== undefined
+    this.#idle.set(client, shouldStayOpen ? undefined : setTimeout(close, IDLE_TIMEOUT_MS))
   }
 }
 
-/** After other errors nothing is known of a connection; one to a standby may lead to the new primary when made anew. */
-function isUsableAfter(error: unknown): boolean {
-  return error instanceof DatabaseError && !/^(?:08|25006|57P)/.test(error.code ?? '')
+function isConnectionReusableAfter(error: unknown): boolean {
+  // Unless the error came from the server, the state of the connection is unknown.
+  if (!(error instanceof DatabaseError)) return false
+  // A read-only server is a standby. After a failover, a new connection may reach the new primary.
+  if (error.code === SQL_STATE.readOnlyTransaction) return false
+  return !isConnectionFailure(error.code ?? '')
 }

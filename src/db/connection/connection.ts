@@ -1,82 +1,100 @@
 import { once } from 'node:events'
-import { Client, DatabaseError } from 'pg'
-import { getErrorMessage } from '../../lib/errors.ts'
+import { type Client, DatabaseError } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { type ConnectionSettings, ConnectionStringError } from '../../lib/connection-string.ts'
+import { ConnectionStringError } from '../../lib/connection-string.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { findPasswordInFile, createTlsOptions } from './credentials.ts'
-import { MissingPasswordError, TlsError, toUnavailableError, requiresTls } from './database-errors.ts'
-import { type DatabaseServer, type DatabaseTarget, resolveDatabaseTarget } from './database-target.ts'
+import { toUnavailableError } from './database-errors.ts'
+import { resolveDatabaseTarget } from './database-target.ts'
+import { type ConnectContext, type ConnectOptions, connectToServer } from './server-connection.ts'
+import { SQL_STATE, isAuthorizationFailure } from './sql-state.ts'
 
-const CONNECT_TIMEOUT_MS = 10_000
-const MAX_CONNECT_TIMEOUT_MS = 3_600_000
 const CLOSE_TIMEOUT_MS = 300
-/** Detects a host that has disappeared, also while an answer is awaited. */
-const KEEP_ALIVE_MS = 30_000
+/** Once one primary has responded, this is how long the other servers have to show that they are a newer primary. */
+const OTHER_PRIMARIES_TIMEOUT_MS = 1_000
 
-interface DatabaseOptions {
-  /** How long one server may take to accept this client, milliseconds. @default connect_timeout, or 10000 */
-  readonly timeoutMs?: number | undefined
-  /** How long an answer may take, milliseconds. @default no limit */
-  readonly queryTimeoutMs?: number | undefined
-  /** Whether statements are sent without waiting for the answers to earlier ones. @default false */
-  readonly pipeline?: boolean
-  /** Stops connecting when it aborts. */
-  readonly signal?: AbortSignal | undefined
+const READ_SERVER_STATE = `
+SELECT pg_postmaster_start_time()::text AS "startedAt", ARRAY[
+  CASE WHEN pg_is_in_recovery() THEN 'standby' ELSE 'primary' END,
+  CASE current_setting('transaction_read_only') WHEN 'on' THEN 'read-only' ELSE 'read-write' END
+] AS attributes`
+
+/** The first eight hexadecimal digits in the name of a WAL file are the timeline. */
+const READ_TIMELINE = 'SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8) AS timeline'
+
+interface ServerState {
+  /** The values of `target_session_attrs` that the server satisfies. */
+  readonly attributes: readonly string[]
+  /** The server's start time. It identifies the server even if several addresses lead to it. */
+  readonly startedAt: string
 }
 
+/** An open connection to a server that accepts writes. */
+interface Primary {
+  readonly client: Client
+  readonly address: string
+  readonly startedAt: string
+  readonly timeline: number
+}
+
+/** The sets of competing primaries that have been logged, so that not every new connection logs them again. */
+const loggedConflicts = new Set<string>()
+
 /**
- * Connects to the first server of a connection string that accepts this client. The connection sets nothing for its
- * session: a pooler may give it to another client after each transaction. With `await using`, it ends with the block.
+ * Connects to Postgres. If the connection string lists several servers, this picks one that satisfies `target_session_attrs`,
+ * as libpq does. With `await using`, the connection is closed at the end of the block.
  *
- * @param url - connection string of a Postgres, 15 or newer
- * @throws {TableUnavailableError} that says what to do
+ * No session settings are changed, because a pooler may hand the session to another client after each transaction.
+ *
+ * @param url - a connection string for Postgres 15 or newer
+ * @throws {TableUnavailableError} with advice for the operator
  */
 export async function connectDatabase(
   { logger }: { readonly logger: Logger },
   url: string,
-  options: DatabaseOptions = {},
+  options: ConnectOptions = {},
 ): Promise<Client & AsyncDisposable> {
   options.signal?.throwIfAborted()
   try {
-    const client = await connectToAny({ ...options, logger, target: resolveDatabaseTarget(url) })
+    const client = await connectToSuitableServer({ ...options, logger, target: resolveDatabaseTarget(url) })
     return Object.assign(client, { [Symbol.asyncDispose]: () => closeClient(client) })
   } catch (error) {
     options.signal?.throwIfAborted()
-    if (!(error instanceof ConnectionStringError)) throw toUnavailableError(error, url)
-    throw new TableUnavailableError('other', `GP_DATABASEURL, --database or a PG* variable: expected ${error.message}.`)
+    if (error instanceof ConnectionStringError) {
+      const message = `Invalid connection setting in GP_DATABASEURL, --database or a PG* variable: expected ${error.message}.`
+      throw new TableUnavailableError('other', message)
+    }
+    throw toUnavailableError(error, url)
   }
 }
 
-/** Ends a connection, without waiting for a server that does not answer. */
+/** Closes a connection, without waiting long for an unresponsive server. */
 export async function closeClient(client: Client): Promise<void> {
-  const timeout = setTimeout(() => client.connection.stream.destroy(), CLOSE_TIMEOUT_MS)
+  const timer = setTimeout(() => client.connection.stream.destroy(), CLOSE_TIMEOUT_MS)
   await client.end()
-  clearTimeout(timeout)
+  clearTimeout(timer)
 }
 
-interface Request extends DatabaseOptions {
-  readonly logger: Logger
-  readonly target: DatabaseTarget
-}
+async function connectToSuitableServer(context: ConnectContext): Promise<Client> {
+  const { target, signal } = context
+  const sessionAttrs = target.settings['target_session_attrs'] ?? 'any'
+  const needsPrimary = sessionAttrs === 'primary' || sessionAttrs === 'read-write'
+  if (needsPrimary && target.servers.length > 1) return connectToNewestPrimary(context, sessionAttrs)
 
-async function connectToAny(request: Request): Promise<Client> {
-  const { target, signal } = request
-  const required = target.settings['target_session_attrs'] ?? 'any'
-  if (target.servers.length > 1 && /^(?:primary|read-write)$/.test(required)) return connectToNewest(request, required)
+  // `prefer-standby` makes a second pass, in which any server will do.
+  const passes = sessionAttrs === 'prefer-standby' ? ['standby', 'any'] : [sessionAttrs]
   let failure: unknown
-  // Any server will do when no standby is there.
-  for (const attributes of required === 'prefer-standby' ? ['standby', 'any'] : [required]) {
+  for (const required of passes) {
     for (const server of target.servers) {
       try {
-        const client = await connectTo(request, server)
-        if (attributes === 'any' || (await askState(client)).has.includes(attributes)) return client
+        const client = await connectToServer(context, server)
+        if (required === 'any') return client
+        const { attributes } = await readServerState(client)
+        if (attributes.includes(required)) return client
         await closeClient(client)
-        failure = new TableUnavailableError('other', `No server there has target_session_attrs=${attributes}.`)
+        failure = createNoSuitableServerError(required)
       } catch (error) {
         signal?.throwIfAborted()
-        // The other servers would refuse this client, too: class 28, invalid authorization, and an unknown database.
-        if (error instanceof DatabaseError && /^(?:28|3D)/.test(error.code ?? '')) throw error
+        if (wouldFailOnAllServers(error)) throw error
         failure ??= error
       }
     }
@@ -84,181 +102,83 @@ async function connectToAny(request: Request): Promise<Client> {
   throw failure
 }
 
-/** How long the other servers may take when one accepts writes, milliseconds. */
-const OTHERS_TIMEOUT_MS = 1_000
-/** Databases with several primary servers that were reported. */
-const reported = new Set<string>()
+/** All servers are copies of one database, so they have the same roles and database names. */
+function wouldFailOnAllServers(error: unknown): boolean {
+  if (!(error instanceof DatabaseError)) return false
+  return isAuthorizationFailure(error.code ?? '') || error.code === SQL_STATE.unknownDatabase
+}
 
 /**
- * Connects to all servers at once, and returns the connection to the primary. After a failover, a former primary can
- * accept writes again at its old address: the one that was promoted last counts, which has the newest timeline.
+ * Connects to all servers in parallel, and returns the connection to the primary.
+ *
+ * Taking the first server that accepts writes isn't safe: after a failover, the former primary may come back at its old address
+ * and accept writes again. The real primary is the one that was promoted last, so it has the highest timeline.
  */
-async function connectToNewest(request: Request, required: string): Promise<Client> {
-  const found: { readonly client: Client; readonly address: string; startedAt: string; timeline: number }[] = []
+async function connectToNewestPrimary(context: ConnectContext, required: string): Promise<Client> {
+  const primaries: Primary[] = []
   const failures: unknown[] = []
-  const decided = new AbortController()
-  const signal = AbortSignal.any([decided.signal, ...(request.signal ? [request.signal] : [])])
-  const attempts = request.target.servers.map(async (server) => {
+  const searchEnded = new AbortController()
+  const signals = [searchEnded.signal]
+  if (context.signal !== undefined) signals.push(context.signal)
+  const signal = AbortSignal.any(signals)
+
+  const attempts = context.target.servers.map(async (server) => {
     try {
-      const client = await connectTo({ ...request, signal }, server)
-      const { startedAt, has } = await askState(client)
-      const timeline = has.includes(required) ? await askTimeline(client) : undefined
-      if (timeline === undefined || signal.aborted) return await closeClient(client)
-      found.push({ client, address: `${server.host}:${server.port}`, startedAt, timeline })
-      setTimeout(() => decided.abort(), OTHERS_TIMEOUT_MS).unref()
+      const client = await connectToServer({ ...context, signal }, server)
+      const { startedAt, attributes } = await readServerState(client)
+      const timeline = attributes.includes(required) ? await readTimeline(client) : undefined
+      if (timeline === undefined || signal.aborted) {
+        await closeClient(client)
+        return
+      }
+      primaries.push({ client, address: `${server.host}:${server.port}`, startedAt, timeline })
+      setTimeout(() => searchEnded.abort(), OTHER_PRIMARIES_TIMEOUT_MS).unref()
     } catch (error) {
       failures.push(error)
     }
   })
-  await Promise.race([Promise.all(attempts), once(decided.signal, 'abort')])
-  decided.abort()
-  found.sort((a, b) => a.timeline - b.timeline)
-  const newest = found.pop()
-  for (const { client } of found) void closeClient(client)
-  if (newest === undefined) {
-    throw failures[0] ?? new TableUnavailableError('other', `No server there has target_session_attrs=${required}.`)
-  }
-  // Several poolers can lead to one server.
-  const addresses = new Map([...found, newest].map(({ startedAt, address }) => [startedAt, address]))
-  const names = [...addresses.values()].toSorted().join(' and ')
-  if (addresses.size > 1 && !reported.has(names)) {
-    reported.add(names)
-    request.logger.error(
-      `${names} both accept writes, as when a former primary server returns after a failover. ${newest.address} is ` +
-        'used, which was promoted last: stop the other one, and let it follow as a standby',
-    )
-  }
+  await Promise.race([Promise.all(attempts), once(searchEnded.signal, 'abort')])
+  searchEnded.abort()
+
+  primaries.sort((a, b) => a.timeline - b.timeline)
+  const newest = primaries.at(-1)
+  if (newest === undefined) throw failures[0] ?? createNoSuitableServerError(required)
+  for (const { client } of primaries.slice(0, -1)) void closeClient(client)
+  logCompetingPrimaries(context.logger, primaries, newest)
   return newest.client
 }
 
-/** Which `target_session_attrs` a server has, and when it was started. */
-async function askState(client: Client): Promise<{ has: readonly string[]; startedAt: string }> {
-  const select = `
-    SELECT pg_postmaster_start_time()::text AS "startedAt", ARRAY[
-      CASE WHEN pg_is_in_recovery() THEN 'standby' ELSE 'primary' END,
-      CASE current_setting('transaction_read_only') WHEN 'on' THEN 'read-only' ELSE 'read-write' END
-    ] AS has`
+function logCompetingPrimaries(logger: Logger, primaries: readonly Primary[], chosen: Primary): void {
+  // Several poolers can lead to the same server, which is not a conflict.
+  const addressByServer = new Map(primaries.map(({ startedAt, address }) => [startedAt, address]))
+  const addresses = [...addressByServer.values()].toSorted().join(' and ')
+  if (addressByServer.size === 1 || loggedConflicts.has(addresses)) return
+
+  loggedConflicts.add(addresses)
+  logger.error(
+    `${addresses} both accept writes, probably because a former primary came back after a failover. Using ` +
+      `${chosen.address}, which was promoted last. Stop the other server and set it up as a standby`,
+  )
+}
+
+function createNoSuitableServerError(required: string): TableUnavailableError {
+  const message = `No Postgres server in the connection string satisfies target_session_attrs=${required}.`
+  return new TableUnavailableError('other', message)
+}
+
+/** Closes the connection if the query fails. */
+async function readServerState(client: Client): Promise<ServerState> {
   try {
-    const { rows } = await client.query<{ has: string[]; startedAt: string }>(select)
-    return rows[0] ?? { has: [], startedAt: '' }
+    const { rows } = await client.query<ServerState>(READ_SERVER_STATE)
+    return rows[0] ?? { attributes: [], startedAt: '' }
   } catch (error) {
     await closeClient(client)
     throw error
   }
 }
 
-/** It grows with every promotion. 0 where the server does not tell: some managed services have no such functions. */
-async function askTimeline(client: Client): Promise<number> {
-  const timeline = 'SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8) AS timeline'
-  const { rows } = await client.query<{ timeline: string }>(timeline).catch(() => ({ rows: [] }))
+/** Returns the timeline, which increases with every promotion, or 0 on managed services that don't expose it. */
+async function readTimeline(client: Client): Promise<number> {
+  const { rows } = await client.query<{ timeline: string }>(READ_TIMELINE).catch(() => ({ rows: [] }))
   return Number.parseInt(rows[0]?.timeline ?? '0', 16)
-}
-
-/** Whether to encrypt, in the order in which `sslmode` allows to try. */
-function encryptionsOf({ sslmode, sslrootcert }: ConnectionSettings, { host }: DatabaseServer): readonly boolean[] {
-  if (host.startsWith('/')) return [false]
-  const mode = sslmode ?? (sslrootcert === 'system' ? 'verify-full' : 'prefer')
-  return { disable: [false], allow: [false, true], prefer: [true, false] }[mode] ?? [true]
-}
-
-async function connectTo(request: Request, server: DatabaseServer): Promise<Client> {
-  const { target, signal, timeoutMs = connectTimeoutMs(target.settings) } = request
-  let failure: unknown
-  for (const encrypt of encryptionsOf(target.settings, server)) {
-    signal?.throwIfAborted()
-    const client = createClient(request, server, encrypt)
-    const { connection } = client
-    // Undefined before the TLS handshake; true when it is done.
-    let isSecure: boolean | undefined
-    connection.on('sslconnect', () => {
-      isSecure = false
-      connection.stream.once('secureConnect', () => (isSecure = true))
-    })
-    const abort = (): void => void connection.stream.destroy()
-    signal?.addEventListener('abort', abort)
-    const late = new Error(`connection timeout: no answer within ${timeoutMs / 1_000} s`)
-    const stopTimer = afterAwake(timeoutMs, () => void connection.stream.destroy(late))
-    try {
-      await client.connect()
-      return client
-    } catch (cause) {
-      // The server may go on waiting for a password.
-      connection.stream.destroy()
-      const message = getErrorMessage(cause)
-      let error = cause
-      if (isSecure === false && cause !== late) error = new TlsError('failed', message, { cause })
-      else if (/SSL connection/.test(message)) error = new TlsError('not-offered', message, { cause })
-      // The same server may answer otherwise with TLS, or without it.
-      const isAboutTls =
-        error instanceof TlsError || (error instanceof DatabaseError && (error.code === '28000' || requiresTls(error)))
-      if (failure === undefined || !isAboutTls) failure = error
-      if (!isAboutTls) break
-    } finally {
-      stopTimer()
-      signal?.removeEventListener('abort', abort)
-    }
-  }
-  throw failure
-}
-
-/**
- * Calls back after a time in which this process could receive answers: what it waits for may have arrived while it was busy.
- *
- * @returns cancels it
- */
-function afterAwake(ms: number, callback: () => void): () => void {
-  let parts = 10
-  const timer = setInterval(() => {
-    parts--
-    if (parts > 0) return
-    clearInterval(timer)
-    callback()
-  }, ms / parts)
-  return () => clearInterval(timer)
-}
-
-function createClient({ logger, target, ...options }: Request, server: DatabaseServer, encrypt: boolean): Client {
-  const { settings, user, database } = target
-  const { host, port, address = host } = server
-  const isBound = settings['channel_binding'] === 'require'
-  const client = new Client({
-    host: address,
-    port,
-    user,
-    database,
-    password: async () => {
-      const password = target.password ?? (await findPasswordInFile(logger, server, target))
-      if (password === undefined) throw new MissingPasswordError('the server requires a password, and none is known')
-      return password
-    },
-    application_name: settings['application_name'] ?? 'gossip-price',
-    options: settings['options'],
-    pipeline: options.pipeline,
-    query_timeout: options.queryTimeoutMs,
-    keepAlive: true,
-    keepAliveInitialDelayMillis: KEEP_ALIVE_MS,
-    enableChannelBinding: isBound,
-    // The certificate is for the name, even where the address is given beside it.
-    ssl: encrypt && { ...(address !== host && { host, servername: host }), ...createTlsOptions(logger, settings) },
-    sslnegotiation: encrypt && settings['sslnegotiation'] === 'direct' ? 'direct' : 'postgres',
-  })
-  client.on('error', (error) => logger.debug('a connection to the database broke', { error }))
-  if (isBound) requireChannelBinding(client)
-  return client
-}
-
-/** What `connect_timeout` says; the default for 0, which is no limit to libpq, and for what no timer can wait for. */
-function connectTimeoutMs({ connect_timeout: seconds }: ConnectionSettings): number {
-  const ms = 1_000 * Number(seconds)
-  return ms > 0 && ms <= MAX_CONNECT_TIMEOUT_MS ? ms : CONNECT_TIMEOUT_MS
-}
-
-/** Ends a connection whose server would take the password without proving that it is the end of the TLS connection. */
-function requireChannelBinding({ connection }: Client): void {
-  let isBound = false
-  connection.on('message', ({ name, mechanisms }: { name: string; mechanisms?: readonly string[] }) => {
-    if (!name.startsWith('authentication')) return
-    if (mechanisms !== undefined) isBound = mechanisms.some((mechanism) => mechanism.endsWith('-PLUS'))
-    if (!isBound) connection.stream.destroy(new TlsError('unbound', 'the server offers no channel binding'))
-  })
 }

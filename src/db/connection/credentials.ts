@@ -16,12 +16,27 @@ import { getErrorCode } from '../../lib/errors.ts'
 import { TextFileError } from '../../lib/decode-text.ts'
 import { quoteForShell, readTextFileLeniently } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
+import { getOrInsert } from '../../lib/memoize.ts'
+import { ConnectError } from './connect-error.ts'
 import type { DatabaseServer, DatabaseTarget } from './database-target.ts'
 
-/** libpq ignores a password file that others can read. */
-const OTHERS = 0o077
+/** The permission bits for the group and for other users. libpq ignores a password file that has any of them. */
+const GROUP_AND_WORLD_ACCESS = 0o077
 
-/** The password that a file has for a server, as `HOST:PORT:DATABASE:USER:PASSWORD`; undefined when none has one. */
+/** A field in a line of the password file. A backslash escapes a colon or another backslash. */
+const PASSWORD_FILE_FIELD = /(?<field>(?:[^\\:]|\\.)*)(?::|$)/g
+
+/** The files in `~/.postgresql` that libpq uses if the connection string doesn't specify any. */
+const DEFAULT_TLS_FILES = { sslrootcert: 'root.crt', sslcert: 'postgresql.crt', sslkey: 'postgresql.key' } as const
+
+/** TLS contexts that trust the system's certificate authorities, by client certificate. */
+const systemContexts = new Map<string, SecureContext>()
+const loggedWarnings = new Set<string>()
+
+/**
+ * Looks up the password for a server in libpq's password file, which is `~/.pgpass` by default. Each line of that file has the
+ * form `HOST:PORT:DATABASE:USER:PASSWORD`, where `*` matches anything.
+ */
 export async function findPasswordInFile(
   logger: Logger,
   { host, port }: DatabaseServer,
@@ -29,34 +44,31 @@ export async function findPasswordInFile(
 ): Promise<string | undefined> {
   const file = settings['passfile'] ?? findPathInHome('.pgpass')
   if (file === undefined) return undefined
-  const expected = [host.startsWith('/') ? 'localhost' : host, String(port), database, user]
-  for (const line of await readPrivateLines(logger, file)) {
-    // A backslash takes a colon, or itself, into a field.
-    const fields = [...line.matchAll(/((?:[^\\:]|\\.)*)(?::|$)/g)].map(([, field = '']) =>
-      field.replace(/\\(.)/g, '$1'),
-    )
-    if (expected.every((value, index) => fields[index] === '*' || fields[index] === value))
-      return fields[expected.length]
+
+  const isUnixSocket = host.startsWith('/')
+  const wanted = [isUnixSocket ? 'localhost' : host, String(port), database, user]
+  for (const line of await readPasswordFile(logger, file)) {
+    const fields = splitPasswordLine(line)
+    const isMatch = wanted.every((value, index) => fields[index] === '*' || fields[index] === value)
+    if (isMatch) return fields[wanted.length]
   }
   return undefined
 }
 
-/** Undefined for a user without a home directory, as containers may have. */
-function findPathInHome(...path: readonly string[]): string | undefined {
-  try {
-    return join(homedir(), ...path)
-  } catch {
-    return undefined
-  }
+function splitPasswordLine(line: string): readonly string[] {
+  const escapedFields = Array.from(line.matchAll(PASSWORD_FILE_FIELD), (match) => match.groups?.['field'] ?? '')
+  return escapedFields.map((field) => field.replace(/\\(.)/g, '$1'))
 }
 
-async function readPrivateLines(logger: Logger, file: string): Promise<readonly string[]> {
+/** Returns the lines of the file without comments, or no lines if the file can't or shouldn't be used. */
+async function readPasswordFile(logger: Logger, file: string): Promise<readonly string[]> {
   try {
     const stats = await stat(file)
-    // /dev/null stands for no passwords.
+    // Users specify /dev/null to turn the password file off.
     if (!stats.isFile()) return []
-    if (process.platform !== 'win32' && (stats.mode & OTHERS) !== 0) {
-      warnOnce(logger, `${file} is ignored, since others may read it: chmod 600 ${quoteForShell(file)}`)
+    if (process.platform !== 'win32' && (stats.mode & GROUP_AND_WORLD_ACCESS) !== 0) {
+      const fix = `chmod 600 ${quoteForShell(file)}`
+      warnOnce(logger, `ignoring the password file ${file} because it has group or world access: run ${fix}`)
       return []
     }
     const lines = readTextFileLeniently(file).split('\n')
@@ -67,103 +79,122 @@ async function readPrivateLines(logger: Logger, file: string): Promise<readonly 
   }
 }
 
-/** A file that a parameter of the connection string names cannot be used. */
-export class TlsFileError extends Error {
-  override readonly name = 'TlsFileError'
-}
-
-/**
- * What `sslmode`, `sslrootcert`, `sslcert` and `sslkey` mean to libpq: without a file of authorities `require` accepts
- * every certificate; with one it is `verify-ca`. Where libpq would refuse to verify without that file, certificates of
- * public authorities are accepted, for the name of the host only.
- *
- * @throws {TlsFileError}
- */
-export function createTlsOptions(logger: Logger, settings: ConnectionSettings): ConnectionOptions {
-  const { sslmode = 'prefer', sslrootcert } = settings
-  const own = loadClientCertificate(logger, settings)
-  if (sslrootcert === 'system') return { secureContext: getSystemContext(own) }
-  const isVerified = sslmode.startsWith('verify-')
-  if (!isVerified && sslmode !== 'require') return { ...own, rejectUnauthorized: false }
-  if (isVerified && sslrootcert !== undefined && !existsSync(sslrootcert)) {
-    throw new TlsFileError(
-      `there is no file ${sslrootcert}, which sslrootcert names: correct it, or write sslrootcert=system for the ` +
-        'authorities that this machine trusts',
-    )
-  }
-  const ca = readSetting(logger, settings, 'sslrootcert', 'root.crt')
-  if (ca === undefined) return { ...own, rejectUnauthorized: isVerified }
-  if (!ca.includes('-----BEGIN ')) {
-    const file = sslrootcert ?? findPathInHome('.postgresql', 'root.crt')
-    throw new TlsFileError(`${file}, the file of sslrootcert, holds no certificate in PEM format`)
-  }
-  return { ...own, ca, ...(sslmode !== 'verify-full' && { checkServerIdentity: () => undefined }) }
-}
-
-function loadClientCertificate(logger: Logger, settings: ConnectionSettings): SecureContextOptions {
+/** Returns undefined if the user has no home directory, which can happen in containers. */
+function findPathInHome(...segments: readonly string[]): string | undefined {
   try {
-    const cert = readSetting(logger, settings, 'sslcert', 'postgresql.crt')
-    if (cert === undefined) return {}
-    const key = readSetting(logger, settings, 'sslkey', 'postgresql.key')
-    if (key === undefined)
-      throw new TlsFileError('there is a client certificate, and no key for it: name the file of its key in sslkey')
-    const own = { cert, key, passphrase: settings['sslpassword'] }
-    const fault = validateClientCertificate(own)?.error
-    if (fault === undefined) return own
-    throw new TlsFileError(
-      `the client certificate is not usable, because ${fault}: check sslcert, sslkey and sslpassword`,
-    )
-  } catch (error) {
-    const isNamed = settings['sslcert'] !== undefined || settings['sslkey'] !== undefined
-    if (isNamed || !(error instanceof TlsFileError)) throw error
-    // Few servers ask for one, and those say so.
-    warnOnce(logger, `the client certificate in ~/.postgresql is not used: ${error.message}`)
-    return {}
-  }
-}
-
-/** The text of the file that a parameter names, or of libpq's default; undefined where there is none. */
-function readSetting(
-  logger: Logger,
-  settings: ConnectionSettings,
-  name: string,
-  defaultName: string,
-): string | undefined {
-  const named = settings[name]
-  const path = named ?? findPathInHome('.postgresql', defaultName)
-  if (path === undefined) return undefined
-  try {
-    return readTextFileLeniently(path)
-  } catch (cause) {
-    // The home directory may be that of another user, as after `su`.
-    if (named === undefined && !existsSync(path)) return undefined
-    if (getErrorCode(cause) !== 'ENOENT') {
-      const reason = cause instanceof TextFileError ? cause.reason : getErrorCode(cause)
-      const where = named === undefined ? path : `${path}, which ${name} names,`
-      throw new TlsFileError(`${where} cannot be read (${reason})`, { cause })
-    }
-    warnOnce(logger, `there is no file ${path}, which ${name} names: it is ignored`)
+    return join(homedir(), ...segments)
+  } catch {
     return undefined
   }
 }
 
-const systemContexts = new Map<string, SecureContext>()
+/**
+ * Translates libpq's `sslmode`, `sslrootcert`, `sslcert` and `sslkey` into Node's TLS options.
+ *
+ * As in libpq, `sslmode=require` accepts any certificate if there is no root certificate file, and acts like `verify-ca` if there
+ * is one. Unlike libpq, `verify-ca` and `verify-full` also work without that file: they then accept a certificate from a public
+ * authority, provided that it matches the host name.
+ *
+ * @throws {ConnectError} if one of the files is missing or invalid
+ */
+export function createTlsOptions(logger: Logger, settings: ConnectionSettings): ConnectionOptions {
+  const { sslmode = 'prefer', sslrootcert } = settings
+  const clientCertificate = loadClientCertificate(logger, settings)
+  if (sslrootcert === 'system') return { secureContext: getSystemContext(clientCertificate) }
 
-/** Reading hundreds of certificates takes a tenth of a second, too long for each connection. */
-function getSystemContext(own: SecureContextOptions): SecureContext {
-  const key = JSON.stringify([own.cert, own.key])
-  const context =
-    systemContexts.get(key) ??
-    createSecureContext({ ...own, ca: [...getCACertificates('default'), ...getCACertificates('system')] })
-  systemContexts.set(key, context)
-  return context
+  const mustVerify = sslmode.startsWith('verify-')
+  if (!mustVerify && sslmode !== 'require') return { ...clientCertificate, rejectUnauthorized: false }
+  if (mustVerify && sslrootcert !== undefined && !existsSync(sslrootcert)) {
+    throw createTlsFileError(
+      `the sslrootcert file ${sslrootcert} does not exist. Correct the path, or set sslrootcert=system to use the ` +
+        'certificate authorities that this machine trusts',
+    )
+  }
+
+  const ca = readTlsFile(logger, settings, 'sslrootcert')
+  if (ca === undefined) return { ...clientCertificate, rejectUnauthorized: mustVerify }
+  if (!ca.includes('-----BEGIN ')) {
+    const file = sslrootcert ?? findPathInHome('.postgresql', DEFAULT_TLS_FILES.sslrootcert)
+    throw createTlsFileError(`the sslrootcert file ${file} does not contain a certificate in PEM format`)
+  }
+
+  const options: ConnectionOptions = { ...clientCertificate, ca }
+  // Only `verify-full` checks the host name.
+  if (sslmode !== 'verify-full') options.checkServerIdentity = () => undefined
+  return options
 }
 
-const warnings = new Set<string>()
+/** Returns empty options if there is no client certificate. */
+function loadClientCertificate(logger: Logger, settings: ConnectionSettings): SecureContextOptions {
+  try {
+    return readClientCertificate(logger, settings)
+  } catch (error) {
+    const isConfigured = settings['sslcert'] !== undefined || settings['sslkey'] !== undefined
+    if (isConfigured || !(error instanceof ConnectError)) throw error
+    // A broken default certificate shouldn't prevent connecting. Few servers require one, and those report it clearly.
+    warnOnce(logger, `ignoring the client certificate in ~/.postgresql: ${error.message}`)
+    return {}
+  }
+}
 
-/** Each new connection would find the same again. */
+function readClientCertificate(logger: Logger, settings: ConnectionSettings): SecureContextOptions {
+  const cert = readTlsFile(logger, settings, 'sslcert')
+  if (cert === undefined) return {}
+  const key = readTlsFile(logger, settings, 'sslkey')
+  if (key === undefined) {
+    throw createTlsFileError('the private key of the client certificate is missing. Set sslkey to its file')
+  }
+
+  const certificate = { cert, key, passphrase: settings['sslpassword'] }
+  const invalid = validateClientCertificate(certificate)
+  if (invalid !== undefined) {
+    throw createTlsFileError(
+      `the client certificate is invalid, because ${invalid.error}. Check sslcert, sslkey and sslpassword`,
+    )
+  }
+  return certificate
+}
+
+/** Reads the file that a connection parameter specifies, or else libpq's default. Returns undefined if it doesn't exist. */
+function readTlsFile(
+  logger: Logger,
+  settings: ConnectionSettings,
+  parameter: keyof typeof DEFAULT_TLS_FILES,
+): string | undefined {
+  const configuredPath = settings[parameter]
+  const path = configuredPath ?? findPathInHome('.postgresql', DEFAULT_TLS_FILES[parameter])
+  if (path === undefined) return undefined
+
+  try {
+    return readTextFileLeniently(path)
+  } catch (cause) {
+    // This includes a home directory that we may not enter because it belongs to another user, for example after `su`.
+    if (configuredPath === undefined && !existsSync(path)) return undefined
+    if (getErrorCode(cause) === 'ENOENT') {
+      warnOnce(logger, `ignoring ${parameter}: the file ${path} does not exist`)
+      return undefined
+    }
+    const reason = cause instanceof TextFileError ? cause.reason : getErrorCode(cause)
+    throw createTlsFileError(`cannot read the ${parameter} file ${path} (${reason})`, { cause })
+  }
+}
+
+function createTlsFileError(message: string, options?: ErrorOptions): ConnectError {
+  return new ConnectError('invalid-tls-file', message, options)
+}
+
+/** Contexts are cached because loading hundreds of certificates takes about 100 ms, which is too slow for every connection. */
+function getSystemContext(clientCertificate: SecureContextOptions): SecureContext {
+  const cacheKey = JSON.stringify([clientCertificate.cert, clientCertificate.key])
+  return getOrInsert(systemContexts, cacheKey, () => {
+    const ca = [...getCACertificates('default'), ...getCACertificates('system')]
+    return createSecureContext({ ...clientCertificate, ca })
+  })
+}
+
+/** The files are read again for every connection, which would otherwise repeat each warning. */
 function warnOnce(logger: Logger, message: string): void {
-  if (warnings.has(message)) return
-  warnings.add(message)
+  if (loggedWarnings.has(message)) return
+  loggedWarnings.add(message)
   logger.warn(message)
 }

@@ -1,207 +1,302 @@
 import { DatabaseError } from 'pg'
 import { type TableUnavailableCode, TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { CodedError, getErrorCode } from '../../lib/errors.ts'
-import { TlsFileError } from './credentials.ts'
-import { describeDatabase, resolveDatabaseTarget } from './database-target.ts'
+import { getErrorCode } from '../../lib/errors.ts'
+import { ConnectError, isTlsNegotiationError } from './connect-error.ts'
+import { type DatabaseTarget, describeDatabase, resolveDatabaseTarget } from './database-target.ts'
+import { SQL_STATE, isAuthorizationFailure, isConnectionFailure } from './sql-state.ts'
 
-/** The server and this client do not agree about TLS; when the handshake failed, the cause is Node's error. */
-export class TlsError extends CodedError<'not-offered' | 'failed' | 'unbound'> {
-  override readonly name = 'TlsError'
+/** The settings that can supply the connection string, as messages refer to them. */
+const URL_SETTING = 'GP_DATABASEURL (or --database)'
+
+const PGPASSWORD_ADVICE =
+  'Check PGPASSWORD. With Docker Compose it comes from POSTGRES_PASSWORD, which Postgres only reads when its volume is first ' +
+  'created: restore the original value, or change the password with ALTER ROLE.'
+
+const MISSING_SCHEMA_STATES: ReadonlySet<string> = new Set([
+  SQL_STATE.undefinedTable,
+  SQL_STATE.undefinedColumn,
+  SQL_STATE.undefinedFunction,
+])
+
+/** What is known about a failed connection or query. */
+interface Failure {
+  readonly error: unknown
+  /** The message from the server or the operating system. */
+  readonly reason: string
+  /** The server's error code, or an empty string if the error didn't come from the server. */
+  readonly sqlState: string
+  /** The database's user, host, port and name. */
+  readonly database: string
+  readonly target: DatabaseTarget
 }
 
-/** The server requires a password, and none is known. */
-export class MissingPasswordError extends Error {
-  override readonly name = 'MissingPasswordError'
+interface Explanation {
+  /** @default 'other' */
+  readonly code?: TableUnavailableCode
+  readonly message: string
 }
 
-/** Whether a server accepts only encrypted connections; poolers and managed services say so in different ways. */
+/**
+ * Turns any error from connecting to Postgres or querying it into one that tells the operator what failed and what to do.
+ *
+ * @param url - the database's connection string
+ * @param lockHolder - describes the connection whose lock made the query time out, if there is one
+ */
+export function toUnavailableError(error: unknown, url: string, lockHolder?: string): TableUnavailableError {
+  if (error instanceof TableUnavailableError) return error
+  const failure: Failure = {
+    error,
+    reason: getReason(error),
+    sqlState: error instanceof DatabaseError ? (error.code ?? SQL_STATE.internalError) : '',
+    database: describeDatabase(url),
+    target: resolveDatabaseTarget(url),
+  }
+  const { code = 'other', message } = explainFailure(failure, lockHolder)
+  return new TableUnavailableError(code, message, { cause: error })
+}
+
+/** The error for a database that needs a migration which this role isn't allowed to apply. */
+export function createNotMigratedError(url: string, options?: ErrorOptions): TableUnavailableError {
+  return new TableUnavailableError('not-migrated', describeMissingMigration(describeDatabase(url)), options)
+}
+
+/** The error for a database in which another program has tables with the same names as ours. */
+export function createForeignTableError(url: string, tables: string): TableUnavailableError {
+  return new TableUnavailableError('foreign-table', describeTableConflict(describeDatabase(url), tables))
+}
+
+/** Whether the server only accepts encrypted connections. Postgres, poolers and managed services all word this differently. */
 export function requiresTls({ message }: DatabaseError): boolean {
   return /no encryption|\b(?:SSL|TLS)\b.*\brequired|insecure/i.test(message)
 }
 
-/** The schema is not the one this version writes, and this role cannot change that. */
-export function createNotMigratedError(url: string, options?: ErrorOptions): TableUnavailableError {
-  const message =
-    `The tables in ${describeDatabase(url)} are missing or old: run \`gossip-price migrate\` (from a checkout ` +
-    '`npm run migrate`) with a GP_DATABASEURL whose role may create tables.'
-  return new TableUnavailableError('not-migrated', message, options)
+function getReason(error: unknown): string {
+  if (!(error instanceof Error)) return String(error)
+  // If a host has several addresses and all of them fail, Node throws one error without a message.
+  if (error.message === '') return getErrorCode(error)
+  // The rest of a TLS error is advice about Node's command-line options, which doesn't apply here.
+  if (isTlsNegotiationError(error)) return error.message.split(/[;\n]/)[0] ?? ''
+  return error.message
 }
 
-/** Another program uses names that the tables of this one need. */
-export function createForeignTableError(url: string, names: string): TableUnavailableError {
-  const message =
-    `Another program has a table in ${describeDatabase(url)} whose name gossip-price needs (${names}): make a database for ` +
-    'gossip-price, with CREATE DATABASE, and name it in GP_DATABASEURL.'
-  return new TableUnavailableError('foreign-table', message)
+/** The order matters, here and in the functions below: more specific explanations come first. */
+function explainFailure(failure: Failure, lockHolder: string | undefined): Explanation {
+  const { error, database, reason } = failure
+  if (lockHolder !== undefined) {
+    return {
+      message:
+        `The tables in ${database} are locked by ${lockHolder}: ${reason}. End that transaction, or close its connection ` +
+        'with pg_terminate_backend.',
+    }
+  }
+  if (error instanceof ConnectError) return explainConnectError(error, failure)
+
+  const explanation =
+    explainRejection(failure) ??
+    explainAccessError(failure) ??
+    explainServerState(failure) ??
+    explainNetworkError(failure)
+  return explanation ?? { message: `Postgres at ${database} failed: ${reason}. Check the Postgres log.` }
+}
+
+/** Explains a failure that this client detected while connecting. */
+function explainConnectError(error: ConnectError, failure: Failure): Explanation {
+  const { database, reason, target } = failure
+  const cannotConnect = `Cannot connect to Postgres at ${database}`
+
+  if (error.code === 'invalid-tls-file') return { message: `${cannotConnect}: ${reason}.` }
+  if (error.code === 'missing-password') {
+    return {
+      code: 'wrong-password',
+      message: `${cannotConnect}: the server requires a password. Add it to ${URL_SETTING}, or set PGPASSWORD.`,
+    }
+  }
+  if (error.code === 'tls-not-supported') {
+    const { sslmode = 'verify-full' } = target.settings
+    return {
+      message:
+        `${cannotConnect}: sslmode=${sslmode} requires TLS, but the server does not offer it (${reason}). Enable ssl in ` +
+        'Postgres, or set sslmode=prefer.',
+    }
+  }
+  if (error.code === 'no-channel-binding') {
+    return {
+      message:
+        `${cannotConnect}: channel_binding=require is set, but the server does not support channel binding. Remove that ` +
+        'parameter, or connect to Postgres directly instead of through a proxy.',
+    }
+  }
+  return { message: describeHandshakeFailure(getErrorCode(error.cause), failure) }
+}
+
+/** @param tlsCode - the error code from Node or OpenSSL */
+function describeHandshakeFailure(tlsCode: string, { database, reason, target }: Failure): string {
+  const certificate = `The TLS certificate of Postgres at ${database}`
+  if (tlsCode === 'ERR_TLS_CERT_ALTNAME_INVALID') {
+    return (
+      `${certificate} does not match the host name: ${reason}. Use a host name that the certificate lists, or set ` +
+      'sslmode=verify-ca and set sslrootcert to the file with its CA certificate.'
+    )
+  }
+  if (tlsCode === 'CERT_HAS_EXPIRED' || tlsCode === 'CERT_NOT_YET_VALID') {
+    return `${certificate} has expired or is not valid yet: ${reason}. Renew it, or correct this machine's clock.`
+  }
+  if (/SELF_SIGNED|^UNABLE_TO_|^CERT_(?:SIGNATURE_FAILURE|UNTRUSTED)$/.test(tlsCode)) {
+    const { sslrootcert = 'system' } = target.settings
+    const authority = sslrootcert === 'system' ? 'a trusted authority' : `an authority in ${sslrootcert}`
+    return (
+      `${certificate} is not signed by ${authority}: ${reason}. Set sslrootcert to the file with its CA certificate. To ` +
+      'encrypt without verification, set sslmode=require and remove sslrootcert.'
+    )
+  }
+  return `The TLS handshake with Postgres at ${database} failed: ${reason}. Check sslmode, sslrootcert, sslcert and sslkey.`
 }
 
 /**
- * Why the database cannot be asked now, as a sentence for an operator.
- *
- * @param error - what `pg` or this folder threw
- * @param url - connection string of the database
- * @param holder - the connection whose lock was waited for
+ * Whether the code is too general to identify the cause, so that the message has to be matched instead. Postgres shares some codes
+ * between several kinds of rejection, and poolers use a single code for all of theirs.
  */
-export function toUnavailableError(error: unknown, url: string, holder?: string): TableUnavailableError {
-  if (error instanceof TableUnavailableError) return error
-  const found = explanationsOf(error, url, holder).find(({ when }) => when)
-  const text = found?.text ?? `${describeDatabase(url)} failed (${getReason(error)}): look into the log of Postgres.`
-  return new TableUnavailableError(found?.code ?? 'other', text, { cause: error })
+function isAmbiguousState(sqlState: string): boolean {
+  return (
+    sqlState.startsWith('08') ||
+    isAuthorizationFailure(sqlState) ||
+    sqlState === SQL_STATE.insufficientPrivilege ||
+    sqlState === SQL_STATE.tooManyConnections ||
+    sqlState === SQL_STATE.internalError
+  )
 }
 
-/** What the server or the operating system said. */
-function getReason(error: unknown): string {
-  if (!(error instanceof Error)) return String(error)
-  // Several addresses of one host that all fail come as one error without a message.
-  if (error.message === '') return getErrorCode(error)
-  // What follows in an error of TLS is advice on how to run Node.
-  return error instanceof TlsError ? (error.message.split(/[;\n]/)[0] ?? '') : error.message
-}
+/** Explains a rejection by the server or a pooler. Most of these can only be recognized by their message. */
+function explainRejection({ error, reason, sqlState, database }: Failure): Explanation | undefined {
+  const cannotConnect = `Cannot connect to Postgres at ${database}`
+  const matches = (pattern: RegExp): boolean => isAmbiguousState(sqlState) && pattern.test(reason)
 
-interface Explanation {
-  readonly when: boolean
-  readonly code?: TableUnavailableCode
-  readonly text: string
-}
-
-const OF_PGPASSWORD =
-  'PGPASSWORD. With docker compose that is POSTGRES_PASSWORD, which Postgres takes when its volume is made, and never after: ' +
-  'put back the one of that time, or change it there with ALTER ROLE'
-
-/** The first one that applies counts. */
-function explanationsOf(error: unknown, url: string, holder: string | undefined): readonly Explanation[] {
-  const database = describeDatabase(url)
-  const { settings, isPasswordFromEnvironment: isPasswordOfEnvironment } = resolveDatabaseTarget(url)
-  const { sslmode = 'verify-full', sslrootcert = 'system' } = settings
-  const authority = sslrootcert === 'system' ? 'that is known' : `of ${sslrootcert}`
-  const password = isPasswordOfEnvironment ? OF_PGPASSWORD : 'GP_DATABASEURL, or --database'
-  const reason = getReason(error)
-  // SQLSTATE: https://www.postgresql.org/docs/18/errcodes-appendix.html
-  const state = error instanceof DatabaseError ? (error.code ?? 'XX000') : ''
-  // The reason where the state says too little: Postgres has one for several refusals, and poolers have one for all.
-  const refusal = /^(?:08|28|42501|53300|XX000)/.test(state) ? reason : ''
-  // Why TLS failed: a code of TlsError, or of Node and OpenSSL.
-  const tls = error instanceof TlsError ? getErrorCode(error.code === 'failed' ? error.cause : error) : ''
-  return [
-    {
-      when: holder !== undefined,
-      text: `The tables of ${database} are locked by ${holder} (${reason}): end that transaction, or the connection with pg_terminate_backend.`,
-    },
-    { when: error instanceof TlsFileError, text: `${database} cannot be connected to: ${reason}.` },
-    {
-      when: error instanceof MissingPasswordError,
+  if (error instanceof DatabaseError && requiresTls(error)) {
+    return { message: `${cannotConnect}: the server requires TLS (${reason}). Set sslmode=require in ${URL_SETTING}.` }
+  }
+  if (matches(/client certificate/i)) {
+    return {
+      message:
+        `${cannotConnect}: the server requires a client certificate (${reason}). Set sslcert to the certificate's file ` +
+        "and sslkey to its key's file.",
+    }
+  }
+  if (matches(/pg_hba\.conf/)) {
+    return {
       code: 'wrong-password',
-      text: `${database} requires a password: write it into GP_DATABASEURL, or --database, or set PGPASSWORD.`,
-    },
-    {
-      when: tls === 'not-offered',
-      text:
-        `${database} does not encrypt connections (${reason}), and sslmode=${sslmode} requires it: turn on ssl in Postgres, or ` +
-        'set sslmode=prefer.',
-    },
-    {
-      when: tls === 'unbound',
-      text: `${database} offers no channel binding, which channel_binding=require requires: remove that, or name Postgres itself.`,
-    },
-    {
-      when: tls === 'ERR_TLS_CERT_ALTNAME_INVALID',
-      text:
-        `The certificate of ${database} is for another host (${reason}): name the host as the certificate does, or set ` +
-        'sslmode=verify-ca and, in sslrootcert, the file of its authority.',
-    },
-    {
-      when: /^CERT_(?:HAS_EXPIRED|NOT_YET_VALID)$/.test(tls),
-      text: `The certificate of ${database} is not valid today (${reason}): renew it, or set the clock of this machine.`,
-    },
-    {
-      when: /SELF_SIGNED|^UNABLE_TO_|^CERT_(?:SIGNATURE_FAILURE|UNTRUSTED)$/.test(tls),
-      text:
-        `The certificate of ${database} is signed by no authority ${authority} (${reason}): let sslrootcert name the file of ` +
-        'its authority, or encrypt without a check by sslmode=require and no sslrootcert.',
-    },
-    {
-      when: error instanceof TlsError,
-      text: `TLS with ${database} fails (${reason}): check sslmode, sslrootcert, sslcert and sslkey.`,
-    },
-    {
-      when: error instanceof DatabaseError && requiresTls(error),
-      text: `${database} accepts only encrypted connections (${reason}): set sslmode=require in GP_DATABASEURL, or --database.`,
-    },
-    {
-      when: /client certificate/i.test(refusal),
-      text: `${database} requires a client certificate (${reason}): name its file in sslcert, and that of its key in sslkey.`,
-    },
-    {
-      when: refusal.includes('pg_hba.conf'),
-      code: 'wrong-password',
-      text: `${database} accepts no such connection (${reason}): add it to pg_hba.conf, or correct GP_DATABASEURL, or --database.`,
-    },
-    {
-      when: /startup parameter/i.test(refusal),
-      text:
-        `A pooler before ${database} does not know a parameter (${reason}): remove it from GP_DATABASEURL, or --database, ` +
-        'and from the PG* variables.',
-    },
-    {
-      when: /row-level security/i.test(refusal),
+      message: `${cannotConnect}: ${reason}. Allow this connection in pg_hba.conf, or check ${URL_SETTING}.`,
+    }
+  }
+  if (matches(/startup parameter/i)) {
+    return {
+      message:
+        `${cannotConnect}: a connection pooler rejected a parameter (${reason}). Remove it from ${URL_SETTING} and ` +
+        'from the PG* variables.',
+    }
+  }
+  if (matches(/row-level security/i)) {
+    return {
       code: 'no-permission',
-      text:
-        `${database} may hide rows from this role (${reason}): turn that off with ALTER TABLE … DISABLE ROW LEVEL SECURITY, or ` +
-        'connect as the role that owns the tables.',
-    },
-    {
-      when: state === '3D000' || /database .*(?:does not exist|not found)|no such database/i.test(refusal),
+      message:
+        `Row-level security in ${database} may hide rows from this role: ${reason}. Run ALTER TABLE … DISABLE ROW LEVEL ` +
+        'SECURITY, or connect as the role that owns the tables.',
+    }
+  }
+  if (sqlState === SQL_STATE.unknownDatabase || matches(/database .*(?:does not exist|not found)|no such database/i)) {
+    return {
       code: 'no-database',
-      text: `There is no database ${database}: create it, or correct GP_DATABASEURL, or --database.`,
-    },
-    {
-      when: state === '53300' || /too many|no more connections|max client/i.test(refusal),
-      text:
-        `${database} accepts no more connections (${reason}): end some clients, or raise the limit, which is max_connections of ` +
-        'the server, max_client_conn of a pooler, or CONNECTION LIMIT of the role or database. A node needs eight.',
-    },
-    {
-      when: state.startsWith('28') || /^SASL|authentication failed|no such user/i.test(reason),
-      code: 'wrong-password',
-      text: `${database} refuses this user and password (${reason}): correct ${password}.`,
-    },
-    {
-      when: state === '42501',
+      message: `The database ${database} does not exist. Create it, or check ${URL_SETTING}.`,
+    }
+  }
+  if (sqlState === SQL_STATE.tooManyConnections || matches(/too many|no more connections|max client/i)) {
+    return {
+      message:
+        `${cannotConnect}: ${reason}. Close other connections, or raise the limit: max_connections on the server, ` +
+        'max_client_conn on a pooler, or the CONNECTION LIMIT of the role or database. Each node needs eight connections.',
+    }
+  }
+  return undefined
+}
+
+/** Explains a wrong password or a missing privilege. */
+function explainAccessError({ reason, sqlState, database, target }: Failure): Explanation | undefined {
+  if (isAuthorizationFailure(sqlState) || /^SASL|authentication failed|no such user/i.test(reason)) {
+    const advice = target.isPasswordFromEnvironment
+      ? PGPASSWORD_ADVICE
+      : `Check the user and password in ${URL_SETTING}.`
+    return { code: 'wrong-password', message: `Cannot log in to Postgres at ${database}: ${reason}. ${advice}` }
+  }
+  if (sqlState === SQL_STATE.insufficientPrivilege) {
+    return {
       code: 'no-permission',
-      text:
-        `The role of ${database} lacks a right (${reason}): grant it SELECT and INSERT on prices, equivocations, ` +
+      message:
+        `Insufficient privileges for ${database}: ${reason}. Grant the role SELECT and INSERT on prices, equivocations, ` +
         'network_versions, signed_days and day_stamps, and SELECT, INSERT and UPDATE on networks and signer_quiet_periods.',
-    },
-    {
-      when: ['42P01', '42703', '42883'].includes(state),
-      code: 'not-migrated',
-      text: createNotMigratedError(url).message,
-    },
-    // The first table that migrations create: it is ours, or they would not have begun.
-    {
-      when: state === '42P07' && /\bnetworks\b/.test(reason),
-      text: `${database} has tables without the list of their migrations (${reason}): restore the whole backup, or wait until it is.`,
-    },
-    { when: state === '42P07', code: 'foreign-table', text: createForeignTableError(url, reason).message },
-    { when: state === '53100', text: `The disk of ${database} is full: make room on it.` },
-    {
-      when: state === '25006',
-      text:
-        `${database} is read-only: let GP_DATABASEURL name the primary server, not a standby, or all of them with ` +
-        'target_session_attrs=read-write.',
-    },
-    {
-      when: state === '' && /timeout|ETIMEDOUT/i.test(reason),
+    }
+  }
+  return undefined
+}
+
+/** Explains an error that is caused by the state of the schema or the server. */
+function explainServerState({ reason, sqlState, database }: Failure): Explanation | undefined {
+  if (MISSING_SCHEMA_STATES.has(sqlState)) return { code: 'not-migrated', message: describeMissingMigration(database) }
+
+  if (sqlState === SQL_STATE.duplicateTable) {
+    // `networks` is the first table that the migrations create. They don't start if it belongs to another program, so it is ours.
+    const isOurTable = /\bnetworks\b/.test(reason)
+    if (!isOurTable) return { code: 'foreign-table', message: describeTableConflict(database, reason) }
+    return {
+      message:
+        `The tables in ${database} exist, but their migration history is missing: ${reason}. Restore the complete backup, ` +
+        'or wait for the running restore to finish.',
+    }
+  }
+  if (sqlState === SQL_STATE.diskFull) {
+    return { message: `Postgres at ${database} is out of disk space. Free some space on its disk.` }
+  }
+  if (sqlState === SQL_STATE.readOnlyTransaction) {
+    return {
+      message:
+        `Postgres at ${database} is read-only. Point GP_DATABASEURL at the primary server instead of a standby, or list all ` +
+        'servers and add target_session_attrs=read-write.',
+    }
+  }
+  return undefined
+}
+
+/** Explains a server that is down or can't be reached. */
+function explainNetworkError({ error, reason, sqlState, database }: Failure): Explanation | undefined {
+  const isFromServer = sqlState !== ''
+  if (!isFromServer && /timeout|ETIMEDOUT/i.test(reason)) {
+    return {
       code: 'unreachable',
-      text:
-        `${database} does not answer in time (${reason}): look into the log of Postgres, and whether a firewall drops ` +
-        'connections; or correct GP_DATABASEURL, or --database.',
-    },
-    // The operating system's errors have a code, those of pg only a text. 08: connection exception; 57P: the server starts or ends.
-    {
-      when: state === '' ? 'code' in Object(error) || /connection/i.test(reason) : /^(?:08|57P)/.test(state),
+      message:
+        `Timed out waiting for Postgres at ${database}: ${reason}. Check the Postgres log, any firewall in between, and ` +
+        `${URL_SETTING}.`,
+    }
+  }
+
+  // Errors from the operating system have a code, while those from `pg` only have a message.
+  const isSocketError = !isFromServer && ('code' in Object(error) || /connection/i.test(reason))
+  if (isSocketError || isConnectionFailure(sqlState)) {
+    return {
       code: 'unreachable',
-      text: `${database} cannot be reached (${reason}): start Postgres, or correct GP_DATABASEURL, or --database.`,
-    },
-  ]
+      message: `Cannot connect to Postgres at ${database}: ${reason}. Start Postgres, or check ${URL_SETTING}.`,
+    }
+  }
+  return undefined
+}
+
+function describeMissingMigration(database: string): string {
+  return (
+    `The tables in ${database} are missing or out of date. Run \`gossip-price migrate\` (\`npm run migrate\` in a checkout) ` +
+    'with a GP_DATABASEURL whose role can create tables.'
+  )
+}
+
+function describeTableConflict(database: string, details: string): string {
+  return (
+    `Another program already uses a table name that gossip-price needs in ${database}: ${details}. Create a separate ` +
+    'database with CREATE DATABASE, and point GP_DATABASEURL at it.'
+  )
 }

@@ -5,28 +5,28 @@ import process from 'node:process'
 import { type ConnectionSettings, assertValidSettings, parseConnectionString } from '../../lib/connection-string.ts'
 
 export interface DatabaseServer {
-  /** A name, an IP address, or the directory of a Unix-domain socket. */
+  /** A host name, an IP address, or the directory of a Unix domain socket. */
   readonly host: string
   readonly port: number
-  /** Where to connect to instead of looking up the name. */
+  /** The IP address from `hostaddr`, which is used instead of resolving `host`. */
   readonly address?: string | undefined
 }
 
-/** Everything that is known about a database before connecting to it. */
+/** Where and how to connect: a parsed connection string, completed with the PG* variables and libpq's defaults. */
 export interface DatabaseTarget {
-  /** At least one; they are tried in this order. */
+  /** At least one server, in the order in which to try them. */
   readonly servers: readonly DatabaseServer[]
   readonly user: string
   readonly database: string
-  /** Undefined: a password file may have it. */
+  /** If this is undefined, the password may still be in a password file. */
   readonly password: string | undefined
-  /** Whether the password is that of the environment variable PGPASSWORD. */
+  /** Whether the password comes from PGPASSWORD instead of the connection string. */
   readonly isPasswordFromEnvironment: boolean
-  /** The rest, by the names of libpq. */
+  /** All connection parameters, under the names that libpq uses. */
   readonly settings: ConnectionSettings
 }
 
-/** What libpq takes from the environment where the connection string leaves it out. */
+/** The environment variables that libpq falls back on for parameters that aren't in the connection string. */
 const PG_VARIABLES = {
   host: 'PGHOST',
   hostaddr: 'PGHOSTADDR',
@@ -51,83 +51,96 @@ const DEFAULT_PORT = 5432
 const SOCKET_DIRECTORIES = ['/var/run/postgresql', '/tmp']
 
 /**
- * Where a connection string leads to.
+ * Works out where a connection string leads, in the same way as `psql`.
  *
  * @throws {ConnectionStringError}
  */
 export function resolveDatabaseTarget(url: string): DatabaseTarget {
-  const given = parseConnectionString(url)
-  const settings = assertValidSettings(addPgVariables(given))
+  const urlSettings = parseConnectionString(url)
+  const settings = assertValidSettings(addPgVariables(urlSettings))
   const user = settings['user'] ?? getSystemUserName()
   return {
     servers: parseServers(settings),
     user,
     database: settings['dbname'] ?? user,
     password: settings['password'],
-    isPasswordFromEnvironment: given['password'] === undefined && settings['password'] !== undefined,
+    isPasswordFromEnvironment: urlSettings['password'] === undefined && settings['password'] !== undefined,
     settings,
   }
 }
 
-/** A connection string with what the PG* variables of this process add, for a process that does not have them. */
+/** Merges this process's PG* variables into a connection string, so that it also works in a process without them. */
 export function inlinePgVariables(url: string): string {
-  const settings = Object.entries(addPgVariables(parseConnectionString(url))).filter(([name]) => /^\w+$/.test(name))
-  return settings.map(([name, value]) => `${name}='${value.replace(/['\\]/g, '\\$&')}'`).join(' ')
+  const settings = addPgVariables(parseConnectionString(url))
+  const assignments: string[] = []
+  for (const [name, value] of Object.entries(settings)) {
+    // A URL can contain parameter names that the keyword format can't express.
+    if (!/^\w+$/.test(name)) continue
+    const escapedValue = value.replace(/['\\]/g, '\\$&')
+    assignments.push(`${name}='${escapedValue}'`)
+  }
+  return assignments.join(' ')
 }
 
-/** Where a database is, for people: user, host, port and name; never the password. */
+/** Describes a database as `USER@HOST:PORT/NAME` for messages. The result never contains the password. */
 export function describeDatabase(url: string): string {
   try {
     const { servers, user, database } = resolveDatabaseTarget(url)
-    return `${user}@${servers.map(({ host, port }) => `${host}:${port}`).join(',')}/${database}`
+    const addresses = servers.map(({ host, port }) => `${host}:${port}`)
+    return `${user}@${addresses.join(',')}/${database}`
   } catch {
-    // What cannot be read cannot be redacted either.
-    return 'the database of GP_DATABASEURL'
+    // If the URL can't be parsed, we can't tell which part is the password, so none of it is shown.
+    return 'the database in GP_DATABASEURL'
   }
 }
 
 /**
- * Empties the PG* variables of a process, or of one that it starts: for those that use an embedded Postgres, while the
- * variables speak of another. Were they removed, `.env` could set them again.
+ * Clears the PG* variables of this process, or in the environment for a child process. A process that uses the embedded Postgres
+ * needs this, because the variables are meant for another server. They are emptied instead of deleted, so that `.env` can't set
+ * them again.
  */
 export function clearPgVariables(env = process.env): void {
   for (const variable of Object.values(PG_VARIABLES)) env[variable] = ''
 }
 
-/** The environment of this process, with the PG* variables by which `psql` connects as this program does. */
+/** Returns this process's environment, with the PG* variables that make `psql` connect to the same database as we do. */
 export function createLibpqEnvironment(url: string): NodeJS.ProcessEnv {
   const { user, database, settings } = resolveDatabaseTarget(url)
-  // Only Node knows no-verify, which is what libpq does without a file of authorities.
+  // libpq doesn't know `no-verify`, but `require` has the same effect if there is no root certificate file.
   const sslmode = settings['sslmode'] === 'no-verify' ? 'require' : settings['sslmode']
   const values: Readonly<Record<string, string | undefined>> = { ...settings, user, dbname: database, sslmode }
-  const variables = Object.entries(PG_VARIABLES).map(([name, variable]) => [variable, values[name]])
-  // libpq would prefer the parameters of a service.
-  return { ...process.env, PGSERVICE: undefined, ...Object.fromEntries(variables) }
+
+  // PGSERVICE is removed because libpq would prefer the service's parameters to our variables.
+  const env: NodeJS.ProcessEnv = { ...process.env, PGSERVICE: undefined }
+  for (const [name, variable] of Object.entries(PG_VARIABLES)) env[variable] = values[name]
+  return env
 }
 
-function addPgVariables(given: ConnectionSettings): ConnectionSettings {
-  const settings: Record<string, string> = {}
+/** Adds the PG* variables for the parameters that the connection string doesn't set. */
+function addPgVariables(urlSettings: ConnectionSettings): ConnectionSettings {
+  const envSettings: Record<string, string> = {}
   for (const [name, variable] of Object.entries(PG_VARIABLES)) {
     const value = process.env[variable]
-    if (value !== undefined && value !== '') settings[name] = value
+    if (value !== undefined && value !== '') envSettings[name] = value
   }
-  // An address belongs to the host that it was given with.
-  if (given['host'] !== undefined) delete settings['hostaddr']
-  return { ...settings, ...given }
+  // PGHOSTADDR is the address of PGHOST, so it doesn't apply to a host from the connection string.
+  if (urlSettings['host'] !== undefined) delete envSettings['hostaddr']
+  return { ...envSettings, ...urlSettings }
 }
 
-function parseServers({ host, hostaddr, port = '' }: ConnectionSettings): readonly DatabaseServer[] {
-  const hosts = (host ?? hostaddr ?? '').split(',')
-  const addresses = hostaddr?.split(',')
-  const ports = port.split(',')
-  return hosts.map((each, index) => {
-    const number = Number(ports.length === 1 ? ports[0] : ports[index]) || DEFAULT_PORT
-    return { host: each === '' ? findLocalHost(number) : each, port: number, address: addresses?.[index] }
+/** Combines the comma-separated lists of hosts, addresses and ports. A single port applies to all hosts. */
+function parseServers(settings: ConnectionSettings): readonly DatabaseServer[] {
+  const hosts = (settings['host'] ?? settings['hostaddr'] ?? '').split(',')
+  const addresses = settings['hostaddr']?.split(',')
+  const ports = (settings['port'] ?? '').split(',')
+  return hosts.map((host, index) => {
+    const port = Number(ports.length === 1 ? ports[0] : ports[index]) || DEFAULT_PORT
+    return { host: host === '' ? getDefaultHost(port) : host, port, address: addresses?.[index] }
   })
 }
 
-/** Where psql would look: a socket of this machine; without one, its loopback address. */
-function findLocalHost(port: number): string {
+/** Like `psql`, prefers a local Unix domain socket. Falls back to `localhost` if there is none. */
+function getDefaultHost(port: number): string {
   return SOCKET_DIRECTORIES.find((directory) => existsSync(join(directory, `.s.PGSQL.${port}`))) ?? 'localhost'
 }
 
@@ -135,7 +148,7 @@ function getSystemUserName(): string {
   try {
     return userInfo().username
   } catch {
-    // A user id without a name, as containers may have.
+    // In a container, the user id may have no name.
     return process.env['USER'] ?? 'postgres'
   }
 }

@@ -1,8 +1,10 @@
 /**
- * Only the own role of the transaction and administrators see since when it lasts. Autovacuum has no role, and gives way.
- * $1: a kind of lock that is not in the way
+ * Finds the oldest transaction that holds a lock on one of our tables and isn't itself waiting. $1 is a lock mode to ignore.
+ *
+ * The start time is only visible to administrators and to the transaction's own role. Sessions without a role are skipped: that is
+ * autovacuum, which releases its locks when somebody waits for them.
  */
-const FIND_HOLDER = `
+const FIND_LOCK_HOLDER = `
 SELECT format('connection %s (%srole %s%s)', pid, nullif(application_name, '') || ', ', usename,
   ', since ' || to_char(xact_start AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS "UTC"')) AS holder
 FROM pg_stat_activity
@@ -16,14 +18,15 @@ ORDER BY xact_start
 LIMIT 1`
 
 /**
- * Names the connection whose transaction holds a lock on one of our tables for longest.
+ * Describes the connection that is most likely blocking a query, for example `connection 123 (psql, role alice)`. Returns
+ * undefined if there is none, or if the lookup fails too.
  *
- * @param ignored - `AccessShareLock` when something else than a change of the tables had to wait
+ * @param ignoredLockMode - pass `AccessShareLock` unless the blocked query alters a table, since readers block nothing else
  */
 export async function findLockHolder(
   query: (text: string, values: string[]) => Promise<readonly { readonly holder: string }[]>,
-  ignored = '',
+  ignoredLockMode = '',
 ): Promise<string | undefined> {
-  const [found] = await query(FIND_HOLDER, [ignored]).catch(() => [])
-  return found?.holder
+  const [row] = await query(FIND_LOCK_HOLDER, [ignoredLockMode]).catch(() => [])
+  return row?.holder
 }

@@ -1,220 +1,180 @@
-import { readFile, readdir } from 'node:fs/promises'
-import { basename, join } from 'node:path'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, DatabaseError } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { PACKAGE_DIRECTORY } from '../../version.ts'
 import { connectDatabase } from './connection.ts'
-import { toUnavailableError, createForeignTableError, createNotMigratedError } from './database-errors.ts'
+import { createForeignTableError, createNotMigratedError, toUnavailableError } from './database-errors.ts'
 import { describeDatabase } from './database-target.ts'
 import { CREATE_INDEXES } from './indexes.ts'
 import { findLockHolder } from './lock-holder.ts'
+import { MIGRATIONS_DIRECTORY, isNewDatabase, readMigrationHistory, recordMigrations } from './migration-history.ts'
+import { SQL_STATE } from './sql-state.ts'
 
-const MIGRATIONS = join(PACKAGE_DIRECTORY, 'migrations')
-
-/** Asked first: a query that fails is an error in the log of the server. The table of another program may be unreadable. */
-const FIND_LISTS = `
-SELECT relname AS table, has_table_privilege(oid, 'SELECT') AND attname IS NOT NULL AS readable
-FROM pg_class LEFT JOIN pg_attribute ON attrelid = oid AND attname = 'name'
-WHERE oid IN (to_regclass('public.gossip_price_migrations'), to_regclass('public.pgmigrations'))`
-const MAY_MIGRATE = `
+/** Returns one row if this role can create tables and owns the existing ones, and no rows otherwise. */
+const CAN_MIGRATE = `
 SELECT WHERE has_schema_privilege('public', 'CREATE')
   AND NOT EXISTS (SELECT FROM pg_class WHERE oid = to_regclass('public.prices') AND NOT pg_has_role(relowner, 'USAGE'))`
 
 /**
- * What nodes need, each with one of its columns: what is missing, and tables of other programs with such a name. Whoever drops a
- * table with CASCADE also drops the view.
+ * Lists the required tables that are `missing`, and those that are `foreign`: a table with the right name but without a column
+ * that we expect belongs to another program. Views are checked too, because dropping a table with CASCADE also drops its views.
  */
-const FIND_TABLES = `
+const CHECK_TABLES = `
 SELECT
   string_agg(name, ', ') FILTER (WHERE oid IS NULL) AS missing,
   string_agg(name, ', ') FILTER (WHERE oid IS NOT NULL AND attname IS NULL) AS foreign
 FROM (VALUES ('networks', 'interval_seconds'), ('prices', 'first_signer'), ('equivocations', 'first_signer'),
   ('network_versions', 'first_round'), ('signed_days', 'history_days'), ('excluded_statements', 'id'),
   ('undisputed_prices', 'first_signer'), ('signer_quiet_periods', 'since_time'), ('price_finality', 'first_open_round')
-) AS own (name, member)
+) AS required (name, expected_column)
 LEFT JOIN pg_class ON oid = to_regclass('public.' || name)
-LEFT JOIN pg_attribute ON attrelid = oid AND attname = member`
+LEFT JOIN pg_attribute ON attrelid = oid AND attname = expected_column`
 
-/** While a migration waits for a query or a backup to end, nodes wait for the tables that it has locked. */
-const BEGIN = `
+/**
+ * The lock timeout is short because a migration that waits for a long query or a backup blocks every node that needs the same
+ * tables. It is better to give up quickly and try again.
+ */
+const BEGIN_MIGRATION = `
 BEGIN ISOLATION LEVEL READ COMMITTED;
 SET LOCAL search_path = public;
 SET LOCAL statement_timeout = 0;
 SET LOCAL lock_timeout = 1000`
-const LOCK_NOT_AVAILABLE = '55P03'
-/** For about a minute. */
-const BUSY_ATTEMPTS = 20
+
+/** How long to keep trying while other sessions use the tables. Including the lock timeout, this is about a minute. */
+const MAX_BUSY_ATTEMPTS = 20
 const BUSY_RETRY_MS = 2_000
 
 /**
- * Whoever migrates holds one lock, which ends with its transaction: a lock of a session would remain on a connection
- * that a pooler gives to another client. The lock id is the same as node-pg-migrate's, which release 0.1 uses.
- * The others try again later, because CREATE INDEX CONCURRENTLY would wait for a statement that waits for the lock.
+ * Tries to take the migration lock. Its id is the one from node-pg-migrate, which release 0.1 uses.
+ *
+ * The lock is transaction-level, because a session-level lock would stay on a connection that a pooler hands to another client.
+ * Blocking on it could deadlock, because CREATE INDEX CONCURRENTLY waits for all running statements.
  */
-const TAKE_LOCK = `SELECT pg_try_advisory_xact_lock(7241865325823964) AS taken`
+const TRY_MIGRATION_LOCK = `SELECT pg_try_advisory_xact_lock(7241865325823964) AS acquired`
 
-/** A process that holds the lock for longer than a minute hangs, which is reported. */
-const LOCK_ATTEMPTS = 300
+/** A process that holds the migration lock for more than a minute is considered stuck. */
+const MAX_LOCK_ATTEMPTS = 300
 const LOCK_RETRY_MS = 200
 
-const MAKE_LIST = `
-CREATE TABLE IF NOT EXISTS public.gossip_price_migrations (
-  name         text PRIMARY KEY,
-  applied_time timestamptz NOT NULL DEFAULT now()
-);
-COMMENT ON TABLE public.gossip_price_migrations IS 'The migrations of gossip-price that have been applied to this database.';
-GRANT SELECT ON public.gossip_price_migrations TO PUBLIC`
-const ADD_TO_LIST = `INSERT INTO public.gossip_price_migrations SELECT unnest($1::text[]) ON CONFLICT DO NOTHING`
-
-/** Release 0.4 and earlier list their migrations in this table, as do other programs that use node-pg-migrate. */
-const MAKE_SHARED_LIST = `
-CREATE TABLE public.pgmigrations (
-  id     serial PRIMARY KEY,
-  name   varchar(255) NOT NULL,
-  run_on timestamp NOT NULL
-);
-COMMENT ON TABLE public.pgmigrations IS 'Only used by gossip-price 0.4 and earlier. Drop it if another program needs this name.';
-GRANT SELECT ON public.pgmigrations TO PUBLIC`
-/** Logical replication copies rows, but no sequences. */
-const CONTINUE_SHARED_LIST = `SELECT setval(pg_get_serial_sequence('public.pgmigrations', 'id'), max(id)) FROM public.pgmigrations`
-const ADD_TO_SHARED_LIST = `INSERT INTO public.pgmigrations (name, run_on) SELECT unnest($1::text[]), now()`
-const LEAVE_SHARED_LIST = `DELETE FROM public.pgmigrations WHERE name = ANY ($1)`
-
-const INSUFFICIENT_PRIVILEGE = '42501'
-
-const ANSWER_TIMEOUT_MS = 30_000
+/** The timeout for the queries that check whether a migration is needed. The migrations themselves have none. */
+const CHECK_TIMEOUT_MS = 30_000
 
 /**
- * Applies the missing migrations, all or none. A role without the right to migrate can use a database that is up to
- * date. Any number of processes may call this at once: one migrates, and the others wait.
+ * Applies all pending migrations in one transaction. Any number of processes may call this concurrently: one migrates and the
+ * others wait. If the database is up to date, the role doesn't need the privileges to migrate.
  *
- * @param options - `url`: connection string of a Postgres, 15 or newer
- * @returns names of the migrations that this call applied
- * @throws {TableUnavailableError} not-migrated, naming the command to run, when the role lacks the right to migrate
+ * @returns the names of the migrations that this call applied
+ * @throws {TableUnavailableError} with the code `not-migrated` if migrations are pending and the role may not apply them
  */
 export async function migrate(
   { logger }: { readonly logger: Logger },
   { url }: { readonly url: string },
 ): Promise<readonly string[]> {
   try {
-    if (!(await needsMigration(logger, url))) return []
+    if (!(await shouldMigrate(logger, url))) return []
+
     await using client = await connectDatabase({ logger }, url)
-    const applied = await applyWhenFree(logger, url, client)
-    await requireTables(client, url, { all: true })
+    const applied = await applyWithRetries(logger, url, client)
+    await checkTables(client, url, { allowMissing: false })
     if (applied.length > 0) logger.info('migrated the database', { database: describeDatabase(url), applied })
     return applied
   } catch (error) {
-    if (error instanceof DatabaseError && error.code === INSUFFICIENT_PRIVILEGE)
-      throw createNotMigratedError(url, { cause: error })
+    if (hasSqlState(error, SQL_STATE.insufficientPrivilege)) throw createNotMigratedError(url, { cause: error })
     throw toUnavailableError(error, url)
   }
 }
 
-/** @throws {TableUnavailableError} when it does, and this role may not migrate */
-async function needsMigration(logger: Logger, url: string): Promise<boolean> {
-  await using client = await connectDatabase({ logger }, url, { queryTimeoutMs: ANSWER_TIMEOUT_MS })
-  const { pending, own } = await readLists(client)
-  const isCurrent = pending.length === 0
-  await requireTables(client, url, { all: isCurrent })
-  if (isCurrent && own !== undefined) return false
-  const may = (await client.query(MAY_MIGRATE)).rowCount === 1
-  if (!isCurrent && !may) throw createNotMigratedError(url)
-  return may
+/** @throws {TableUnavailableError} if migrations are pending and this role may not apply them */
+async function shouldMigrate(logger: Logger, url: string): Promise<boolean> {
+  await using client = await connectDatabase({ logger }, url, { queryTimeoutMs: CHECK_TIMEOUT_MS })
+  const { pending, hasHistoryTable } = await readMigrationHistory(client)
+  const hasPending = pending.length > 0
+  await checkTables(client, url, { allowMissing: hasPending })
+  if (!hasPending && hasHistoryTable) return false
+
+  // If only the history table is missing, we create it if we can, but the database is usable without it.
+  const { rowCount } = await client.query(CAN_MIGRATE)
+  const canMigrate = rowCount === 1
+  if (hasPending && !canMigrate) throw createNotMigratedError(url)
+  return canMigrate
 }
 
-/** Only a person can have removed what migrations made, or decide what becomes of the rest and of the tables of others. */
-async function requireTables(client: Client, url: string, { all }: { readonly all: boolean }): Promise<void> {
-  const { rows } = await client.query<Record<'missing' | 'foreign', string | null>>(FIND_TABLES)
+/** Throws if our tables were dropped or belong to another program. Neither is repaired, because only a person can decide how. */
+async function checkTables(
+  client: Client,
+  url: string,
+  { allowMissing }: { readonly allowMissing: boolean },
+): Promise<void> {
+  const { rows } = await client.query<Record<'missing' | 'foreign', string | null>>(CHECK_TABLES)
   const { missing = null, foreign = null } = rows[0] ?? {}
   if (foreign !== null) throw createForeignTableError(url, foreign)
-  if (!all || missing === null) return
+  if (allowMissing || missing === null) return
+
   throw new TableUnavailableError(
     'not-migrated',
-    `Somebody has removed ${missing} from ${describeDatabase(url)}: restore the whole database from a backup. Without one, ` +
-      'name a new database in GP_DATABASEURL; or, if no other program uses this one, save it with pg_dump, and run DROP ' +
-      'SCHEMA public CASCADE; CREATE SCHEMA public. Nodes then make all tables again, with the prices of the last 14 days.',
+    `Required tables or views were dropped from ${describeDatabase(url)}: ${missing}. Restore the whole database from a ` +
+      'backup. If you have no backup, point GP_DATABASEURL at a new database. Alternatively, if no other program uses this ' +
+      'database, save it with pg_dump and run DROP SCHEMA public CASCADE; CREATE SCHEMA public. The nodes then recreate all ' +
+      'tables, with the prices of the last 14 days.',
   )
 }
 
-/** Names of migrations. */
-interface Lists {
-  /** Those of this version; a newer version may have applied more. */
-  readonly known: readonly string[]
-  /** Those of them that neither list has. */
-  readonly pending: readonly string[]
-  /** Those in gossip_price_migrations, and in pgmigrations; undefined if there is no such table. */
-  readonly own: readonly string[] | undefined
-  readonly shared: readonly string[] | undefined
-}
-
-async function readLists(client: Client): Promise<Lists> {
-  const known = (await readdir(MIGRATIONS)).map((file) => basename(file, '.sql')).toSorted()
-  const lists = new Map<string, readonly string[]>()
-  for (const { table, readable } of (await client.query<{ table: string; readable: boolean }>(FIND_LISTS)).rows) {
-    const found = readable ? await client.query<{ name: string }>(`SELECT name FROM public.${table}`) : undefined
-    lists.set(table, found?.rows.map(({ name }) => name) ?? [])
-  }
-  const [own, shared] = [lists.get('gossip_price_migrations'), lists.get('pgmigrations')]
-  return { known, pending: known.filter((name) => !own?.includes(name) && !shared?.includes(name)), own, shared }
-}
-
-/** Begins a transaction that holds the lock; false if another process has migrated the database meanwhile. */
-async function begin(client: Client): Promise<boolean> {
-  for (let attempt = 1; attempt <= LOCK_ATTEMPTS; attempt++) {
-    await client.query(BEGIN)
-    const { rows } = await client.query<{ taken: boolean }>(TAKE_LOCK)
-    if (rows[0]?.taken === true) return true
-    await client.query('ROLLBACK')
-    // Behind a pooler, release 0.1 may finish migrating without releasing the lock.
-    if ((await readLists(client)).pending.length === 0) return false
-    await sleep(LOCK_RETRY_MS)
-  }
-  throw new Error('another process has been migrating it for a minute')
-}
-
-async function applyWhenFree(logger: Logger, url: string, client: Client): Promise<readonly string[]> {
+/** Applies the pending migrations, and retries while other sessions hold locks on the tables. */
+async function applyWithRetries(logger: Logger, url: string, client: Client): Promise<readonly string[]> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await applyPending(logger, client)
     } catch (error) {
-      if (!(error instanceof DatabaseError) || error.code !== LOCK_NOT_AVAILABLE) throw error
+      if (!hasSqlState(error, SQL_STATE.lockNotAvailable)) throw error
       await client.query('ROLLBACK')
-      const busy = `A long query or a backup uses the tables of ${describeDatabase(url)}, which this version has to change`
-      const holder = await findLockHolder(async (text, values) => (await client.query(text, values)).rows)
-      const what = `wait until it has ended, or end it: ${holder ?? 'pg_stat_activity shows it'}`
-      if (attempt === BUSY_ATTEMPTS) throw new TableUnavailableError('other', `${busy}: ${what}.`, { cause: error })
-      if (attempt === 1) logger.warn(`${busy}: ${what}`)
+
+      const lockHolder = await findLockHolder(async (text, values) => (await client.query(text, values)).rows)
+      const message =
+        `Cannot migrate ${describeDatabase(url)} while a long query or a backup is using its tables. Wait for it to ` +
+        `finish, or cancel it: ${lockHolder ?? 'see pg_stat_activity'}`
+      if (attempt === MAX_BUSY_ATTEMPTS) throw new TableUnavailableError('other', `${message}.`, { cause: error })
+      if (attempt === 1) logger.warn(message)
       await sleep(BUSY_RETRY_MS)
     }
   }
 }
 
 async function applyPending(logger: Logger, client: Client): Promise<readonly string[]> {
-  if (!(await begin(client))) return []
-  const { known, pending, shared } = await readLists(client)
-  for (const name of pending) {
-    const [up = ''] = (await readFile(join(MIGRATIONS, `${name}.sql`), 'utf8')).split(/^-- Down Migration$/m)
-    await client.query(up)
-  }
-  const isNew = pending.length === known.length
-  if (isNew) await client.query(CREATE_INDEXES)
-  await client.query(MAKE_LIST)
-  await client.query(ADD_TO_LIST, [known])
-  const ours = known.filter((name) => shared?.includes(name))
-  if (shared === undefined && isNew) {
-    await client.query(MAKE_SHARED_LIST)
-    await client.query(ADD_TO_SHARED_LIST, [known])
-  } else if (ours.length > 0 && ours.length === shared?.length) {
-    await client.query(CONTINUE_SHARED_LIST)
-    await client.query(ADD_TO_SHARED_LIST, [pending])
-  } else if (ours.length > 0) {
-    await client.query(LEAVE_SHARED_LIST, [known])
-    logger.warn(
-      'pgmigrations is left to the other program that uses it. Upgrade all nodes of this database: earlier versions need it',
-    )
-  }
+  const hasLock = await beginWithMigrationLock(client)
+  if (!hasLock) return []
+
+  const history = await readMigrationHistory(client)
+  for (const name of history.pending) await client.query(await readUpMigration(name))
+  if (isNewDatabase(history)) await client.query(CREATE_INDEXES)
+  await recordMigrations(logger, client, history)
   await client.query('COMMIT')
-  return pending
+  return history.pending
+}
+
+/** Starts a transaction that holds the migration lock. Returns false instead if another process has finished the migration. */
+async function beginWithMigrationLock(client: Client): Promise<boolean> {
+  for (let attempt = 1; attempt <= MAX_LOCK_ATTEMPTS; attempt++) {
+    await client.query(BEGIN_MIGRATION)
+    const { rows } = await client.query<{ acquired: boolean }>(TRY_MIGRATION_LOCK)
+    if (rows[0]?.acquired === true) return true
+    await client.query('ROLLBACK')
+
+    // Behind a pooler, release 0.1 may finish migrating without ever releasing the lock.
+    const { pending } = await readMigrationHistory(client)
+    if (pending.length === 0) return false
+    await sleep(LOCK_RETRY_MS)
+  }
+  throw new Error('another process has held the migration lock for a minute')
+}
+
+async function readUpMigration(name: string): Promise<string> {
+  const sql = await readFile(join(MIGRATIONS_DIRECTORY, `${name}.sql`), 'utf8')
+  const [upMigration = ''] = sql.split(/^-- Down Migration$/m)
+  return upMigration
+}
+
+function hasSqlState(error: unknown, sqlState: string): boolean {
+  return error instanceof DatabaseError && error.code === sqlState
 }

@@ -2,43 +2,63 @@ import { createHash } from 'node:crypto'
 import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import * as v from 'valibot'
 import type { Equivocation, EvidenceStore, SignedStatement } from '../../core/consensus/equivocation.ts'
 import { createSerialQueue } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
+import { InvalidDataError } from '../../lib/errors.ts'
 import { readTextFile, ignoreMissingFile, writeFileAtomically } from '../../lib/files.ts'
 import { isAddress } from '../../protocol/address.ts'
 import { fromHex, toHex } from '../../protocol/hex.ts'
 import { parseStatement } from '../../protocol/price-rules.ts'
 import { isStatementId } from '../../protocol/statement.ts'
-import { type PriceTypedData, toPriceTypedData, messageToStatementFields } from '../../protocol/typed-data.ts'
+import { type PriceTypedData, messageToStatementFields, toPriceTypedData } from '../../protocol/typed-data.ts'
 
-const KIND = 'equivocation'
-const VERSION = 1
+const FORMAT_KIND = 'equivocation'
+const FORMAT_VERSION = 1
+/** The length of `0x` followed by 65 bytes in hexadecimal. */
+const SIGNATURE_HEX_LENGTH = 132
 
-/** A file that is no evidence, damaged or of another version; the message says so. */
-export class EvidenceFormatError extends Error {
-  override readonly name = 'EvidenceFormatError'
-}
+/** Limits the evidence on a node's disk to about 5 MB. In an open network, anybody can create more. */
+export const MAX_EVIDENCE_FILES = 1_000
+
+/** The fields that an equivocation is rebuilt from. {@link parseEvidence} checks the rest by formatting it again. */
+const EvidenceSchema = v.object({
+  network: v.string(),
+  signer: v.string(),
+  slot: v.object({ pair: v.string(), round: v.string(), proposer: v.string() }),
+  statements: v.array(
+    v.object({
+      id: v.string(),
+      // `parseStatement` validates the fields of the message.
+      typedData: v.object({ message: v.custom<PriceTypedData['message']>((message) => typeof message === 'object') }),
+      signature: v.pipe(v.string(), v.length(SIGNATURE_HEX_LENGTH)),
+    }),
+  ),
+})
 
 /**
- * `<round>-<pair>-<proposer>-<signer>-<hash>.json`, addresses and hash cut to 8 digits; the hash is over network and
- * ids, so the same two statements have the same name everywhere.
+ * Returns `ROUND-PAIR-PROPOSER-SIGNER-HASH.json`, with the addresses and the hash shortened to 8 digits. The hash covers the
+ * network and the statement ids, so the same two statements get the same file name on every node.
  */
 export function getEvidenceFileName({ signer, slot, statements }: Equivocation): string {
-  const hash = createHash('sha256').update([slot.network, ...statements.map(({ id }) => id)].join(' '))
-  const addresses = [slot.proposer, signer].map((address) => address.slice(2, 10))
-  return `${[slot.round, slot.pair, ...addresses, hash.digest('hex').slice(0, 8)].join('-')}.json`
+  const ids = statements.map(({ id }) => id)
+  const hashInput = [slot.network, ...ids].join(' ')
+  const shortHash = createHash('sha256').update(hashInput).digest('hex').slice(0, 8)
+  const shortProposer = slot.proposer.slice(2, 10)
+  const shortSigner = signer.slice(2, 10)
+  return `${slot.round}-${slot.pair}-${shortProposer}-${shortSigner}-${shortHash}.json`
 }
 
 /**
- * An equivocation as JSON that proves itself: who recovers both signatures over the typed data finds `signer` both
- * times. Integers are decimal text.
+ * Formats an equivocation (two conflicting statements signed by the same key) as self-contained JSON. Anybody can check it by
+ * recovering both signatures from the typed data, which must yield `signer` both times. Integers are decimal strings.
  */
 export function formatEvidence({ signer, slot, statements }: Equivocation): string {
   const { network, pair, round, proposer } = slot
   const evidence = {
-    kind: KIND,
-    version: VERSION,
+    kind: FORMAT_KIND,
+    version: FORMAT_VERSION,
     network,
     signer,
     slot: { pair, round: `${round}`, proposer },
@@ -51,67 +71,59 @@ export function formatEvidence({ signer, slot, statements }: Equivocation): stri
   return `${JSON.stringify(evidence, undefined, 2)}\n`
 }
 
-interface Evidence {
-  readonly network: string
-  readonly signer: string
-  readonly slot: Readonly<Record<'pair' | 'round' | 'proposer', string>>
-  readonly statements: readonly {
-    readonly id: string
-    readonly typedData: PriceTypedData
-    readonly signature: string
-  }[]
-}
-
 /**
- * What a file of evidence claims. Whether it is true is another question: see `validateEquivocation`.
+ * Parses an evidence file. This doesn't check whether its claim is true: use `validateEquivocation` for that.
  *
- * @throws {EvidenceFormatError}
+ * @throws {InvalidDataError} if the file is corrupt, has another format version, or isn't evidence at all
  */
 export function parseEvidence(text: string): Equivocation {
-  let evidence: Evidence
+  let json: unknown
   try {
-    evidence = JSON.parse(text) as Evidence
+    json = JSON.parse(text)
   } catch (cause) {
-    throw new EvidenceFormatError('it is not JSON', { cause })
+    throw new InvalidDataError('it is not JSON', { cause })
   }
+
   try {
-    const equivocation = toEquivocation(evidence)
-    // Whatever a member says beside what was read from it, it is not what this version writes.
-    if (isDeepStrictEqual(JSON.parse(formatEvidence(equivocation)), evidence)) return equivocation
+    const equivocation = toEquivocation(v.parse(EvidenceSchema, json))
+    // The file must be exactly what we would write, so that it can't claim anything in fields that we didn't read.
+    const expectedJson: unknown = JSON.parse(formatEvidence(equivocation))
+    if (!isDeepStrictEqual(expectedJson, json)) throw new InvalidDataError('it has unexpected fields or values')
+    return equivocation
   } catch (cause) {
-    throw new EvidenceFormatError('it is not evidence of an equivocation', { cause })
+    throw new InvalidDataError('it is not evidence of an equivocation', { cause })
   }
-  throw new EvidenceFormatError('it is not evidence of an equivocation')
 }
 
-/** @throws for anything that is not of the shape of evidence */
-function toEquivocation({ network, signer, slot, statements }: Evidence): Equivocation {
+function toEquivocation({ network, signer, slot, statements }: v.InferOutput<typeof EvidenceSchema>): Equivocation {
   const [first, second] = statements.map(({ id, typedData, signature }): SignedStatement => {
-    if (!isStatementId(id) || signature.length !== 132) throw new RangeError('no signed statement')
+    if (!isStatementId(id)) throw new InvalidDataError('invalid statement id')
     const statement = parseStatement(messageToStatementFields(network, { ...typedData.message, ...slot }))
     return { id, statement, signature: fromHex(signature) }
   })
-  if (first === undefined || second === undefined || !isAddress(signer)) throw new RangeError('no equivocation')
+  if (first === undefined || second === undefined) throw new InvalidDataError('expected two statements')
+  if (!isAddress(signer)) throw new InvalidDataError('invalid signer address')
+
   const { pair, round, proposer } = first.statement
   return { signer, slot: { network, pair, round, proposer }, statements: [first, second] }
 }
 
-/** Proofs kept on the disk of one node, about 5 MB of them; in an open network anybody can make more. */
-export const MAX_EVIDENCE_FILES = 1_000
-
-/** Where a node with this data directory keeps its evidence. */
 export function getEvidenceDirectory(dataDir: string): string {
   return join(dataDir, 'evidence')
 }
 
-/** The names of the files of evidence in a directory, in order of their rounds; none when there is no such directory. */
+/** Lists the names of the evidence files in order of their rounds. Returns an empty list if the directory doesn't exist. */
 export async function listEvidenceFiles(directory: string): Promise<readonly string[]> {
-  const names = await readdir(directory).catch(ignoreMissingFile)
-  const byRound = new Intl.Collator('en', { numeric: true })
-  return (names ?? []).filter((name) => name.endsWith('.json')).toSorted(byRound.compare)
+  const names = (await readdir(directory).catch(ignoreMissingFile)) ?? []
+  const numericOrder = new Intl.Collator('en', { numeric: true })
+  return names.filter((name) => name.endsWith('.json')).toSorted(numericOrder.compare)
 }
 
-/** The text of a file of evidence; undefined when there is no such file. @throws {TextError} */
+/**
+ * Returns the contents of an evidence file, or undefined if it doesn't exist.
+ *
+ * @throws {TextFileError}
+ */
 export function readEvidenceFile(file: string): string | undefined {
   try {
     return readTextFile(file)
@@ -121,29 +133,36 @@ export function readEvidenceFile(file: string): string | undefined {
 }
 
 /**
- * Keeps proofs of equivocations, a file each. It is written unless it is there: whole or not at all, and on the disk when
- * `keep` resolves, which throws when the disk does not take it. When the folder is full, the equivocation is dropped and
- * counted, with one warning.
+ * Creates a store that saves each equivocation in its own file, unless that file already exists. `save` writes atomically, resolves
+ * once the file is on disk, and rejects if the write fails.
+ *
+ * Once the directory is full, new equivocations are dropped. They are counted in a metric, and only the first causes a warning.
  */
 export function createEvidenceStore(
   { logger, counters }: Pick<Components, 'logger' | 'counters'>,
   directory: string,
 ): EvidenceStore {
-  const inTurn = createSerialQueue()
+  const enqueue = createSerialQueue()
   let hasWarned = false
-  const write = async (equivocation: Equivocation): Promise<void> => {
+
+  async function write(equivocation: Equivocation): Promise<void> {
     await mkdir(directory, { recursive: true })
     const name = getEvidenceFileName(equivocation)
-    const names = await listEvidenceFiles(directory)
-    if (names.includes(name)) return
-    if (names.length < MAX_EVIDENCE_FILES)
-      return writeFileAtomically(join(directory, name), formatEvidence(equivocation))
+    const existingNames = await listEvidenceFiles(directory)
+    if (existingNames.includes(name)) return
+    if (existingNames.length < MAX_EVIDENCE_FILES) {
+      await writeFileAtomically(join(directory, name), formatEvidence(equivocation))
+      return
+    }
+
     counters.add('gp_evidence_dropped_total')
     if (hasWarned) return
     hasWarned = true
     logger.warn(
-      `${directory} holds ${MAX_EVIDENCE_FILES} proofs of equivocations, and takes no more: move some elsewhere`,
+      `${directory} has reached its limit of ${MAX_EVIDENCE_FILES} evidence files, so new equivocations are not saved: ` +
+        'move some files elsewhere',
     )
   }
-  return { save: (equivocation) => inTurn(() => write(equivocation)) }
+
+  return { save: (equivocation) => enqueue(() => write(equivocation)) }
 }

@@ -9,7 +9,7 @@ import type { SqliteDatabase } from './sqlite.ts'
 
 const COLUMNS = 'network, pair, proposer, round, id, price, observed_at, source, signatures'
 
-/** An attestation in the tables `signed`, `outbox` and `written`. */
+/** An attestation (a statement with its signatures) as it is stored in the tables `signed`, `outbox` and `written`. */
 interface AttestationRecord extends Omit<PriceStatement, 'price' | 'observedAt'> {
   readonly id: StatementId
   readonly price: string
@@ -17,11 +17,16 @@ interface AttestationRecord extends Omit<PriceStatement, 'price' | 'observedAt'>
   readonly signatures: string
 }
 
-/** The values of {@link COLUMNS}, in their order. */
+/** A row as it is stored in the tables `outbox` and `written`. */
+interface RowRecord extends AttestationRecord {
+  readonly last_signed_at: number
+}
+
+/** Returns the values for {@link COLUMNS}, in the same order. */
 function toColumnValues({ id, statement, signatures }: Attestation): (string | number)[] {
   const { network, pair, proposer, round, price, observedAt, source } = statement
-  const text = JSON.stringify(Array.from(signatures, ([signer, signature]) => [signer, toHex(signature)]))
-  return [network, pair, proposer, round, id, price.toString(), observedAt, source, text]
+  const signaturesJson = JSON.stringify(Array.from(signatures, ([signer, signature]) => [signer, toHex(signature)]))
+  return [network, pair, proposer, round, id, price.toString(), observedAt, source, signaturesJson]
 }
 
 function toAttestation(record: AttestationRecord): Attestation {
@@ -34,7 +39,15 @@ function toAttestation(record: AttestationRecord): Attestation {
   }
 }
 
-/** Rows already written to Postgres. Created without a new schema version, so release 0.3 can still open the file. */
+function toPriceRow(record: RowRecord): PriceRow {
+  return { attestation: toAttestation(record), lastSignedAtMs: record.last_signed_at }
+}
+
+/**
+ * The rows that have been written to Postgres, which we keep in case Postgres loses them. The primary key covers the query that
+ * compares their ids with those in Postgres. The table is created without a new schema version, so that release 0.3 can still open
+ * the file.
+ */
 const CREATE_WRITTEN = `
 CREATE TABLE IF NOT EXISTS written (
   network        TEXT    NOT NULL,
@@ -47,7 +60,6 @@ CREATE TABLE IF NOT EXISTS written (
   source         TEXT    NOT NULL,
   signatures     TEXT    NOT NULL,
   last_signed_at INTEGER NOT NULL,
-  -- An index has all that is needed to compare ids.
   PRIMARY KEY (observed_at, network, id)
 ) STRICT`
 
@@ -56,61 +68,69 @@ INSERT INTO outbox (${COLUMNS}, last_signed_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, 
 ON CONFLICT (id) DO UPDATE SET signatures = excluded.signatures, last_signed_at = excluded.last_signed_at`
 const INSERT_WRITTEN = `
 INSERT INTO written (${COLUMNS}, last_signed_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`
+/** Deletes a row from `written`. Its primary key is looked up in `outbox`, because the id alone has no index. */
 const DELETE_WRITTEN = `
 DELETE FROM written WHERE (observed_at, network, id) = (SELECT observed_at, network, id FROM outbox WHERE id = ?)`
+const DELETE_EXPIRED = 'DELETE FROM written WHERE observed_at < (SELECT max(observed_at) FROM written) - ?'
 const DELETE_OLDEST = 'DELETE FROM written WHERE observed_at < (SELECT min(observed_at) FROM written) + ?'
-const SIZE = `
+const SELECT_WRITTEN_IDS = `
+SELECT observed_at, id FROM written WHERE observed_at >= ? AND observed_at < ? AND network = ? ORDER BY observed_at, id`
+const SELECT_WRITTEN_ROW = 'SELECT * FROM written WHERE observed_at = ? AND network = ? AND id = ?'
+const SELECT_USED_BYTES = `
 SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size`
 
 /**
- * Releases up to 0.5 also parked rows that a user's trigger or constraint had rejected. Only their reasons end with the
- * SQLSTATE, so those rows are tried again. If one really is invalid, it is parked again with a reason in today's format.
+ * Selects the rows in `outbox` that should still be written. The others are parked: they can never be written, and the column
+ * `parked` says why.
+ *
+ * Releases up to 0.5 also parked rows that a user's trigger or constraint had rejected. Only their reasons end with the SQLSTATE,
+ * so those rows are tried again. If such a row really is invalid, it is parked again with a reason in the current format.
  */
 const IS_WAITING = `(parked IS NULL OR parked GLOB '* (SQLSTATE 2[23]???)')`
 
-/** Beyond this size of the file, the oldest rows are deleted earlier, bytes. */
+/** While the file is at least this large, every write also deletes the oldest hour of written rows. */
 const MAX_FILE_BYTES = 1_000_000_000
-const DELETED_AT_ONCE_MS = 3_600_000
+const EVICTED_SPAN_MS = 3_600_000
 
-/** The rows of a node, in its SQLite file. */
+/** Stores a node's rows in its SQLite file: in `outbox` until they are in Postgres, and then in `written` for two weeks. */
 export function createPendingRowStore(database: SqliteDatabase): PendingRowStore {
   database.exec(CREATE_WRITTEN)
   return {
-    /** A row that cannot be read is parked: it must not keep the node from starting. */
     loadWaiting() {
       const rows: PriceRow[] = []
-      const park = new Map<StatementId, string>()
+      const unreadable = new Map<StatementId, string>()
       const select = `SELECT * FROM outbox WHERE ${IS_WAITING} ORDER BY observed_at, id`
       for (const record of database.all<RowRecord>(select)) {
         try {
           rows.push(toPriceRow(record))
         } catch (error) {
-          park.set(record.id, `it cannot be read: ${String(error)}`)
+          unreadable.set(record.id, `it cannot be read: ${String(error)}`)
         }
       }
-      if (park.size > 0) this.write({ keep: [], release: [], park })
+      // A corrupt row must not prevent the node from starting, so it is parked.
+      if (unreadable.size > 0) this.write({ keep: [], release: [], park: unreadable })
       return rows
     },
 
-    findLost({ network, fromMs, untilMs }, present, limit) {
-      const selectIds = `
-      SELECT observed_at, id FROM written WHERE observed_at >= ? AND observed_at < ? AND network = ? ORDER BY observed_at, id`
-      const select = 'SELECT * FROM written WHERE observed_at = ? AND network = ? AND id = ?'
-      return database
-        .all<{ observed_at: number; id: StatementId }>(selectIds, fromMs, untilMs, network)
-        .filter(({ id }) => !present.has(id))
-        .slice(0, limit)
-        .flatMap((each) => {
-          try {
-            return database.all<RowRecord>(select, each.observed_at, network, each.id).map(toPriceRow)
-          } catch {
-            // It is damaged. Other nodes have it, too.
-            return []
-          }
-        })
+    findLost({ network, fromMs, untilMs }, presentIds, limit) {
+      const keys = database.all<{ observed_at: number; id: StatementId }>(SELECT_WRITTEN_IDS, fromMs, untilMs, network)
+      const lostKeys = keys.filter(({ id }) => !presentIds.has(id)).slice(0, limit)
+
+      const rows: PriceRow[] = []
+      for (const { observed_at: observedAt, id } of lostKeys) {
+        try {
+          const [record] = database.all<RowRecord>(SELECT_WRITTEN_ROW, observedAt, network, id)
+          if (record !== undefined) rows.push(toPriceRow(record))
+        } catch {
+          // Our copy is corrupt. Other nodes have the row too, and will write it.
+        }
+      }
+      return rows
     },
 
-    countParked: () => Number(database.getValue(`SELECT count(*) FROM outbox WHERE NOT ${IS_WAITING}`)),
+    countParked() {
+      return Number(database.getValue(`SELECT count(*) FROM outbox WHERE NOT ${IS_WAITING}`))
+    },
 
     write({ keep, release, park }) {
       database.transaction(() => {
@@ -125,25 +145,19 @@ export function createPendingRowStore(database: SqliteDatabase): PendingRowStore
           database.run('UPDATE outbox SET parked = ? WHERE id = ?', reason, id)
           database.run(DELETE_WRITTEN, id)
         }
-        database.run(
-          'DELETE FROM written WHERE observed_at < (SELECT max(observed_at) FROM written) - ?',
-          ROW_RETENTION_MS,
-        )
-        if (Number(database.getValue(SIZE)) >= MAX_FILE_BYTES) database.run(DELETE_OLDEST, DELETED_AT_ONCE_MS)
+
+        database.run(DELETE_EXPIRED, ROW_RETENTION_MS)
+        const usedBytes = Number(database.getValue(SELECT_USED_BYTES))
+        if (usedBytes >= MAX_FILE_BYTES) database.run(DELETE_OLDEST, EVICTED_SPAN_MS)
       })
     },
   }
 }
 
-interface RowRecord extends AttestationRecord {
-  readonly last_signed_at: number
-}
-
-function toPriceRow(record: RowRecord): PriceRow {
-  return { attestation: toAttestation(record), lastSignedAtMs: record.last_signed_at }
-}
-
-/** What one signer has signed, in the SQLite file of its node. @param signer - one that the table `memory` has */
+/**
+ * Stores the statements that a signer has signed, so that it never signs two for the same slot, even after a restart. The signer
+ * must already have an entry in the table `memory`, which `NodeDisk.openSigningHistory` creates.
+ */
 export function createSigningHistory(database: SqliteDatabase, signer: Address): SigningHistory {
   return {
     completeFromMs: database.getValue('SELECT complete_from_ms FROM memory WHERE signer = ?', signer) as number,
@@ -165,8 +179,10 @@ export function createSigningHistory(database: SqliteDatabase, signer: Address):
       ON CONFLICT DO UPDATE SET signatures = excluded.signatures WHERE signed.id = excluded.id`
       database.transaction(() => {
         for (const attestation of attestations) {
-          const changes = database.run(insert, signer, ...toColumnValues(attestation))
-          if (changes === 0) throw new Error(`another statement of the slot of ${attestation.id} is signed already`)
+          const changedRows = database.run(insert, signer, ...toColumnValues(attestation))
+          if (changedRows === 0) {
+            throw new Error(`cannot record ${attestation.id}: a different statement is already signed for its slot`)
+          }
         }
       })
     },
@@ -177,13 +193,13 @@ export function createSigningHistory(database: SqliteDatabase, signer: Address):
     },
 
     forgetBefore(network, round) {
-      const raiseMarks = `
+      const raiseLowWaterMarks = `
       INSERT INTO low_water (signer, network, pair, proposer, round)
       SELECT signer, network, pair, proposer, max(round) FROM signed WHERE signer = ? AND network = ? AND round < ?
       GROUP BY signer, network, pair, proposer
       ON CONFLICT DO UPDATE SET round = max(low_water.round, excluded.round)`
       database.transaction(() => {
-        database.run(raiseMarks, signer, network, round)
+        database.run(raiseLowWaterMarks, signer, network, round)
         database.run('DELETE FROM signed WHERE signer = ? AND network = ? AND round < ?', signer, network, round)
       })
     },

@@ -1,18 +1,22 @@
 import type { SqliteDatabase } from './sqlite.ts'
 
-/** The minimum of signers for a quorum, as configured from a moment on. */
+/** The quorum that applies from a certain time on. */
 export interface QuorumChange {
-  /** Milliseconds since the Unix epoch. */
+  /** A Unix timestamp. */
   readonly fromMs: number
   readonly minimumSigners: number
 }
 
-/** The nodes of a network do not restart at the same time, and a quorum may be committed in the next round. */
+/**
+ * For this many rounds around a change, both the old and the new quorum are accepted. The nodes of a network don't all restart at
+ * the same time, and a statement may not be committed until the round after its own.
+ */
 const TRANSITION_ROUNDS = 2
 
 /**
- * Adds the minimum that is configured now to the history. The first one applies to all earlier rows, too. Around a change
- * the lower minimum is enough: a raised one applies two rounds later, a lowered one two rounds earlier.
+ * Adds the currently configured quorum to the history. The first quorum also applies to all earlier rows.
+ *
+ * Around a change, the lower quorum is enough: an increase takes effect two rounds after now, and a decrease two rounds before now.
  *
  * @param history - in ascending order of `fromMs`
  */
@@ -23,17 +27,26 @@ export function addQuorumChange(
   const last = history.at(-1)
   if (last === undefined) return [{ fromMs: 0, minimumSigners }]
   if (last.minimumSigners === minimumSigners) return history
-  const fromMs = nowMs + (minimumSigners > last.minimumSigners ? TRANSITION_ROUNDS : -TRANSITION_ROUNDS) * intervalMs
-  const before = history.filter((entry) => entry.fromMs < fromMs)
-  return before.at(-1)?.minimumSigners === minimumSigners ? before : [...before, { fromMs, minimumSigners }]
+
+  const transitionMs = TRANSITION_ROUNDS * intervalMs
+  const isIncrease = minimumSigners > last.minimumSigners
+  const fromMs = isIncrease ? nowMs + transitionMs : nowMs - transitionMs
+  // Changes that would only take effect after this one are superseded.
+  const earlierChanges = history.filter((change) => change.fromMs < fromMs)
+  if (earlierChanges.at(-1)?.minimumSigners === minimumSigners) return earlierChanges
+  return [...earlierChanges, { fromMs, minimumSigners }]
 }
 
-/** The minimum for a statement that was observed at `ms`; 1 without any history. */
-export function getQuorumAt(history: readonly QuorumChange[], ms: number): number {
-  return (history.findLast(({ fromMs }) => fromMs <= ms) ?? history[0])?.minimumSigners ?? 1
+/** Returns the quorum for a statement that was observed at the given time, or 1 if the history is empty. */
+export function getQuorumAt(history: readonly QuorumChange[], observedAtMs: number): number {
+  const change = history.findLast(({ fromMs }) => fromMs <= observedAtMs) ?? history[0]
+  return change?.minimumSigners ?? 1
 }
 
-/** The minimum of signers of each network over time, as this node was configured at its starts. */
+/**
+ * Stores which quorum this node was configured with over time, for each network. With this history, old rows can still be checked
+ * against the quorum that applied when they were signed.
+ */
 export class QuorumHistoryStore {
   readonly #database: SqliteDatabase
 
@@ -41,21 +54,21 @@ export class QuorumHistoryStore {
     this.#database = database
   }
 
-  /** In ascending order of time. */
+  /** Returns the changes in ascending order of time. */
   load(network: string): readonly QuorumChange[] {
     const select = 'SELECT from_ms, minimum FROM quorums WHERE network = ? ORDER BY from_ms'
     const rows = this.#database.all<{ from_ms: number; minimum: number }>(select, network)
     return rows.map(({ from_ms, minimum }) => ({ fromMs: from_ms, minimumSigners: minimum }))
   }
 
-  /** Replaces the history of the network. */
   replace(network: string, history: readonly QuorumChange[]): void {
     const insert = 'INSERT INTO quorums (network, from_ms, minimum) VALUES (?, ?, ?)'
     const database = this.#database
     database.transaction(() => {
       database.run('DELETE FROM quorums WHERE network = ?', network)
-      for (const { fromMs, minimumSigners } of history)
+      for (const { fromMs, minimumSigners } of history) {
         database.run(insert, network, Math.round(fromMs), minimumSigners)
+      }
     })
   }
 }

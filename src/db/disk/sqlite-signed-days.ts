@@ -4,8 +4,8 @@ import type { Address } from '../../protocol/address.ts'
 import type { DayNumber, UnsignedDay } from '../../protocol/days/day-record.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 
-/** Created without a new schema version, so that release 0.2 can still open the file. */
-const CREATE = `
+/** This table is created without a new schema version, so that release 0.2 can still open the file. */
+const CREATE_SIGNED_DAYS = `
 CREATE TABLE IF NOT EXISTS signed_days (
   signer   TEXT    NOT NULL,
   network  TEXT    NOT NULL,
@@ -14,12 +14,12 @@ CREATE TABLE IF NOT EXISTS signed_days (
   PRIMARY KEY (signer, network, day)
 ) STRICT, WITHOUT ROWID`
 
-/** Which record of each day a key has signed. */
+/** Stores which record a key has signed for each day, so that it never signs a different one for the same day. */
 export function createSignedDayStore(
   database: SqliteDatabase,
   { signer, network }: { readonly signer: Address; readonly network: string },
 ): DaySigningHistory {
-  database.exec(CREATE)
+  database.exec(CREATE_SIGNED_DAYS)
   return {
     load() {
       const select = 'SELECT day, document FROM signed_days WHERE signer = ? AND network = ?'
@@ -33,8 +33,8 @@ export function createSignedDayStore(
   }
 }
 
-/** Created without a new schema version, so that release 0.3 can still open the file. */
-const CREATE_COMPLETE = `
+/** This table is created without a new schema version, so that release 0.3 can still open the file. */
+const CREATE_COMPLETE_DAYS = `
 CREATE TABLE IF NOT EXISTS complete_days (
   network  TEXT    NOT NULL,
   day      INTEGER NOT NULL,
@@ -42,24 +42,22 @@ CREATE TABLE IF NOT EXISTS complete_days (
   PRIMARY KEY (network, day)
 ) STRICT, WITHOUT ROWID`
 
-/** The newest ones: with 16 signers and three pairs, each has a megabyte. */
+/** How many of the newest days are kept. With 16 signers and three pairs, each day takes about a megabyte. */
 const MAX_COMPLETE_DAYS = 14
 
-/** The newest complete records of a network, in case that the database loses them. */
+/** Stores a network's newest complete days (records with enough signatures), in case Postgres loses them. */
 export function createCompleteDayStore(database: SqliteDatabase, network: string): SavedDays {
-  database.exec(CREATE_COMPLETE)
+  database.exec(CREATE_COMPLETE_DAYS)
   return {
     load() {
       const select = 'SELECT document FROM complete_days WHERE network = ? ORDER BY day'
       return database.all<{ document: string }>(select, network).map(({ document }) => document)
     },
     find(day) {
-      const document = database.getValue(
-        'SELECT document FROM complete_days WHERE network = ? AND day = ?',
-        network,
-        day,
-      )
-      return typeof document === 'string' ? (JSON.parse(document) as Readonly<Record<string, unknown>>) : undefined
+      const select = 'SELECT document FROM complete_days WHERE network = ? AND day = ?'
+      const document = database.getValue(select, network, day)
+      if (typeof document !== 'string') return undefined
+      return JSON.parse(document) as Readonly<Record<string, unknown>>
     },
     save(day, json) {
       const insert = 'REPLACE INTO complete_days (network, day, document) VALUES (?, ?, ?)'

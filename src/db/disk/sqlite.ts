@@ -4,59 +4,75 @@ import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlit
 import { CodedError } from '../../lib/errors.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 
-export type NodeDiskErrorCode = 'in-use' | 'foreign' | 'newer' | 'corrupt' | 'full' | 'read-only' | 'unusable'
+export type NodeDiskErrorCode =
+  /** Another process has locked the file. */
+  | 'in-use'
+  /** The file is another program's database. */
+  | 'foreign'
+  /** A newer release wrote the file. */
+  | 'newer'
+  | 'corrupt'
+  | 'full'
+  | 'read-only'
+  | 'unusable'
 
-/** A node's own disk cannot be used. The message says what to do. */
+/** A file in the node's data directory can't be used. The message tells the operator what to do. */
 export class NodeDiskError extends CodedError<NodeDiskErrorCode> {
   override readonly name = 'NodeDiskError'
 }
 
-/** SQLite's primary result codes. @see https://sqlite.org/rescode.html */
-const BUSY = 5
-const READONLY = 8
-const CORRUPT = 11
-const FULL = 13
-const CONSTRAINT = 19
-const NOTADB = 26
+// These are SQLite's primary result codes: https://sqlite.org/rescode.html
+const SQLITE_BUSY = 5
+const SQLITE_READONLY = 8
+const SQLITE_CORRUPT = 11
+const SQLITE_FULL = 13
+const SQLITE_CONSTRAINT = 19
+const SQLITE_NOTADB = 26
 
-/** SQLite's result code; undefined for any other error. */
+/** Returns the primary result code, or undefined if the error didn't come from SQLite. */
 function getResultCode(error: unknown): number | undefined {
   const { errcode } = error as { readonly errcode?: number }
+  // The primary code is the low byte of the extended code.
   return errcode === undefined ? undefined : errcode & 0xff
 }
 
-/** What went wrong with `file`, as a sentence for an operator. */
+/** Turns an error from using `file` into one that tells the operator what failed and what to do. */
 export function toNodeDiskError(cause: unknown, file: string): NodeDiskError {
   if (cause instanceof NodeDiskError) return cause
   const code = getResultCode(cause)
-  if (code === BUSY) return createInUseError(file, { cause })
-  if (code === CORRUPT || code === NOTADB) return createCorruptError(file, { cause })
-  if (code === FULL) return new NodeDiskError('full', describeFullDisk(file), { cause })
-  // SQLite has several codes for what comes of a directory that cannot be written.
-  if (code === READONLY || !canWriteIn(dirname(resolve(file)))) {
-    const message = `${file} cannot be written: let the user that runs this node write there, and see that the disk at ${findMountPoint(file)} is not mounted read-only`
+  if (code === SQLITE_BUSY) return createInUseError(file, { cause })
+  if (code === SQLITE_CORRUPT || code === SQLITE_NOTADB) return createCorruptError(file, { cause })
+  if (code === SQLITE_FULL) return new NodeDiskError('full', describeFullDisk(file), { cause })
+
+  // SQLite reports an unwritable directory with several different codes, so we check the directory ourselves.
+  if (code === SQLITE_READONLY || !isWritableDirectory(dirname(resolve(file)))) {
+    const message =
+      `cannot write to ${file}: give the user that runs this node write permission, and check that the disk at ` +
+      `${findMountPoint(file)} is not mounted read-only`
     return new NodeDiskError('read-only', message, { cause })
   }
-  const message = `${file} cannot be used (${(cause as Error).message}): check GP_DATADIR`
+  const message = `cannot use ${file} (${(cause as Error).message}): check GP_DATADIR`
   return new NodeDiskError('unusable', message, { cause })
 }
 
 export function createInUseError(file: string, options?: ErrorOptions): NodeDiskError {
-  const message = `another process uses ${file}: stop it, or give this node a GP_DATADIR of its own`
+  const message = `${file} is in use by another process: stop that process, or give this node its own GP_DATADIR`
   return new NodeDiskError('in-use', message, options)
 }
 
 export function createCorruptError(file: string, options?: ErrorOptions): NodeDiskError {
-  const message = `${file} is damaged: it holds what this node has signed, and rows that wait for Postgres`
+  const message = `${file} is corrupt: it contains this node's signing history and the rows that are not in Postgres yet`
   return new NodeDiskError('corrupt', message, options)
 }
 
-/** What to say of a disk without space for `file`. */
+/** Returns the message for a write to `file` that failed because the disk is full. */
 export function describeFullDisk(file: string): string {
-  return `the disk at ${findMountPoint(file)} is full, and GP_DATADIR ${dirname(resolve(file))} is on it: free some space there`
+  const dataDir = dirname(resolve(file))
+  return `the disk at ${findMountPoint(file)} is full: free some space on it, because it contains GP_DATADIR (${dataDir})`
 }
 
-function canWriteIn(directory: string): boolean {
+/** Whether this process can write to the directory, or could create it. */
+function isWritableDirectory(directory: string): boolean {
   try {
     accessSync(findExistingAncestor(directory), constants.W_OK)
     return true
@@ -65,75 +81,81 @@ function canWriteIn(directory: string): boolean {
   }
 }
 
-/** `directory`, or its nearest parent that exists. */
+/** Returns the directory itself if it exists, and otherwise its nearest ancestor that does. */
 function findExistingAncestor(directory: string): string {
-  return existsSync(directory) || dirname(directory) === directory
-    ? directory
-    : findExistingAncestor(dirname(directory))
+  const parent = dirname(directory)
+  if (existsSync(directory) || parent === directory) return directory
+  return findExistingAncestor(parent)
 }
 
-/** The highest directory above a file that is on the same disk. */
+/** Returns the file's highest ancestor that is on the same device. */
 function findMountPoint(file: string): string {
   let directory = findExistingAncestor(dirname(resolve(file)))
-  const { dev } = statSync(directory)
-  while (dirname(directory) !== directory && statSync(dirname(directory)).dev === dev) directory = dirname(directory)
-  return directory
+  const device = statSync(directory).dev
+  for (;;) {
+    const parent = dirname(directory)
+    if (parent === directory || statSync(parent).dev !== device) return directory
+    directory = parent
+  }
 }
 
-/** An SQLite database that prepares each statement once. */
+/** Node's SQLite database, with a cache of prepared statements and helpers for transactions. */
 export class SqliteDatabase extends DatabaseSync {
   readonly #statements = new Map<string, StatementSync>()
 
+  /** Returns all rows of a query. */
   all<Row>(sql: string, ...values: readonly SQLInputValue[]): Row[] {
-    return this.#prepared(sql).all(...values) as Row[]
+    return this.#getStatement(sql).all(...values) as Row[]
   }
 
-  /** The first column of the first row; undefined when there is no row. */
+  /** Returns the first column of the first row, or undefined if there are no rows. */
   getValue(sql: string, ...values: readonly SQLInputValue[]): unknown {
-    return Object.values(this.#prepared(sql).get(...values) ?? {})[0]
+    const row = this.#getStatement(sql).get(...values)
+    return row === undefined ? undefined : Object.values(row)[0]
   }
 
-  /** Call it in {@link transaction}. @returns how many rows were changed */
+  /** Runs a statement and returns the number of changed rows. Call it only inside {@link transaction}. */
   run(sql: string, ...values: readonly SQLInputValue[]): number {
-    return Number(this.#prepared(sql).run(...values).changes)
+    return Number(this.#getStatement(sql).run(...values).changes)
   }
 
-  /** Runs one statement as a {@link transaction}. */
+  /** Runs a single statement in its own {@link transaction}. */
   write(sql: string, ...values: readonly SQLInputValue[]): void {
     this.transaction(() => this.run(sql, ...values))
   }
 
   /**
-   * All that `write` does or nothing of it; on the disk when this returns.
+   * Runs `callback` in a transaction. When this returns, the changes are on disk.
    *
-   * @throws {NodeDiskError} when the disk does not take it; and what `write` throws
+   * @throws {NodeDiskError} if the write fails. Constraint violations and the callback's own errors are rethrown unchanged.
    */
-  transaction<T>(write: () => T): T {
+  transaction<T>(callback: () => T): T {
     this.exec('BEGIN IMMEDIATE')
     try {
-      const result = write()
+      const result = callback()
       this.exec('COMMIT')
       return result
     } catch (error) {
-      // SQLite has rolled some failures back by itself, a full disk among them.
+      // After some failures, such as a full disk, SQLite has already rolled back.
       if (this.isTransaction) this.exec('ROLLBACK')
       const code = getResultCode(error)
-      throw code === undefined || code === CONSTRAINT ? error : toNodeDiskError(error, this.location() ?? '')
+      if (code === undefined || code === SQLITE_CONSTRAINT) throw error
+      throw toNodeDiskError(error, this.location() ?? '')
     }
   }
 
-  #prepared(sql: string): StatementSync {
+  #getStatement(sql: string): StatementSync {
     return getOrInsert(this.#statements, sql, () => this.prepare(sql))
   }
 }
 
 /**
- * Locks a file for this process; it is made where it is missing, and stays empty. The lock is the operating system's,
- * taken through SQLite: it ends with the process, however that ends, so that nothing stale is left to remove.
+ * Takes an exclusive lock on a file, which is created if necessary and stays empty. SQLite is only used here to get at the operating
+ * system's file locks. Those are released however the process ends, so there are never stale locks to clean up.
  *
- * @param waitMs - for how long to wait, blocking, while another process holds the lock
- * @returns releases the lock; undefined when another process holds it
- * @throws {NodeDiskError} when the file cannot be made or locked
+ * @param options - `waitMs` is how long to block while another process holds the lock
+ * @returns a function that releases the lock, or undefined if another process holds it
+ * @throws {NodeDiskError} if the file can't be created or locked
  */
 export function lockFile(file: string, { waitMs = 0 }: { readonly waitMs?: number } = {}): (() => void) | undefined {
   let database: DatabaseSync | undefined
@@ -143,7 +165,7 @@ export function lockFile(file: string, { waitMs = 0 }: { readonly waitMs?: numbe
     return () => database?.[Symbol.dispose]()
   } catch (error) {
     database?.close()
-    if (getResultCode(error) === BUSY) return undefined
+    if (getResultCode(error) === SQLITE_BUSY) return undefined
     throw toNodeDiskError(error, file)
   }
 }

@@ -1,154 +1,94 @@
-import { type SpawnOptions, execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { chmod, chown, mkdir, readFile, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import process from 'node:process'
-import { promisify } from 'node:util'
 import { getErrorCode } from '../../lib/errors.ts'
-import { quoteForShell, ignoreMissingFile, writeFileAtomically } from '../../lib/files.ts'
-import { type Binaries, EmbeddedPostgresError } from './binaries.ts'
+import { ignoreMissingFile, quoteForShell, writeFileAtomically } from '../../lib/files.ts'
+import { type Binaries, EmbeddedPostgresError, USE_EXTERNAL_POSTGRES } from './binaries.ts'
+import { type ServerUser, runProgram, toStartError } from './server-user.ts'
 
-/** What the directory of an embedded Postgres holds. */
-export function getServerPaths(directory: string) {
+export const SUPERUSER = 'postgres'
+
+/** Postgres refuses to start if the group can write to its data directory, or if other users have any access. */
+const FORBIDDEN_PERMISSIONS = 0o027
+
+/** The files and directories of an embedded Postgres. */
+export interface ServerPaths {
+  /** The directory that contains all the others. */
+  readonly directory: string
+  /** Postgres's own data directory. */
+  readonly data: string
+  /** The file with the superuser's password. */
+  readonly password: string
+  readonly log: string
+  /** The named pipe that tracks which processes are using the server. See `Lease`. */
+  readonly lease: string
+  /** The start lock, which a process holds while it starts the server. */
+  readonly lock: string
+  /** A copy of the Postgres binaries, if they can't run where they are installed. */
+  readonly programs: string
+  /** Rows that were exported from another major version and are waiting to be imported. */
+  readonly rows: string
+}
+
+export function getServerPaths(directory: string): ServerPaths {
   return {
     directory,
     data: join(directory, 'data'),
     password: join(directory, 'password'),
     log: join(directory, 'postgres.log'),
     lease: join(directory, 'users.pipe'),
-    /** Locked while a server is being started. */
     lock: join(directory, 'start.lock'),
-    /** Programs of Postgres, if they cannot run where they are installed. */
     programs: join(directory, 'programs'),
-    /** Rows of another major version, until they are imported. */
     rows: join(directory, 'rows'),
-  } as const
-}
-
-export type ServerPaths = ReturnType<typeof getServerPaths>
-
-export const SUPERUSER = 'postgres'
-
-export const runProgram = promisify(execFile)
-
-interface Owner {
-  readonly uid: number
-  readonly gid: number
-}
-
-/** Who runs Postgres, which refuses to run as root. */
-export interface ServerUser {
-  /** Undefined for the user of this process. */
-  readonly owner: Owner | undefined
-  /** Arguments and options for `spawn` that run a command as this user. */
-  wrapCommand(file: string, args: readonly string[]): [file: string, args: string[], options: SpawnOptions]
+  }
 }
 
 /**
- * This user, unless it is root: then the owner of the data or of its directory, or else `nobody`. In directories that are
- * closed to that user, as below /root, it gets the capability to enter them.
+ * Reads the superuser's password.
  *
- * @throws {EmbeddedPostgresError} cannot-run
+ * @throws {EmbeddedPostgresError} with the code `password-lost` if the password file is missing
  */
-export async function findServerUser(
-  { postgres }: Binaries,
-  { directory, data }: Pick<ServerPaths, 'directory' | 'data'>,
-): Promise<ServerUser> {
-  // Without PGPORT, PGDATA and the like, which are meant for other servers.
-  const env = { PATH: process.env['PATH'], LC_ALL: 'C', TZ: 'UTC' }
-  if (process.getuid?.() !== 0) return { owner: undefined, wrapCommand: (file, args) => [file, [...args], { env }] }
-  const owner = (await findNonRootOwner(data)) ?? (await findNonRootOwner(directory)) ?? (await getNobodyUser())
-  const plain: ServerUser = { owner, wrapCommand: (file, args) => [file, [...args], { ...owner, env }] }
-  const ids = [`--reuid=${owner.uid}`, `--regid=${owner.gid}`, '--clear-groups']
-  // Without no_setuid_fixup access(), by which Postgres looks for its own program, ignores the capability.
-  const rights = ['--inh-caps=+dac_override', '--ambient-caps=+dac_override', '--securebits=+no_setuid_fixup']
-  const withCapability: ServerUser = {
-    owner,
-    wrapCommand: (file, args) => ['setpriv', [...ids, ...rights, '--', file, ...args], { env }],
-  }
-  let reason: unknown
-  for (const user of [plain, withCapability]) {
-    try {
-      await runProgram(...user.wrapCommand('/bin/sh', ['-c', 'cd "$1" && "$2" --version', 'sh', directory, postgres]))
-      return user
-    } catch (error) {
-      reason = error
-    }
-  }
-  throw new EmbeddedPostgresError(
-    'cannot-run',
-    `Postgres does not run as root, and user ${owner.uid} cannot run it in ${directory} (${getFailureOutput(reason)}): start this ` +
-      `program as a user who can read ${dirname(postgres)} and write ${directory}, or set GP_DATABASEURL to the URL of a Postgres.`,
-    { cause: reason },
-  )
-}
-
-/** Explains why a program of Postgres failed. @param what - the beginning of the message */
-export function toStartError(what: string, cause: unknown): EmbeddedPostgresError {
-  const reason = getFailureOutput(cause)
-  const uid = /effective user ID (\d+)/.exec(reason)?.[1]
-  if (uid === undefined) return new EmbeddedPostgresError('start-failed', `${what}: ${reason}`, { cause })
-  return new EmbeddedPostgresError(
-    'cannot-run',
-    `${what}, because user id ${uid} has no name on this system: set GP_DATABASEURL to the URL of a Postgres (15 or newer), or run this program as a user in /etc/passwd.`,
-    { cause },
-  )
-}
-
-/** What a program wrote to its standard error, or why it did not run. */
-function getFailureOutput(error: unknown): string {
-  const written = error instanceof Error && 'stderr' in error ? String(error.stderr).trim() : ''
-  return written === '' ? String(error) : written
-}
-
-/** Undefined for root, and for what does not exist. */
-async function findNonRootOwner(path: string): Promise<Owner | undefined> {
-  const stats = await stat(path).catch(() => undefined)
-  return stats === undefined || stats.uid === 0 ? undefined : { uid: stats.uid, gid: stats.gid }
-}
-
-async function getNobodyUser(): Promise<Owner> {
-  const [uid, gid] = await Promise.all(['-u', '-g'].map((flag) => runProgram('id', [flag, 'nobody'])))
-  return { uid: Number(uid?.stdout), gid: Number(gid?.stdout) }
-}
-
-/**
- * The superuser's password, kept in a file that only its owner can read.
- *
- * @throws {EmbeddedPostgresError} password-lost
- */
-export async function readPassword({ data, password }: ServerPaths): Promise<string> {
-  const kept = await readFile(password, 'utf8').catch(ignoreMissingFile)
-  if (kept !== undefined) return kept.trim()
+export async function readPassword(paths: ServerPaths): Promise<string> {
+  const contents = await readFile(paths.password, 'utf8').catch(ignoreMissingFile)
+  if (contents !== undefined) return contents.trim()
   throw new EmbeddedPostgresError(
     'password-lost',
-    `${data} holds a database whose password is missing: put ${password} back, or remove both to begin anew.`,
+    `The password file for the database in ${paths.data} is missing. Restore ${paths.password}, or delete the database ` +
+      'to start over.',
   )
 }
 
 /**
- * Initialises the data where there are none: UTF-8, C locale, SCRAM for every connection. The caller holds the lock.
+ * Creates the data directory with `initdb`, unless it already exists. The caller must hold the start lock.
  *
- * @throws {EmbeddedPostgresError} start-failed, with what initdb said
+ * @throws {EmbeddedPostgresError} with the output of `initdb`
  */
 export async function ensureDataDirectory(paths: ServerPaths, binaries: Binaries, user: ServerUser): Promise<void> {
-  const { directory, data, password } = paths
-  if (existsSync(data)) return
-  const { owner } = user
-  // A start that was killed leaves its draft behind.
-  const draft = `${data}.making`
-  for (const name of await readdir(directory)) {
-    if (name.startsWith('data.making')) await rm(join(directory, name), { recursive: true })
+  if (existsSync(paths.data)) return
+
+  // `initdb` works in a staging directory, so that the data directory is never half finished. A killed process leaves it behind.
+  const stagingDirectory = `${paths.data}.making`
+  for (const name of await readdir(paths.directory)) {
+    if (name.startsWith('data.making')) await rm(join(paths.directory, name), { recursive: true })
   }
-  if (!existsSync(password))
-    await writeFileAtomically(password, `${randomBytes(24).toString('hex')}\n`, { mode: 0o600 })
-  await mkdir(draft, { mode: 0o700 })
-  const passwordCopy = join(draft, 'password')
-  await writeFile(passwordCopy, await readFile(password), { mode: 0o600 })
-  if (owner !== undefined) for (const path of [draft, passwordCopy]) await chown(path, owner.uid, owner.gid)
+  if (!existsSync(paths.password)) {
+    await writeFileAtomically(paths.password, `${randomBytes(24).toString('hex')}\n`, { mode: 0o600 })
+  }
+
+  // Only we can read the password file, so `initdb` gets a copy in case it runs as another user.
+  await mkdir(stagingDirectory, { mode: 0o700 })
+  const passwordCopy = join(stagingDirectory, 'password')
+  await writeFile(passwordCopy, await readFile(paths.password), { mode: 0o600 })
+  if (user.owner !== undefined) {
+    await chown(stagingDirectory, user.owner.uid, user.owner.gid)
+    await chown(passwordCopy, user.owner.uid, user.owner.gid)
+  }
+
+  const stagedData = join(stagingDirectory, 'data')
   const initdb = user.wrapCommand(binaries.initdb, [
-    `--pgdata=${join(draft, 'data')}`,
+    `--pgdata=${stagedData}`,
     `--username=${SUPERUSER}`,
     `--pwfile=${passwordCopy}`,
     '--auth=scram-sha-256',
@@ -158,63 +98,65 @@ export async function ensureDataDirectory(paths: ServerPaths, binaries: Binaries
   ])
   try {
     await runProgram(...initdb)
-    await rename(join(draft, 'data'), data)
+    await rename(stagedData, paths.data)
   } catch (cause) {
-    throw toStartError(`Postgres could not initialise ${data}`, cause)
+    throw toStartError(`Failed to initialize the embedded Postgres in ${paths.data}`, cause)
   } finally {
-    await rm(draft, { recursive: true, force: true })
+    await rm(stagingDirectory, { recursive: true, force: true })
   }
 }
 
 /**
- * Requires that this user can read the data, if there are any.
+ * Throws if the data directory exists but belongs to another user, unless we are root.
  *
- * @throws {EmbeddedPostgresError} cannot-run
+ * @throws {EmbeddedPostgresError} with the code `cannot-run`
  */
 export async function requireDataOwnership({ data }: ServerPaths): Promise<void> {
   const uid = process.getuid?.()
-  const owner = (await stat(data).catch(ignoreMissingFile))?.uid
-  if (owner === undefined || owner === uid || uid === 0) return
-  const hint = `run it as that user, or run as root: chown -R ${uid} ${quoteForShell(dirname(data))}`
+  const stats = await stat(data).catch(ignoreMissingFile)
+  if (stats === undefined || stats.uid === uid || uid === 0) return
   throw new EmbeddedPostgresError(
     'cannot-run',
-    `${data} belongs to user id ${owner}, and this program runs as ${uid}: ${hint}`,
+    `${data} belongs to user id ${stats.uid}, but gossip-price is running as user id ${uid}. Run it as the owner, or run ` +
+      `this command as root: chown -R ${uid} ${quoteForShell(dirname(data))}`,
   )
 }
 
 /**
- * Requires a disk that keeps owners and permissions, without which Postgres does not start. exFAT and many network shares
- * ignore or refuse them.
+ * Throws unless the file system supports file ownership and permissions, which Postgres requires. exFAT and many network shares
+ * either ignore or reject them, so this tries them out on a temporary file.
  *
- * @throws {EmbeddedPostgresError} cannot-run
+ * @throws {EmbeddedPostgresError} with the code `cannot-run`
  */
 export async function requirePermissionSupport({ directory }: ServerPaths, { owner }: ServerUser): Promise<void> {
-  const file = join(directory, 'permissions')
-  await writeFile(file, '')
+  const testFile = join(directory, 'permissions')
+  await writeFile(testFile, '')
   try {
-    if (owner !== undefined) await chown(file, owner.uid, owner.gid)
-    await chmod(file, 0o640)
-    const { uid, mode } = await stat(file)
-    if ((mode & 0o777) === 0o640 && (owner === undefined || uid === owner.uid)) return
+    if (owner !== undefined) await chown(testFile, owner.uid, owner.gid)
+    await chmod(testFile, 0o640)
+    const { uid, mode } = await stat(testFile)
+    const wasModeApplied = (mode & 0o777) === 0o640
+    const wasOwnerApplied = owner === undefined || uid === owner.uid
+    if (wasModeApplied && wasOwnerApplied) return
   } catch (error) {
-    if (!['EPERM', 'ENOTSUP', 'EINVAL'].includes(getErrorCode(error))) throw error
+    const isUnsupported = ['EPERM', 'ENOTSUP', 'EINVAL'].includes(getErrorCode(error))
+    if (!isUnsupported) throw error
   } finally {
-    await rm(file)
+    await rm(testFile)
   }
   throw new EmbeddedPostgresError(
     'cannot-run',
-    `Postgres needs owners and permissions of files, and the disk of ${directory} has none, as with exFAT and many network shares: use a data directory on another disk, or set GP_DATABASEURL to the URL of a Postgres (15 or newer).`,
+    `The file system of ${directory} does not support file ownership and permissions, which Postgres requires. This is ` +
+      `typical of exFAT and network shares. Use a data directory on another disk, or ${USE_EXTERNAL_POSTGRES}.`,
   )
 }
 
-/** Bits that Postgres refuses: it lets the group read at most. */
-const REFUSED_MODE = 0o027
-
-/** Corrects owner and permissions of existing data, which Postgres checks, and which a restored backup may have lost. */
+/** Fixes the owner and permissions of an existing data directory. Postgres checks both, and a restored backup may have lost them. */
 export async function repairDataPermissions({ data }: ServerPaths, { owner }: ServerUser): Promise<void> {
   const stats = await stat(data).catch(ignoreMissingFile)
   if (stats === undefined) return
-  if (owner !== undefined && stats.uid !== owner.uid)
+  if (owner !== undefined && stats.uid !== owner.uid) {
     await runProgram('chown', ['-R', `${owner.uid}:${owner.gid}`, data])
-  if ((stats.mode & REFUSED_MODE) !== 0) await chmod(data, 0o700)
+  }
+  if ((stats.mode & FORBIDDEN_PERMISSIONS) !== 0) await chmod(data, 0o700)
 }

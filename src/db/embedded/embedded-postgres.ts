@@ -11,94 +11,117 @@ import type { Components } from '../../lib/components.ts'
 import { getErrorCode } from '../../lib/errors.ts'
 import { findFreePort } from '../../lib/free-port.ts'
 import { connectDatabase } from '../connection/connection.ts'
+import { SQL_STATE } from '../connection/sql-state.ts'
 import { lockFile } from '../disk/sqlite.ts'
 import { EmbeddedPostgresError, findBinaries } from './binaries.ts'
 import {
   SUPERUSER,
   type ServerPaths,
-  repairDataPermissions,
   ensureDataDirectory,
-  findServerUser,
   getServerPaths,
   readPassword,
+  repairDataPermissions,
   requireDataOwnership,
   requirePermissionSupport,
 } from './data-directory.ts'
-import { exportRowsForUpgrade, importRowsAfterUpgrade } from './major-upgrade.ts'
 import { Lease, spawnServer } from './lease.ts'
+import { exportRowsForUpgrade, importRowsAfterUpgrade } from './major-upgrade.ts'
 import { type Postmaster, findPostmaster, removeStalePidFile } from './postmaster.ts'
+import { type ServerUser, findServerUser } from './server-user.ts'
 
-/** A lease on a running server. */
+/** This is generous because a server may have to replay its log, or first finish shutting down because its last user just left. */
+const START_TIMEOUT_MS = 90_000
+const READY_TIMEOUT_MS = 60_000
+const CONNECT_TIMEOUT_MS = 5_000
+const STOP_TIMEOUT_MS = 30_000
+const FORCED_STOP_TIMEOUT_MS = 5_000
+/** Restarts back off, because a server that stopped on a full disk keeps failing until there is space again. */
+const MIN_RESTART_DELAY_MS = 1_000
+const MAX_RESTART_DELAY_MS = 30_000
+/**
+ * A server without a lease watcher is either shutting down or was started manually. If `postmaster.pid` shows no sign of a shutdown
+ * after this long, it was started manually.
+ */
+const UNWATCHED_TIMEOUT_MS = 2_000
+/** How many characters from the end of the server's log are included in an error. */
+const MAX_LOG_TAIL_LENGTH = 2_000
+
+/** This process's handle on a running embedded Postgres. */
 export interface EmbeddedPostgres {
-  /** Where to connect to, password included. */
+  /** The connection string, including the password. */
   readonly url: string
   readonly port: number
   /**
-   * Gives the lease back; idempotent. The server ends with its last lease: sessions are closed, what was committed is on
-   * disk, and this resolves once it is gone.
+   * Releases this process's lease. If it was the last one, the server shuts down cleanly, and this resolves once it has exited.
+   * It is safe to call more than once.
    *
-   * @throws {EmbeddedPostgresError} stop-failed
+   * @throws {EmbeddedPostgresError} with the code `stop-failed`
    */
   stop(): Promise<void>
 }
 
+interface EmbeddedPostgresOptions {
+  /** The directory for the data, the password and the log. It is created if necessary. */
+  readonly directory: string
+  /**
+   * The port on 127.0.0.1. It is ignored if the server is already running.
+   *
+   * @default any free port
+   */
+  readonly port?: number | undefined
+  /** The name of the database. It is created if necessary. */
+  readonly database: string
+}
+
 interface Context extends Pick<Components, 'clock' | 'logger'> {
   readonly paths: ServerPaths
-  /** Undefined: a free one. */
+  /** The requested port, or undefined for any free port. */
   readonly port: number | undefined
   readonly database: string
 }
 
-interface Connection {
+interface RunningServer {
   readonly postmaster: Postmaster
-  /** Undefined for a server that somebody started by hand: it does not end with its users. */
+  /** Undefined if somebody started the server manually, in which case it keeps running without us. */
   readonly lease: Lease | undefined
-  /** The shell that runs the server, when this process started it. */
+  /** The shell that runs the server, if this process started it. */
   readonly shell?: ChildProcess
 }
 
-// A server that replays its log, or one that ends first because its users have just left.
-const START_TIMEOUT_MS = 90_000
-const READY_TIMEOUT_MS = 60_000
-const STOP_TIMEOUT_MS = 30_000
-const ABORT_TIMEOUT_MS = 5_000
-// A full disk ends a server, and the next ones until there is room again.
-const RESTART_MS = { first: 1_000, longest: 30_000 }
-// Between the end of the last lease and the first sign of the shutdown in postmaster.pid.
-const UNWATCHED_TIMEOUT_MS = 2_000
-const LOG_TAIL_CHARACTERS = 2_000
-
 /**
- * Starts a Postgres on the data in `directory`, or joins the one that runs there already. The server lives as long as any
- * process that holds a lease, and ends by itself after the last of them, even if that was killed. If it ends earlier, the
- * process that started it starts it again, on its port.
+ * Starts the embedded Postgres, or joins the one that is already running in the same directory.
  *
- * @param options - `directory`: holds data, password and log, and is made where it is missing; `port` of 127.0.0.1, by
- * default a free one: a server that runs already keeps its own; `database`: made where it is missing
+ * Every process that uses the server holds a {@link Lease}. The server stops by itself when the last of those processes is gone,
+ * even if that process was killed. If the server stops earlier, the process that started it restarts it on the same port.
+ *
  * @throws {EmbeddedPostgresError}
  */
 export async function startEmbeddedPostgres(
   { clock, logger }: Pick<Components, 'clock' | 'logger'>,
-  options: { readonly directory: string; readonly port?: number | undefined; readonly database: string },
+  options: EmbeddedPostgresOptions,
 ): Promise<EmbeddedPostgres> {
   const paths = getServerPaths(resolve(options.directory))
   const context = { clock, logger, paths, port: options.port, database: options.database }
   await mkdir(paths.directory, { recursive: true })
   await requireDataOwnership(paths)
-  const connection = await connect(context)
-  const { port } = connection.postmaster
-  const facts = { port, data: paths.data }
-  logger.info(connection.shell === undefined ? 'joined the Postgres that runs already' : 'Postgres is up', facts)
-  if (connection.lease === undefined) {
-    logger.warn('this Postgres was started by hand and does not end with this process: stop it with pg_ctl', { port })
+
+  const server = await joinOrLaunch(context)
+  const { port } = server.postmaster
+  const wasRunning = server.shell === undefined
+  logger.info(wasRunning ? 'using the Postgres that is already running' : 'Postgres is up', { port, data: paths.data })
+  if (server.lease === undefined) {
+    logger.warn('this Postgres was started manually and will not stop with this process: stop it with pg_ctl', { port })
   }
+
   const stopping = new AbortController()
-  const last = keepRunning({ ...context, port }, connection, stopping.signal)
+  const supervising = supervise({ ...context, port }, server, stopping.signal)
   let stopped: Promise<void> | undefined
   const stop = (): Promise<void> => {
     stopping.abort()
-    return (stopped ??= last.then((each) => disconnect(context, each)))
+    stopped ??= supervising.then((latestServer) => releaseServer(context, latestServer))
+    return stopped
   }
+
   try {
     const url = await getServerUrl(paths, port, options.database)
     await importRowsAfterUpgrade(logger, paths, url)
@@ -109,97 +132,98 @@ export async function startEmbeddedPostgres(
   }
 }
 
-/** Joins the server or starts one, until that succeeds. */
-async function connect(context: Context): Promise<Connection> {
+/** Keeps trying to join the running server, or to launch one if there is none, until a server accepts connections. */
+async function joinOrLaunch(context: Context): Promise<RunningServer> {
   const { clock, paths } = context
   let unwatchedSinceMs: number | undefined
-  const join = (postmaster: Postmaster): Connection | undefined => {
+
+  function tryJoin(postmaster: Postmaster): RunningServer | undefined {
     if (!postmaster.isReady) return undefined
     const lease = Lease.join(paths.lease)
+    if (lease !== undefined) {
+      unwatchedSinceMs = undefined
+      return { postmaster, lease }
+    }
     const nowMs = clock.now().monoMs
-    unwatchedSinceMs = lease === undefined ? (unwatchedSinceMs ?? nowMs) : undefined
-    const isByHand = unwatchedSinceMs !== undefined && nowMs - unwatchedSinceMs >= UNWATCHED_TIMEOUT_MS
-    return lease !== undefined || isByHand ? { postmaster, lease } : undefined
+    unwatchedSinceMs ??= nowMs
+    const wasStartedManually = nowMs - unwatchedSinceMs >= UNWATCHED_TIMEOUT_MS
+    return wasStartedManually ? { postmaster, lease: undefined } : undefined
   }
-  const usable = await poll({ clock, ms: START_TIMEOUT_MS }, async () => {
+
+  const result = await poll({ clock, ms: START_TIMEOUT_MS }, async () => {
     const postmaster = await findPostmaster(paths.data)
-    const connection = postmaster === undefined ? await launch(context) : join(postmaster)
-    return connection !== undefined && (await isUsable(context, connection)) && connection
+    const server = postmaster === undefined ? await tryLaunch(context) : tryJoin(postmaster)
+    if (server === undefined) return false
+    return (await tryToUse(context, server)) ? server : false
   })
-  if (usable !== false) return usable
+  if (result !== false) return result
+
   throw new EmbeddedPostgresError(
     'start-failed',
-    `The Postgres that runs on ${paths.data} takes no connections: look into ${paths.log}, end it, and start again.`,
+    `Timed out waiting for the Postgres in ${paths.data} to accept connections. Check ${paths.log}, stop that server, and ` +
+      'try again.',
   )
 }
 
 /**
- * Starts the server again whenever one ends that this process has started, until `signal` aborts.
+ * Restarts the server whenever it exits, until `signal` aborts. Only the process that started the server does this.
  *
- * @returns the last connection
+ * @returns the most recently started server
  */
-async function keepRunning(context: Context, connection: Connection, signal: AbortSignal): Promise<Connection> {
-  const { logger, paths, port } = context
-  if (connection.shell === undefined) return connection
-  await once(connection.shell, 'exit', { signal }).catch(() => undefined)
-  if (signal.aborted) return connection
-  logger.error('Postgres ended by itself: it is started again, and its log says why', { log: paths.log })
-  connection.lease?.release()
-  for (let delayMs = RESTART_MS.first; ; delayMs = Math.min(2 * delayMs, RESTART_MS.longest)) {
-    if (!(await sleepUnlessAborted(context.clock, delayMs, signal))) return connection
+async function supervise(context: Context, server: RunningServer, signal: AbortSignal): Promise<RunningServer> {
+  const { clock, logger, paths, port } = context
+  if (server.shell === undefined) return server
+  await once(server.shell, 'exit', { signal }).catch(() => undefined)
+  if (signal.aborted) return server
+
+  logger.error('Postgres stopped unexpectedly and will be restarted: see its log for the reason', { log: paths.log })
+  server.lease?.release()
+  for (let delayMs = MIN_RESTART_DELAY_MS; ; delayMs = Math.min(2 * delayMs, MAX_RESTART_DELAY_MS)) {
+    await sleepUnlessAborted(clock, delayMs, signal)
+    if (signal.aborted) return server
     try {
-      const again = await connect(context)
+      const restarted = await joinOrLaunch(context)
       logger.info('Postgres is up again', { port })
-      return keepRunning(context, again, signal)
+      return supervise(context, restarted, signal)
     } catch (error) {
-      logger[delayMs === RESTART_MS.first ? 'warn' : 'debug']('Postgres does not start again yet', { error })
+      const level = delayMs === MIN_RESTART_DELAY_MS ? 'warn' : 'debug'
+      logger[level]('failed to restart Postgres, retrying', { error })
     }
   }
 }
 
 /**
- * Starts a server and waits until it accepts connections.
+ * Starts a server under the start lock, and waits until it accepts connections.
  *
- * @returns undefined when another process is starting one, or when the free port was taken meanwhile: try again
- * @throws {EmbeddedPostgresError} no-binaries, cannot-run, port-in-use, password-lost or start-failed
+ * @returns undefined if the caller should try again, because another process is starting a server or has taken the port
+ * @throws {EmbeddedPostgresError}
  */
-async function launch({ logger, clock, paths, port: wantedPort }: Context): Promise<Connection | undefined> {
+async function tryLaunch(context: Context): Promise<RunningServer | undefined> {
+  const { logger, paths } = context
   const unlock = lockFile(paths.lock)
   if (unlock === undefined) return undefined
+
   let lease: Lease | undefined
   try {
     if ((await findPostmaster(paths.data)) !== undefined) return undefined
-    const port = await findFreePort(wantedPort)
-    if (port === undefined) {
-      const message = `Port ${wantedPort} of 127.0.0.1, meant for the embedded Postgres, is in use: stop what listens there or choose another port.`
-      throw new EmbeddedPostgresError('port-in-use', message)
-    }
-    const binaries = await findBinaries(paths.programs)
-    const user = await findServerUser(binaries, paths)
-    await requirePermissionSupport(paths, user)
-    await repairDataPermissions(paths, user)
-    await removeStalePidFile(paths.data)
-    await exportRowsForUpgrade(logger, paths, binaries)
-    await ensureDataDirectory(paths, binaries, user)
-    await readPassword(paths)
-    const { size: start } = await stat(paths.log).catch(() => ({ size: 0 }))
-    const started = await spawnServer(paths, { postgres: binaries.postgres, user, port })
-    const { shell } = started
-    lease = started.lease
+    const port = await choosePort(context.port)
+    const { postgres, user } = await prepareData(context)
+    const { size: logOffset } = await stat(paths.log).catch(() => ({ size: 0 }))
+
+    const spawned = await spawnServer(paths, { postgres, user, port })
+    const { shell } = spawned
+    lease = spawned.lease
     logger.debug('starting Postgres', { port, uid: user.owner?.uid, data: paths.data })
-    const outcome = await poll({ clock, ms: READY_TIMEOUT_MS }, async () => {
-      if (shell.pid === undefined || shell.exitCode !== null || shell.signalCode !== null) return 'ended'
-      const postmaster = await findPostmaster(paths.data)
-      return postmaster?.isReady === true && postmaster
-    })
+    const outcome = await waitUntilReady(context, shell)
     if (typeof outcome === 'object') return { postmaster: outcome, lease, shell }
+
     lease.release()
-    if (outcome === false && shell.pid !== undefined) process.kill(-shell.pid, 'SIGKILL')
-    // It ends when somebody else started a server, or took its port, since that was checked.
-    if ((await findPostmaster(paths.data)) !== undefined || (await findFreePort(port)) === undefined) return undefined
-    const log = (await text(createReadStream(paths.log, { start }))).slice(-LOG_TAIL_CHARACTERS).trimEnd()
-    const message = `Postgres did not start on ${paths.data}. The end of ${paths.log}:\n${log}`
-    throw new EmbeddedPostgresError('start-failed', message)
+    // The negative process id kills the whole process group.
+    if (outcome === 'timed-out' && shell.pid !== undefined) process.kill(-shell.pid, 'SIGKILL')
+    // Since we checked, somebody else may have started a server or taken the port.
+    const hasLostRace = (await findPostmaster(paths.data)) !== undefined || (await findFreePort(port)) === undefined
+    if (hasLostRace) return undefined
+    throw await createStartFailedError(paths, logOffset)
   } catch (error) {
     lease?.release()
     throw error
@@ -208,54 +232,109 @@ async function launch({ logger, clock, paths, port: wantedPort }: Context): Prom
   }
 }
 
-/** Makes the database where it is missing; false, and the lease given back, when the server is ending. */
-async function isUsable(context: Context, { postmaster: { port }, lease }: Connection): Promise<boolean> {
+async function choosePort(requestedPort: number | undefined): Promise<number> {
+  const port = await findFreePort(requestedPort)
+  if (port !== undefined) return port
+  throw new EmbeddedPostgresError(
+    'port-in-use',
+    `Cannot start the embedded Postgres: port ${requestedPort} on 127.0.0.1 is already in use. Stop the program that ` +
+      'listens on it, or choose another port.',
+  )
+}
+
+/** Gets the data directory ready for a start, and returns the binary to run and the user to run it as. */
+async function prepareData({ logger, paths }: Context): Promise<{ postgres: string; user: ServerUser }> {
+  const binaries = await findBinaries(paths.programs)
+  const user = await findServerUser(binaries, paths)
+  await requirePermissionSupport(paths, user)
+  await repairDataPermissions(paths, user)
+  await removeStalePidFile(paths.data)
+  await exportRowsForUpgrade(logger, paths, binaries)
+  await ensureDataDirectory(paths, binaries, user)
+  // This throws if the password is missing, before we start a server that nobody could log in to.
+  await readPassword(paths)
+  return { postgres: binaries.postgres, user }
+}
+
+async function waitUntilReady(
+  { clock, paths }: Context,
+  shell: ChildProcess,
+): Promise<Postmaster | 'exited' | 'timed-out'> {
+  const outcome = await poll({ clock, ms: READY_TIMEOUT_MS }, async () => {
+    const hasExited = shell.pid === undefined || shell.exitCode !== null || shell.signalCode !== null
+    if (hasExited) return 'exited' as const
+    const postmaster = await findPostmaster(paths.data)
+    return postmaster?.isReady === true ? postmaster : false
+  })
+  return outcome === false ? 'timed-out' : outcome
+}
+
+/** @param logOffset - the size of the log before this attempt, so that output from earlier runs is left out */
+async function createStartFailedError(paths: ServerPaths, logOffset: number): Promise<EmbeddedPostgresError> {
+  const output = await text(createReadStream(paths.log, { start: logOffset }))
+  const logTail = output.slice(-MAX_LOG_TAIL_LENGTH).trimEnd()
+  const message = `Postgres failed to start in ${paths.data}. The last lines of ${paths.log} are:\n${logTail}`
+  return new EmbeddedPostgresError('start-failed', message)
+}
+
+/** Connects and creates our database if necessary. If the server isn't usable, this releases the lease and returns false. */
+async function tryToUse(context: Context, { postmaster, lease }: RunningServer): Promise<boolean> {
   try {
-    await ensureDatabase(context, port)
-    if (lease === undefined || lease.isWatched()) return true
+    await ensureDatabase(context, postmaster.port)
+    const isShuttingDown = lease !== undefined && !lease.isWatched()
+    if (!isShuttingDown) return true
     lease.release()
   } catch (error) {
     lease?.release()
     if (error instanceof EmbeddedPostgresError) throw error
-    context.logger.debug('Postgres does not answer yet', { error })
+    context.logger.debug('Postgres is not accepting connections yet', { error })
   }
   return false
 }
 
-/** The password needs no escaping: it is hexadecimal. */
 async function getServerUrl(paths: ServerPaths, port: number, database: string): Promise<string> {
-  return `postgres://${SUPERUSER}:${await readPassword(paths)}@127.0.0.1:${port}/${encodeURIComponent(database)}`
+  // The password is hexadecimal, so it needs no escaping.
+  const password = await readPassword(paths)
+  return `postgres://${SUPERUSER}:${password}@127.0.0.1:${port}/${encodeURIComponent(database)}`
 }
-
-const DUPLICATE_DATABASE = '42P04'
-/** What another process that makes the same database at the same moment is told. */
-const UNIQUE_VIOLATION = '23505'
 
 async function ensureDatabase({ logger, paths, database }: Context, port: number): Promise<void> {
   try {
     const url = `${await getServerUrl(paths, port, 'postgres')}?sslmode=disable`
-    await using client = await connectDatabase({ logger }, url, { timeoutMs: 5_000 })
+    await using client = await connectDatabase({ logger }, url, { timeoutMs: CONNECT_TIMEOUT_MS })
     const { rowCount } = await client.query('SELECT FROM pg_database WHERE datname = $1', [database])
     if (rowCount === 0) await client.query(`CREATE DATABASE ${client.escapeIdentifier(database)}`)
   } catch (error) {
-    if ([DUPLICATE_DATABASE, UNIQUE_VIOLATION].includes(getErrorCode(error))) return
-    if (getErrorCode(error) !== 'wrong-password') throw error
+    const code = getErrorCode(error)
+    // Another process created the database just before us, or at the same time.
+    if (code === SQL_STATE.duplicateDatabase || code === SQL_STATE.uniqueViolation) return
+    if (code !== 'wrong-password') throw error
     throw new EmbeddedPostgresError(
       'password-lost',
-      `The Postgres on port ${port} does not take the password kept beside its data: put the right one back.`,
+      `The embedded Postgres on port ${port} rejected the password in ${paths.password}. Restore the original file.`,
       { cause: error },
     )
   }
 }
 
-async function disconnect({ logger, clock, paths }: Context, { postmaster, lease }: Connection): Promise<void> {
-  const { pid, port } = postmaster
+/** Releases the lease. If it was the last one, this waits for the server to stop, and forces it to if necessary. */
+async function releaseServer({ logger, clock, paths }: Context, { postmaster, lease }: RunningServer): Promise<void> {
   if (lease === undefined) return
-  if (lease.release()) return logger.debug('Postgres goes on: others use it', { port })
-  const hasEnded = async (): Promise<boolean> => (await findPostmaster(paths.data))?.pid !== pid
-  if (await poll({ clock, ms: STOP_TIMEOUT_MS }, hasEnded)) return
-  logger.warn('Postgres takes too long to end; ending it at once, it will replay its log at the next start', { port })
+  const { pid, port } = postmaster
+  const hasOtherUsers = lease.release()
+  if (hasOtherUsers) {
+    logger.debug('leaving Postgres running, because other processes use it', { port })
+    return
+  }
+
+  const hasStopped = async (): Promise<boolean> => (await findPostmaster(paths.data))?.pid !== pid
+  if (await poll({ clock, ms: STOP_TIMEOUT_MS }, hasStopped)) return
+
+  logger.warn('timed out waiting for Postgres to stop: forcing it, so it will replay its log at the next start', {
+    port,
+  })
+  // SIGQUIT requests an immediate shutdown.
   process.kill(pid, 'SIGQUIT')
-  if (await poll({ clock, ms: ABORT_TIMEOUT_MS }, hasEnded)) return
-  throw new EmbeddedPostgresError('stop-failed', `Postgres (process ${pid}) does not end: kill it by hand.`)
+  if (await poll({ clock, ms: FORCED_STOP_TIMEOUT_MS }, hasStopped)) return
+  throw new EmbeddedPostgresError('stop-failed', `Failed to stop Postgres (process ${pid}). Kill it manually.`)
 }

@@ -2,62 +2,68 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, constants, openSync, readSync } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
 import { getErrorCode } from '../../lib/errors.ts'
-import { type ServerPaths, type ServerUser, runProgram } from './data-directory.ts'
+import type { ServerPaths } from './data-directory.ts'
+import { type ServerUser, runProgram } from './server-user.ts'
 
 const { O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY } = constants
 
 /**
- * A share in a running server. Leases are writing ends of one named pipe, to which nobody ever writes: the operating
- * system counts them, and closes those of a process that ends, however it ends. A watcher reads the pipe and sees the end
- * of the file when the last lease is gone.
+ * A process's claim on the embedded Postgres. The server keeps running as long as any process holds a lease.
+ *
+ * A lease is an open write end of a named pipe that nobody ever writes to. This lets the operating system do the reference counting,
+ * because it closes a process's files however the process ends. A watcher process reads from the pipe, gets end-of-file when the last
+ * lease is gone, and then stops the server.
  */
 export class Lease {
-  readonly #path: string
-  #writingEnd: number | undefined
+  readonly #pipePath: string
+  #writeEnd: number | undefined
 
-  constructor(path: string, writingEnd: number) {
-    this.#path = path
-    this.#writingEnd = writingEnd
+  constructor(pipePath: string, writeEnd: number) {
+    this.#pipePath = pipePath
+    this.#writeEnd = writeEnd
   }
 
-  /** Takes a lease on a server that runs; undefined when nobody watches the pipe. */
-  static join(path: string): Lease | undefined {
-    const writingEnd = openWritingEnd(path)
-    return writingEnd === undefined ? undefined : new Lease(path, writingEnd)
+  /** Takes a lease on a running server. Returns undefined if no watcher is reading the pipe. */
+  static join(pipePath: string): Lease | undefined {
+    const writeEnd = openWriteEnd(pipePath)
+    return writeEnd === undefined ? undefined : new Lease(pipePath, writeEnd)
   }
 
-  /** Whether a watcher still reads the pipe: without one the server is about to end. */
+  /** Whether the watcher is still reading the pipe. If it isn't, the server is about to stop. */
   isWatched(): boolean {
-    const probe = openWritingEnd(this.#path)
-    if (probe !== undefined) closeSync(probe)
-    return probe !== undefined
+    const probe = openWriteEnd(this.#pipePath)
+    if (probe === undefined) return false
+    closeSync(probe)
+    return true
   }
 
   /**
-   * Gives the lease back; idempotent.
+   * Releases the lease. It is safe to call more than once.
    *
-   * @returns whether others hold one
+   * @returns whether any other leases remain
    */
   release(): boolean {
-    if (this.#writingEnd !== undefined) closeSync(this.#writingEnd)
-    this.#writingEnd = undefined
-    const readingEnd = openSync(this.#path, O_RDONLY | O_NONBLOCK)
+    if (this.#writeEnd !== undefined) closeSync(this.#writeEnd)
+    this.#writeEnd = undefined
+
+    const readEnd = openSync(this.#pipePath, O_RDONLY | O_NONBLOCK)
     try {
-      // The end of the file when nobody has the pipe open for writing, else EAGAIN.
-      readSync(readingEnd, new Uint8Array(1))
+      // A non-blocking read returns end-of-file if the pipe has no writers, and fails with EAGAIN if it has any.
+      readSync(readEnd, new Uint8Array(1))
       return false
     } catch (error) {
       if (getErrorCode(error) !== 'EAGAIN') throw error
       return true
     } finally {
-      closeSync(readingEnd)
+      closeSync(readEnd)
     }
   }
 }
 
-function openWritingEnd(path: string): number | undefined {
+/** Returns a file descriptor, or undefined if the pipe has no reader (ENXIO) or doesn't exist. */
+function openWriteEnd(pipePath: string): number | undefined {
   try {
-    return openSync(path, O_WRONLY | O_NONBLOCK)
+    return openSync(pipePath, O_WRONLY | O_NONBLOCK)
   } catch (error) {
     if (!['ENXIO', 'ENOENT'].includes(getErrorCode(error))) throw error
     return undefined
@@ -65,9 +71,10 @@ function openWritingEnd(path: string): number | undefined {
 }
 
 /**
- * Runs the server and, beside it, a watcher that ends it when the last lease is gone: it reads from the pipe on standard
- * input, which never brings anything but the end of the file. SIGINT is Postgres's fast shutdown. The shell stays as the
- * parent of both, so that neither outlives the other and none is left for process 1 to reap.
+ * A shell script that runs the server (its arguments) and the watcher. The watcher reads the lease pipe, which is passed as standard
+ * input, until end-of-file. It then sends SIGINT, which is Postgres's fast shutdown.
+ *
+ * The shell remains the parent of both processes, so that neither outlives the other and neither is left for process 1 to reap.
  */
 const SERVE_WHILE_LEASED = `
   exec 3<&0 </dev/null
@@ -83,17 +90,17 @@ const SERVE_WHILE_LEASED = `
   exit $status
 `
 
-const SETTINGS = {
+const SERVER_SETTINGS = {
   listen_addresses: '127.0.0.1',
-  // Paths of sockets may be 107 bytes long, those of data directories any length.
+  // Unix sockets are off because their paths are limited to 107 bytes, and the data directory's path may be longer.
   unix_socket_directories: '',
   password_encryption: 'scram-sha-256',
-  // A cluster of 64 nodes, each of which writes on one connection and listens on another, and room for people.
+  // This is enough for a cluster of 64 nodes with two connections each, with some to spare for people.
   max_connections: '160',
   shared_buffers: '32MB',
   // By default this memory is in /dev/shm, where systemd's RemoveIPC deletes a user's files when the user logs out.
   dynamic_shared_memory_type: 'mmap',
-  // Some rows a minute need no helper processes, nor a gigabyte of log to replay.
+  // A few rows per minute need neither I/O worker processes nor a gigabyte of write-ahead log to replay.
   io_method: 'sync',
   max_wal_size: '128MB',
   min_wal_size: '32MB',
@@ -104,26 +111,32 @@ const SETTINGS = {
 } as const
 
 /**
- * Starts a server, in a session of its own: a terminal's Ctrl-C reaches those who use it, not the server, which ends after
- * them.
+ * Starts the server in its own session. Ctrl-C in a terminal therefore only reaches the processes that use the server, and it stays
+ * available until they have shut down.
  *
- * @returns the first lease, and the shell that ends after the server; without a process id when it could not be started
+ * @returns the first lease, and the shell, which exits after the server does. If spawning failed, the shell has no process id.
  */
 export async function spawnServer(
-  { data, log, lease: pipe }: ServerPaths,
+  { data, log, lease: pipePath }: ServerPaths,
   { postgres, user, port }: { readonly postgres: string; readonly user: ServerUser; readonly port: number },
 ): Promise<{ readonly lease: Lease; readonly shell: ChildProcess }> {
-  const settings = Object.entries({ ...SETTINGS, port }).flatMap(([name, value]) => ['-c', `${name}=${value}`])
-  const script = ['-c', SERVE_WHILE_LEASED, 'gossip-price-postgres', postgres, '-D', data, ...settings]
-  const [file, args, options] = user.wrapCommand('/bin/sh', script)
-  const stats = await stat(pipe).catch(() => undefined)
-  if (stats?.isFIFO() !== true) await runProgram('mkfifo', ['-m', '600', pipe])
+  const settingArgs = Object.entries({ ...SERVER_SETTINGS, port }).flatMap(([name, value]) => [
+    '-c',
+    `${name}=${value}`,
+  ])
+  const shellArgs = ['-c', SERVE_WHILE_LEASED, 'gossip-price-postgres', postgres, '-D', data, ...settingArgs]
+  const [file, args, options] = user.wrapCommand('/bin/sh', shellArgs)
+
+  const stats = await stat(pipePath).catch(() => undefined)
+  if (stats?.isFIFO() !== true) await runProgram('mkfifo', ['-m', '600', pipePath])
+
   await using logFile = await open(log, 'a', 0o600)
-  // Opening one end waits for the other, except while the pipe is open for both.
-  await using _bothEnds = await open(pipe, O_RDWR | O_NONBLOCK)
-  await using readingEnd = await open(pipe, O_RDONLY)
-  const shell = spawn(file, args, { ...options, detached: true, stdio: [readingEnd.fd, logFile.fd, logFile.fd] })
+  // Opening one end of a pipe blocks until the other end is open. Holding both ends for a moment avoids that.
+  await using _bothEnds = await open(pipePath, O_RDWR | O_NONBLOCK)
+  await using readEnd = await open(pipePath, O_RDONLY)
+  const shell = spawn(file, args, { ...options, detached: true, stdio: [readEnd.fd, logFile.fd, logFile.fd] })
+  // The caller detects a failure to spawn by the missing process id.
   shell.once('error', () => undefined)
   shell.unref()
-  return { lease: new Lease(pipe, openSync(pipe, O_WRONLY)), shell }
+  return { lease: new Lease(pipePath, openSync(pipePath, O_WRONLY)), shell }
 }

@@ -6,81 +6,102 @@ import type { Logger } from '../../lib/logger.ts'
 import { connectDatabase } from '../connection/connection.ts'
 import { migrate } from '../connection/migrations.ts'
 import { type Binaries, EmbeddedPostgresError, findBinaries, getPlatformPackage } from './binaries.ts'
-import { type ServerPaths, toStartError, findServerUser, runProgram } from './data-directory.ts'
+import type { ServerPaths } from './data-directory.ts'
+import { findServerUser, runProgram, toStartError } from './server-user.ts'
 
-/** In an order that foreign keys allow. Triggers fill the table of excluded statements. */
+/** The tables to copy, in an order that satisfies their foreign keys. Triggers rebuild `excluded_statements`. */
 const TABLES = ['networks', 'network_versions', 'prices', 'equivocations', 'signed_days', 'day_stamps'] as const
 
 /**
- * Writes the rows of data of another major version to files, and renames the data.
- * Repeats all of it after an interruption. The caller holds the lock.
+ * The first half of an upgrade between major versions of Postgres, which can't read each other's data directories. It does nothing
+ * if the versions match.
  *
- * @throws {EmbeddedPostgresError} other-version, with the command to run, when the program of that version is missing
+ * This exports all rows to files with the old version's binary, and then moves the old data directory aside. The caller creates a new
+ * one and calls {@link importRowsAfterUpgrade}. An interrupted export simply starts over. The caller must hold the start lock.
+ *
+ * @throws {EmbeddedPostgresError} with the command that installs the old version, if it is missing
  */
 export async function exportRowsForUpgrade(logger: Logger, paths: ServerPaths, { postgres }: Binaries): Promise<void> {
-  const { directory, data, rows } = paths
-  const version = (await readFile(join(data, 'PG_VERSION'), 'utf8').catch(ignoreMissingFile))?.trim()
-  const own = /\d+/.exec((await runProgram(postgres, ['--version'])).stdout)?.[0]
-  if (version === undefined || version === own) return
-  const earlier = join(directory, version)
-  const module = getPlatformPackage()
-  const installed = join(earlier, 'node_modules', module, 'dist', 'index.js')
-  if (!existsSync(installed)) {
-    // All versions of the package are pre-releases, and a range contains only those of its first version.
-    const command = `npm install --prefix ${quoteForShell(earlier)} '${module}@~${version}.0.0-0'`
+  const { directory, data } = paths
+  const oldVersion = (await readFile(join(data, 'PG_VERSION'), 'utf8').catch(ignoreMissingFile))?.trim()
+  const newVersion = await readMajorVersion(postgres)
+  if (oldVersion === undefined || oldVersion === newVersion) return
+
+  const installDirectory = join(directory, oldVersion)
+  const packageName = getPlatformPackage()
+  const oldModule = join(installDirectory, 'node_modules', packageName, 'dist', 'index.js')
+  if (!existsSync(oldModule)) {
+    // The package only has pre-release versions. A range matches those only if they share its lower bound's version number.
+    const command = `npm install --prefix ${quoteForShell(installDirectory)} '${packageName}@~${oldVersion}.0.0-0'`
     throw new EmbeddedPostgresError(
       'other-version',
-      `The data in ${data} are of Postgres ${version}, and this program has Postgres ${own}. To keep the rows, run this, and start again:\n${command}`,
+      `The data in ${data} was created by Postgres ${oldVersion}, but this release includes Postgres ${newVersion}. To ` +
+        `upgrade the data, run this command and start again:\n${command}`,
     )
   }
-  const kept = `${data}-${version}`
-  if (existsSync(kept)) {
-    const message = `${kept} has the data of an earlier change of version: move or remove it, and start again.`
+  const backupDirectory = `${data}-${oldVersion}`
+  if (existsSync(backupDirectory)) {
+    const message = `${backupDirectory} is left over from an earlier Postgres upgrade. Move or delete it, and start again.`
     throw new EmbeddedPostgresError('other-version', message)
   }
-  logger.info(`copying the rows of Postgres ${version} to Postgres ${own}, which can take some minutes`)
-  const binaries = await findBinaries(join(earlier, 'programs'), installed)
-  const user = await findServerUser(binaries, paths)
-  await rm(rows, { recursive: true, force: true })
-  await mkdir(rows, { mode: 0o700 })
-  if (user.owner !== undefined) await chown(rows, user.owner.uid, user.owner.gid)
-  const copies = TABLES.map((table) => {
-    const file = join(rows, table).replaceAll("'", "''")
-    return `IF to_regclass('public.${table}') IS NOT NULL THEN COPY public.${table} TO '${file}'; END IF;`
-  })
-  try {
-    const copying = runProgram(
-      ...user.wrapCommand(binaries.postgres, ['--single', '-c', 'exit_on_error=on', '-D', data, 'prices']),
-    )
-    copying.child.stdin?.end(`DO $$ BEGIN ${copies.join(' ')} END $$\n`)
-    await copying
-  } catch (cause) {
-    throw toStartError(`Postgres ${version} could not copy the rows in ${data}`, cause)
-  }
-  for (const name of [...(await readdir(rows)), '']) await syncToDisk(join(rows, name))
-  await rename(data, kept)
-  logger.info(`the data of Postgres ${version} are kept in ${kept}`)
+
+  logger.info(`copying the rows from Postgres ${oldVersion} to Postgres ${newVersion}, which can take a few minutes`)
+  const oldBinaries = await findBinaries(join(installDirectory, 'programs'), oldModule)
+  await exportTables(paths, oldBinaries, oldVersion)
+  await rename(data, backupDirectory)
+  logger.info(`moved the data directory of Postgres ${oldVersion} to ${backupDirectory}`)
 }
 
-/** Adds the rows of {@link exportRowsForUpgrade}, if there are any, to the database at `url`. */
-export async function importRowsAfterUpgrade(logger: Logger, { rows }: ServerPaths, url: string): Promise<void> {
-  const tables = await readdir(rows).catch(ignoreMissingFile)
-  if (tables === undefined) return
+async function readMajorVersion(postgres: string): Promise<string | undefined> {
+  const { stdout } = await runProgram(postgres, ['--version'])
+  return /\d+/.exec(stdout)?.[0]
+}
+
+/** Writes each table to its own file, using the old Postgres in single-user mode. */
+async function exportTables(paths: ServerPaths, oldBinaries: Binaries, oldVersion: string): Promise<void> {
+  const { data, rows: exportDirectory } = paths
+  const user = await findServerUser(oldBinaries, paths)
+  await rm(exportDirectory, { recursive: true, force: true })
+  await mkdir(exportDirectory, { mode: 0o700 })
+  if (user.owner !== undefined) await chown(exportDirectory, user.owner.uid, user.owner.gid)
+
+  const copyStatements = TABLES.map((table) => {
+    const escapedPath = join(exportDirectory, table).replaceAll("'", "''")
+    return `IF to_regclass('public.${table}') IS NOT NULL THEN COPY public.${table} TO '${escapedPath}'; END IF;`
+  })
+  const command = user.wrapCommand(oldBinaries.postgres, ['--single', '-c', 'exit_on_error=on', '-D', data, 'prices'])
+  try {
+    const exporting = runProgram(...command)
+    exporting.child.stdin?.end(`DO $$ BEGIN ${copyStatements.join(' ')} END $$\n`)
+    await exporting
+  } catch (cause) {
+    throw toStartError(`Postgres ${oldVersion} failed to export the rows in ${data}`, cause)
+  }
+
+  for (const name of await readdir(exportDirectory)) await syncToDisk(join(exportDirectory, name))
+  await syncToDisk(exportDirectory)
+}
+
+/** The second half of an upgrade: imports the rows from {@link exportRowsForUpgrade}, if there are any, into the new server. */
+export async function importRowsAfterUpgrade(logger: Logger, paths: ServerPaths, url: string): Promise<void> {
+  const exportedTables = await readdir(paths.rows).catch(ignoreMissingFile)
+  if (exportedTables === undefined) return
+
   await migrate({ logger }, { url })
   await using client = await connectDatabase({ logger }, url)
   await client.query('BEGIN')
-  for (const table of TABLES.filter((each) => tables.includes(each))) {
-    const file = client.escapeLiteral(join(rows, table))
-    // Triggers would notify listeners of each price.
+  for (const table of TABLES) {
+    if (!exportedTables.includes(table)) continue
+    // The `replica` role disables triggers, which would otherwise notify listeners about every old price.
     await client.query(`SET LOCAL session_replication_role = ${table === 'prices' ? 'replica' : 'origin'}`)
-    await client.query(
-      `CREATE TEMPORARY TABLE earlier (LIKE public.${table}) ON COMMIT DROP; COPY earlier FROM ${file}`,
-    )
-    // An interrupted start may have added them before.
-    const { rowCount } = await client.query(`INSERT INTO public.${table} SELECT * FROM earlier ON CONFLICT DO NOTHING`)
-    await client.query('DROP TABLE earlier')
+
+    // An interrupted start may have imported the rows already. COPY can't skip duplicates, so it fills a temporary table first.
+    const file = client.escapeLiteral(join(paths.rows, table))
+    await client.query(`CREATE TEMPORARY TABLE staged (LIKE public.${table}) ON COMMIT DROP; COPY staged FROM ${file}`)
+    const { rowCount } = await client.query(`INSERT INTO public.${table} SELECT * FROM staged ON CONFLICT DO NOTHING`)
+    await client.query('DROP TABLE staged')
     logger.info(`copied ${rowCount} rows of ${table}`)
   }
   await client.query('COMMIT')
-  await rm(rows, { recursive: true })
+  await rm(paths.rows, { recursive: true })
 }

@@ -3,70 +3,92 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { getErrorCode } from '../../lib/errors.ts'
 import { ignoreMissingFile } from '../../lib/files.ts'
-import { runProgram } from './data-directory.ts'
+import { runProgram } from './server-user.ts'
 
-/** The main process of a server, as its `postmaster.pid` describes it. */
+const PID_FILE = 'postmaster.pid'
+
+/**
+ * The positions of the lines that we read from `postmaster.pid`.
+ *
+ * @see https://www.postgresql.org/docs/18/storage-file-layout.html
+ */
+const PID_FILE_LINES = { pid: 0, port: 3, status: 7 } as const
+
+/** The main process of a Postgres server, as described by its `postmaster.pid`. */
 export interface Postmaster {
   readonly pid: number
   readonly port: number
-  /** Whether it accepts connections; false while it starts or ends. */
+  /** Whether it accepts connections. This is false while it starts up or shuts down. */
   readonly isReady: boolean
 }
 
-/**
- * The server that runs on these data, whoever started it; undefined when none does. The process id in a file that a power
- * failure left may be that of any other program by now.
- *
- * @see https://www.postgresql.org/docs/18/storage-file-layout.html for the lines of the file; the eighth is the state
- */
-export async function findPostmaster(data: string): Promise<Postmaster | undefined> {
-  const lines = (await readPidFile(data)).split('\n')
-  // A negative number is a server in single-user mode, as while it is initialised.
-  const number = Number.parseInt(lines[0] ?? '', 10)
-  const pid = Math.abs(number)
-  if (!(pid > 0) || !isProcessRunning(pid) || !(await isServerForData(data, pid))) return undefined
-  return { pid, port: Number.parseInt(lines[3] ?? '', 10), isReady: lines[7]?.trim() === 'ready' && number > 0 }
+/** Finds the server that is running on a data directory, no matter who started it. */
+export async function findPostmaster(dataDirectory: string): Promise<Postmaster | undefined> {
+  const lines = (await readPidFile(dataDirectory)).split('\n')
+  // The process id is negative for a server in single-user mode, which `initdb` uses.
+  const signedPid = Number.parseInt(lines[PID_FILE_LINES.pid] ?? '', 10)
+  const pid = Math.abs(signedPid)
+  const isAlive = pid > 0 && isProcessRunning(pid)
+  // After a power failure the file is left behind, and its process id may since have been given to any other program.
+  if (!isAlive || !(await isServerForData(dataDirectory, pid))) return undefined
+
+  return {
+    pid,
+    port: Number.parseInt(lines[PID_FILE_LINES.port] ?? '', 10),
+    isReady: lines[PID_FILE_LINES.status]?.trim() === 'ready' && signedPid > 0,
+  }
 }
 
 /**
- * Removes a `postmaster.pid` whose process id another program has by now: Postgres would take that for a server, and not
- * start. The caller holds the lock and has found no server.
+ * Removes `postmaster.pid` if its process id now belongs to another program. Postgres would mistake that program for a running server
+ * and refuse to start. The caller must hold the start lock, and must have checked that no server is running.
  */
-export async function removeStalePidFile(data: string): Promise<void> {
-  const pid = Math.abs(Number.parseInt(await readPidFile(data), 10))
-  if (pid > 0 && isProcessRunning(pid) && !(await isServerForData(data, pid))) await rm(join(data, 'postmaster.pid'))
+export async function removeStalePidFile(dataDirectory: string): Promise<void> {
+  const pid = Math.abs(Number.parseInt(await readPidFile(dataDirectory), 10))
+  const isAlive = pid > 0 && isProcessRunning(pid)
+  if (isAlive && !(await isServerForData(dataDirectory, pid))) await rm(join(dataDirectory, PID_FILE))
 }
 
-async function readPidFile(data: string): Promise<string> {
-  return (await readFile(join(data, 'postmaster.pid'), 'utf8').catch(ignoreMissingFile)) ?? ''
+/** Returns an empty string if the file doesn't exist. */
+async function readPidFile(dataDirectory: string): Promise<string> {
+  const contents = await readFile(join(dataDirectory, PID_FILE), 'utf8').catch(ignoreMissingFile)
+  return contents ?? ''
 }
 
-/** Whether a process of this id exists, whoever owns it. */
+/** Whether a process with this id exists, even if it belongs to another user. */
 export function isProcessRunning(pid: number): boolean {
   try {
+    // Signal 0 only checks for the process.
     return process.kill(pid, 0)
   } catch (error) {
     return getErrorCode(error) !== 'ESRCH'
   }
 }
 
-/** When in doubt the process is the server of these data: two servers would destroy them. */
-async function isServerForData(data: string, pid: number): Promise<boolean> {
-  const command = await readCommandLine(pid)
-  if (command === undefined) return true
-  // The processes that a server starts are called `postgres: checkpointer` and the like.
-  if (!/(^|\/)postgres( |$)/.test(command)) return false
-  const folder = / -D *(\/.*?)(?: -|\s*$)/.exec(command)?.[1]
-  const [theirs, ours] = await Promise.all([folder ?? '', data].map((path) => stat(path).catch(() => undefined)))
-  return theirs === undefined || (theirs.dev === ours?.dev && theirs.ino === ours.ino)
+/** Whether the process is the Postgres server for this directory. When in doubt we assume so, since two servers would corrupt it. */
+async function isServerForData(dataDirectory: string, pid: number): Promise<boolean> {
+  const commandLine = await readCommandLine(pid)
+  if (commandLine === undefined) return true
+  // This doesn't match a server's child processes, which have titles such as `postgres: checkpointer`.
+  const isPostgres = /(?:^|\/)postgres(?: |$)/.test(commandLine)
+  if (!isPostgres) return false
+
+  const directoryArgument = / -D *(?<directory>\/.*?)(?: -|\s*$)/.exec(commandLine)?.groups?.['directory'] ?? ''
+  const [processData, ourData] = await Promise.all([
+    stat(directoryArgument).catch(() => undefined),
+    stat(dataDirectory).catch(() => undefined),
+  ])
+  if (processData === undefined) return true
+  return processData.dev === ourData?.dev && processData.ino === ourData.ino
 }
 
 async function readCommandLine(pid: number): Promise<string | undefined> {
   try {
-    return (await readFile(`/proc/${pid}/cmdline`, 'utf8')).replaceAll('\0', ' ')
+    const args = await readFile(`/proc/${pid}/cmdline`, 'utf8')
+    return args.replaceAll('\0', ' ')
   } catch {
     // macOS has no /proc.
-    const listed = runProgram('ps', ['-ww', '-o', 'command=', '-p', String(pid)])
-    return listed.then(({ stdout }) => stdout).catch(() => undefined)
+    const result = await runProgram('ps', ['-ww', '-o', 'command=', '-p', String(pid)]).catch(() => undefined)
+    return result?.stdout
   }
 }

@@ -1,3 +1,4 @@
+import { InvalidDataError } from '../../lib/errors.ts'
 import type { DayProof, PriceDayProof, SignedRecord } from '../../protocol/days/day-proof.ts'
 import {
   type DayRecord,
@@ -15,55 +16,70 @@ import { type Hex, toHex } from '../../protocol/hex.ts'
 import { computeMerklePath } from '../../protocol/days/merkle-tree.ts'
 import { type Attestation, listSignatures } from '../../protocol/statement.ts'
 
-/** A record that proves itself, and those in its history. */
+/**
+ * A signed day that is used to prove days. Its signatures prove its own record. That record also contains a Merkle root of earlier
+ * records (its history), so the same signatures prove those days too.
+ */
 export interface ProvingDay {
   readonly id: DayRecordId
   readonly signed: SignedRecord
+  /** The ids of the earlier records that it covers, in any order. */
   readonly history: readonly DayRecordId[]
 }
 
-/** @param history - the ids of the records in its history, in any order */
 export function createProvingDay({ id, record, signatures }: SignedDay, history: readonly DayRecordId[]): ProvingDay {
   return { id, signed: { record, signatures: listSignatures(signatures) }, history }
 }
 
-/** @throws when `by` is neither the record of the day nor contains it */
-export function proveDay(record: DayRecord, by: ProvingDay): DayProof {
+/**
+ * Builds the proof that links a day's record to the signatures of `provingDay`.
+ *
+ * @throws {InvalidDataError} unless `provingDay` is that same day or has it in its history
+ */
+export function proveDay(record: DayRecord, provingDay: ProvingDay): DayProof {
+  const { signed, history } = provingDay
   const id = computeRecordId(record)
-  if (id === by.id) return { record, historyPath: [], signed: by.signed }
-  if (computeRecordsRoot(by.history) !== by.signed.record.history) {
-    throw new Error('a record of its history is missing or was replaced')
+  if (id === provingDay.id) return { record, historyPath: [], signed }
+
+  if (computeRecordsRoot(history) !== signed.record.history) {
+    throw new InvalidDataError('a record in its history is missing or was replaced')
   }
-  if (!by.history.includes(id)) throw new Error(`it does not contain that of ${formatDay(record.day, record.network)}`)
-  return { record, historyPath: computeRecordsPath(by.history, id).map(toHex), signed: by.signed }
+  if (!history.includes(id)) {
+    throw new InvalidDataError(`its history does not include the record for ${formatDay(record.day, record.network)}`)
+  }
+  return { record, historyPath: computeRecordsPath(history, id).map(toHex), signed }
 }
 
-/** The rounds of a pair in a day, with what proves them. */
+/** All rounds of one pair in a day, with the proof that they were signed. */
 export interface ProvenRounds {
   readonly rounds: readonly RoundContent[]
-  /** The hashes that lead from the root over them to the `prices` of the record. */
+  /** The Merkle path from the root of these rounds to the `prices` hash in the day's record. */
   readonly pairPath: readonly Hex[]
   readonly day: DayProof
 }
 
 /**
- * @param roots - of all pairs in the day
- * @throws when that of these rounds is not among them
+ * Extends the proof of a day to the rounds of one pair.
+ *
+ * @param pairRoots - the Merkle roots of all pairs in that day
+ * @throws if the root of `rounds` is not among them
  */
 export function proveRounds(
   rounds: readonly RoundContent[],
-  roots: readonly Uint8Array[],
+  pairRoots: readonly Uint8Array[],
   day: DayProof,
 ): ProvenRounds {
-  return { rounds, pairPath: computeMerklePath(roots, computePairRoot(rounds)).map(toHex), day }
+  const pairPath = computeMerklePath(pairRoots, computePairRoot(rounds))
+  return { rounds, pairPath: pairPath.map(toHex), day }
 }
 
-/** What the record of its day says of a price; undefined if it does not contain the price. */
+/** Extends the proof of a pair's rounds to a single price. Returns undefined if the signed day doesn't include that price. */
 export function provePrice(
   { id, statement }: Pick<Attestation, 'id' | 'statement'>,
   { rounds, pairPath, day }: ProvenRounds,
 ): PriceDayProof | undefined {
-  const round = rounds.find((each) => each.pair === statement.pair && each.round === statement.round)
-  if (round?.ids.includes(id) !== true) return undefined
-  return { ids: round.ids, path: [...computeRoundPath(rounds, round).map(toHex), ...pairPath], ...day }
+  const content = rounds.find(({ pair, round }) => pair === statement.pair && round === statement.round)
+  if (content === undefined || !content.ids.includes(id)) return undefined
+  const roundPath = computeRoundPath(rounds, content).map(toHex)
+  return { ids: content.ids, path: [...roundPath, ...pairPath], ...day }
 }

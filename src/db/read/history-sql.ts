@@ -3,12 +3,17 @@ import { type HistoryLeaf, type UtcDay, getUtcDayStartMs } from '../../protocol/
 import type { StatementId } from '../../protocol/statement.ts'
 import { sqlEpochMs, sqlTimestamp } from '../write/price-sql.ts'
 
-// All of network $1, observed from $2 on and before $3, in milliseconds since the Unix epoch. Days are counted in seconds
-// since then, so the time zone of the session does not matter. The rounds $4 to $5 hold all statements of those slots.
-const WITHIN = `
+const IS_IN_TIME_RANGE = `
   observed_time >= ${sqlTimestamp('$2')} AND observed_time < ${sqlTimestamp('$3')}`
 
-// A row's id alone, and what says that its slot is disputed, so that an index has all that is needed.
+/**
+ * Selects the leaves of the history's hash tree, which nodes compare to find rows that they are missing. A leaf is a statement's id
+ * plus whether its slot is disputed. No other columns are read, so that an index-only scan is enough.
+ *
+ * - $1: the network
+ * - $2, $3: the range of observation times in Unix milliseconds, excluding the end
+ * - $4, $5: the first and last round of that range
+ */
 export const SELECT_LEAVES = `
   SELECT
     id,
@@ -20,18 +25,21 @@ export const SELECT_LEAVES = `
       WHERE equivocations.network = $1 AND equivocations.round BETWEEN $4::bigint AND $5::bigint
     ) AS disputed
   FROM public.prices
-  WHERE network = $1 AND ${WITHIN}
+  WHERE network = $1 AND ${IS_IN_TIME_RANGE}
   UNION ALL
   SELECT id, observed_time, true AS disputed
   FROM public.equivocations
-  WHERE network = $1 AND ${WITHIN}
-    -- Nobody writes an id to both; who merges backups might.
+  WHERE network = $1 AND ${IS_IN_TIME_RANGE}
+    -- Nodes never write an id to both tables, but merging backups can.
     AND NOT EXISTS (SELECT FROM public.prices WHERE prices.id = equivocations.id)`
 
 /**
- * Each day's leaves: before the day $6 in one hash, from then on one by one, each followed by the milliseconds of its day
- * at which it was observed, in four bytes. `previous_ms` is when the last statement before $2 was observed; so that it
- * comes even when no day has a leaf, the result then has a row without a day.
+ * Returns one {@link HistoryDayRow} for each UTC day that has leaves. Days are computed from Unix time, so the session's time zone
+ * doesn't matter.
+ *
+ * $1 to $5 are as in {@link SELECT_LEAVES}. Days before $6 are returned as a hash, and later days as their individual leaves.
+ *
+ * If there are no leaves at all, the outer join still returns one row without a day, so that the caller gets `previous_ms`.
  */
 export const READ_HISTORY_DAYS = `-- name: root_days
 SELECT
@@ -71,29 +79,35 @@ function selectNewestBefore(table: 'prices' | 'equivocations'): string {
       WHERE network = $1 AND observed_time < ${sqlTimestamp('$2')} AND observed_time >= 'epoch'`
 }
 
-/** A leaf, and when its statement was observed, milliseconds since the Unix epoch. */
+/** A leaf with the Unix timestamp at which its statement was observed. */
 export interface DatedLeaf extends HistoryLeaf {
   readonly observedMs: number
 }
 
 export interface HistoryDayRow {
+  /** When the last statement before the requested range was observed. It is the same in every row. */
   readonly previous_ms: string | null
   readonly day: UtcDay | null
+  /** The number of leaves. */
   readonly leaves: number
+  /** Either the day's hash, or its leaves in the format that {@link decodeLeaves} reads. */
   readonly bytes: Buffer | null
+  /** When the day's newest undisputed statement was observed. */
   readonly newest_ms: string | null
 }
 
 const ID_BYTES = 32
-const TIME_AT = ID_BYTES + 1
-const LEAF_BYTES = TIME_AT + 4
+const DISPUTED_OFFSET = ID_BYTES
+const TIME_OFFSET = DISPUTED_OFFSET + 1
+const LEAF_BYTES = TIME_OFFSET + 4
 
+/** Decodes a day's leaves. Each consists of the id, one byte for `disputed`, and four bytes for the milliseconds since midnight. */
 export function* decodeLeaves(day: UtcDay, bytes: Buffer): Iterable<DatedLeaf> {
-  for (let at = 0; at < bytes.length; at += LEAF_BYTES) {
+  for (let start = 0; start < bytes.length; start += LEAF_BYTES) {
     yield {
-      id: toHex(bytes.subarray(at, at + ID_BYTES)) as StatementId,
-      disputed: bytes[at + ID_BYTES] === 1,
-      observedMs: getUtcDayStartMs(day) + bytes.readInt32BE(at + TIME_AT),
+      id: toHex(bytes.subarray(start, start + ID_BYTES)) as StatementId,
+      disputed: bytes[start + DISPUTED_OFFSET] === 1,
+      observedMs: getUtcDayStartMs(day) + bytes.readInt32BE(start + TIME_OFFSET),
     }
   }
 }

@@ -2,42 +2,65 @@ import type { Logger } from '../../lib/logger.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import { ConnectionPool } from '../connection/connection-pool.ts'
-import { type PreviousPoll, PostgresPriceReader, getObservedAt, readTableChanges } from './postgres-price-reader.ts'
-import { LIST_NETWORKS, CAN_READ_ALL_TABLES } from './price-reader-sql.ts'
-import type * as Prices from './price-reader.ts'
+import { PostgresPriceReader, getObservedAt, readTableChanges } from './postgres-price-reader.ts'
+import { CAN_READ_ALL_TABLES, LIST_NETWORKS } from './price-reader-sql.ts'
+import type {
+  CommittedRound,
+  CommittedRow,
+  DailyPrices,
+  DayQuery,
+  LatestRound,
+  NetworkRound,
+  PreviousPoll,
+  PriceFilter,
+  PricePosition,
+  PriceReader,
+  RoundPosition,
+  TableChanges,
+} from './price-reader.ts'
 import type { ReaderContext } from './signed-day-reader.ts'
 
-interface ListFilter extends Prices.PriceFilter {
-  /** How many at most. @default all */
+const PAGE_SIZE = 500
+/** This is longer than the API's timeout, because people at a terminal are more patient than HTTP clients. */
+const STATEMENT_TIMEOUT_MS = 60_000
+
+interface StreamFilter extends PriceFilter {
+  /** The maximum number of items. By default there is no limit. */
   readonly limit?: number | undefined
 }
 
-/** Without a network, all are read. */
-type Source = Omit<ReaderContext, 'network'> & { readonly network: string | undefined }
+interface MultiNetworkContext extends Omit<ReaderContext, 'network'> {
+  /** The only network to read, or undefined to read all of them. */
+  readonly network: string | undefined
+}
 
-/** How many prices one statement reads. */
-const PAGE_SIZE = 500
-/** People at a terminal wait longer than HTTP clients. */
-const STATEMENT_TIMEOUT_MS = 60_000
+type NetworkDailyPrices = DailyPrices & { readonly network: string }
 
-/** Reads the prices of all networks in a database, in pages, so that lists can be of any length. */
+/**
+ * Reads the prices of all networks in a database, for the commands that query Postgres directly. It has one {@link PriceReader} per
+ * network and merges their results. Long lists are streamed page by page, so they can have any length.
+ */
 export class MultiNetworkReader {
-  /** The names of all networks in the database. */
+  /** The names of all networks in the database, even if only one of them is read. */
   readonly networks: readonly string[]
-  /** Whether the role may read more than the table `prices`, as rounds need it. */
+  /** Whether the role may read more than the table `prices`. Reading rounds requires that. */
   readonly canReadAllTables: boolean
-  readonly #source: Source
-  readonly #readers = new Map<string, Prices.PriceReader>()
+  readonly #context: MultiNetworkContext
+  readonly #readers = new Map<string, PriceReader>()
 
-  private constructor(source: Source, networks: readonly string[]) {
-    this.#source = source
+  private constructor(context: MultiNetworkContext, networks: readonly string[]) {
+    this.#context = context
     this.networks = networks
-    this.canReadAllTables = source.canReadAllTables
-    for (const each of networks) if ((source.network ?? each) === each) this.getReader(each)
+    this.canReadAllTables = context.canReadAllTables
+    for (const network of networks) {
+      const isSelected = context.network === undefined || context.network === network
+      if (isSelected) this.getReader(network)
+    }
   }
 
   /**
-   * @param options - `url`: of a Postgres, and a role that may read. `network`: the only one to read. @default all
+   * Connects to the database. The role only needs read access. If `network` is set, only that network is read.
+   *
    * @throws {TableUnavailableError}
    */
   static async open(
@@ -47,123 +70,146 @@ export class MultiNetworkReader {
     const pool = new ConnectionPool({ logger }, { url, size: 1, statementTimeoutMs: STATEMENT_TIMEOUT_MS })
     try {
       await pool.requireAllRows()
-      const networks = (await pool.query<{ network: string }>(LIST_NETWORKS)).map((row) => row.network)
-      const { may } = await pool.queryOne<{ may: boolean }>(CAN_READ_ALL_TABLES)
-      return new MultiNetworkReader({ logger, pool, network, canReadAllTables: may }, networks)
+      const networkRows = await pool.query<{ network: string }>(LIST_NETWORKS)
+      const networks = networkRows.map((row) => row.network)
+      const { allowed } = await pool.queryOne<{ allowed: boolean }>(CAN_READ_ALL_TABLES)
+      return new MultiNetworkReader({ logger, pool, network, canReadAllTables: allowed }, networks)
     } catch (error) {
       await pool.close()
       throw error
     }
   }
 
-  /** The rows, newest observed first. */
-  streamRows({ pair, fromMs, toMs, limit = Infinity }: ListFilter): AsyncGenerator<Prices.CommittedRow> {
-    const query = { pair, fromMs, toMs, limit: Math.min(limit, PAGE_SIZE) }
-    const read = async function* (reader: Prices.PriceReader): AsyncGenerator<Prices.CommittedRow> {
-      let page: Prices.PricePage | undefined
-      do {
-        page = await reader.listPrices({ ...query, after: page?.next })
-        yield* page.prices
-      } while (page.next !== undefined)
-    }
-    return this.#newestFirst(read, { timeOf: getObservedAt, limit })
+  /** Returns the reader for one network. From then on, that network is also included in the merged results. */
+  getReader(network: string): PriceReader {
+    return getOrInsert(this.#readers, network, () => new PostgresPriceReader({ ...this.#context, network }))
   }
 
-  /** The rounds whose price was observed in that time, newest first. */
-  streamRounds(filter: ListFilter): AsyncGenerator<Prices.CommittedRound> {
-    const { pair, fromMs = -Infinity, toMs = Infinity, limit = Infinity } = filter
-    const query = { pair, limit: Math.min(limit, PAGE_SIZE) }
-    const read = async function* (reader: Prices.PriceReader): AsyncGenerator<Prices.CommittedRound> {
-      let after: Prices.RoundPosition | undefined
-      if (toMs < Infinity) {
-        const [newest] = (await reader.listPrices({ pair, toMs, limit: 1 })).prices
-        if (newest === undefined) return
-        // No pair comes before the empty one.
-        after = { round: newest.attestation.statement.round, pair: '' }
-      }
-      do {
-        const { rounds, next } = await reader.listRounds({ ...query, after })
-        yield* rounds.filter(({ price }) => getObservedAt(price) >= fromMs && getObservedAt(price) < toMs)
-        const areOlder = rounds.length > 0 && rounds.every(({ price }) => getObservedAt(price) < fromMs)
-        after = areOlder ? undefined : next
-      } while (after !== undefined)
-    }
-    return this.#newestFirst(read, { timeOf: ({ price }) => getObservedAt(price), limit })
+  /** Streams the matching rows, most recently observed first. */
+  streamRows(filter: StreamFilter): AsyncGenerator<CommittedRow> {
+    const streams = Array.from(this.#readers.values(), (reader) => streamNetworkRows(reader, filter))
+    return mergeNewestFirst(streams, getObservedAt, filter.limit)
   }
 
-  /** Reads the prices of one network. */
-  getReader(network: string): Prices.PriceReader {
-    return getOrInsert(this.#readers, network, () => new PostgresPriceReader({ ...this.#source, network }))
+  /** Streams the rounds whose price was observed in the filter's time range, newest first. */
+  streamRounds(filter: StreamFilter): AsyncGenerator<CommittedRound> {
+    const streams = Array.from(this.#readers.values(), (reader) => streamNetworkRounds(reader, filter))
+    return mergeNewestFirst(streams, ({ price }) => getObservedAt(price), filter.limit)
   }
 
-  /** As {@link PostgresPriceReader.readChanges}, also of networks that are new. */
-  async readChanges(since?: PreviousPoll): Promise<Prices.TableChanges> {
-    const found = await readTableChanges(this.#source, since)
-    for (const { network } of found.written) this.getReader(network)
-    return found
+  /** Like {@link PriceReader.readChanges}, and also picks up networks that have appeared since the database was opened. */
+  async readChanges(since?: PreviousPoll): Promise<TableChanges> {
+    const changes = await readTableChanges(this.#context, since)
+    for (const { network } of changes.written) this.getReader(network)
+    return changes
   }
 
-  /** Those of these ids that the table has, oldest observed first. */
-  async getPricesByIds(ids: readonly StatementId[]): Promise<readonly Prices.CommittedRow[]> {
-    const found = await this.#ofAll((reader) => reader.getPricesByIds(ids))
-    return found.toSorted((a, b) => getObservedAt(a) - getObservedAt(b))
+  /** Returns the rows with these ids, oldest first. Unknown ids are skipped. */
+  async getPricesByIds(ids: readonly StatementId[]): Promise<readonly CommittedRow[]> {
+    const rows = await this.#queryAll((reader) => reader.getPricesByIds(ids))
+    return rows.toSorted((a, b) => getObservedAt(a) - getObservedAt(b))
   }
 
-  /** Those of these rounds that have a price, oldest first. */
-  async getRounds(rounds: readonly Prices.NetworkRound[]): Promise<readonly Prices.CommittedRound[]> {
-    const found = await this.#ofAll((reader, network) =>
-      reader.getRounds(rounds.filter((round) => round.network === network)),
+  /** Returns the given rounds, oldest first. Rounds without a price are skipped. */
+  async getRounds(requested: readonly NetworkRound[]): Promise<readonly CommittedRound[]> {
+    const rounds = await this.#queryAll((reader, network) =>
+      reader.getRounds(requested.filter((round) => round.network === network)),
     )
-    return found.toSorted((a, b) => getObservedAt(a.price) - getObservedAt(b.price))
+    return rounds.toSorted((a, b) => getObservedAt(a.price) - getObservedAt(b.price))
   }
 
-  /** Ids that begin with these lower-case digits, up to three of each network. */
-  findIdsByPrefix(digits: string): Promise<readonly StatementId[]> {
-    return this.#ofAll((reader) => reader.findIdsByPrefix(digits))
+  /** Returns up to three ids per network that start with the prefix, which must be in lower case. */
+  findIdsByPrefix(prefix: string): Promise<readonly StatementId[]> {
+    return this.#queryAll((reader) => reader.findIdsByPrefix(prefix))
   }
 
-  /** The newest round of each network and pair. */
-  getLatestRounds(pair: string | undefined): Promise<readonly Prices.LatestRound[]> {
-    return this.#ofAll((reader) => reader.getLatestRounds({ pair }))
+  /** Returns the newest round of each network and pair. */
+  getLatestRounds(pair: string | undefined): Promise<readonly LatestRound[]> {
+    return this.#queryAll((reader) => reader.getLatestRounds({ pair }))
   }
 
-  /** All days of the range, newest first. */
-  async listDailyPrices(
-    query: Prices.DayQuery,
-  ): Promise<readonly (Prices.DailyPrices & { readonly network: string })[]> {
-    const found = await this.#ofAll(async (reader, network) =>
-      (await reader.listDailyPrices(query)).map((day) => Object.assign({}, day, { network })),
-    )
-    return found.toSorted((a, b) => (a.day < b.day ? 1 : a.day > b.day ? -1 : 0))
+  /** Returns every day in the range, newest first. */
+  async listDailyPrices(query: DayQuery): Promise<readonly NetworkDailyPrices[]> {
+    const days = await this.#queryAll(async (reader, network) => {
+      const networkDays = await reader.listDailyPrices(query)
+      return networkDays.map((day) => Object.assign({}, day, { network }))
+    })
+    return days.toSorted(compareDaysNewestFirst)
   }
 
-  /** Ends the connection; idempotent. */
+  /** Closes the connection. It is safe to call more than once. */
   close(): Promise<void> {
-    return this.#source.pool.close()
+    return this.#context.pool.close()
   }
 
-  async #ofAll<T>(read: (reader: Prices.PriceReader, network: string) => Promise<readonly T[]>): Promise<readonly T[]> {
-    return (await Promise.all(Array.from(this.#readers, ([network, reader]) => read(reader, network)))).flat()
+  /** Runs a query on every network's reader, and concatenates the results. */
+  async #queryAll<T>(query: (reader: PriceReader, network: string) => Promise<readonly T[]>): Promise<readonly T[]> {
+    const results = await Promise.all(Array.from(this.#readers, ([network, reader]) => query(reader, network)))
+    return results.flat()
+  }
+}
+
+async function* streamNetworkRows(reader: PriceReader, filter: StreamFilter): AsyncGenerator<CommittedRow> {
+  const { pair, fromMs, toMs, limit = Infinity } = filter
+  let after: PricePosition | undefined
+  do {
+    const page = await reader.listPrices({ pair, fromMs, toMs, limit: Math.min(limit, PAGE_SIZE), after })
+    yield* page.prices
+    after = page.next
+  } while (after !== undefined)
+}
+
+async function* streamNetworkRounds(reader: PriceReader, filter: StreamFilter): AsyncGenerator<CommittedRound> {
+  const { pair, fromMs = -Infinity, toMs = Infinity, limit = Infinity } = filter
+
+  // Rounds can't be queried by time, so we start at the round of the newest row in the range.
+  let after: RoundPosition | undefined
+  if (toMs < Infinity) {
+    const { prices } = await reader.listPrices({ pair, toMs, limit: 1 })
+    const [newest] = prices
+    if (newest === undefined) return
+    // The empty string sorts before every pair, so the first page includes all pairs of that round.
+    after = { round: newest.attestation.statement.round, pair: '' }
   }
 
-  /** Merges the lists of all networks, which are in descending order of time. */
-  async *#newestFirst<T>(
-    read: (reader: Prices.PriceReader) => AsyncGenerator<T>,
-    { timeOf, limit }: { readonly timeOf: (item: T) => number; readonly limit: number },
-  ): AsyncGenerator<T> {
-    const sources = Array.from(this.#readers.values(), read)
-    const heads = new Map<AsyncGenerator<T>, T>()
-    const advance = async (source: AsyncGenerator<T>): Promise<void> => {
-      const { done, value } = await source.next()
-      if (done === true) heads.delete(source)
-      else heads.set(source, value)
-    }
-    for (const source of sources) await advance(source)
-    for (let count = 1; heads.size > 0; count++) {
-      const [source, newest] = [...heads].reduce((a, b) => (timeOf(b[1]) > timeOf(a[1]) ? b : a))
-      yield newest
-      if (count === limit) return
-      await advance(source)
-    }
+  do {
+    const { rounds, next } = await reader.listRounds({ pair, limit: Math.min(limit, PAGE_SIZE), after })
+    yield* rounds.filter(({ price }) => getObservedAt(price) >= fromMs && getObservedAt(price) < toMs)
+    const isPageBeforeRange = rounds.length > 0 && rounds.every(({ price }) => getObservedAt(price) < fromMs)
+    if (isPageBeforeRange) return
+    after = next
+  } while (after !== undefined)
+}
+
+/** Merges streams that are each sorted newest first into a single stream with the same order. */
+async function* mergeNewestFirst<T>(
+  streams: readonly AsyncGenerator<T>[],
+  getTime: (item: T) => number,
+  limit = Infinity,
+): AsyncGenerator<T> {
+  // The next item of each stream that hasn't ended.
+  const heads = new Map<AsyncGenerator<T>, T>()
+  async function advance(stream: AsyncGenerator<T>): Promise<void> {
+    const { done, value } = await stream.next()
+    if (done === true) heads.delete(stream)
+    else heads.set(stream, value)
   }
+
+  for (const stream of streams) await advance(stream)
+  for (let count = 1; ; count++) {
+    let newest: { readonly stream: AsyncGenerator<T>; readonly item: T } | undefined
+    for (const [stream, item] of heads) {
+      if (newest === undefined || getTime(item) > getTime(newest.item)) newest = { stream, item }
+    }
+    if (newest === undefined) return
+
+    yield newest.item
+    if (count === limit) return
+    await advance(newest.stream)
+  }
+}
+
+function compareDaysNewestFirst(a: DailyPrices, b: DailyPrices): number {
+  if (a.day === b.day) return 0
+  return a.day < b.day ? 1 : -1
 }

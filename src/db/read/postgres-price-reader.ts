@@ -1,4 +1,5 @@
 import type { QueryResultRow } from 'pg'
+import { escapeUnprintable } from '../../lib/text.ts'
 import { getCurrentTimeZoneName } from '../../lib/time.ts'
 import type { Address } from '../../protocol/address.ts'
 import { selectMedianStatement } from '../../protocol/median-statement.ts'
@@ -7,174 +8,39 @@ import type { Round, StatementId } from '../../protocol/statement.ts'
 import { ConnectionPool, type PoolComponents } from '../connection/connection-pool.ts'
 import { type RowColumns, parseStoredRow } from '../write/stored-row.ts'
 import * as sql from './price-reader-sql.ts'
-import type * as Prices from './price-reader.ts'
+import type {
+  CommittedRound,
+  CommittedRow,
+  DailyPrices,
+  DayQuery,
+  LatestRound,
+  PreviousPoll,
+  PriceAtTime,
+  PriceAtTimeQuery,
+  PriceFilter,
+  PricePage,
+  PriceQuery,
+  PriceReader,
+  RoundPage,
+  RoundPosition,
+  RoundQuery,
+  TableChanges,
+} from './price-reader.ts'
 import { type ReaderContext, SignedDayReader } from './signed-day-reader.ts'
 
-// Apart from the connections that write, so that readers do not delay them.
-const POOL = { size: 2, maxQueueLength: 96, connectTimeoutMs: 3_000, statementTimeoutMs: 4_000 }
+/** Readers have their own pool, so that they can't delay writes. */
+const POOL_OPTIONS = { size: 2, maxQueueLength: 96, connectTimeoutMs: 3_000, statementTimeoutMs: 4_000 }
 
-/** A reader with connections of its own. @param options - `url`: of a Postgres; its role needs to read only */
-export function createPostgresPriceReader(
-  components: PoolComponents,
-  { url, network }: { readonly url: string; readonly network: string },
-): PostgresPriceReader {
-  const pool = new ConnectionPool(components, { url, ...POOL })
-  return new PostgresPriceReader({ logger: components.logger, pool, network, canReadAllTables: true })
-}
+/** By default, a price applies for this many round lengths after it was observed. */
+const DEFAULT_MAX_AGE_ROUNDS = 2
 
-/**
- * Reads the committed prices of one network, with one SQL statement for each call, or two for the prices of rounds. All
- * methods throw a `TableUnavailableError` when the database does not answer.
- */
-export class PostgresPriceReader extends SignedDayReader {
-  async listPrices({ pair, fromMs, toMs, proposer, after, limit }: Prices.PriceQuery): Promise<Prices.PricePage> {
-    // One more than asked for tells whether there is a next page.
-    const values = [pair, fromMs, toMs, proposer, after?.observedAt, after?.id, limit + 1]
-    const records = await this.query<CommittedColumns>(sql.buildPricesQuery(this.context.canReadAllTables), values)
-    const page = records.slice(0, limit)
-    const last = records.length > limit ? page.at(-1) : undefined
-    return { prices: this.#readable(page), next: last && { observedAt: Number(last.observed_ms), id: last.id } }
-  }
+// These are the result rows of the queries in price-reader-sql.ts. `pg` returns bigint and numeric values as strings.
 
-  async findPrice(id: StatementId): Promise<Prices.CommittedRow | undefined> {
-    return (await this.getPricesByIds([id])).at(0)
-  }
-
-  /** Those of these ids that the table has, oldest observed first. */
-  async getPricesByIds(ids: readonly StatementId[]): Promise<readonly Prices.CommittedRow[]> {
-    return this.#readable(await this.query(sql.buildPricesByIdsQuery(this.context.canReadAllTables), [ids]))
-  }
-
-  /** Up to three ids that begin with these lower-case digits, ascending. */
-  async findIdsByPrefix(digits: string): Promise<readonly StatementId[]> {
-    const found = await this.query<{ id: StatementId }>(sql.FIND_IDS, [digits, ...sql.getPrefixBounds(digits)])
-    return found.map(({ id }) => id)
-  }
-
-  /** What was written since an earlier look. @param since - @default now */
-  readChanges(since?: PreviousPoll): Promise<Prices.TableChanges> {
-    return readTableChanges(this.context, since)
-  }
-
-  /** Newest first. Rounds without a price are left out, so a page can have fewer than `limit`. */
-  async listRounds({ pair, after, limit }: Prices.RoundQuery): Promise<Prices.RoundPage> {
-    const records = await this.#askForRounds<RoundRecord>(sql.buildRoundsQuery, [
-      pair,
-      after?.round,
-      after?.pair,
-      limit,
-    ])
-    const last = records.length < limit ? undefined : records.at(-1)
-    const next = last && { round: Number(last.round) as Round, pair: last.pair }
-    return { rounds: await this.#withPrices(records), next }
-  }
-
-  /** Those of these rounds that have a price, oldest first. */
-  async getRounds(rounds: readonly Prices.RoundPosition[]): Promise<readonly Prices.CommittedRound[]> {
-    const values = [rounds.map(({ pair }) => pair), rounds.map(({ round }) => round)]
-    return this.#withPrices(await this.#askForRounds(sql.buildGivenRoundsQuery, values))
-  }
-
-  async getPriceAt({ pair, timeMs, maxAgeMs }: Prices.PriceAtTimeQuery): Promise<Prices.PriceAtTime> {
-    const [found] = await this.#askForRounds<RoundsAtTimeRecord>(sql.buildRoundsAtTimeQuery, [pair, timeMs])
-    const { rounds = [], final = false, future = false, interval_ms: intervalMs = 0 } = found ?? {}
-    const near = await this.getRounds(rounds.map((round) => ({ pair, round: Number(round) as Round })))
-    const last = near.findLast(({ price }) => getObservedAt(price) <= timeMs)
-    const next = near.find(({ price }) => getObservedAt(price) > timeMs)
-    const greatestAgeMs = maxAgeMs ?? 2 * Number(intervalMs)
-    const isRecent = last !== undefined && !future && timeMs - getObservedAt(last.price) <= greatestAgeMs
-    return {
-      pair,
-      timeMs,
-      price: isRecent ? last : undefined,
-      isFinal: final,
-      isFuture: future,
-      maxAgeMs: greatestAgeMs,
-      beforeMs: last && getObservedAt(last.price),
-      afterMs: next && getObservedAt(next.price),
-    }
-  }
-
-  /** All days of the range up to today, newest first and then in ascending order of pair. */
-  async listDailyPrices({ pair, timezone, hours, from, to }: Prices.DayQuery): Promise<readonly Prices.DailyPrices[]> {
-    const days: Prices.DailyPrices[] = []
-    let end = to
-    do {
-      // A year at a time, so that each query is short.
-      const values = [getCurrentTimeZoneName(timezone), pair, from, end, ...(hours ?? [])]
-      const found = await this.query<Prices.DailyPrices>(hours === undefined ? sql.READ_DAYS : sql.READ_HOURS, values)
-      days.push(...found)
-      end = found.at(-1)?.day
-    } while (end !== undefined && end !== from)
-    return days
-  }
-
-  /** In ascending order of pair. */
-  async getLatestRounds({ pair }: Pick<Prices.PriceFilter, 'pair'>): Promise<readonly Prices.LatestRound[]> {
-    const records = await this.#askForRounds<RoundRecord & { rows: readonly CommittedColumns[] }>(
-      sql.buildLatestRoundsQuery,
-      [pair],
-    )
-    return records.flatMap((record) => {
-      const prices = this.#readable(record.rows)
-      const [round] = toCommittedRounds([record], prices)
-      return round === undefined ? [] : [{ ...round, prices }]
-    })
-  }
-
-  /** Ends the connections, also while a query runs; idempotent. Later calls are rejected. */
-  close(): Promise<void> {
-    return this.context.pool.close()
-  }
-
-  /** Runs a query that reports whether rounds are final, in the variant that this database supports. */
-  async #askForRounds<R extends QueryResultRow>(
-    buildQuery: (hasFinality: boolean) => string,
-    values: readonly unknown[],
-  ): Promise<R[]> {
-    return this.query<R>(buildQuery(await this.canRead('price_finality')), values)
-  }
-
-  /** Leaves out invalid rows, which only the owner of the table can write, and reports them. */
-  #readable(records: readonly CommittedColumns[]): readonly Prices.CommittedRow[] {
-    return records.flatMap((record) => {
-      const row = parseStoredRow(record, (message) => this.warnOnce(message))
-      return row === undefined ? [] : [{ ...row, excluded: record.excluded }]
-    })
-  }
-
-  async #withPrices(records: readonly RoundRecord[]): Promise<readonly Prices.CommittedRound[]> {
-    const ids = records.flatMap((record) => findMedianId(record) ?? [])
-    if (ids.length === 0) return []
-    return toCommittedRounds(records, this.#readable(await this.query(sql.buildPricesByIdsQuery(false), [ids])))
-  }
-}
-
-/** What a look returned, and how many milliseconds ago it was. */
-export type PreviousPoll = Pick<Prices.TableChanges, 'nowMs'> & { readonly agoMs: number }
-
-/** @param source - without a network, all are read */
-export function readTableChanges(
-  {
-    pool,
-    network,
-    canReadAllTables: mayReadAll,
-  }: Pick<ReaderContext, 'pool' | 'canReadAllTables'> & { readonly network?: string | undefined },
-  since: PreviousPoll | undefined,
-): Promise<Prices.TableChanges> {
-  return pool.queryOne(sql.buildChangesQuery(mayReadAll), [network, since?.nowMs, Math.ceil(since?.agoMs ?? 0)])
-}
-
-export function getObservedAt({ attestation }: Prices.CommittedRow): number {
-  return attestation.statement.observedAt
-}
-
-/** The columns `committedColumns` of a row. */
-interface CommittedColumns extends RowColumns {
+interface PriceRecord extends RowColumns {
   readonly excluded: boolean
 }
 
-/** Numbers come as text; median and proposals are null where every row is disputed. */
+/** `median` and `proposals` are null if all of the round's rows are disputed. */
 interface RoundRecord {
   readonly pair: string
   readonly round: string
@@ -190,7 +56,10 @@ interface ProposalRecord {
   readonly source: string
 }
 
-/** Numbers come as text. */
+interface LatestRoundRecord extends RoundRecord {
+  readonly rows: readonly PriceRecord[]
+}
+
 interface RoundsAtTimeRecord {
   readonly interval_ms: string
   readonly final: boolean
@@ -198,30 +67,193 @@ interface RoundsAtTimeRecord {
   readonly rounds: readonly string[]
 }
 
-/**
- * The id of the median statement; undefined for a round without valid proposals. The view price_rounds has it, too, but
- * not in databases of earlier versions, and not every role may read it.
- */
-function findMedianId({ proposals }: RoundRecord): StatementId | undefined {
-  const statements = (proposals ?? []).flatMap(({ id, price: text, source }) => {
-    const price = parsePrice(text)
-    return isPriceParseError(price) ? [] : [{ id, statement: { price, source } }]
-  })
-  return selectMedianStatement(statements)?.id
+/** Creates a reader with its own connection pool. The role in `url` only needs read access. */
+export function createPostgresPriceReader(
+  components: PoolComponents,
+  { url, network }: { readonly url: string; readonly network: string },
+): PostgresPriceReader {
+  const pool = new ConnectionPool(components, { url, ...POOL_OPTIONS })
+  return new PostgresPriceReader({ logger: components.logger, pool, network, canReadAllTables: true })
 }
 
-/** Leaves out the rounds whose median statement is not among `rows`. */
-function toCommittedRounds(
-  records: readonly RoundRecord[],
-  rows: readonly Prices.CommittedRow[],
-): readonly Prices.CommittedRound[] {
-  const byId = new Map(rows.map((row) => [row.attestation.id, row]))
-  return records.flatMap((record) => {
-    const id = findMedianId(record)
-    const price = id && byId.get(id)
-    const { pair, round, final, median } = record
-    if (price === undefined || median === null || record.proposals === null) return []
-    const proposals = record.proposals.map(({ proposer, price: text }) => ({ proposer, price: text }))
-    return [{ pair, round: Number(round) as Round, median, price, isFinal: final, proposals }]
-  })
+/**
+ * Reads the committed prices of one network from Postgres. The methods are documented in {@link PriceReader}. Most of them run a
+ * single SQL statement, and those that return rounds run a second one to load each round's median row.
+ */
+export class PostgresPriceReader extends SignedDayReader implements PriceReader {
+  async listPrices({ pair, fromMs, toMs, proposer, after, limit }: PriceQuery): Promise<PricePage> {
+    // Requesting one extra row tells us whether there is another page.
+    const values = [pair, fromMs, toMs, proposer, after?.observedAt, after?.id, limit + 1]
+    const records = await this.query<PriceRecord>(sql.buildPricesQuery(this.context.canReadAllTables), values)
+    const page = records.slice(0, limit)
+    const prices = this.#parseRows(page)
+
+    const last = page.at(-1)
+    if (last === undefined || records.length <= limit) return { prices, next: undefined }
+    return { prices, next: { observedAt: Number(last.observed_ms), id: last.id } }
+  }
+
+  async findPrice(id: StatementId): Promise<CommittedRow | undefined> {
+    const [row] = await this.getPricesByIds([id])
+    return row
+  }
+
+  async getPricesByIds(ids: readonly StatementId[]): Promise<readonly CommittedRow[]> {
+    const records = await this.query<PriceRecord>(sql.buildPricesByIdsQuery(this.context.canReadAllTables), [ids])
+    return this.#parseRows(records)
+  }
+
+  async findIdsByPrefix(prefix: string): Promise<readonly StatementId[]> {
+    const records = await this.query<{ id: StatementId }>(sql.FIND_IDS, [prefix, ...sql.getPrefixBounds(prefix)])
+    return records.map(({ id }) => id)
+  }
+
+  readChanges(since?: PreviousPoll): Promise<TableChanges> {
+    return readTableChanges(this.context, since)
+  }
+
+  async listRounds({ pair, after, limit }: RoundQuery): Promise<RoundPage> {
+    const values = [pair, after?.round, after?.pair, limit]
+    const records = await this.#queryRounds<RoundRecord>(sql.buildRoundsQuery, values)
+    const rounds = await this.#loadMedianRows(records)
+
+    const last = records.at(-1)
+    if (last === undefined || records.length < limit) return { rounds, next: undefined }
+    return { rounds, next: { round: Number(last.round) as Round, pair: last.pair } }
+  }
+
+  async getRounds(rounds: readonly RoundPosition[]): Promise<readonly CommittedRound[]> {
+    const pairs = rounds.map(({ pair }) => pair)
+    const roundNumbers = rounds.map(({ round }) => round)
+    const records = await this.#queryRounds<RoundRecord>(sql.buildGivenRoundsQuery, [pairs, roundNumbers])
+    return this.#loadMedianRows(records)
+  }
+
+  async getPriceAt(query: PriceAtTimeQuery): Promise<PriceAtTime> {
+    const { pair, timeMs } = query
+    // There is no record if the network isn't in the database.
+    const [record] = await this.#queryRounds<RoundsAtTimeRecord>(sql.buildRoundsAtTimeQuery, [pair, timeMs])
+    const isFuture = record?.future ?? false
+    const maxAgeMs = query.maxAgeMs ?? DEFAULT_MAX_AGE_ROUNDS * Number(record?.interval_ms ?? 0)
+
+    const positions = (record?.rounds ?? []).map((round) => ({ pair, round: Number(round) as Round }))
+    const nearbyRounds = await this.getRounds(positions)
+    const previous = nearbyRounds.findLast(({ price }) => getObservedAt(price) <= timeMs)
+    const next = nearbyRounds.find(({ price }) => getObservedAt(price) > timeMs)
+    const beforeMs = previous && getObservedAt(previous.price)
+    const afterMs = next && getObservedAt(next.price)
+
+    const isRecentEnough = beforeMs !== undefined && timeMs - beforeMs <= maxAgeMs
+    const price = isRecentEnough && !isFuture ? previous : undefined
+    return { pair, timeMs, price, isFinal: record?.final ?? false, isFuture, maxAgeMs, beforeMs, afterMs }
+  }
+
+  async listDailyPrices({ pair, timezone, hours, from, to }: DayQuery): Promise<readonly DailyPrices[]> {
+    const statement = hours === undefined ? sql.READ_DAYS : sql.READ_HOURS
+    const days: DailyPrices[] = []
+    let endDay = to
+    // Each query returns at most a year, so that it finishes quickly.
+    do {
+      const values = [getCurrentTimeZoneName(timezone), pair, from, endDay, ...(hours ?? [])]
+      const page = await this.query<DailyPrices>(statement, values)
+      days.push(...page)
+      endDay = page.at(-1)?.day
+    } while (endDay !== undefined && endDay !== from)
+    return days
+  }
+
+  async getLatestRounds({ pair }: Pick<PriceFilter, 'pair'>): Promise<readonly LatestRound[]> {
+    const records = await this.#queryRounds<LatestRoundRecord>(sql.buildLatestRoundsQuery, [pair])
+    const latestRounds: LatestRound[] = []
+    for (const record of records) {
+      const prices = this.#parseRows(record.rows)
+      const [round] = toCommittedRounds([record], prices)
+      if (round !== undefined) latestRounds.push({ ...round, prices })
+    }
+    return latestRounds
+  }
+
+  /** Closes the connections, even while a query is running. Later queries fail. It is safe to call more than once. */
+  close(): Promise<void> {
+    return this.context.pool.close()
+  }
+
+  /** Runs a query that reports whether rounds are final, in the variant that this database supports. */
+  async #queryRounds<R extends QueryResultRow>(
+    buildQuery: (hasFinalityView: boolean) => string,
+    values: readonly unknown[],
+  ): Promise<R[]> {
+    const hasFinalityView = await this.canRead('price_finality')
+    return this.query<R>(buildQuery(hasFinalityView), values)
+  }
+
+  /** Skips invalid rows with a warning. They can only exist if the table's owner has bypassed its constraints. */
+  #parseRows(records: readonly PriceRecord[]): readonly CommittedRow[] {
+    const rows: CommittedRow[] = []
+    for (const record of records) {
+      const row = parseStoredRow(record)
+      if (row === undefined) this.warnOnce(describeInvalidRow(record))
+      else rows.push({ ...row, excluded: record.excluded })
+    }
+    return rows
+  }
+
+  /** Completes each round with the full row of its median statement. */
+  async #loadMedianRows(records: readonly RoundRecord[]): Promise<readonly CommittedRound[]> {
+    const ids = records.map(findMedianId).filter((id) => id !== undefined)
+    if (ids.length === 0) return []
+    // A median is chosen from undisputed rows, so there is no need to check for exclusions.
+    const medianRecords = await this.query<PriceRecord>(sql.buildPricesByIdsQuery(false), [ids])
+    return toCommittedRounds(records, this.#parseRows(medianRecords))
+  }
+}
+
+/** Returns the rows that were written since the previous poll. If the context has no network, this covers all networks. */
+export function readTableChanges(
+  context: Pick<ReaderContext, 'pool' | 'canReadAllTables'> & { readonly network?: string | undefined },
+  since: PreviousPoll | undefined,
+): Promise<TableChanges> {
+  const { pool, network, canReadAllTables } = context
+  return pool.queryOne(sql.buildChangesQuery(canReadAllTables), [network, since?.nowMs, Math.ceil(since?.agoMs ?? 0)])
+}
+
+export function getObservedAt({ attestation }: CommittedRow): number {
+  return attestation.statement.observedAt
+}
+
+function describeInvalidRow({ id }: PriceRecord): string {
+  return `skipping the invalid row ${escapeUnprintable(id)} in the prices table: run gossip-price verify for details`
+}
+
+/**
+ * Returns the id of the round's median statement, or undefined if it has no valid proposals. The view `price_rounds` has this id too,
+ * but not in databases from earlier releases, and not every role may read that view.
+ */
+function findMedianId({ proposals }: RoundRecord): StatementId | undefined {
+  const candidates = []
+  for (const proposal of proposals ?? []) {
+    const price = parsePrice(proposal.price)
+    if (!isPriceParseError(price)) candidates.push({ id: proposal.id, statement: { price, source: proposal.source } })
+  }
+  return selectMedianStatement(candidates)?.id
+}
+
+/** Combines each round with its median row. Rounds whose median row is not in `rows` are skipped. */
+function toCommittedRounds(records: readonly RoundRecord[], rows: readonly CommittedRow[]): readonly CommittedRound[] {
+  const rowsById = new Map(rows.map((row) => [row.attestation.id, row]))
+  const rounds: CommittedRound[] = []
+  for (const record of records) {
+    const medianId = findMedianId(record)
+    const medianRow = medianId && rowsById.get(medianId)
+    if (medianRow === undefined || record.median === null || record.proposals === null) continue
+    rounds.push({
+      pair: record.pair,
+      round: Number(record.round) as Round,
+      median: record.median,
+      price: medianRow,
+      isFinal: record.final,
+      proposals: record.proposals.map(({ proposer, price }) => ({ proposer, price })),
+    })
+  }
+  return rounds
 }

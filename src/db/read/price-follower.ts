@@ -5,223 +5,250 @@ import { splitIntoChunks } from '../../lib/lists.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Attestation, StatementId } from '../../protocol/statement.ts'
 import type {
-  CommittedRow,
   CommittedRound,
-  PriceReader,
+  CommittedRow,
   NetworkRound,
+  PriceReader,
   TableChanges,
   WrittenRow,
 } from './price-reader.ts'
 
-/** How often the table is looked at, milliseconds. A node also looks at once when it learns that there are new rows. */
+/** How often to poll the table. A node can poll rarely, because it also polls immediately when it learns of new rows. */
 export const POLL_INTERVAL_MS = { command: 1_000, node: 15_000 } as const
 
+/** The shortest pause between two polls, which lets rows that are written together share one poll. */
+const MIN_PAUSE_MS = 50
+/** Scheduled polls are at least this many times as far apart as a poll takes, so that a table without indexes isn't overloaded. */
+const PAUSE_TO_POLL_RATIO = 10
+/** The rows of a round usually arrive within this time. We wait that long, so that the round's price is read only once. */
+const ROUND_DEBOUNCE_MS = 500
+const RETRY_DELAY_MS = 2_000
+const READ_BATCH_SIZE = 500
+/** Reported rows are remembered because nodes write rows again after the database has lost them, and those aren't new. */
+const MAX_REMEMBERED_ROWS = 16_384
+const MAX_REMEMBERED_ROUNDS = 1_000
+
 interface PriceFollowerOptions extends Pick<Components, 'clock' | 'logger'> {
-  /** Those of one network, or of all. */
+  /** The reader for one network, or for all networks. */
   readonly prices: Pick<PriceReader, 'readChanges' | 'getPricesByIds' | 'getRounds'>
   readonly pollIntervalMs: number
-  /** Rows and rounds of this pair only. @default all */
+  /** If this is set, other pairs are ignored. */
   readonly pair?: string | undefined
-  /** Called with new rows, each once, oldest observed first. */
+  /** Receives every new row once, oldest first. */
   readonly onRows?: (rows: readonly CommittedRow[]) => void | Promise<void>
-  /** Called with rounds that got or changed their price, oldest first. */
+  /** Receives the rounds whose price is new or has changed, oldest first. */
   readonly onRounds?: (rounds: readonly CommittedRound[]) => void | Promise<void>
-  /** More rows that are written at once, as by a restored backup, are not reported: a reset follows. @default any number */
+  /** If one poll finds more new rows than this, for example after a restore, `onReset` is called instead of reporting them. */
   readonly maxRowsPerPoll?: number
-  /** Called when what was reported is outdated, and no further report will show it. */
+  /** Called when earlier reports are outdated in a way that later reports won't correct, so the consumer should reload. */
   readonly onReset: (reason: string) => void
-  /** Whether to go on; asked before each look. @default always */
+  /** Called before each poll. If it returns false, the follower pauses until it is started again. */
   readonly isNeeded?: () => boolean
 }
 
-/** Between two looks, milliseconds: rows that are written together share one. */
-const LEAST_PAUSE_MS = 50
-/** Without a reason to look, the pause is at least so many times as long as the last look took, for tables without an index. */
-const REST = 10
-/** All rows of a round are usually written within this time, milliseconds: its price is then read once. */
-const COLLECT_MS = 500
-const RETRY_MS = 2_000
-const READ_AT_ONCE = 500
-/** Rows that a database had lost are written again, and are not new. */
-const KNOWN_ROWS = 16_384
-const KNOWN_ROUNDS = 1_000
-
-/** Reports what is written to the table, whoever writes it. */
+/** Polls the table and reports new rows and changed round prices, no matter which node wrote them. */
 export class PriceFollower {
   readonly #options: PriceFollowerOptions
   readonly #stopping = new AbortController()
-  #hint = new AbortController()
+  /** Aborting this ends the pause before the next poll. */
+  #wakeUp = new AbortController()
   #started: Promise<void> | undefined
-  /** What the last look found, and when it was on the monotonic clock. */
-  #last: (TableChanges & { readonly atMs: number }) | undefined
-  /** Whether something may have been written of which the next first look does not tell. */
-  #hasMissed = false
-  /** How long it took. */
-  #tookMs = 0
-  readonly #rows = new RecentMap<StatementId, true>({ limit: KNOWN_ROWS })
-  /** The price of each round as it was reported. */
-  readonly #prices = new RecentMap<string, StatementId>({ limit: KNOWN_ROUNDS })
-  /** Rounds that may have another price, and when that was noticed. */
-  readonly #changed = new Map<string, { readonly round: WrittenRow; readonly atMs: number }>()
+  /** The result of the last poll, and its time on the monotonic clock. */
+  #lastPoll: (TableChanges & { readonly atMs: number }) | undefined
+  #lastPollDurationMs = 0
+  /** Whether rows may have gone unreported, in which case the next successful poll calls `onReset`. */
+  #mayHaveMissedRows = false
+  readonly #reportedRows = new RecentMap<StatementId, true>({ limit: MAX_REMEMBERED_ROWS })
+  /** The statement that was last reported as the price of each round, by round key. */
+  readonly #reportedPrices = new RecentMap<string, StatementId>({ limit: MAX_REMEMBERED_ROUNDS })
+  /** The rounds whose price may have changed, by round key. */
+  readonly #changedRounds = new Map<string, { readonly round: NetworkRound; readonly noticedAtMs: number }>()
 
   constructor(options: PriceFollowerOptions) {
     this.#options = options
   }
 
   /**
-   * Follows the table until {@link stop}; idempotent. From the moment at which it resolves, nothing new is missed.
+   * Follows the table until {@link stop} is called. Once this has resolved, no new row is missed. It is safe to call more than once.
    *
-   * @param existing - prices that are reported first; newest first
-   * @throws {TableUnavailableError} when the database does not answer now; it is waited for all the same
+   * @param existing - prices to report before any new ones, newest first
+   * @throws {TableUnavailableError} if the first poll fails. The follower still keeps running, and waits for the database.
    */
   start(existing?: AsyncIterable<Attestation>): Promise<void> {
-    return (this.#started ??= this.#start(existing))
+    this.#started ??= this.#start(existing)
+    return this.#started
   }
 
-  /** Looks at once, since there may be something new. */
+  /** Polls without waiting for the interval. Call it when there is reason to expect new rows. */
   pollNow(): void {
-    this.#hint.abort()
+    this.#wakeUp.abort()
   }
 
-  /** Nothing is reported any more; idempotent. Who has opened the connections closes them. */
+  /** Stops all reporting. The connections stay open, because they belong to the caller. It is safe to call more than once. */
   stop(): void {
     this.#stopping.abort()
-    this.#hint.abort()
+    this.#wakeUp.abort()
   }
 
   async #start(existing: AsyncIterable<Attestation> | undefined): Promise<void> {
     try {
-      await this.#look()
-      const found: WrittenRow[] = []
-      for await (const { id, statement } of existing ?? []) found.push({ id, ...statement })
-      if (this.#options.onRows === undefined) await this.#reportRounds(found.toReversed())
-      else await this.#reportRows(found.toReversed())
+      await this.#poll()
+      const existingRows: WrittenRow[] = []
+      for await (const { id, statement } of existing ?? []) existingRows.push({ id, ...statement })
+
+      const oldestFirst = existingRows.toReversed()
+      if (this.#options.onRows === undefined) await this.#reportRounds(oldestFirst)
+      else await this.#reportRows(oldestFirst)
     } catch (error) {
-      this.#forget()
+      this.#reset()
       throw error
     } finally {
-      void this.#follow()
+      void this.#runPollLoop()
     }
   }
 
-  async #follow(): Promise<void> {
-    const { clock, logger, pollIntervalMs: everyMs, isNeeded = () => true } = this.#options
+  async #runPollLoop(): Promise<void> {
+    const { clock, logger, pollIntervalMs, isNeeded = () => true } = this.#options
     const { signal } = this.#stopping
-    let isLost = false
+    let isDatabaseDown = false
     for (;;) {
-      const delayMs = isLost ? Math.min(RETRY_MS, everyMs) : this.#nextMs()
-      await sleepUnlessAborted(clock, LEAST_PAUSE_MS, signal)
-      await sleepUnlessAborted(clock, delayMs - LEAST_PAUSE_MS, this.#hint.signal)
+      const delayMs = isDatabaseDown ? Math.min(RETRY_DELAY_MS, pollIntervalMs) : this.#getNextDelayMs()
+      await sleepUnlessAborted(clock, MIN_PAUSE_MS, signal)
+      await sleepUnlessAborted(clock, delayMs - MIN_PAUSE_MS, this.#wakeUp.signal)
       if (signal.aborted) return
-      this.#hint = new AbortController()
+      this.#wakeUp = new AbortController()
+
       if (!isNeeded()) {
-        this.#forget()
+        this.#reset()
         this.#started = undefined
         return
       }
+
       try {
-        await this.#look()
-        await this.#reportChanged()
-        isLost = false
+        await this.#poll()
+        await this.#reportSettledRounds()
+        isDatabaseDown = false
       } catch (error) {
         if (signal.aborted) return
         if (error instanceof TableUnavailableError) {
-          if (!isLost) logger.warn('new prices cannot be read now: they come when the database answers', { error })
-          isLost = true
+          if (!isDatabaseDown) logger.warn('cannot read new prices: retrying until the database responds', { error })
+          isDatabaseDown = true
         } else {
-          logger.error('new prices could not be reported: please report this', { error })
-          this.#forget()
+          logger.error('failed to deliver new prices: please report this', { error })
+          this.#reset()
         }
       }
     }
   }
 
-  /** Milliseconds until the next look, without a hint. */
-  #nextMs(): number {
-    const { clock, pollIntervalMs: everyMs } = this.#options
+  /** Returns the time until the next scheduled poll, or until a changed round is due if that is sooner. */
+  #getNextDelayMs(): number {
+    const { clock, pollIntervalMs } = this.#options
     const { monoMs } = clock.now()
-    const pauseMs = Math.max(everyMs, REST * this.#tookMs)
-    return Math.min(pauseMs, ...Array.from(this.#changed.values(), ({ atMs }) => atMs + COLLECT_MS - monoMs))
-  }
-
-  /** The next look begins anew. */
-  #forget(): void {
-    this.#last = undefined
-    this.#hasMissed = true
-    this.#prices.clear()
-    this.#changed.clear()
-  }
-
-  async #look(): Promise<void> {
-    const { clock, prices, pair, maxRowsPerPoll: atMost = Infinity, onReset } = this.#options
-    const { monoMs: atMs } = clock.now()
-    const last = this.#last
-    const since = last && { nowMs: last.nowMs, agoMs: atMs - last.atMs }
-    const changes = await this.#read(prices.readChanges(since))
-    this.#tookMs = clock.now().monoMs - atMs
-    const newOf = (kind: 'written' | 'disputed'): readonly WrittenRow[] => {
-      // The first look only finds out what is there.
-      const known = new Set((last ?? changes)[kind].map(({ id }) => id))
-      return changes[kind].filter((row) => !known.has(row.id) && (pair ?? row.pair) === row.pair)
+    let delayMs = Math.max(pollIntervalMs, PAUSE_TO_POLL_RATIO * this.#lastPollDurationMs)
+    for (const { noticedAtMs } of this.#changedRounds.values()) {
+      delayMs = Math.min(delayMs, noticedAtMs + ROUND_DEBOUNCE_MS - monoMs)
     }
-    const found = newOf('written').filter(({ id }) => !this.#rows.has(id))
-    if (found.length > atMost) this.#forget()
-    else await this.#reportRows(found)
-    for (const row of newOf('disputed')) this.#note(row)
-    this.#last = { ...changes, atMs }
-    if (!this.#hasMissed) return
-    this.#hasMissed = false
-    onReset('prices were written that are not reported')
+    return delayMs
+  }
+
+  /** Makes the next poll start from scratch and call `onReset`. */
+  #reset(): void {
+    this.#lastPoll = undefined
+    this.#mayHaveMissedRows = true
+    this.#reportedPrices.clear()
+    this.#changedRounds.clear()
+  }
+
+  async #poll(): Promise<void> {
+    const { clock, prices, maxRowsPerPoll = Infinity, onReset } = this.#options
+    const startMs = clock.now().monoMs
+    const lastPoll = this.#lastPoll
+    const since = lastPoll && { nowMs: lastPoll.nowMs, agoMs: startMs - lastPoll.atMs }
+    const changes = await this.#throwIfStoppedAfter(prices.readChanges(since))
+    this.#lastPollDurationMs = clock.now().monoMs - startMs
+
+    // Polls overlap, so each is compared with the previous one. The first is compared with itself, and only sets the baseline.
+    const baseline = lastPoll ?? changes
+    const newRows = this.#findNewRows(changes.written, baseline.written).filter(({ id }) => !this.#reportedRows.has(id))
+    if (newRows.length > maxRowsPerPoll) this.#reset()
+    else await this.#reportRows(newRows)
+    for (const row of this.#findNewRows(changes.disputed, baseline.disputed)) this.#markRoundChanged(row)
+    this.#lastPoll = { ...changes, atMs: startMs }
+
+    if (this.#mayHaveMissedRows) {
+      this.#mayHaveMissedRows = false
+      onReset('some new prices were not reported')
+    }
+  }
+
+  /** Returns the rows of the followed pair that are not in the baseline. */
+  #findNewRows(rows: readonly WrittenRow[], baseline: readonly WrittenRow[]): readonly WrittenRow[] {
+    const { pair } = this.#options
+    const knownIds = new Set(baseline.map(({ id }) => id))
+    return rows.filter((row) => !knownIds.has(row.id) && (pair === undefined || row.pair === pair))
   }
 
   async #reportRows(rows: readonly WrittenRow[]): Promise<void> {
     const { prices, onRows } = this.#options
-    for (const some of splitIntoChunks(rows, READ_AT_ONCE)) {
-      const found = onRows === undefined ? [] : await this.#read(prices.getPricesByIds(some.map(({ id }) => id)))
-      for (const row of some) {
-        this.#rows.set(row.id, true)
-        this.#note(row)
+    for (const batch of splitIntoChunks(rows, READ_BATCH_SIZE)) {
+      let fullRows: readonly CommittedRow[] = []
+      if (onRows !== undefined) {
+        fullRows = await this.#throwIfStoppedAfter(prices.getPricesByIds(batch.map(({ id }) => id)))
       }
-      if (found.length > 0) await onRows?.(found)
+      for (const row of batch) {
+        this.#reportedRows.set(row.id, true)
+        this.#markRoundChanged(row)
+      }
+      if (fullRows.length > 0) await onRows?.(fullRows)
     }
   }
 
-  #note(round: WrittenRow): void {
+  #markRoundChanged(round: NetworkRound): void {
     const key = getRoundKey(round)
-    if (this.#options.onRounds === undefined || this.#changed.has(key)) return
-    this.#changed.set(key, { round, atMs: this.#options.clock.now().monoMs })
+    if (this.#options.onRounds === undefined || this.#changedRounds.has(key)) return
+    this.#changedRounds.set(key, { round, noticedAtMs: this.#options.clock.now().monoMs })
   }
 
-  async #reportChanged(): Promise<void> {
-    const untilMs = this.#options.clock.now().monoMs - COLLECT_MS
-    const due = Array.from(this.#changed).filter(([, { atMs }]) => atMs <= untilMs)
-    await this.#reportRounds(due.map(([, { round }]) => round))
-    for (const [key] of due) this.#changed.delete(key)
+  /** Reports the changed rounds whose debounce time has passed. */
+  async #reportSettledRounds(): Promise<void> {
+    const cutoffMs = this.#options.clock.now().monoMs - ROUND_DEBOUNCE_MS
+    const settled = [...this.#changedRounds.values()].filter(({ noticedAtMs }) => noticedAtMs <= cutoffMs)
+    const rounds = settled.map(({ round }) => round)
+    await this.#reportRounds(rounds)
+    for (const round of rounds) this.#changedRounds.delete(getRoundKey(round))
   }
 
-  async #reportRounds(rounds: readonly WrittenRow[]): Promise<void> {
+  /** Reads the current prices of these rounds, and reports those that differ from what was reported before. */
+  async #reportRounds(rounds: readonly NetworkRound[]): Promise<void> {
     const { prices, onRounds, onReset } = this.#options
-    for (const some of splitIntoChunks(rounds, READ_AT_ONCE)) {
-      const found = await this.#read(prices.getRounds(some))
-      const ids = new Map(
-        found.map(({ price: { attestation } }) => [getRoundKey(attestation.statement), attestation.id]),
-      )
-      const changed = found.filter(({ price: { attestation } }) => {
-        return this.#prices.get(getRoundKey(attestation.statement)) !== attestation.id
-      })
-      for (const [key, id] of ids) this.#prices.set(key, id)
-      for (const { network, pair, round } of some.filter((each) => !ids.has(getRoundKey(each)))) {
-        this.#prices.delete(getRoundKey({ network, pair, round }))
-        onReset(`round ${round} of ${pair} in ${network} has no price any more: its rows are disputed`)
+    for (const batch of splitIntoChunks(rounds, READ_BATCH_SIZE)) {
+      const pricedRounds = await this.#throwIfStoppedAfter(prices.getRounds(batch))
+      const currentPrices = new Map<string, StatementId>()
+      const changed: CommittedRound[] = []
+      for (const pricedRound of pricedRounds) {
+        const { id, statement } = pricedRound.price.attestation
+        const key = getRoundKey(statement)
+        currentPrices.set(key, id)
+        if (this.#reportedPrices.get(key) !== id) changed.push(pricedRound)
+      }
+      for (const [key, id] of currentPrices) this.#reportedPrices.set(key, id)
+
+      for (const { network, pair, round } of batch) {
+        const key = getRoundKey({ network, pair, round })
+        if (currentPrices.has(key)) continue
+        this.#reportedPrices.delete(key)
+        onReset(`round ${round} of ${pair} in ${network} no longer has a price: its rows are disputed`)
       }
       if (changed.length > 0) await onRounds?.(changed)
     }
   }
 
-  async #read<T>(answer: Promise<T>): Promise<T> {
-    const found = await answer
+  /** Waits for a query, and throws if the follower was stopped in the meantime, so that nothing is reported after {@link stop}. */
+  async #throwIfStoppedAfter<T>(query: Promise<T>): Promise<T> {
+    const result = await query
     this.#stopping.signal.throwIfAborted()
-    return found
+    return result
   }
 }
 

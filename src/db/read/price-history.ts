@@ -25,45 +25,64 @@ import { READ_HISTORY_DAYS, type DatedLeaf, type HistoryDayRow, SELECT_LEAVES, d
 import type { TableEvent } from '../../core/events.ts'
 import { RECENT_ROUNDS } from '../../core/table-writer.ts'
 
-/** Everything is read again after this time, milliseconds: others may have written rows of earlier rounds. */
-const REREAD_MS = 6 * 3_600_000
-const ANSWERS_LIMIT = 16
-// One connection: a peer that asks for much waits for itself.
+/** How often the whole cache is reloaded, because other nodes may have written rows for old rounds without our noticing. */
+const RELOAD_INTERVAL_MS = 6 * 3_600_000
+const MAX_CACHED_RANGES = 16
+/** With a single connection, a peer that sends many requests only queues up behind itself. */
 const POOL_SIZE = 1
-// Measured: 600 ms for the 263,000 rows that five proposers write in that time.
-const DAYS_AT_ONCE = 365
-const END_DAY = getUtcDay(MAX_DATE_MS)
+/** A year of five proposers is 263,000 rows, which took 600 ms to read when we measured it. */
+const DAYS_PER_QUERY = 365
+/** The last day that a `Date` can represent. It serves as the end of open-ended ranges. */
+const MAX_DAY = getUtcDay(MAX_DATE_MS)
 
-/** Days from `from` on and before `until`. */
-interface Days {
+/** $1 to $5 are as in {@link SELECT_LEAVES}, $6 is the id after which to start, and $7 is the limit. */
+const READ_LEAVES_PAGE = `-- name: history_leaves
+SELECT id, disputed
+FROM (${SELECT_LEAVES}) AS leaves
+WHERE id COLLATE "C" > $6
+ORDER BY id COLLATE "C"
+LIMIT $7`
+
+const READ_ATTESTATIONS = `-- name: history_attestations
+SELECT ${STORED_COLUMNS} FROM public.prices WHERE network = $1 AND id = ANY ($2::text[])
+UNION ALL
+SELECT ${STORED_COLUMNS} FROM public.equivocations WHERE network = $1 AND id = ANY ($2::text[])`
+
+/** A range of UTC days that includes `from` but not `until`. */
+interface DayRange {
   readonly from: number
   readonly until: number
 }
 
 /**
- * Committed history in Postgres. It is read at the first request, and then kept up to date in memory by events: a hash
- * for each day, and the leaves of the last two days one by one, so that a new row costs no query. What an event does
- * not specify is read again at the next request.
+ * The hash tree of all statements in Postgres, which nodes compare to find out whether they are missing rows. Each statement is a
+ * leaf, and each UTC day has a hash of its leaves.
+ *
+ * The tree is loaded on first use and then cached. For older days we only keep the hash. From yesterday on we keep the individual
+ * leaves, so that a new row can be added without a query. If a table event doesn't say exactly what changed, the affected days are
+ * marked as stale and reloaded on the next request.
  */
 export class PostgresPriceHistory implements PriceHistory {
   newestObservedMs: number | undefined
   readonly #clock: Clock
   readonly #options: NetworkDatabaseOptions
   readonly #pool: ConnectionPool
-  /** Days before {@link #leavesFrom}. */
-  readonly #days = new Map<UtcDay, UtcDayHash>()
-  /** From {@link #leavesFrom} on, in ascending order of id. */
-  #leaves: readonly DatedLeaf[] = []
-  #fromDay = Number.POSITIVE_INFINITY
-  #leavesFrom = Number.POSITIVE_INFINITY
-  /** What must be read before the next answer. */
-  #stale: Days | undefined
-  /** From when on everything must be read again, on the monotonic clock. */
-  #rereadAtMs = Number.NEGATIVE_INFINITY
-  #isReading = false
-  /** So that concurrent requests cause one read. */
-  readonly #inTurn = createSerialQueue()
-  readonly #answers = new RecentMap<string, readonly UtcDayHash[]>({ limit: ANSWERS_LIMIT })
+  /** The oldest day that the cache covers. */
+  #firstCachedDay = Number.POSITIVE_INFINITY
+  /** The first day whose leaves are cached individually. */
+  #firstLeafDay = Number.POSITIVE_INFINITY
+  /** The hashes of the days before `#firstLeafDay`. */
+  readonly #dayHashes = new Map<UtcDay, UtcDayHash>()
+  /** The leaves from `#firstLeafDay` on, in ascending order of id. */
+  #recentLeaves: readonly DatedLeaf[] = []
+  /** The days that must be reloaded before the next response. */
+  #staleDays: DayRange | undefined
+  /** When the whole cache expires, on the monotonic clock. */
+  #expiresAtMs = Number.NEGATIVE_INFINITY
+  #isLoading = false
+  /** Refreshes run one at a time, so that concurrent requests cause only one load. */
+  readonly #enqueueRefresh = createSerialQueue()
+  readonly #resultsByRange = new RecentMap<string, readonly UtcDayHash[]>({ limit: MAX_CACHED_RANGES })
 
   constructor(components: Pick<Components, 'clock' | 'counters' | 'logger'>, options: NetworkDatabaseOptions) {
     this.#clock = components.clock
@@ -72,31 +91,37 @@ export class PostgresPriceHistory implements PriceHistory {
   }
 
   async readDays(range: HistoryRange): Promise<readonly UtcDayHash[]> {
-    await this.#inTurn(() => this.#refresh(range))
-    const days = this.#daysIn(range)
-    const last = getUtcDay(range.untilMs)
-    if (!this.#isCutOff(range)) return days
-    // Only the whole day's hash is known.
-    const cut = await this.#query({ fromDay: last, untilMs: range.untilMs }, last + 1)
-    return [...days.filter(({ day }) => day < last), ...cut.days]
+    await this.#enqueueRefresh(() => this.#refresh(range))
+    const days = this.#computeDayHashes(range)
+    if (!this.#endsInsideHashedDay(range)) return days
+
+    // The cached hash covers the whole last day, but the range includes only some of it.
+    const lastDay = getUtcDay(range.untilMs)
+    const partial = await this.#queryDays({ fromDay: lastDay, untilMs: range.untilMs }, lastDay + 1)
+    return [...days.filter(({ day }) => day < lastDay), ...partial.days]
   }
 
   getCachedDays(range: HistoryRange): readonly UtcDayHash[] | undefined {
-    const isKnown = this.#stale === undefined && !this.#isReading && !this.#isOutdated(range)
-    return isKnown && !this.#isCutOff(range) ? this.#daysIn(range) : undefined
+    const isFresh = this.#staleDays === undefined && !this.#isLoading && !this.#needsFullLoad(range)
+    if (!isFresh || this.#endsInsideHashedDay(range)) return undefined
+    return this.#computeDayHashes(range)
   }
 
-  /** Keeps the history in memory up to date with the table. */
+  /** Updates the cache after a change to the table. */
   handle(event: TableEvent): void {
     if (event.kind === 'server') {
-      this.#rereadAtMs = Number.NEGATIVE_INFINITY
+      this.#expireCache()
       return
     }
     for (const { attestation } of event.rows) {
-      if (attestation === undefined) this.#touchRecent()
-      else if (event.kind === 'committed') this.#add(attestation.id, attestation.statement.observedAt)
-      // All statements of its slot may be disputed now; they are of one round.
-      else this.#touchRound(attestation.statement.round)
+      if (attestation === undefined) {
+        this.#markRecentDaysStale()
+      } else if (event.kind === 'committed') {
+        this.#addLeaf(attestation.id, attestation.statement.observedAt)
+      } else {
+        // Every statement in this row's slot may now be disputed, and they all belong to the same round.
+        this.#markRoundStale(attestation.statement.round)
+      }
     }
   }
 
@@ -106,167 +131,189 @@ export class PostgresPriceHistory implements PriceHistory {
     { after, limit }: { readonly after?: StatementId | undefined; readonly limit: number },
   ): Promise<readonly HistoryLeaf[]> {
     if (!rangeIncludesDay(range, day)) return []
-    const within = this.#within(getUtcDayStartMs(day), Math.min(getUtcDayStartMs(day) + DAY_MS, range.untilMs))
-    const select = `-- name: history_leaves
-      SELECT id, disputed
-      FROM (${SELECT_LEAVES}) AS leaves
-      WHERE id COLLATE "C" > $6
-      ORDER BY id COLLATE "C"
-      LIMIT $7`
-    return this.#pool.query<HistoryLeaf>(select, [...within, after ?? '', limit])
+    const startMs = getUtcDayStartMs(day)
+    const rangeParameters = this.#toRangeParameters(startMs, Math.min(startMs + DAY_MS, range.untilMs))
+    return this.#pool.query<HistoryLeaf>(READ_LEAVES_PAGE, [...rangeParameters, after ?? '', limit])
   }
 
   async readAttestations(ids: readonly StatementId[]): Promise<readonly Attestation[]> {
     if (ids.length === 0) return []
-    const select = `-- name: history_attestations
-      SELECT ${STORED_COLUMNS} FROM public.prices WHERE network = $1 AND id = ANY ($2::text[])
-      UNION ALL
-      SELECT ${STORED_COLUMNS} FROM public.equivocations WHERE network = $1 AND id = ANY ($2::text[])`
-    const records = await this.#pool.query<RowColumns>(select, [this.#options.network, ids])
-    const distinct = new Map(records.map((record) => [record.id, record]))
-    // A row that is no price cannot be proved to anybody.
-    return [...distinct.values()].flatMap((record) => parseStoredRow(record)?.attestation ?? [])
+    const records = await this.#pool.query<RowColumns>(READ_ATTESTATIONS, [this.#options.network, ids])
+    const recordsById = new Map(records.map((record) => [record.id, record]))
+
+    const attestations: Attestation[] = []
+    for (const record of recordsById.values()) {
+      const row = parseStoredRow(record)
+      // Invalid rows are skipped, because no peer would accept them.
+      if (row !== undefined) attestations.push(row.attestation)
+    }
+    return attestations
   }
 
-  /** Ends the connection, also while a query runs; idempotent. Later queries are rejected. */
+  /** Closes the connection, even while a query is running. Later queries fail. It is safe to call more than once. */
   close(): Promise<void> {
     return this.#pool.close()
   }
 
   async #refresh(range: HistoryRange): Promise<void> {
-    const stale = this.#stale
-    this.#stale = undefined
-    this.#isReading = true
+    const staleDays = this.#staleDays
+    this.#staleDays = undefined
+    this.#isLoading = true
     try {
-      if (this.#isOutdated(range)) await this.#readAll(range.fromDay)
-      else if (stale !== undefined) await this.#read(stale)
+      if (this.#needsFullLoad(range)) await this.#loadAll(range.fromDay)
+      else if (staleDays !== undefined) await this.#loadDays(staleDays)
     } catch (error) {
-      // The database that answers next may be another one.
-      this.#rereadAtMs = Number.NEGATIVE_INFINITY
+      // After an outage, we may be connected to a different server with different rows.
+      this.#expireCache()
       throw error
     } finally {
-      this.#isReading = false
+      this.#isLoading = false
     }
   }
 
-  async #readAll(fromDay: UtcDay): Promise<void> {
+  async #loadAll(fromDay: UtcDay): Promise<void> {
     const { monoMs, wallMs } = this.#clock.now()
-    // All before the read, since events can come during it.
-    this.#fromDay = Math.min(fromDay, this.#fromDay)
-    // Just after midnight peers still compare what ends yesterday.
-    this.#leavesFrom = getUtcDay(wallMs) - 1
-    this.#rereadAtMs = monoMs + REREAD_MS
-    await this.#read({ from: this.#fromDay, until: END_DAY })
+    // These fields are set before the query, because events can arrive while it runs.
+    this.#firstCachedDay = Math.min(fromDay, this.#firstCachedDay)
+    // Yesterday's leaves are kept because, just after midnight, peers still request ranges that end yesterday.
+    this.#firstLeafDay = getUtcDay(wallMs) - 1
+    this.#expiresAtMs = monoMs + RELOAD_INTERVAL_MS
+    await this.#loadDays({ from: this.#firstCachedDay, until: MAX_DAY })
   }
 
-  async #read({ from, until }: Days): Promise<void> {
-    const read = await this.#query(
-      { fromDay: from as UtcDay, untilMs: getUtcDayStartMs(until as UtcDay) },
-      this.#leavesFrom,
-    )
-    const isRead = (day: UtcDay): boolean => day >= from && day < until
-    for (const day of this.#days.keys()) if (isRead(day)) this.#days.delete(day)
-    for (const day of read.days) this.#days.set(day.day, day)
-    const others = this.#leaves.filter(({ observedMs }) => !isRead(getUtcDay(observedMs)))
-    this.#leaves = [...others, ...read.leaves].toSorted((a, b) => (a.id < b.id ? -1 : 1))
-    this.#answers.clear()
+  /** Replaces these days in the cache with what is in the database. */
+  async #loadDays({ from, until }: DayRange): Promise<void> {
+    const range = { fromDay: from as UtcDay, untilMs: getUtcDayStartMs(until as UtcDay) }
+    const loaded = await this.#queryDays(range, this.#firstLeafDay)
+    const isReplaced = (day: UtcDay): boolean => day >= from && day < until
+
+    for (const day of this.#dayHashes.keys()) {
+      if (isReplaced(day)) this.#dayHashes.delete(day)
+    }
+    for (const dayHash of loaded.days) this.#dayHashes.set(dayHash.day, dayHash)
+
+    const keptLeaves = this.#recentLeaves.filter(({ observedMs }) => !isReplaced(getUtcDay(observedMs)))
+    this.#recentLeaves = [...keptLeaves, ...loaded.leaves].toSorted((a, b) => (a.id < b.id ? -1 : 1))
+    this.#resultsByRange.clear()
   }
 
   /**
-   * Newest days first, a year in a statement; years without a row are skipped.
+   * Reads a range from the database. It goes backwards one year at a time, and skips years without rows.
    *
-   * @param leavesFrom - from this day on each leaf is read by itself, before it one hash a day
+   * @param firstLeafDay - days from this one on are returned as individual leaves, and earlier days as hashes
    */
-  async #query(
+  async #queryDays(
     { fromDay, untilMs }: HistoryRange,
-    leavesFrom: number,
+    firstLeafDay: number,
   ): Promise<{ days: UtcDayHash[]; leaves: DatedLeaf[] }> {
     const days: UtcDayHash[] = []
     const leaves: DatedLeaf[] = []
-    let endMs = untilMs
-    let lastDay = Math.min(getUtcDay(untilMs - 1), leavesFrom)
+    let chunkEndMs = untilMs
+    let chunkLastDay = Math.min(getUtcDay(untilMs - 1), firstLeafDay)
     for (;;) {
-      const firstDay = Math.max(fromDay, lastDay - DAYS_AT_ONCE + 1) as UtcDay
-      const rows = await this.#pool.query<HistoryDayRow>(READ_HISTORY_DAYS, [
-        ...this.#within(getUtcDayStartMs(firstDay), endMs),
-        leavesFrom,
-      ])
-      for (const { day, leaves: count, bytes, newest_ms: newest } of rows) {
+      const chunkFirstDay = Math.max(fromDay, chunkLastDay - DAYS_PER_QUERY + 1) as UtcDay
+      const chunkStartMs = getUtcDayStartMs(chunkFirstDay)
+      const values = [...this.#toRangeParameters(chunkStartMs, chunkEndMs), firstLeafDay]
+      const rows = await this.#pool.query<HistoryDayRow>(READ_HISTORY_DAYS, values)
+
+      for (const { day, leaves: leafCount, bytes, newest_ms: newestMs } of rows) {
         if (day === null || bytes === null) continue
-        if (day < leavesFrom) days.push({ day, hash: toHex(bytes), leaves: count })
-        else for (const leaf of decodeLeaves(day, bytes)) leaves.push(leaf)
-        if (newest !== null) this.newestObservedMs = Math.max(this.newestObservedMs ?? 0, Number(newest))
+        if (day < firstLeafDay) {
+          days.push({ day, hash: toHex(bytes), leaves: leafCount })
+        } else {
+          for (const leaf of decodeLeaves(day, bytes)) leaves.push(leaf)
+        }
+        if (newestMs !== null) this.newestObservedMs = Math.max(this.newestObservedMs ?? 0, Number(newestMs))
       }
-      const previous = rows[0]?.previous_ms ?? null
-      if (previous === null || getUtcDay(Number(previous)) < fromDay) return { days, leaves }
-      lastDay = getUtcDay(Number(previous))
-      endMs = getUtcDayStartMs(firstDay)
+
+      // The next chunk ends with the newest row before this chunk.
+      const previousMs = rows[0]?.previous_ms ?? null
+      if (previousMs === null) break
+      chunkLastDay = getUtcDay(Number(previousMs))
+      if (chunkLastDay < fromDay) break
+      chunkEndMs = chunkStartMs
     }
+    return { days, leaves }
   }
 
-  #within(fromMs: number, untilMs: number): readonly unknown[] {
+  /** Returns the parameters $1 to $5 of {@link SELECT_LEAVES}. */
+  #toRangeParameters(fromMs: number, untilMs: number): readonly unknown[] {
     const { network, intervalMs } = this.#options
     return [network, fromMs, untilMs, getRoundAt(fromMs, intervalMs), getRoundAt(untilMs, intervalMs)]
   }
 
-  #isOutdated({ fromDay }: HistoryRange): boolean {
-    return fromDay < this.#fromDay || this.#clock.now().monoMs >= this.#rereadAtMs
+  #needsFullLoad({ fromDay }: HistoryRange): boolean {
+    return fromDay < this.#firstCachedDay || this.#clock.now().monoMs >= this.#expiresAtMs
   }
 
-  /** Whether the range ends within a day whose leaves are not in memory. */
-  #isCutOff({ fromDay, untilMs }: HistoryRange): boolean {
-    const last = getUtcDay(untilMs)
-    return last >= fromDay && last < this.#leavesFrom && getUtcDayStartMs(last) < untilMs
+  /** Whether the range ends in the middle of a day for which we only have the hash. */
+  #endsInsideHashedDay({ fromDay, untilMs }: HistoryRange): boolean {
+    const lastDay = getUtcDay(untilMs)
+    const endsAtMidnight = getUtcDayStartMs(lastDay) === untilMs
+    return !endsAtMidnight && lastDay >= fromDay && lastDay < this.#firstLeafDay
   }
 
-  #daysIn(range: HistoryRange): readonly UtcDayHash[] {
+  /** Computes the hashes for a range from the cache. */
+  #computeDayHashes(range: HistoryRange): readonly UtcDayHash[] {
     const key = `${range.fromDay} ${range.untilMs}`
-    const known = this.#answers.get(key)
-    if (known !== undefined) return known
-    const leaves = this.#leaves.filter(({ observedMs }) => observedMs < range.untilMs)
-    const recent = Array.from(
-      Map.groupBy(leaves, ({ observedMs }) => getUtcDay(observedMs)),
-      ([day, own]): UtcDayHash => ({ day, hash: hashOf(own), leaves: own.length }),
-    )
-    const days = [...this.#days.values(), ...recent]
-      .filter(({ day }) => rangeIncludesDay(range, day))
-      .toSorted((a, b) => a.day - b.day)
-    this.#answers.set(key, days)
+    const cached = this.#resultsByRange.get(key)
+    if (cached !== undefined) return cached
+
+    const allDays = [...this.#dayHashes.values()]
+    const leavesInRange = this.#recentLeaves.filter(({ observedMs }) => observedMs < range.untilMs)
+    const leavesByDay = Map.groupBy(leavesInRange, ({ observedMs }) => getUtcDay(observedMs))
+    for (const [day, leaves] of leavesByDay) allDays.push({ day, hash: hashLeaves(leaves), leaves: leaves.length })
+
+    const days = allDays.filter(({ day }) => rangeIncludesDay(range, day)).toSorted((a, b) => a.day - b.day)
+    this.#resultsByRange.set(key, days)
     return days
   }
 
-  #add(id: StatementId, observedMs: number): void {
+  #addLeaf(id: StatementId, observedMs: number): void {
     const day = getUtcDay(observedMs)
-    if (this.#isReading || day < this.#leavesFrom) return this.#touch({ from: day, until: day + 1 })
-    const place = this.#leaves.findLastIndex((leaf) => leaf.id < id) + 1
-    if (this.#leaves[place]?.id === id) return
-    this.#leaves = this.#leaves.toSpliced(place, 0, { id, disputed: false, observedMs })
-    this.#answers.clear()
-  }
-
-  /** Rows of others that this node does not know are of the last rounds: those before have attestations. */
-  #touchRecent(): void {
-    const fromMs = this.#clock.now().wallMs - DAY_MS - RECENT_ROUNDS * this.#options.intervalMs
-    this.#touch({ from: getUtcDay(Math.max(0, fromMs)), until: END_DAY })
-  }
-
-  #touchRound(round: Round): void {
-    const { intervalMs } = this.#options
-    this.#touch({ from: getUtcDay(round * intervalMs), until: getUtcDay((round + 1) * intervalMs - 1) + 1 })
-  }
-
-  /** Days may have changed. They are read again together with those between them. */
-  #touch({ from, until }: Days): void {
-    if (until <= this.#fromDay || from >= END_DAY) return
-    this.#stale = {
-      from: Math.max(this.#fromDay, Math.min(from, this.#stale?.from ?? from)),
-      until: Math.min(END_DAY, Math.max(until, this.#stale?.until ?? until)),
+    // A running load may overwrite the leaf, and a day's hash can't be updated without its leaves.
+    if (this.#isLoading || day < this.#firstLeafDay) {
+      this.#markStale({ from: day, until: day + 1 })
+      return
     }
+
+    const index = this.#recentLeaves.findLastIndex((leaf) => leaf.id < id) + 1
+    if (this.#recentLeaves[index]?.id === id) return
+    this.#recentLeaves = this.#recentLeaves.toSpliced(index, 0, { id, disputed: false, observedMs })
+    this.#resultsByRange.clear()
+  }
+
+  #expireCache(): void {
+    this.#expiresAtMs = Number.NEGATIVE_INFINITY
+  }
+
+  /** Handles a row that another node wrote and that we only know by id. Only recent rounds are reported without an attestation. */
+  #markRecentDaysStale(): void {
+    const fromMs = this.#clock.now().wallMs - DAY_MS - RECENT_ROUNDS * this.#options.intervalMs
+    this.#markStale({ from: getUtcDay(Math.max(0, fromMs)), until: MAX_DAY })
+  }
+
+  #markRoundStale(round: Round): void {
+    const { intervalMs } = this.#options
+    const firstDay = getUtcDay(round * intervalMs)
+    const lastDay = getUtcDay((round + 1) * intervalMs - 1)
+    this.#markStale({ from: firstDay, until: lastDay + 1 })
+  }
+
+  /** Only one stale range is tracked, so it grows to include any days between the old and the new range. */
+  #markStale({ from, until }: DayRange): void {
+    if (until <= this.#firstCachedDay || from >= MAX_DAY) return
+    const mergedFrom = Math.min(from, this.#staleDays?.from ?? from)
+    const mergedUntil = Math.max(until, this.#staleDays?.until ?? until)
+    this.#staleDays = { from: Math.max(this.#firstCachedDay, mergedFrom), until: Math.min(MAX_DAY, mergedUntil) }
   }
 }
 
-/** SHA-256 over the leaves: the id, then 1 in a disputed slot and else 0, in ascending order of id. */
-function hashOf(leaves: readonly HistoryLeaf[]): Hex {
-  const bytes = Buffer.from(leaves.map(({ id, disputed }) => id.slice(2) + (disputed ? '01' : '00')).join(''), 'hex')
-  return `0x${hash('sha256', bytes)}`
+/**
+ * Computes a day's hash in the same way as {@link READ_HISTORY_DAYS}: SHA-256 over each leaf's id, followed by a byte that is 1 if
+ * its slot is disputed and 0 otherwise. The leaves must be in ascending order of id.
+ */
+function hashLeaves(leaves: readonly HistoryLeaf[]): Hex {
+  const encodedLeaves = leaves.map(({ id, disputed }) => id.slice(2) + (disputed ? '01' : '00'))
+  return `0x${hash('sha256', Buffer.from(encodedLeaves.join(''), 'hex'))}`
 }

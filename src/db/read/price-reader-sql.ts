@@ -1,39 +1,47 @@
 import { ASSUMED_QUIET_PERIOD_MS, WRITE_MARGIN_MS } from '../../protocol/finality.ts'
 import { STORED_COLUMNS, sqlEpochMs, sqlTimestamp } from '../write/price-sql.ts'
 
-/**
- * SQL that reads prices of the network $1. An optional parameter that is null sets no condition. The statements are not
- * prepared by name, so that Postgres plans each for its parameters.
- */
+// This file contains the SQL for `PostgresPriceReader`. In every statement, $1 is the network, times are Unix milliseconds, and an
+// optional parameter that is null doesn't filter anything. The statements are deliberately not prepared, so that Postgres plans
+// each one for its actual parameters.
+//
+// The table's owner can drop its constraints, so the queries have to cope with invalid rows.
 
 /**
- * The columns of a `CommittedColumns`: those of `row`, and whether it counts for no price. A role that may read the table
- * `prices` alone finds no row excluded.
+ * The columns of a stored row, plus whether it is excluded from its round's price.
+ *
+ * @param table - the name or alias of the table to select from
+ * @param checkExclusions - if false, `excluded` is always false, and the query only needs access to the table `prices`
  */
-const committedColumns = (row: string, mayReadAll: boolean): string => `
-  ${STORED_COLUMNS},
-  ${mayReadAll ? `EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = ${row}.id)` : 'false'} AS excluded`
+function selectPriceColumns(table: string, checkExclusions: boolean): string {
+  const isExcluded = `EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = ${table}.id)`
+  return `${STORED_COLUMNS}, ${checkExclusions ? isExcluded : 'false'} AS excluded`
+}
 
 /**
- * The owner of the table can remove its constraints. Rows with a time or id that no cursor can contain are left out:
- * they would end the list before the valid rows after them. Without the CASE, Postgres would expect hardly any row to
- * match, and sort the whole table instead of using the index.
+ * Excludes rows whose time or id can't be represented in a pagination cursor, because the list would end at such a row. The CASE
+ * hides the condition from the planner. Otherwise it would expect hardly any rows to match, and sort the whole table instead of
+ * using the index.
  */
-const HAS_PLACE = `
+const FITS_IN_CURSOR = `
   CASE
     WHEN observed_time BETWEEN 'epoch' AND '275760-09-13T00:00:00Z'
     THEN observed_time = date_trunc('milliseconds', observed_time) AND id ~ '^0x[0-9a-f]{64}$'
   END`
-const IS_PAIR = `pair ~ '^[A-Z0-9]{1,16}-[A-Z0-9]{1,16}$'`
 
-/** Invalid prices must not change a median: to Postgres, NaN is larger than all numbers. */
-const IS_PRICE = `CASE WHEN price > 0 AND price < 1e18 THEN jsonb_typeof(sign_data) = 'array' END`
+const IS_VALID_PAIR = `pair ~ '^[A-Z0-9]{1,16}-[A-Z0-9]{1,16}$'`
+
+/** Keeps invalid prices from shifting a median. This also excludes NaN, which Postgres sorts above all numbers. */
+const IS_VALID_PRICE = `CASE WHEN price > 0 AND price < 1e18 THEN jsonb_typeof(sign_data) = 'array' END`
+
+/** An invalid row may have a source that is megabytes long, and comparing such strings takes Postgres seconds. */
+const HAS_SHORT_SOURCE = `octet_length(source) <= 64`
 
 /**
- * A row of a future round is false, and would hide all valid ones until then. The clocks of a database and its nodes differ
- * by less than an hour.
+ * The newest round that can have started, allowing an hour of clock skew between the database and the nodes. A row for a later round
+ * is invalid, and would hide all valid rows by always being the newest.
  */
-const HAS_BEGUN = `(
+const MAX_STARTED_ROUND = `(
   SELECT floor((extract(epoch FROM now()) + 3600) / interval_seconds)::bigint
   FROM public.networks
   WHERE networks.network = $1
@@ -43,8 +51,8 @@ const HAS_BEGUN = `(
  * The first round that is not final. A database that has not been migrated to release 1.0 has no view `price_finality` and
  * doesn't know the quiet period, so the default is assumed.
  */
-function selectFirstOpenRound(hasFinality: boolean): string {
-  if (hasFinality) return '(SELECT first_open_round FROM public.price_finality WHERE price_finality.network = $1)'
+function selectFirstOpenRound(hasFinalityView: boolean): string {
+  if (hasFinalityView) return '(SELECT first_open_round FROM public.price_finality WHERE price_finality.network = $1)'
   const delaySeconds = (ASSUMED_QUIET_PERIOD_MS + WRITE_MARGIN_MS) / 1_000
   return `(
     SELECT floor((extract(epoch FROM now()) - ${delaySeconds}) / interval_seconds) - 1
@@ -53,12 +61,9 @@ function selectFirstOpenRound(hasFinality: boolean): string {
   )`
 }
 
-/** Comparing texts of megabytes, which a false row may have, takes Postgres seconds. */
-const HAS_SHORT_SOURCE = `octet_length(source) <= 64`
-
 /**
- * Every pair and source of the network, or of the pair $2: hops along prices_newest_of_feed, a few index look-ups
- * however many rows there are.
+ * A recursive CTE that lists every combination of pair and source (a feed), optionally only for the pair $2. It emulates a skip scan
+ * on the index `prices_newest_of_feed`, so it needs only a few lookups however many rows there are.
  */
 const FEEDS = `
 feeds AS (
@@ -75,7 +80,7 @@ feeds AS (
   CROSS JOIN LATERAL (
     SELECT pair, source
     FROM public.prices
-    -- Of a row comparison beside an equality Postgres would use the equality alone, and read the whole pair.
+    -- The two cases are separate because Postgres would ignore a row comparison next to an equality, and scan the whole pair.
     WHERE ${HAS_SHORT_SOURCE}
       AND network = $1
       AND (
@@ -87,7 +92,7 @@ feeds AS (
   ) AS next_feed
 )`
 
-/** All networks, by hops along an index; not from the table `networks`, which not every role may read. */
+/** Lists all networks with a skip scan on `prices`. It avoids the table `networks`, which not every role may read. */
 export const LIST_NETWORKS = `
 WITH RECURSIVE found AS (
   SELECT min(network) AS network FROM public.prices
@@ -100,18 +105,22 @@ SELECT network FROM found WHERE network IS NOT NULL`
 
 /** Whether the role may read more than `prices`. Roles created for release 0.1 only needed that table. */
 export const CAN_READ_ALL_TABLES = `
-SELECT bool_and(has_table_privilege('public.' || name, 'SELECT')) AS may
+SELECT bool_and(has_table_privilege('public.' || name, 'SELECT')) AS allowed
 FROM unnest('{equivocations,networks,undisputed_prices}'::text[]) AS name`
 
 /**
- * $2 pair, $3 from, $4 to, $5 proposer, $6 and $7 the time and id after which the page begins, $8 limit; times in
- * milliseconds. Each feed gives its newest rows in the order of the index, and the newest of those are the page.
+ * Reads a page of rows, newest first. It takes the newest rows of each feed in index order, and then the newest of all those.
+ *
+ * - $2: the pair
+ * - $3, $4: the range of observation times, excluding the end
+ * - $5: the proposer
+ * - $6, $7: the time and id of the previous page's last row
+ * - $8: the limit
  */
-export const buildPricesQuery = (
-  mayReadAll: boolean,
-): string => `-- name: ${mayReadAll ? 'read_prices' : 'read_prices_alone'}
+export function buildPricesQuery(checkExclusions: boolean): string {
+  return `-- name: ${checkExclusions ? 'read_prices' : 'read_prices_alone'}
 WITH RECURSIVE ${FEEDS}
-SELECT ${committedColumns('page', mayReadAll)}
+SELECT ${selectPriceColumns('page', checkExclusions)}
 FROM (
   SELECT newest.*
   FROM feeds
@@ -121,7 +130,7 @@ FROM (
     WHERE prices.network = $1
       AND prices.pair = feeds.pair
       AND prices.source = feeds.source
-      AND ${HAS_PLACE}
+      AND ${FITS_IN_CURSOR}
       AND ($3::bigint IS NULL OR observed_time >= ${sqlTimestamp('$3')})
       AND ($4::bigint IS NULL OR observed_time < ${sqlTimestamp('$4')})
       AND ($5::text IS NULL OR first_signer = $5)
@@ -135,8 +144,9 @@ FROM (
   LIMIT $8
 ) AS page
 ORDER BY observed_time DESC, id`
+}
 
-/** $2 the first digits of ids, $3 and $4 bounds within which all of them are; at most three. */
+/** Finds up to three ids that start with $2. $3 and $4 are the bounds from {@link getPrefixBounds}, which let it use the index. */
 export const FIND_IDS = `-- name: find_ids
 SELECT id
 FROM public.prices
@@ -145,35 +155,44 @@ ORDER BY id
 LIMIT 3`
 
 /**
- * Bounds of the ids that begin with these digits, in the collation of any language: the index of the primary key has that
- * of the database. They differ in a decimal digit, since letters can sort as one: in Danish, aa comes after z.
+ * Returns a range that contains all ids with this prefix, whatever the collation of the database and its index.
+ *
+ * The bounds end at the prefix's last decimal digit, because some languages sort a sequence of letters as a single letter. In Danish,
+ * for example, "aa" comes after "z".
  */
-export function getPrefixBounds(digits: string): readonly [from: string, to: string] {
-  const [, before = '', last = ''] = /^(.*)(\d)/.exec(digits) ?? []
-  return [`${before}${last}`, `${before}${(Number(last) + 1).toString(16)}`]
+export function getPrefixBounds(prefix: string): readonly [from: string, to: string] {
+  const { head = '', lastDigit = '' } = /^(?<head>.*)(?<lastDigit>\d)/.exec(prefix)?.groups ?? {}
+  const nextDigit = (Number(lastDigit) + 1).toString(16)
+  return [head + lastDigit, head + nextDigit]
 }
 
-/** $2 ids. The prices of rounds are known not to be excluded, and need no more than the table `prices`. */
-export const buildPricesByIdsQuery = (
-  mayReadAll: boolean,
-): string => `-- name: ${mayReadAll ? 'read_prices_of' : 'read_prices_of_rounds'}
-SELECT ${committedColumns('prices', mayReadAll)}
+/** Reads the rows whose ids are in $2, oldest first. */
+export function buildPricesByIdsQuery(checkExclusions: boolean): string {
+  return `-- name: ${checkExclusions ? 'read_prices_of' : 'read_prices_of_rounds'}
+SELECT ${selectPriceColumns('prices', checkExclusions)}
 FROM public.prices
 WHERE id = ANY ($2::text[]) AND network = $1
 ORDER BY observed_time, id`
+}
 
 /**
- * What was written since an earlier look, and for some time before it: a row has the time at which its transaction began,
- * and is visible when that ends. $2 is the time of that look on the clock of the database, null for the first one, and $3
- * how many milliseconds ago it was, since another server has another clock. $1 is null for all networks.
+ * Lists the rows that were written since the previous poll. It looks back two more minutes, because a row's `created_time` is when its
+ * transaction started, but the row only becomes visible when that transaction commits.
+ *
+ * - $1: the network, or null for all networks
+ * - $2: the database's time at the previous poll, or null for the first poll
+ * - $3: the milliseconds since that poll. This covers a failover to a server with a different clock.
  */
-export const buildChangesQuery = (mayReadAll: boolean): string => `-- name: find_changes
+export function buildChangesQuery(canReadAllTables: boolean): string {
+  const disputed = canReadAllTables ? selectRecentRows('equivocations') : `'[]'::json`
+  return `-- name: find_changes
 SELECT
   ${sqlEpochMs('now()')}::float8 AS "nowMs",
-  ${writtenTo('prices')} AS written,
-  ${mayReadAll ? writtenTo('equivocations') : `'[]'::json`} AS disputed`
+  ${selectRecentRows('prices')} AS written,
+  ${disputed} AS disputed`
+}
 
-function writtenTo(table: string): string {
+function selectRecentRows(table: string): string {
   return `(
     SELECT coalesce(
       json_agg(
@@ -189,16 +208,17 @@ function writtenTo(table: string): string {
 }
 
 /**
- * The undisputed proposals of the rounds in `places`, null when there are none, and their exact median: times 0.5,
- * because numeric division rounds.
+ * Returns the undisputed proposals and their median for each round in the CTE `selected_rounds`. Both are null for a round without any.
+ * The median multiplies by 0.5 instead of dividing by 2, because numeric division rounds its result.
  */
-const selectRoundsOfPlaces = (hasFinality: boolean): string => `
+function selectRoundDetails(hasFinalityView: boolean): string {
+  return `
 SELECT
-  place.pair,
-  place.round,
-  place.round < ${selectFirstOpenRound(hasFinality)} AS final,
+  selected.pair,
+  selected.round,
+  selected.round < ${selectFirstOpenRound(hasFinalityView)} AS final,
   in_round.*
-FROM places AS place
+FROM selected_rounds AS selected
 CROSS JOIN LATERAL (
   SELECT
     trim_scale(
@@ -210,26 +230,31 @@ CROSS JOIN LATERAL (
     ) AS proposals
   FROM public.undisputed_prices
   WHERE undisputed_prices.network = $1
-    AND undisputed_prices.pair = place.pair
-    AND undisputed_prices.round = place.round
-    AND ${IS_PRICE}
+    AND undisputed_prices.pair = selected.pair
+    AND undisputed_prices.round = selected.round
+    AND ${IS_VALID_PRICE}
 ) AS in_round`
+}
 
 /**
- * $2 pair, $3 and $4 the round and pair after which the page begins, $5 limit. A round without a price takes a place of the
- * page, so that paging goes on after it.
+ * Reads a page of rounds, newest first. Rounds without a price are included, so that pagination can continue past them.
+ *
+ * - $2: the pair
+ * - $3, $4: the round and pair of the previous page's last entry
+ * - $5: the limit
  */
-export const buildRoundsQuery = (hasFinality: boolean): string => `-- name: read_rounds
+export function buildRoundsQuery(hasFinalityView: boolean): string {
+  return `-- name: read_rounds
 WITH RECURSIVE ${FEEDS},
-places AS (
+selected_rounds AS (
   SELECT pairs.pair, newest.round
-  FROM (SELECT DISTINCT pair FROM feeds WHERE ${IS_PAIR}) AS pairs
+  FROM (SELECT DISTINCT pair FROM feeds WHERE ${IS_VALID_PAIR}) AS pairs
   CROSS JOIN LATERAL (
     SELECT DISTINCT prices.round
     FROM public.prices
     WHERE prices.network = $1
       AND prices.pair = pairs.pair
-      AND prices.round BETWEEN 0 AND ${HAS_BEGUN}
+      AND prices.round BETWEEN 0 AND ${MAX_STARTED_ROUND}
       AND ($3::bigint IS NULL OR (prices.round <= $3 AND (prices.round < $3 OR pairs.pair > $4::text)))
     ORDER BY prices.round DESC
     LIMIT $5
@@ -237,37 +262,46 @@ places AS (
   ORDER BY newest.round DESC, pairs.pair
   LIMIT $5
 )
-${selectRoundsOfPlaces(hasFinality)}
-ORDER BY place.round DESC, place.pair`
+${selectRoundDetails(hasFinalityView)}
+ORDER BY selected.round DESC, selected.pair`
+}
 
 /**
- * $2 pair, $3 a time in milliseconds. The rounds around it that have a price: the newest two up to its own round, in which
- * the price may be observed later, and the next one.
+ * Finds the rounds with a price for the pair $2 around the time $3. It returns the first round after that time, and the last two up to
+ * it. Two are needed because the price of the round that contains the time may have been observed after it.
  */
-export const buildRoundsAtTimeQuery = (hasFinality: boolean): string => `-- name: find_rounds_at
+export function buildRoundsAtTimeQuery(hasFinalityView: boolean): string {
+  return `-- name: find_rounds_at
 SELECT
   interval_seconds * 1000 AS interval_ms,
-  own.round < ${selectFirstOpenRound(hasFinality)} AS final,
-  -- Clocks differ.
+  at_time.round < ${selectFirstOpenRound(hasFinalityView)} AS final,
+  -- The extra minute allows for clock skew.
   ${sqlTimestamp('$3')} > now() + interval '1 minute' AS future,
   ARRAY(
     SELECT DISTINCT round
     FROM public.undisputed_prices
-    WHERE network = $1 AND pair = $2 AND round <= least(own.round, ${HAS_BEGUN}) AND ${IS_PRICE}
+    WHERE network = $1 AND pair = $2 AND round <= least(at_time.round, ${MAX_STARTED_ROUND}) AND ${IS_VALID_PRICE}
     ORDER BY round DESC
     LIMIT 2
   ) || ARRAY(
     SELECT round
     FROM public.undisputed_prices
-    WHERE network = $1 AND pair = $2 AND round > own.round AND round <= ${HAS_BEGUN} AND ${IS_PRICE}
+    WHERE network = $1 AND pair = $2 AND round > at_time.round AND round <= ${MAX_STARTED_ROUND} AND ${IS_VALID_PRICE}
     ORDER BY round
     LIMIT 1
   ) AS rounds
 FROM public.networks
-CROSS JOIN LATERAL (SELECT floor($3::bigint / (interval_seconds * 1000))::bigint AS round) AS own
+CROSS JOIN LATERAL (SELECT floor($3::bigint / (interval_seconds * 1000))::bigint AS round) AS at_time
 WHERE networks.network = $1`
+}
 
-/** $2 time zone, $3 pair, $4 first day, $5 the day after the last one. The last year of these days. */
+/**
+ * Reads daily prices, newest first. It returns at most the last 366 days of the range, and none after today.
+ *
+ * - $2: the time zone
+ * - $3: the pair
+ * - $4, $5: the range of days, excluding the end
+ */
 export const READ_DAYS = `-- name: read_days
 SELECT
   pair,
@@ -290,26 +324,29 @@ WHERE network = $1
   AND day >= least($5::date, (now() AT TIME ZONE $2)::date + 1) - 366
 ORDER BY day DESC, pair`
 
-/** The same for the hours from $6 to $7 of each day. */
+/** Like {@link READ_DAYS}, but only for the rounds between the times $6 and $7 of each day. */
 export const READ_HOURS = READ_DAYS.replace('read_days', 'read_hours').replace(
   '($2::text)',
   '($2::text, $6::time, $7::time)',
 )
 
-/** $2 pairs, $3 the round of each. */
-export const buildGivenRoundsQuery = (hasFinality: boolean): string => `-- name: read_rounds_of
-WITH places AS (
+/** Reads specific rounds, oldest first. $2 and $3 are parallel arrays of pairs and round numbers. */
+export function buildGivenRoundsQuery(hasFinalityView: boolean): string {
+  return `-- name: read_rounds_of
+WITH selected_rounds AS (
   SELECT DISTINCT pair, round
   FROM unnest($2::text[], $3::bigint[]) AS requested (pair, round)
-  WHERE round <= ${HAS_BEGUN}
+  WHERE round <= ${MAX_STARTED_ROUND}
 )
-${selectRoundsOfPlaces(hasFinality)}
-ORDER BY place.round, place.pair`
+${selectRoundDetails(hasFinalityView)}
+ORDER BY selected.round, selected.pair`
+}
 
-/** $2 pair. The newest round of each pair that has an undisputed price, with all its rows. */
-export const buildLatestRoundsQuery = (hasFinality: boolean): string => `-- name: read_latest
+/** Reads each pair's newest round that has an undisputed price, with all of its rows. $2 optionally selects one pair. */
+export function buildLatestRoundsQuery(hasFinalityView: boolean): string {
+  return `-- name: read_latest
 WITH RECURSIVE ${FEEDS},
-places AS (
+selected_rounds AS (
   SELECT pairs.pair, row.round
   FROM (SELECT DISTINCT pair FROM feeds) AS pairs
   CROSS JOIN LATERAL (
@@ -317,8 +354,8 @@ places AS (
     FROM public.undisputed_prices
     WHERE undisputed_prices.network = $1
       AND undisputed_prices.pair = pairs.pair
-      AND undisputed_prices.round <= ${HAS_BEGUN}
-      AND ${IS_PRICE}
+      AND undisputed_prices.round <= ${MAX_STARTED_ROUND}
+      AND ${IS_VALID_PRICE}
     ORDER BY undisputed_prices.round DESC
     LIMIT 1
   ) AS row
@@ -334,5 +371,6 @@ SELECT rounds.*, ARRAY(
     ORDER BY observed_time DESC, id
   ) AS row
 ) AS rows
-FROM (${selectRoundsOfPlaces(hasFinality)}) AS rounds
+FROM (${selectRoundDetails(hasFinalityView)}) AS rounds
 ORDER BY pair`
+}

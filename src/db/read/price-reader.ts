@@ -2,18 +2,45 @@ import type { DailyHours } from '../../lib/time.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { Round, StatementId } from '../../protocol/statement.ts'
 import type { StoredRow } from '../write/stored-row.ts'
-import type { PostgresPriceReader } from './postgres-price-reader.ts'
+import type { SignedDayReader } from './signed-day-reader.ts'
 
-/** Reads the committed prices of one network. The other types in this file are its questions and answers. */
-export type PriceReader = Omit<PostgresPriceReader, 'close'>
+/**
+ * Reads the committed prices of one network, and the signed days that prove them. Every method throws a `TableUnavailableError` if
+ * the database is unavailable.
+ *
+ * In this file, all points in time are Unix timestamps in milliseconds, and prices of type `string` are exact decimals.
+ */
+export interface PriceReader extends Pick<SignedDayReader, keyof SignedDayReader> {
+  /** Returns a page of rows, most recently observed first. */
+  listPrices(query: PriceQuery): Promise<PricePage>
+  findPrice(id: StatementId): Promise<CommittedRow | undefined>
+  /** Returns the rows with these ids, oldest first. Unknown ids are skipped. */
+  getPricesByIds(ids: readonly StatementId[]): Promise<readonly CommittedRow[]>
+  /** Returns up to three ids that start with the prefix, in ascending order. The prefix must be in lower case. */
+  findIdsByPrefix(prefix: string): Promise<readonly StatementId[]>
+  /** Returns the rows that were written since the previous poll, or just now if there was none. */
+  readChanges(since?: PreviousPoll): Promise<TableChanges>
+  /** Returns a page of rounds, newest first. */
+  listRounds(query: RoundQuery): Promise<RoundPage>
+  /** Returns the given rounds, oldest first. Rounds without a price are skipped. */
+  getRounds(rounds: readonly RoundPosition[]): Promise<readonly CommittedRound[]>
+  getPriceAt(query: PriceAtTimeQuery): Promise<PriceAtTime>
+  /** Returns every day in the range up to today, newest first and then in ascending order of pair. */
+  listDailyPrices(query: DayQuery): Promise<readonly DailyPrices[]>
+  /** Returns the newest round of each pair, in ascending order of pair. */
+  getLatestRounds(filter: Pick<PriceFilter, 'pair'>): Promise<readonly LatestRound[]>
+}
 
-/** A row of the table, and whether it counts for the price of its round. */
+/** A row of the table `prices`. */
 export interface CommittedRow extends StoredRow {
-  /** It counts for no price: another statement of its slot reached a quorum too, or it came too late for a signed day. */
+  /**
+   * Whether the row is ignored for the price of its round. Either another statement for its slot also reached a quorum, or the row
+   * arrived after its day was signed.
+   */
   readonly excluded: boolean
 }
 
-/** Where a page of prices ends: the next begins after it, in descending time and then ascending id. */
+/** The last row of a page. Rows are ordered by descending time, and then by ascending id. */
 export interface PricePosition {
   readonly observedAt: number
   readonly id: StatementId
@@ -25,133 +52,147 @@ export interface NetworkRound {
   readonly round: Round
 }
 
-/** Where a row belongs that was written to the table of prices or of equivocations. */
+/** Identifies a row that was written to `prices` or `equivocations`. */
 export interface WrittenRow extends NetworkRound {
   readonly id: StatementId
 }
 
-export interface TableChanges {
-  /** The clock of the database, milliseconds since the Unix epoch. */
+export interface PreviousPoll {
+  /** The `nowMs` that the poll returned. */
   readonly nowMs: number
-  /** Oldest first, with those of two minutes before the earlier look. */
+  /** How long ago the poll was, by the local clock. */
+  readonly agoMs: number
+}
+
+/** The result of a poll. Both lists are oldest first, and overlap with the previous poll by two minutes. */
+export interface TableChanges {
+  /** The current time on the database's clock. */
+  readonly nowMs: number
+  /** The new rows in `prices`. */
   readonly written: readonly WrittenRow[]
-  /** Statements whose slots other rows hold. */
+  /** The new rows in `equivocations`, whose slots were already taken by other statements. */
   readonly disputed: readonly WrittenRow[]
 }
 
 export interface PriceFilter {
   readonly pair?: string | undefined
-  /** Observed at or after, milliseconds since the Unix epoch. */
+  /** Selects prices that were observed at or after this time. */
   readonly fromMs?: number | undefined
-  /** Observed before, milliseconds since the Unix epoch. */
+  /** Selects prices that were observed before this time. */
   readonly toMs?: number | undefined
 }
 
 export interface PriceQuery extends PriceFilter {
   readonly proposer?: Address | undefined
+  /** The previous page's `next`. */
   readonly after?: PricePosition | undefined
   readonly limit: number
 }
 
 export interface PricePage {
-  /** Newest observed first. Invalid rows are left out, so a page can have fewer than `limit`. */
+  /** Invalid rows are skipped, so a page can be shorter than the limit even if it isn't the last one. */
   readonly prices: readonly CommittedRow[]
-  /** Undefined when there is nothing after this page. */
+  /** Undefined on the last page. */
   readonly next: PricePosition | undefined
 }
 
-/** Where a page of rounds ends: the next begins after it, in descending round and then ascending pair. */
+/** Identifies a round of a pair, for example the last one of a page. Pages are ordered by descending round, and then by pair. */
 export type RoundPosition = Omit<NetworkRound, 'network'>
 
 export interface RoundQuery {
   readonly pair?: string | undefined
+  /** The previous page's `next`. */
   readonly after?: RoundPosition | undefined
   readonly limit: number
 }
 
 export interface RoundPrice extends RoundPosition {
-  /** Exact decimal text: the middle price, or the mean of the two middle ones. */
+  /** The arithmetic median. With an even number of rows it is the mean of the middle two, so it can differ from `price`. */
   readonly median: string
   /**
-   * The price of the round: its median statement. It may change until the round is final, and later if a slot becomes
+   * The price of the round, which is its median row. It can change until the round is final, and afterwards only if a slot becomes
    * disputed.
    */
   readonly price: CommittedRow
-  /** Whether the collect window has ended: no further statement of the round can reach a quorum. */
+  /** Whether the time for signing and writing the round's rows has passed. */
   readonly isFinal: boolean
 }
 
-/** The price of a round, and the undisputed proposals that it follows from. */
+/** The price of a round, with the undisputed proposals from which it was chosen. */
 export interface CommittedRound extends RoundPrice {
-  /** Ascending by proposer; prices are decimal text. */
+  /** In ascending order of proposer. */
   readonly proposals: readonly { readonly proposer: Address; readonly price: string }[]
 }
 
 export interface RoundPage {
+  /** Rounds without a price are skipped, so a page can be shorter than the limit even if it isn't the last one. */
   readonly rounds: readonly CommittedRound[]
-  /** Undefined when there is nothing after this page. */
+  /** Undefined on the last page. */
   readonly next: RoundPosition | undefined
 }
 
-/** The newest round of a pair that has an undisputed row. */
+/** A pair's newest round that has an undisputed row. */
 export interface LatestRound extends RoundPrice {
-  /** Newest observed first; none is disputed. */
+  /** The round's undisputed rows, most recently observed first. */
   readonly prices: readonly CommittedRow[]
 }
 
 export interface PriceAtTimeQuery {
   readonly pair: string
-  /** Milliseconds since the Unix epoch. */
   readonly timeMs: number
-  /** An older price does not count, milliseconds. @default two rounds */
+  /**
+   * Prices that were observed longer than this before `timeMs` are ignored.
+   *
+   * @default the length of two rounds
+   */
   readonly maxAgeMs?: number | undefined
 }
 
-/** The price at a moment: the last one that was observed before or at it. */
+/** The price at a given time, which is the last one observed at or before that time. */
 export interface PriceAtTime extends PriceAtTimeQuery {
-  /** Undefined if the last price is too old, there is none, or the moment is in the future. */
+  /** Undefined if there is no earlier price, if that price is too old, or if the time is in the future. */
   readonly price: CommittedRound | undefined
   readonly isFuture: boolean
-  /** Whether no other price can become the last one: all rounds up to this moment are final. */
+  /** Whether all rounds up to this time are final, so that the result can no longer change. */
   readonly isFinal: boolean
   readonly maxAgeMs: number
-  /** When the last price before it and the first one after it were observed, if there are any. */
+  /** When the last price up to this time was observed, even if it is too old. */
   readonly beforeMs: number | undefined
+  /** When the first price after this time was observed. */
   readonly afterMs: number | undefined
 }
 
 export interface DayQuery {
-  /** @default all */
+  /** By default, all pairs are included. */
   readonly pair?: string | undefined
-  /** `UTC`, or the name of an IANA time zone. */
+  /** `UTC` or the name of an IANA time zone. */
   readonly timezone: string
-  /** Only the rounds that begin in these hours of each day. */
+  /** Includes only the rounds that start during these hours of each day. */
   readonly hours?: DailyHours | undefined
-  /** The first day, as 2026-01-31. @default that of the first price */
+  /** The first day, for example `2026-01-31`. The default is the day of the first price. */
   readonly from?: string | undefined
-  /** The day after the last one. @default tomorrow */
+  /** The day after the last one. The default is tomorrow. */
   readonly to?: string | undefined
 }
 
-/** The prices of a day, those of the rounds that begin in it, as the API returns them: exact decimal text. */
+/** A summary of the rounds that start on one day, in the form that the API returns. The prices are null if the day has none. */
 export type DailyPrices = {
   readonly pair: string
-  /** As 2026-01-31. */
+  /** For example `2026-01-31`. */
   readonly day: string
-  /** All are null for a day without a price. */
   readonly open: string | null
   readonly high: string | null
   readonly low: string | null
   readonly close: string | null
   readonly mean: string | null
-  /** Number of rounds with a price. */
+  /** The number of rounds with a price. */
   readonly rounds: number
-  /** Number of final rounds without a price. */
+  /** The number of final rounds without a price. */
   readonly missing: number
-  /** Whether all rounds of the day are final. */
+  /** Whether all of the day's rounds are final. */
   readonly final: boolean
-  /** The id of the statement with the last price. */
+  /** The id of the statement with the closing price. */
   readonly closeId: StatementId | null
-  /** Whether the signers have signed all rounds of the day. */
+  /** Whether all of the day's rounds are covered by signed days. */
   readonly signed: boolean
 }

@@ -1,6 +1,6 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { QueryResultRow } from 'pg'
-import { getErrorMessage } from '../../lib/errors.ts'
+import { InvalidDataError, getErrorMessage } from '../../lib/errors.ts'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { loadSecp256k1 } from '../../keys/native-secp256k1.ts'
 import { createSerialQueue } from '../../lib/async.ts'
@@ -37,93 +37,116 @@ import {
 import type { ConnectionPool } from '../connection/connection-pool.ts'
 import * as sql from '../write/day-sql.ts'
 
+/** This is enough for the newest record and those of the last eight days. */
+const MAX_CACHED_PROVING_DAYS = 16
+/** The pair roots are cached for two years of days. */
+const MAX_CACHED_PAIR_ROOTS = 732
+/** To find a day's pairs, Postgres has to scan all of its ids. A year has a million of them, so days are read in batches. */
+const DAYS_PER_PAIRS_QUERY = 100
+/** How many different warnings about invalid data are logged. */
+const MAX_WARNINGS = 100
+
 export interface ReaderContext {
   readonly logger: Logger
   readonly pool: ConnectionPool
   readonly network: string
-  /** Whether the role may read more than the table `prices`. Otherwise no row is `excluded`. */
+  /** Whether the role may read more than the table `prices`. If it can't, no row is marked as `excluded`. */
   readonly canReadAllTables: boolean
 }
 
+/** Selects the days that overlap a range of rounds. */
 interface SignedRoundsQuery {
   readonly pair: string
-  /** Days that have rounds from this one on. */
+  /** The first round of the range. */
   readonly from: Round
-  /** Days that have rounds before this one; Infinity for all. */
+  /** The first round after the range, or Infinity. */
   readonly before: number
-  /** How many days at most. */
+  /** The maximum number of days. */
   readonly limit: number
 }
 
-/** The prices of signed days as the API returns them: whoever has verified `signed` needs only hashes for them. */
+interface DayRecordsQuery {
+  readonly first: number
+  /** The last day, which is included. */
+  readonly last: number
+  readonly limit: number
+}
+
+/** The prices of signed days, as the API returns them. After checking the signatures in `signed`, a client only has to hash. */
 export interface SignedRoundsPage {
-  /** Newest first. Days whose rows are not those that were signed are left out. */
+  /** Newest first. Days whose rows don't match what was signed are skipped. */
   readonly days: readonly SignedRoundsOfDay[]
+  /** The signed records that prove the days. Each day refers to one by its index. */
   readonly signed: readonly SignedRecord[]
-  /** `before` of the next page; undefined when there is nothing after this one. */
+  /** The value of `before` for the next page, or undefined on the last page. */
   readonly next: Round | undefined
 }
 
 interface SignedRoundsOfDay extends Omit<ListedDay, 'others'> {
-  /** All of the day, in ascending order. */
+  /** All of the day's rounds, in ascending order. */
   readonly rounds: readonly SignedRound[]
 }
 
 interface SignedRound extends Pick<RoundContent, 'round' | 'ids'> {
-  readonly price: PriceMembers | null
+  /** The median statement, or null if the round has no price. */
+  readonly price: SignedPriceFields | null
 }
 
-/** The members of typed data that the round does not have. */
-interface PriceMembers extends Omit<PriceTypedData['message'], 'pair' | 'round'> {
+/** The signed fields of a statement, except for the pair and the round, which follow from the context. */
+interface SignedPriceFields extends Omit<PriceTypedData['message'], 'pair' | 'round'> {
   readonly proposer: Address
 }
+
+// These are the result rows of the queries in day-sql.ts.
 
 interface RecordRow {
   readonly day: DayNumber
   readonly record: unknown
-  /** Id and day of the record that proves it. */
-  readonly provenBy: DayRecordId
-  readonly provenOn: DayNumber
+  /** The id of the record whose signatures prove this one. */
+  readonly provingId: DayRecordId
+  /** The day of that record. */
+  readonly provingDay: DayNumber
 }
 
-/** The rounds of a pair in a day. */
-interface DayRow extends RecordRow {
+interface PairDayRow extends RecordRow {
   readonly id: DayRecordId
   readonly firstRound: Round
+  /** The rounds of the requested pair. */
   readonly rounds: readonly unknown[]
-  /** Of all pairs. */
+  /** The number of rounds of all pairs together. */
   readonly roundCount: number
+  /** Whether an older day also matches the query. */
   readonly hasNext: boolean
 }
 
-type ProvingRow = Parameters<typeof parseSignedDay>[1] & { readonly historyIds: readonly DayRecordId[] }
-type PriceOfDay = PriceMembers & { readonly id: StatementId }
+type ProvingDayRow = Parameters<typeof parseSignedDay>[1] & { readonly historyIds: readonly DayRecordId[] }
+type SignedPriceRow = SignedPriceFields & { readonly id: StatementId }
 
-/** The newest record, and those of the last eight days. */
-const PROVING_LIMIT = 16
-/** Two years. */
-const ROOTS_LIMIT = 732
-/** Days whose pairs are read at once: a year has a million ids beside them. */
-const PAIRS_PAGE = 100
-/** How many faults of the tables are logged, each once. */
-const REPORTED_LIMIT = 100
-
-/** Reads what proves the past prices of a network. What the role may not read is taken for missing. */
+/**
+ * Reads what is needed to prove a network's past prices: its versions, its signed days and their timestamps. A signed day is a record
+ * with a Merkle root of all of that day's prices, which the signers have signed.
+ *
+ * Tables that don't exist, or that the role may not read, are treated as empty.
+ */
 export class SignedDayReader {
   protected readonly context: ReaderContext
-  readonly #readable = new Set<sql.OptionalTable>()
-  readonly #reported = new Set<string>()
-  readonly #proving = new RecentMap<DayRecordId, ProvingDay>({ limit: PROVING_LIMIT })
-  /** Of all pairs in a day, so that one of them can be proven without the rounds of the others. */
-  readonly #roots = new RecentMap<DayRecordId, readonly Uint8Array[]>({ limit: ROOTS_LIMIT })
-  readonly #pairs = new Map<DayNumber, readonly string[]>()
-  readonly #inTurn = createSerialQueue()
+  readonly #readableTables = new Set<sql.OptionalTable>()
+  readonly #loggedWarnings = new Set<string>()
+  readonly #provingDays = new RecentMap<DayRecordId, ProvingDay>({ limit: MAX_CACHED_PROVING_DAYS })
+  /** The Merkle roots of all pairs in a day. With them, one pair can be proven without hashing the rounds of the others. */
+  readonly #pairRoots = new RecentMap<DayRecordId, readonly Uint8Array[]>({ limit: MAX_CACHED_PAIR_ROOTS })
+  readonly #pairsByDay = new Map<DayNumber, readonly string[]>()
+  readonly #enqueuePage = createSerialQueue()
 
   readonly timestamps: TimestampSource = {
-    listDays: async () =>
-      (await this.#askOf<{ day: DayNumber }>('day_stamps', sql.READ_TIMESTAMPED_DAYS)).map(({ day }) => day),
+    listDays: async () => {
+      const rows = await this.#queryIfReadable<{ day: DayNumber }>('day_stamps', sql.READ_TIMESTAMPED_DAYS)
+      return rows.map(({ day }) => day)
+    },
     read: async (day) => {
-      const [row] = await this.#askOf<{ text: string; token: Buffer }>('day_stamps', sql.READ_TIMESTAMP, [day])
+      const [row] = await this.#queryIfReadable<{ text: string; token: Buffer }>('day_stamps', sql.READ_TIMESTAMP, [
+        day,
+      ])
       return row && { text: row.text, token: row.token.toString('base64') }
     },
     readHistory: async () => {
@@ -132,178 +155,229 @@ export class SignedDayReader {
     },
   }
 
-  constructor(source: ReaderContext) {
-    this.context = source
+  constructor(context: ReaderContext) {
+    this.context = context
   }
 
-  /** The signed versions of the network as the HTTP API has them, oldest first. */
+  /** Returns the network's signed versions in the format of the HTTP API, oldest first. */
   listVersions(): Promise<readonly unknown[]> {
-    return this.#askOf('network_versions', sql.READ_NETWORK_VERSIONS)
+    return this.#queryIfReadable('network_versions', sql.READ_NETWORK_VERSIONS)
   }
 
-  /** What the record of its day says of a price; undefined if there is none, or it does not contain the price. */
+  /** Proves that a price is part of a signed day. Returns undefined if its day isn't signed or doesn't include it. */
   async findDayProof(price: Pick<Attestation, 'id' | 'statement'>): Promise<PriceDayProof | undefined> {
     const { pair, round } = price.statement
-    const [row] = await this.#read({ pair, from: round, before: round + 1, limit: 1 })
-    const proven = row && (await this.#prove(row))
-    const proof = proven && provePrice(price, proven)
-    const stamp = proof && (await findTimestamps([proof.record.day], this.timestamps)).get(proof.record.day)
-    return proof && stamp ? { ...proof, stamp } : proof
+    const [row] = await this.#readPairDays({ pair, from: round, before: round + 1, limit: 1 })
+    if (row === undefined) return undefined
+    const provenRounds = await this.#proveRounds(row)
+    if (provenRounds === undefined) return undefined
+    const proof = provePrice(price, provenRounds)
+    if (proof === undefined) return undefined
+
+    const { day } = proof.record
+    const timestamps = await findTimestamps([day], this.timestamps)
+    const timestamp = timestamps.get(day)
+    return timestamp === undefined ? proof : { ...proof, stamp: timestamp }
   }
 
-  /** The newest `limit` records of the days from `first` to `last`, both included, newest first, with what proves them. */
-  async listDayRecords({
-    first,
-    last,
-    limit,
-  }: Record<'first' | 'last' | 'limit', number>): Promise<readonly DayProof[]> {
+  /** Returns the newest records in a range of days, each with its proof, newest first. */
+  async listDayRecords({ first, last, limit }: DayRecordsQuery): Promise<readonly DayProof[]> {
+    const rows = await this.#queryIfReadable<RecordRow>('signed_days', sql.READ_RECORDS_OF_DAYS, [first, last, limit])
     const proofs: DayProof[] = []
-    for (const row of await this.#askOf<RecordRow>('signed_days', sql.READ_RECORDS_OF_DAYS, [first, last, limit])) {
+    for (const row of rows) {
       const proof = await this.#proveRecord(row)
       if (proof !== undefined) proofs.push(proof)
     }
     return proofs
   }
 
-  /** The price of each round of signed days. One page at a time is hashed, so that many do not delay the node. */
+  /** Returns the price of every round in a page of signed days. Pages are built one at a time, so hashing can't stall the node. */
   listSignedRounds(query: SignedRoundsQuery): Promise<SignedRoundsPage> {
-    return this.#inTurn(() => this.#readPage(query))
+    return this.#enqueuePage(() => this.#buildPage(query))
   }
 
-  /** All pairs that the network had on these signed days, also those that never had a price. */
+  /** Returns all pairs that the network had on any of these signed days, including pairs that never had a price. */
   async listSignedPairs(days: readonly DayNumber[]): Promise<readonly string[]> {
-    const unknown = days.filter((day) => !this.#pairs.has(day))
-    for (const page of splitIntoChunks(unknown, PAIRS_PAGE)) {
-      const rows = await this.#askOf<{ day: DayNumber; pairs: string[] }>('signed_days', sql.READ_PAIRS_OF_DAYS, [page])
-      for (const { day, pairs } of rows) this.#pairs.set(day, pairs)
+    const uncachedDays = days.filter((day) => !this.#pairsByDay.has(day))
+    for (const batch of splitIntoChunks(uncachedDays, DAYS_PER_PAIRS_QUERY)) {
+      type PairsRow = { day: DayNumber; pairs: string[] }
+      const rows = await this.#queryIfReadable<PairsRow>('signed_days', sql.READ_PAIRS_OF_DAYS, [batch])
+      for (const { day, pairs } of rows) this.#pairsByDay.set(day, pairs)
     }
-    return [...new Set(days.flatMap((day) => this.#pairs.get(day) ?? []))].toSorted()
+    const allPairs = new Set(days.flatMap((day) => this.#pairsByDay.get(day) ?? []))
+    return [...allPairs].toSorted()
   }
 
-  /** Runs a statement with these values after the network. */
+  /** Runs a statement with the network as $1, and `values` as the parameters after it. */
   protected query<R extends QueryResultRow>(text: string, values: readonly unknown[]): Promise<R[]> {
     return this.context.pool.query<R>(text, [this.context.network, ...values])
   }
 
-  protected warnOnce(fault: string): void {
-    if (this.#reported.size >= REPORTED_LIMIT || this.#reported.has(fault)) return
-    this.#reported.add(fault)
-    this.context.logger.warn(fault)
+  protected warnOnce(message: string): void {
+    if (this.#loggedWarnings.size >= MAX_WARNINGS || this.#loggedWarnings.has(message)) return
+    this.#loggedWarnings.add(message)
+    this.context.logger.warn(message)
   }
 
-  /** Whether the table exists and this role may read it. Only a yes is cached, because a node migrates after it has started. */
+  /** Whether the table exists and this role may read it. A negative result isn't cached, because a node migrates after it starts. */
   protected async canRead(table: sql.OptionalTable): Promise<boolean> {
-    if (!this.#readable.has(table) && !(await sql.canReadTable(this.context.pool, table))) return false
-    this.#readable.add(table)
-    return true
+    if (this.#readableTables.has(table)) return true
+    const isReadable = await sql.canReadTable(this.context.pool, table)
+    if (isReadable) this.#readableTables.add(table)
+    return isReadable
   }
 
   /** Returns no rows if the table can't be read. */
-  async #askOf<R extends QueryResultRow>(table: sql.OptionalTable, text: string, values: unknown[] = []): Promise<R[]> {
-    return (await this.canRead(table)) ? this.query<R>(text, values) : []
+  async #queryIfReadable<R extends QueryResultRow>(
+    table: sql.OptionalTable,
+    text: string,
+    values: unknown[] = [],
+  ): Promise<R[]> {
+    if (!(await this.canRead(table))) return []
+    return this.query<R>(text, values)
   }
 
-  async #readPage(query: SignedRoundsQuery): Promise<SignedRoundsPage> {
-    const rows = await this.#read(query)
-    let left = sql.MAX_ROUNDS_PER_PAGE
-    // Days whose other pairs have to be hashed, too, make a page shorter.
-    const page = rows.filter(({ id, rounds, roundCount }) => {
-      const isInPage = left > 0
-      left -= this.#roots.has(id) ? rounds.length : roundCount
-      return isInPage
-    })
-    const found: ProvenRounds[] = []
-    for (const row of page) {
-      const proven = await this.#prove(row)
-      if (proven !== undefined) found.push(proven)
-      await nextTurn()
+  async #buildPage(query: SignedRoundsQuery): Promise<SignedRoundsPage> {
+    const rows = await this.#readPairDays(query)
+    const pageRows = this.#limitHashingWork(rows)
+
+    const provenDays: ProvenRounds[] = []
+    for (const row of pageRows) {
+      const provenRounds = await this.#proveRounds(row)
+      if (provenRounds !== undefined) provenDays.push(provenRounds)
+      await yieldToEventLoop()
     }
-    const ids = found.flatMap(({ rounds }) => rounds.flatMap((round) => getMedianId(round.ids) ?? []))
-    const priceRows = ids.length === 0 ? [] : await this.query<PriceOfDay>(sql.READ_SIGNED_PRICES, [ids.join()])
-    const prices = new Map(priceRows.map((row) => [row.id, row]))
-    const signed = [...new Set(found.map(({ day }) => day.signed))]
+
+    const prices = await this.#readMedianPrices(provenDays)
+    const signed = [...new Set(provenDays.map(({ day }) => day.signed))]
     const days: SignedRoundsOfDay[] = []
-    for (const { rounds, pairPath, day } of found) {
+    for (const { rounds, pairPath, day } of provenDays) {
       const { record, historyPath } = day
       const signedBy = signed.indexOf(day.signed)
-      const priced = await this.#unlessDamaged(record.day, () => rounds.map((round) => this.#priceRound(round, prices)))
-      if (priced !== undefined) days.push({ record, historyPath, signedBy, pairPath, rounds: priced })
-      await nextTurn()
+      const signedRounds = await this.#skipIfInvalid(record.day, () =>
+        rounds.map((round) => this.#toSignedRound(round, prices)),
+      )
+      if (signedRounds !== undefined) days.push({ record, historyPath, signedBy, pairPath, rounds: signedRounds })
+      await yieldToEventLoop()
     }
-    const last = page.at(-1)
-    const hasNext = page.length < rows.length || last?.hasNext === true
-    return { days, signed, next: hasNext ? last?.firstRound : undefined }
+
+    const lastRow = pageRows.at(-1)
+    const hasNext = pageRows.length < rows.length || lastRow?.hasNext === true
+    return { days, signed, next: hasNext ? lastRow?.firstRound : undefined }
   }
 
-  #read({ pair, from, before, limit }: SignedRoundsQuery): Promise<readonly DayRow[]> {
+  /** Shortens a page to limit the number of rounds to hash. If a day's pair roots aren't cached, all of its pairs count. */
+  #limitHashingWork(rows: readonly PairDayRow[]): readonly PairDayRow[] {
+    const pageRows: PairDayRow[] = []
+    let roundsToHash = 0
+    for (const row of rows) {
+      if (roundsToHash >= sql.MAX_ROUNDS_PER_PAGE) break
+      pageRows.push(row)
+      roundsToHash += this.#pairRoots.has(row.id) ? row.rounds.length : row.roundCount
+    }
+    return pageRows
+  }
+
+  #readPairDays({ pair, from, before, limit }: SignedRoundsQuery): Promise<readonly PairDayRow[]> {
     const values = [pair, from, Math.min(before, Number.MAX_SAFE_INTEGER), limit]
-    return this.#askOf('signed_days', sql.READ_DAYS_OF_PAIR, values)
+    return this.#queryIfReadable('signed_days', sql.READ_DAYS_OF_PAIR, values)
   }
 
-  /** Undefined if the pair has no rounds that day, or the table is not what was signed. */
-  async #prove(row: DayRow): Promise<ProvenRounds | undefined> {
-    if (row.rounds.length === 0) return undefined
-    const proof = await this.#proveRecord(row)
-    if (proof === undefined) return undefined
-    return this.#unlessDamaged(row.day, async () => {
-      const rounds = parseRoundContents(row.rounds).toSorted((a, b) => a.round - b.round)
-      return proveRounds(rounds, this.#roots.get(row.id) ?? (await this.#readRoots(row, rounds, proof)), proof)
-    })
-  }
-
-  async #proveRecord({ record, provenBy, provenOn }: RecordRow): Promise<DayProof | undefined> {
-    return this.#unlessDamaged(provenOn, async () => {
-      return proveDay(parseDayRecord(record, this.context.network), await this.#provingDay(provenBy))
-    })
-  }
-
-  /** The roots of all pairs. @param rounds - of one of them */
-  async #readRoots(row: DayRow, rounds: readonly RoundContent[], { record }: DayProof): Promise<readonly Uint8Array[]> {
-    let roots = [computePairRoot(rounds)] as readonly Uint8Array[]
-    if (rounds.length < row.roundCount) {
-      const [all] = await this.query<{ readonly rounds: unknown }>(sql.READ_STORED_DAYS, [[row.day]])
-      roots = computePairRoots(parseRoundContents(all?.rounds))
+  async #readMedianPrices(days: readonly ProvenRounds[]): Promise<ReadonlyMap<StatementId, SignedPriceRow>> {
+    const medianIds: StatementId[] = []
+    for (const { rounds } of days) {
+      for (const { ids } of rounds) {
+        const medianId = getMedianId(ids)
+        if (medianId !== undefined) medianIds.push(medianId)
+      }
     }
-    if (toHex(computeMerkleRoot(roots)) !== record.prices) throw new Error('its rounds are not those that were signed')
-    this.#roots.set(row.id, roots)
-    return roots
+    if (medianIds.length === 0) return new Map()
+    const rows = await this.query<SignedPriceRow>(sql.READ_SIGNED_PRICES, [medianIds.join(',')])
+    return new Map(rows.map((row) => [row.id, row]))
   }
 
-  async #provingDay(id: DayRecordId): Promise<ProvingDay> {
-    const known = this.#proving.get(id)
-    if (known !== undefined) return known
-    const [row] = await this.query<ProvingRow>(sql.READ_PROVING_DAY, [id])
+  /** Returns undefined if the pair has no rounds on that day, or if the stored day doesn't match what was signed. */
+  async #proveRounds(row: PairDayRow): Promise<ProvenRounds | undefined> {
+    if (row.rounds.length === 0) return undefined
+    const dayProof = await this.#proveRecord(row)
+    if (dayProof === undefined) return undefined
+
+    return this.#skipIfInvalid(row.day, async () => {
+      const rounds = parseRoundContents(row.rounds).toSorted((a, b) => a.round - b.round)
+      const pairRoots = this.#pairRoots.get(row.id) ?? (await this.#loadPairRoots(row, rounds, dayProof))
+      return proveRounds(rounds, pairRoots, dayProof)
+    })
+  }
+
+  async #proveRecord(row: RecordRow): Promise<DayProof | undefined> {
+    return this.#skipIfInvalid(row.provingDay, async () => {
+      const record = parseDayRecord(row.record, this.context.network)
+      return proveDay(record, await this.#loadProvingDay(row.provingId))
+    })
+  }
+
+  /**
+   * Computes the roots of all pairs in a day, checks them against its record, and caches them.
+   *
+   * @param pairRounds - the parsed rounds of the requested pair. If the day has no other pairs, no query is needed.
+   */
+  async #loadPairRoots(
+    row: PairDayRow,
+    pairRounds: readonly RoundContent[],
+    { record }: DayProof,
+  ): Promise<readonly Uint8Array[]> {
+    let pairRoots: readonly Uint8Array[] = [computePairRoot(pairRounds)]
+    const hasOtherPairs = pairRounds.length < row.roundCount
+    if (hasOtherPairs) {
+      const [storedDay] = await this.query<{ readonly rounds: unknown }>(sql.READ_STORED_DAYS, [[row.day]])
+      pairRoots = computePairRoots(parseRoundContents(storedDay?.rounds))
+    }
+
+    if (toHex(computeMerkleRoot(pairRoots)) !== record.prices) {
+      throw new InvalidDataError('the stored rounds differ from the signed ones')
+    }
+    this.#pairRoots.set(row.id, pairRoots)
+    return pairRoots
+  }
+
+  async #loadProvingDay(id: DayRecordId): Promise<ProvingDay> {
+    const cached = this.#provingDays.get(id)
+    if (cached !== undefined) return cached
+
+    const [row] = await this.query<ProvingDayRow>(sql.READ_PROVING_DAY, [id])
     const { curve } = loadSecp256k1()
-    const day = createProvingDay(parseSignedDay(curve, row ?? {}, this.context.network), row?.historyIds ?? [])
-    this.#proving.set(id, day)
-    return day
+    const signedDay = parseSignedDay(curve, row ?? {}, this.context.network)
+    const provingDay = createProvingDay(signedDay, row?.historyIds ?? [])
+    this.#provingDays.set(id, provingDay)
+    return provingDay
   }
 
-  /** @throws when its price is not in the table as it was signed */
-  #priceRound({ pair, round, ids }: RoundContent, prices: ReadonlyMap<StatementId, PriceOfDay>): SignedRound {
+  /** Adds the median price to a round. Throws if that row is missing from the table, or differs from what was signed. */
+  #toSignedRound({ pair, round, ids }: RoundContent, prices: ReadonlyMap<StatementId, SignedPriceRow>): SignedRound {
     const id = getMedianId(ids)
     if (id === undefined) return { round, ids, price: null }
     const row = prices.get(id)
-    if (row === undefined) throw new Error(`the row ${id} is missing`)
+    if (row === undefined) throw new InvalidDataError(`the row ${id} is missing`)
+
+    const { network } = this.context
     const { observedAt, source, proposer } = row
     const price = integerToPrice(BigInt(row.price))
-    const { network } = this.context
-    const isSigned =
+    const matchesId =
       !isPriceParseError(price) &&
       computeStatementId({ network, pair, price, round, observedAt: Number(observedAt), source, proposer }) === id
-    if (!isSigned) throw new Error(`the row ${id} was changed`)
+    if (!matchesId) throw new InvalidDataError(`the row ${id} was changed`)
     return { round, ids, price: { price: row.price, observedAt, source, proposer } }
   }
 
-  async #unlessDamaged<T>(day: DayNumber, read: () => T | Promise<T>): Promise<T | undefined> {
+  /** Runs a step of a proof. If it fails on the stored data, this logs a warning and returns undefined. Outages are rethrown. */
+  async #skipIfInvalid<T>(day: DayNumber, step: () => T | Promise<T>): Promise<T | undefined> {
     try {
-      return await read()
+      return await step()
     } catch (error) {
       if (error instanceof TableUnavailableError) throw error
-      const name = formatDay(day, this.context.network)
-      const reason = getErrorMessage(error)
       this.warnOnce(
-        `prices have no proof by the record of ${name}, since the tables are not what was signed (${reason}): run gossip-price verify`,
+        `cannot prove prices with the record for ${formatDay(day, this.context.network)}, because the tables do not match ` +
+          `what was signed (${getErrorMessage(error)}): run gossip-price verify`,
       )
       return undefined
     }

@@ -1,30 +1,31 @@
 import type { ConnectionPool } from '../connection/connection-pool.ts'
 import { sqlEpochMs } from './price-sql.ts'
 
-/** SQL that reads signed days, their stamps, and versions of the network. */
+// This file contains the SQL that reads signed days, their timestamps and the network's versions. A signed day is a record with a
+// Merkle root of that day's prices, and another of earlier records (its history). In every statement, $1 is the network.
 
-/** Databases of earlier versions lack these, and not every role may read them. */
+/** Tables and views that may be unavailable: databases from earlier releases don't have them, and not every role may read them. */
 export type OptionalTable = 'signed_days' | 'day_stamps' | 'network_versions' | 'price_finality'
 
-/** Whether the database has a table, and this role may read it. */
+/** Whether the table exists and this role may read it. */
 export async function canReadTable(pool: ConnectionPool, table: OptionalTable): Promise<boolean> {
-  const question = `SELECT coalesce(has_table_privilege(to_regclass('public.${table}'), 'SELECT'), false) AS may`
-  return (await pool.queryOne<{ may: boolean }>(question)).may
+  const query = `SELECT coalesce(has_table_privilege(to_regclass('public.${table}'), 'SELECT'), false) AS allowed`
+  const { allowed } = await pool.queryOne<{ allowed: boolean }>(query)
+  return allowed
 }
 
-/** The days $2 of the network $1, as {@link storedDayJson} has them. */
+/** Reads the days in the array $2, in the format that `toStoredDayJson` produces. */
 export const READ_STORED_DAYS = `-- name: read_stored_days
 SELECT document AS record, history_days AS "historyDays", signatures, rounds
 FROM public.signed_days
 WHERE network = $1 AND day = ANY ($2::integer[])`
 
-/** All pairs that the network $1 had on each of the days $2, also without a price. */
+/** Lists the pairs that the network had on each day in the array $2, including pairs without a price. */
 export const READ_PAIRS_OF_DAYS = `-- name: read_pairs_of_days
 SELECT day, ARRAY(SELECT DISTINCT jsonb_path_query(rounds, '$[*].pair') #>> '{}') AS pairs
 FROM public.signed_days
 WHERE network = $1 AND day = ANY ($2::integer[])`
 
-/** The newest record of the network $1. */
 const NEWEST_RECORD = `(
   SELECT id AS newest_id, day AS newest_day, history_days
   FROM public.signed_days
@@ -33,17 +34,23 @@ const NEWEST_RECORD = `(
   LIMIT 1
 )`
 
-/** Id and day of the newest record if it contains a day, else its own. */
-const PROVEN_BY = `
-  CASE WHEN newest.history_days @> to_jsonb(day) THEN newest_id ELSE id END AS "provenBy",
-  CASE WHEN newest.history_days @> to_jsonb(day) THEN newest_day ELSE day END AS "provenOn"`
+/**
+ * Chooses the record whose signatures prove a day: the newest record if its history includes the day, and otherwise the day's own.
+ * This way, one set of signatures usually proves a whole page of days.
+ */
+const PROVING_RECORD = `
+  CASE WHEN newest.history_days @> to_jsonb(day) THEN newest_id ELSE id END AS "provingId",
+  CASE WHEN newest.history_days @> to_jsonb(day) THEN newest_day ELSE day END AS "provingDay"`
 
-/** How many rounds of a pair a page has; at least one day. */
+/** A page ends after the day with which it reaches this many rounds, so it always has at least one day. */
 export const MAX_ROUNDS_PER_PAGE = 5_000
 
 /**
- * The newest $5 days of the network $1 with rounds from $3 to before $4, or fewer, and those rounds that are of the pair $2.
- * `roundCount` is that of all pairs.
+ * Reads a page of signed days, newest first, each with the rounds of one pair. `roundCount` counts the rounds of all pairs.
+ *
+ * - $2: the pair
+ * - $3, $4: the range of rounds that the days must overlap, excluding the end
+ * - $5: the maximum number of days
  */
 export const READ_DAYS_OF_PAIR = `-- name: read_days_of_pair
 SELECT
@@ -53,12 +60,12 @@ SELECT
   first_round::float8 AS "firstRound",
   jsonb_path_query_array(rounds, '$[*] ? (@.pair == $pair)', jsonb_build_object('pair', $2::text)) AS rounds,
   jsonb_array_length(rounds) AS "roundCount",
-  ${PROVEN_BY},
+  ${PROVING_RECORD},
   has_next AS "hasNext"
 FROM (
   SELECT
     found.*,
-    row_number() OVER days AS place,
+    row_number() OVER days AS day_index,
     sum(end_round - first_round) OVER days - (end_round - first_round) AS rounds_before,
     lead(true, 1, false) OVER days AS has_next
   FROM (
@@ -71,12 +78,12 @@ FROM (
   WINDOW days AS (ORDER BY day DESC)
 ) AS days
 CROSS JOIN ${NEWEST_RECORD} AS newest
-WHERE place <= $5 AND rounds_before < ${MAX_ROUNDS_PER_PAGE}
+WHERE day_index <= $5 AND rounds_before < ${MAX_ROUNDS_PER_PAGE}
 ORDER BY day DESC`
 
-/** The newest $4 records of the network $1 of the days from $2 to $3. */
+/** Reads the records for the days from $2 to $3 inclusive, newest first. $4 is the limit. */
 export const READ_RECORDS_OF_DAYS = `-- name: read_records_of_days
-SELECT day, document AS record, ${PROVEN_BY}
+SELECT day, document AS record, ${PROVING_RECORD}
 FROM (
   SELECT day, id, document
   FROM public.signed_days
@@ -87,7 +94,7 @@ FROM (
 CROSS JOIN ${NEWEST_RECORD} AS newest
 ORDER BY day DESC`
 
-/** The record $2 of the network $1, and the ids of those in its history. */
+/** Reads the record with the id $2, its signatures, and the ids of the records in its history. */
 export const READ_PROVING_DAY = `-- name: read_proving_day
 SELECT
   document AS record,
@@ -103,8 +110,8 @@ FROM public.signed_days
 WHERE network = $1 AND id = $2`
 
 /**
- * What is signed of statements of the network $1, apart from pair and round; prices in units of 10^-18. $2 has their ids, with
- * commas between them.
+ * Reads the signed fields of statements, except for the pair and the round. $2 is a comma-separated list of ids. Prices are returned
+ * as integers, in units of 10^-18.
  */
 export const READ_SIGNED_PRICES = `-- name: read_signed_prices
 SELECT
@@ -116,17 +123,18 @@ SELECT
 FROM public.prices
 WHERE network = $1 AND id = ANY (string_to_array($2, ','))`
 
-/** The days of the network $1 that have a stamp. */
+/** Lists the days that have a timestamp. */
 export const READ_TIMESTAMPED_DAYS = `-- name: read_stamped_days
 SELECT day, ${sqlEpochMs('stamped_time')}::float8 AS "timeMs"
 FROM public.day_stamps
 WHERE network = $1
 ORDER BY day`
 
+/** Reads the timestamp for the day $2. */
 export const READ_TIMESTAMP = `-- name: read_stamp
 SELECT signed AS text, token FROM public.day_stamps WHERE network = $1 AND day = $2`
 
-/** The records that the newest one of the network $1 contains. */
+/** Lists the records in the history of the newest record. */
 export const READ_HISTORY = `-- name: read_history
 SELECT day, id
 FROM public.signed_days
@@ -135,7 +143,7 @@ WHERE network = $1 AND day IN (
   FROM (SELECT history_days FROM public.signed_days WHERE network = $1 ORDER BY day DESC LIMIT 1) AS newest
 )`
 
-/** All versions of the network $1, as the HTTP API has them. */
+/** Reads all network versions in the format of the HTTP API, oldest first. */
 export const READ_NETWORK_VERSIONS = `-- name: read_versions
 SELECT document AS version, signatures
 FROM public.network_versions

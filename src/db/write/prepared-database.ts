@@ -8,10 +8,10 @@ import { migrate } from '../connection/migrations.ts'
 import { sqlEpochMs } from './price-sql.ts'
 
 export interface NetworkDatabaseOptions {
-  /** Connection string of a Postgres. */
+  /** A Postgres connection string. */
   readonly url: string
   readonly network: string
-  /** The network's fetch interval, milliseconds. */
+  /** The network's round length. */
   readonly intervalMs: number
   /** Set by nodes that write new rows, so that the views can tell when a round is final. */
   readonly quietPeriod?: SignerQuietPeriod | undefined
@@ -22,14 +22,28 @@ export interface SignerQuietPeriod {
   readonly durationMs: number
 }
 
-// One that writes, one that reads.
+/** This allows one write and one read at the same time. */
 const POOL_SIZE = 2
-// The question for statements shows whether the server is there at all, and takes some milliseconds.
-const QUESTIONS = { size: 1, connectTimeoutMs: 3_000, statementTimeoutMs: 10_000 }
-/** How often a server is asked whether it waits for a standby, while it does not answer, milliseconds. */
-const STANDBY_CHECK_MS = 2_000
-/** SQLSTATE of the trigger that refuses to change the interval of a network that has prices. */
-const INTERVAL_FIXED = 'GP001'
+/** Probes only take milliseconds, so short timeouts let them tell us quickly that the server is gone. */
+const PROBE_POOL_OPTIONS = { size: 1, connectTimeoutMs: 3_000, statementTimeoutMs: 10_000 }
+/** While a query is slow, this is how often we check whether the server is waiting for a standby. */
+const STANDBY_CHECK_INTERVAL_MS = 2_000
+/** The SQLSTATE that our trigger raises on an attempt to change the round length of a network that has prices. */
+const INTERVAL_IS_FIXED = 'GP001'
+
+const REGISTER_INTERVAL = `-- name: claim_interval
+INSERT INTO public.networks (network, interval_seconds)
+VALUES ($1, $2::bigint / 1000.0)
+ON CONFLICT (network) DO UPDATE SET interval_seconds = EXCLUDED.interval_seconds
+WHERE networks.interval_seconds <> EXCLUDED.interval_seconds`
+
+const READ_INTERVAL = `-- name: find_interval
+SELECT interval_seconds * 1000 AS interval_ms FROM public.networks WHERE network = $1`
+
+/** An unprivileged role only sees the wait events of its own sessions, which are the ones that matter here. */
+const FIND_SESSIONS_WAITING_FOR_STANDBY = `
+SELECT FROM pg_stat_activity
+WHERE wait_event = 'SyncRep' AND query_start < clock_timestamp() - interval '1 second'`
 
 /**
  * A new value applies from the first round that is not final yet, so that a longer quiet period doesn't reopen final rounds.
@@ -52,18 +66,22 @@ WHERE network = $1
 ON CONFLICT (network, signer) DO UPDATE SET seconds = EXCLUDED.seconds, since_time = EXCLUDED.since_time
 WHERE registered.seconds <> EXCLUDED.seconds`
 
-/** The connections of a node to the database that it writes to. Connects when it is first asked, and whenever it has to. */
+/**
+ * The base class for writing to a network's database. It owns the connections, which are opened on demand, and prepares the database
+ * before the first query: it applies migrations, and registers the network's round length and this node's quiet period.
+ */
 export class PreparedDatabase {
   protected readonly options: NetworkDatabaseOptions
   protected readonly pool: ConnectionPool
+  /** A separate connection for quick queries. It stays open, so that we notice when the server goes away. */
   protected readonly probePool: ConnectionPool
-  /** What the server has in common with its physical copies alone; undefined where it does not tell. */
+  /** An id that the server shares only with its physical copies, such as standbys. It is undefined if the server hides it. */
   protected systemIdentifier: string | undefined
   readonly #components: PoolComponents
-  /** Schema and interval are checked once, until something fails: the database that comes back may be another one. */
-  #prepared: Promise<void> | undefined
-  #onLost: (() => void) | undefined
-  #hasWarnedOfQuietPeriod = false
+  /** This is cleared after any failure, because the server that we reach next may be a different one. */
+  #preparation: Promise<void> | undefined
+  #onConnectionLost: (() => void) | undefined
+  #hasWarnedAboutQuietPeriod = false
 
   constructor(components: PoolComponents, options: NetworkDatabaseOptions) {
     this.#components = components
@@ -71,60 +89,59 @@ export class PreparedDatabase {
     this.pool = new ConnectionPool(components, { url: options.url, size: POOL_SIZE })
     this.probePool = new ConnectionPool(components, {
       url: options.url,
-      ...QUESTIONS,
-      onConnectionLost: () => this.#onLost?.(),
+      ...PROBE_POOL_OPTIONS,
+      onConnectionLost: () => this.#onConnectionLost?.(),
     })
   }
 
-  watch(onLost: () => void): void {
-    this.#onLost = onLost
+  /** Sets the callback for when the idle probe connection breaks. */
+  watch(onConnectionLost: () => void): void {
+    this.#onConnectionLost = onConnectionLost
   }
 
-  /** The clock of the database, milliseconds since the Unix epoch. */
+  /** Returns the current time on the database's clock, as a Unix timestamp. */
   async nowMs(): Promise<number> {
-    return (await this.probePool.queryOne<{ ms: number }>(`SELECT ${sqlEpochMs('clock_timestamp()')}::float8 AS ms`)).ms
+    const query = `SELECT ${sqlEpochMs('clock_timestamp()')}::float8 AS ms`
+    const { ms } = await this.probePool.queryOne<{ ms: number }>(query)
+    return ms
   }
 
-  /** Ends the connections, also one whose answer is waited for; idempotent. Later calls of other methods fail. */
+  /** Closes the connections, even while a query is running. Later queries fail. It is safe to call more than once. */
   async close(): Promise<void> {
     await Promise.all([this.pool.close(), this.probePool.close()])
   }
 
-  /** Runs a task when the tables are up to date, and the network is registered in them. */
+  /** Runs a task once the database is prepared. */
   protected async whenPrepared<T>(task: () => Promise<T>): Promise<T> {
-    const answered = new AbortController()
+    const finished = new AbortController()
     try {
-      const answer = (this.#prepared ??= this.#prepare()).then(task)
-      return await Promise.race([answer, this.#failWithoutStandby(answered.signal)])
+      this.#preparation ??= this.#prepare()
+      const result = this.#preparation.then(task)
+      return await Promise.race([result, this.#rejectIfWaitingForStandby(finished.signal)])
     } catch (error) {
-      this.#prepared = undefined
+      this.#preparation = undefined
       throw error
     } finally {
-      answered.abort()
+      finished.abort()
     }
   }
 
-  /** Registers the network and its interval. */
+  /** Registers the network and its round length. This fails if the network already has prices with a different round length. */
   protected async registerInterval(): Promise<void> {
     const { network, intervalMs } = this.options
-    const claim = `-- name: claim_interval
-      INSERT INTO public.networks (network, interval_seconds)
-      VALUES ($1, $2::bigint / 1000.0)
-      ON CONFLICT (network) DO UPDATE SET interval_seconds = EXCLUDED.interval_seconds
-      WHERE networks.interval_seconds <> EXCLUDED.interval_seconds`
-    const find = `-- name: find_interval
-      SELECT interval_seconds * 1000 AS interval_ms FROM public.networks WHERE network = $1`
     try {
-      await this.pool.query(claim, [network, intervalMs])
+      await this.pool.query(REGISTER_INTERVAL, [network, intervalMs])
     } catch (error) {
       const { cause } = error as Error
-      if (!(cause instanceof DatabaseError) || cause.code !== INTERVAL_FIXED) throw error
-      const [found] = await this.pool.query<{ interval_ms: string }>(find, [network])
-      const seconds = Number(found?.interval_ms) / 1_000
+      const isMismatch = cause instanceof DatabaseError && cause.code === INTERVAL_IS_FIXED
+      if (!isMismatch) throw error
+
+      const [registered] = await this.pool.query<{ interval_ms: string }>(READ_INTERVAL, [network])
+      const registeredSeconds = Number(registered?.interval_ms) / 1_000
       throw new TableUnavailableError(
         'other-interval',
-        `The table in ${this.pool.name} holds prices of network ${network} at an interval of ${seconds} s, and this node has ` +
-          `${intervalMs / 1_000} s: set GP_FETCHPRICEINTERVAL to ${seconds}, or choose another GP_NETWORK.`,
+        `The prices of the network ${network} in ${this.pool.name} use a round length of ${registeredSeconds} s, but this ` +
+          `node uses ${intervalMs / 1_000} s. Set GP_FETCHPRICEINTERVAL to ${registeredSeconds}, or choose another GP_NETWORK.`,
       )
     }
   }
@@ -134,7 +151,7 @@ export class PreparedDatabase {
     await this.pool.requireAllRows()
     await this.registerInterval()
     await this.#registerQuietPeriod()
-    this.systemIdentifier = await this.#findSystem()
+    this.systemIdentifier = await this.#readSystemIdentifier()
   }
 
   async #registerQuietPeriod(): Promise<void> {
@@ -145,8 +162,8 @@ export class PreparedDatabase {
     } catch (error) {
       // A role with only the privileges that release 0.5 needed must still be able to write prices.
       if (getErrorCode(error) !== 'no-permission') throw error
-      if (this.#hasWarnedOfQuietPeriod) return
-      this.#hasWarnedOfQuietPeriod = true
+      if (this.#hasWarnedAboutQuietPeriod) return
+      this.#hasWarnedAboutQuietPeriod = true
       this.#components.logger.warn(
         `Cannot register GP_QUIETPERIOD in ${this.pool.name}, so rounds may be reported as final too early. Run ` +
           'sql/prices-writer.sql again, or grant this role SELECT, INSERT and UPDATE on signer_quiet_periods. Then restart the node.',
@@ -154,32 +171,29 @@ export class PreparedDatabase {
     }
   }
 
-  async #findSystem(): Promise<string | undefined> {
+  async #readSystemIdentifier(): Promise<string | undefined> {
     try {
-      const find = 'SELECT system_identifier::text AS system FROM pg_control_system()'
-      return (await this.probePool.query<{ system: string }>(find))[0]?.system
+      const query = 'SELECT system_identifier::text AS identifier FROM pg_control_system()'
+      const [row] = await this.probePool.query<{ identifier: string }>(query)
+      return row?.identifier
     } catch (error) {
-      // Some managed services have no such function.
+      // Some managed services don't provide this function.
       if ((error as Error).cause instanceof DatabaseError) return undefined
       throw error
     }
   }
 
-  /** Rejects when the server waits for a synchronous standby: otherwise, it would look as if it could not be reached. */
-  async #failWithoutStandby(answered: AbortSignal): Promise<never> {
-    // An ordinary role sees what its own sessions wait for, and not those of other roles.
-    const findWaiting = `
-      SELECT FROM pg_stat_activity
-      WHERE wait_event = 'SyncRep' AND query_start < clock_timestamp() - interval '1 second'`
+  /** A server that waits for a synchronous standby never confirms a write. Without this check, it would just seem unreachable. */
+  async #rejectIfWaitingForStandby(signal: AbortSignal): Promise<never> {
     for (;;) {
-      await sleep(STANDBY_CHECK_MS, undefined, { signal: answered })
-      // Without an answer, the write itself fails.
-      const waiting = await this.probePool.query(findWaiting).catch(() => [])
-      if (waiting.length === 0) continue
+      await sleep(STANDBY_CHECK_INTERVAL_MS, undefined, { signal })
+      // If this check fails, the write will fail too, and report its own error.
+      const waitingSessions = await this.probePool.query(FIND_SESSIONS_WAITING_FOR_STANDBY).catch(() => [])
+      if (waitingSessions.length === 0) continue
       throw new TableUnavailableError(
         'other',
-        `${this.pool.name} confirms no rows, because it waits for a synchronous standby: start the standby, or remove it ` +
-          'from synchronous_standby_names.',
+        `Postgres at ${this.pool.name} is not confirming writes, because it is waiting for a synchronous standby. Start the ` +
+          'standby, or remove it from synchronous_standby_names.',
       )
     }
   }

@@ -1,11 +1,16 @@
-/** A time in SQL from whole milliseconds since the Unix epoch: exact, unlike a fraction of seconds. */
-export const sqlTimestamp = (ms: string): string => `'epoch'::timestamptz + ${ms}::bigint * interval '1 millisecond'`
+// This file contains the SQL that writes prices, and the fragments that writers and readers share. $1 is always the network.
 
-/** Whole milliseconds since the Unix epoch from a time in SQL. */
-export const sqlEpochMs = (moment: string): string => `floor(extract(epoch FROM ${moment}) * 1000)`
+/** Converts an SQL expression in Unix milliseconds to a timestamp. This is exact, unlike `to_timestamp` with fractional seconds. */
+export function sqlTimestamp(epochMs: string): string {
+  return `'epoch'::timestamptz + ${epochMs}::bigint * interval '1 millisecond'`
+}
 
-/** The statements that write prices. Rows are parallel arrays, the parameters $2 to $10; $1 is their network. */
+/** Converts an SQL timestamp expression to whole Unix milliseconds. */
+export function sqlEpochMs(timestamp: string): string {
+  return `floor(extract(epoch FROM ${timestamp}) * 1000)`
+}
 
+/** The rows to insert. `toRowParameters` passes them as the parallel arrays $2 to $10, so that any batch is a single statement. */
 const ROWS = `
   unnest($2::text[], $3::numeric[], $4::text[], $5::jsonb[], $6::bigint[], $7::text[], $8::bigint[], $9::text[],
     $10::bigint[]) WITH ORDINALITY
@@ -28,8 +33,8 @@ const VALUES = `
   jsonb_array_length(sign_data)`
 
 /**
- * Inserts what is new, provided that the network's interval is still $11 milliseconds. The lock on that fact makes a
- * change of the interval wait for these rows, and these rows for the change.
+ * Inserts the rows that are new, and returns their ids. If the network's registered round length is no longer $11 milliseconds, it
+ * inserts nothing and `claimed` is false. FOR SHARE keeps the round length from changing until the rows are committed.
  */
 export const INSERT_PRICES = `-- name: insert_prices
 WITH claim AS MATERIALIZED (
@@ -47,25 +52,40 @@ inserted AS (
 )
 SELECT EXISTS (SELECT FROM claim) AS claimed, ARRAY(SELECT id FROM inserted) AS inserted`
 
-const idsIn = (table: string): string => `
-  ARRAY(SELECT id FROM public.${table} WHERE network = $1 AND round >= $2::bigint AND round < $3::bigint)`
+function selectIdsInRounds(table: string): string {
+  return `ARRAY(SELECT id FROM public.${table} WHERE network = $1 AND round >= $2::bigint AND round < $3::bigint)`
+}
 
-const shortHash = (...values: readonly string[]): string => `
-    left(encode(sha256(convert_to(concat_ws(' ', ${values.join(', ')}), 'UTF8')), 'hex'), 16)`
+/** Hashes SQL expressions to 16 hexadecimal digits. */
+function sqlShortHash(...expressions: readonly string[]): string {
+  return `left(encode(sha256(convert_to(concat_ws(' ', ${expressions.join(', ')}), 'UTF8')), 'hex'), 16)`
+}
 
-const STARTED = 'extract(epoch FROM pg_postmaster_start_time())'
+const SERVER_START_TIME = 'extract(epoch FROM pg_postmaster_start_time())'
+
+/** Identifies the database together with its physical copies. Without a system identifier ($4), the start time has to do. */
+const DATABASE_HASH = sqlShortHash(`coalesce($4, ${SERVER_START_TIME}::text)`, 'current_database()')
+
+/** Changes after a restart or a failover, and when a restore recreates the tables. */
+const INSTANCE_HASH = sqlShortHash(
+  SERVER_START_TIME,
+  'current_database()',
+  "'public.prices'::regclass::oid",
+  "'public.equivocations'::regclass::oid",
+)
 
 /**
- * The statements of the network $1 in the rounds from $2 to before $3, which server has them, whose system identifier is $4,
- * and what Postgres counts of its tables anyway. TRUNCATE gives a table another file.
+ * Reads the fields of `TableContents`: the ids in a range of rounds, and values that reveal whether the database may have lost rows.
+ * Those come from statistics that Postgres keeps anyway. TRUNCATE isn't counted there, but it gives the table a new file node.
+ *
+ * - $2, $3: the range of rounds, excluding the end
+ * - $4: the server's system identifier, or null
  */
 export const FIND_STATEMENTS = `-- name: find_statements
 SELECT
-  ${idsIn('prices')} AS committed,
-  ${idsIn('equivocations')} AS disputed,
-  '0x' || ${shortHash(`coalesce($4, ${STARTED}::text)`, 'current_database()')} ||
-    ${shortHash(STARTED, 'current_database()', "'public.prices'::regclass::oid", "'public.equivocations'::regclass::oid")}
-    AS server,
+  ${selectIdsInRounds('prices')} AS committed,
+  ${selectIdsInRounds('equivocations')} AS disputed,
+  '0x' || ${DATABASE_HASH} || ${INSTANCE_HASH} AS server,
   changes.*
 FROM (
   SELECT
@@ -76,6 +96,7 @@ FROM (
   FROM unnest('{public.prices,public.equivocations,public.signed_days,public.network_versions}'::regclass[]) AS oid
 ) AS changes`
 
+/** Stores statements whose slot in `prices` is already taken by a different statement. */
 export const INSERT_EQUIVOCATIONS = `-- name: insert_equivocations
 INSERT INTO public.equivocations (${COLUMNS})
 SELECT ${VALUES}
@@ -83,7 +104,21 @@ FROM ${ROWS}
 ORDER BY position
 ON CONFLICT DO NOTHING`
 
-/** The columns of `RowColumns`. */
+/**
+ * Finds the row that occupies the slot of each given statement. $2 to $5 are parallel arrays of ids, pairs, rounds and proposers.
+ *
+ * This can't be part of the insert. The insert waits for a concurrent transaction that writes the same slot, but its snapshot doesn't
+ * include the row that this transaction commits.
+ */
+export const FIND_SLOT_HOLDERS = `-- name: find_holders
+SELECT given.id, prices.id AS holder
+FROM unnest($2::text[], $3::text[], $4::bigint[], $5::text[]) AS given (id, pair, round, first_signer)
+JOIN public.prices ON prices.network = $1
+  AND prices.pair = given.pair
+  AND prices.round = given.round
+  AND prices.first_signer = given.first_signer`
+
+/** The select list for reading a row in the form of `RowColumns`. */
 export const STORED_COLUMNS = `
   id,
   price::text,

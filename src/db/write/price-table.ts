@@ -18,51 +18,55 @@ import type { VersionChain } from '../../protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../protocol/members/version-json.ts'
 import { READ_TIMESTAMPED_DAYS, READ_STORED_DAYS } from './day-sql.ts'
 import { PreparedDatabase } from './prepared-database.ts'
-import { FIND_STATEMENTS, INSERT_EQUIVOCATIONS, INSERT_PRICES } from './price-sql.ts'
+import { FIND_SLOT_HOLDERS, FIND_STATEMENTS, INSERT_EQUIVOCATIONS, INSERT_PRICES } from './price-sql.ts'
 import { classifyRowError, deferDiscardedRow, isRowError } from './row-errors.ts'
 import { toRowParameters } from './stored-row.ts'
 
-// Each time another node registered another interval for a network without prices.
-const CLAIM_ATTEMPTS = 3
+/** An insert is repeated if another node has just registered a different round length, which it can while there are no prices. */
+const MAX_INSERT_ATTEMPTS = 3
 
-type Outcomes = Map<StatementId, WriteResult>
+type WriteResults = Map<StatementId, WriteResult>
 
-interface StatementsRow extends Omit<TableContents, 'committed' | 'disputed'> {
+interface ContentsRow extends Omit<TableContents, 'committed' | 'disputed'> {
   readonly committed: readonly StatementId[]
   readonly disputed: readonly StatementId[]
 }
 
 /**
- * The tables of a network in Postgres; rows of another network are refused. Everything throws a `TableUnavailableError` when
- * the database does not answer. In SQL, $1 is the network.
+ * Writes one network's prices, versions, signed days and timestamps to Postgres, and reads what the writing components need. Every
+ * method throws a `TableUnavailableError` if the database is unavailable.
  */
 export class PostgresPriceTable extends PreparedDatabase implements PriceTable, DayTable, RoundsTable, TimestampTable {
   async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>> {
     const { network } = this.options
-    const outcomes: Outcomes = new Map()
-    const ours = rows.filter(({ attestation: { id, statement } }) => {
-      if (statement.network === network) return true
-      outcomes.set(id, { kind: 'refused', reason: `it belongs to network ${statement.network}, not ${network}` })
-      return false
-    })
-    if (rows.length > 0 && ours.length === 0) return outcomes
+    const results: WriteResults = new Map()
+    const networkRows: PriceRow[] = []
+    for (const row of rows) {
+      const { id, statement } = row.attestation
+      if (statement.network === network) networkRows.push(row)
+      else results.set(id, { kind: 'refused', reason: `it belongs to network ${statement.network}, not ${network}` })
+    }
+    // An empty batch still goes on to prepare the database.
+    if (rows.length > 0 && networkRows.length === 0) return results
+
     return this.whenPrepared(async () => {
-      // Between two statements, another server can take over that lacks rows: they are not refused, but written again.
-      const lost = await this.#insertOrExplain(inLockingOrder(ours), outcomes)
-      await this.#explainSkipped(await this.#insertOrExplain(lost, outcomes), outcomes)
-      return outcomes
+      const missingRows = await this.#writeBatch(sortForLocking(networkRows), results)
+      // Rows can go missing if there is a failover between two of our statements, so they get a second chance.
+      const skippedRows = await this.#writeBatch(missingRows, results)
+      await this.#classifySkippedRows(skippedRows, results)
+      return results
     })
   }
 
   async readContents({ from, before }: RoundRange): Promise<TableContents> {
     return this.whenPrepared(async () => {
       const values = [this.options.network, from, before, this.systemIdentifier]
-      const found = await this.probePool.queryOne<StatementsRow>(FIND_STATEMENTS, values)
-      return { ...found, committed: new Set(found.committed), disputed: new Set(found.disputed) }
+      const row = await this.probePool.queryOne<ContentsRow>(FIND_STATEMENTS, values)
+      return { ...row, committed: new Set(row.committed), disputed: new Set(row.disputed) }
     })
   }
 
-  /** Stores the versions of the network that are not there yet, so that all readers of the rows can verify them. */
+  /** Stores any network versions that the database doesn't have yet. Readers need them to verify the rows. */
   async saveVersions(chain: VersionChain): Promise<void> {
     const insert = `-- name: insert_versions
       INSERT INTO public.network_versions (id, network, number, parent, first_round, document, signatures)
@@ -87,11 +91,11 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
       FROM public.signed_days
       WHERE network = $1
       ORDER BY day`
-    return this.#ask(select, [])
+    return this.#query(select, [])
   }
 
   readStoredDays(days: readonly DayNumber[]): ReturnType<DayTable['readStoredDays']> {
-    return this.#ask(READ_STORED_DAYS, [days])
+    return this.#query(READ_STORED_DAYS, [days])
   }
 
   async saveDay(day: StoredDay, { from, before }: RoundRange): Promise<void> {
@@ -106,7 +110,7 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
   }
 
   readTimestampedDays(): ReturnType<TimestampTable['readTimestampedDays']> {
-    return this.#ask(READ_TIMESTAMPED_DAYS, [])
+    return this.#query(READ_TIMESTAMPED_DAYS, [])
   }
 
   async saveTimestamp({ day, text, token, timeMs }: VerifiedTimestamp): Promise<void> {
@@ -114,7 +118,7 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
       INSERT INTO public.day_stamps (network, day, signed, token, stamped_time)
       VALUES ($1, $2, $3, decode($4, 'base64'), to_timestamp($5::float8 / 1000))
       ON CONFLICT DO NOTHING`
-    await this.#ask(insert, [day, text, token, timeMs])
+    await this.#query(insert, [day, text, token, timeMs])
   }
 
   readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]> {
@@ -123,11 +127,11 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
       FROM public.undisputed_prices
       WHERE network = $1 AND round >= $2 AND round < $3
       GROUP BY pair, round, source`
-    return this.#ask(select, [from, before])
+    return this.#query(select, [from, before])
   }
 
   findIncompleteRounds(day: DayNumber, { from, before }: RoundRange): Promise<readonly IncompleteRound[]> {
-    // Without the range of rounds, ids would be looked up one by one, which takes ten times as long.
+    // The range of rounds is redundant, but without it Postgres looks up the ids one by one, which takes ten times as long.
     const select = `-- name: find_incomplete_rounds
       SELECT DISTINCT content ->> 'pair' AS pair, (content ->> 'round')::float8 AS round
       FROM public.signed_days
@@ -139,33 +143,69 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
         WHERE prices.id = signed.id AND prices.network = $1 AND prices.round >= $3 AND prices.round < $4
       )
       ORDER BY round`
-    return this.#ask(select, [day, from, before])
+    return this.#query(select, [day, from, before])
   }
 
-  /** Runs a statement with these values after the network. */
-  #ask<R extends QueryResultRow>(sql: string, values: readonly unknown[]): Promise<R[]> {
+  /** Runs a statement with the network as $1, and `values` as the parameters after it. */
+  #query<R extends QueryResultRow>(sql: string, values: readonly unknown[]): Promise<R[]> {
     return this.whenPrepared(() => this.pool.query<R>(sql, [this.options.network, ...values]))
   }
 
-  async #insert(rows: readonly PriceRow[]): Promise<ReadonlySet<StatementId>> {
+  /**
+   * Inserts the rows and records their results. A row whose slot is taken by a different statement goes to `equivocations`.
+   *
+   * @returns the rows that have no result yet, because they aren't in the table even though their slot is free
+   */
+  async #writeBatch(rows: readonly PriceRow[], results: WriteResults): Promise<readonly PriceRow[]> {
+    await this.#isolateErrors(rows, results, async (batch) => {
+      const insertedIds = await this.#insertPrices(batch)
+      for (const id of insertedIds) results.set(id, { kind: 'written' })
+    })
+    const notInserted = rows.filter(({ attestation }) => !results.has(attestation.id))
+    if (notInserted.length === 0) return []
+
+    const slotHolders = await this.#findSlotHolders(notInserted)
+    const missingRows: PriceRow[] = []
+    const conflictingRows: PriceRow[] = []
+    for (const row of notInserted) {
+      const { id } = row.attestation
+      const holder = slotHolders.get(id)
+      if (holder === undefined) {
+        missingRows.push(row)
+      } else if (holder === id) {
+        results.set(id, { kind: 'present' })
+      } else {
+        results.set(id, { kind: 'slot-taken' })
+        conflictingRows.push(row)
+      }
+    }
+
+    await this.#isolateErrors(conflictingRows, results, async (batch) => {
+      await this.pool.query(INSERT_EQUIVOCATIONS, [this.options.network, ...toRowParameters(batch)])
+    })
+    return missingRows
+  }
+
+  /** Returns the ids of the rows that were new. */
+  async #insertPrices(rows: readonly PriceRow[]): Promise<readonly StatementId[]> {
     const { network, intervalMs } = this.options
-    for (let attempt = 1; attempt <= CLAIM_ATTEMPTS; attempt++) {
-      const values = [network, ...toRowParameters(rows), intervalMs]
-      const answer = await this.pool.queryOne<{ claimed: boolean; inserted: StatementId[] }>(INSERT_PRICES, values)
-      if (answer.claimed) return new Set(answer.inserted)
+    const values = [network, ...toRowParameters(rows), intervalMs]
+    for (let attempt = 1; attempt <= MAX_INSERT_ATTEMPTS; attempt++) {
+      const result = await this.pool.queryOne<{ claimed: boolean; inserted: StatementId[] }>(INSERT_PRICES, values)
+      if (result.claimed) return result.inserted
       await this.registerInterval()
     }
     throw new TableUnavailableError(
       'other',
-      `Another node keeps registering network ${network} in ${this.pool.name} with another interval: ` +
-        'give all nodes of the network one GP_FETCHPRICEINTERVAL.',
+      `Another node keeps registering the network ${network} in ${this.pool.name} with a different round length. Set the ` +
+        'same GP_FETCHPRICEINTERVAL on all nodes of the network.',
     )
   }
 
   /** Runs `insert` for the rows. If some of them cause an error, bisects the batch so that all others are still inserted. */
   async #isolateErrors(
     rows: readonly PriceRow[],
-    outcomes: Outcomes,
+    results: WriteResults,
     insert: (batch: readonly PriceRow[]) => Promise<void>,
   ): Promise<void> {
     const [first] = rows
@@ -176,69 +216,53 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
       const { cause } = error as Error
       if (!isRowError(cause)) throw error
       if (rows.length === 1) {
-        outcomes.set(first.attestation.id, classifyRowError(cause, this.pool.name))
+        results.set(first.attestation.id, classifyRowError(cause, this.pool.name))
         return
       }
       const middle = Math.ceil(rows.length / 2)
-      await this.#isolateErrors(rows.slice(0, middle), outcomes, insert)
-      await this.#isolateErrors(rows.slice(middle), outcomes, insert)
+      await this.#isolateErrors(rows.slice(0, middle), results, insert)
+      await this.#isolateErrors(rows.slice(middle), results, insert)
     }
   }
 
-  /** Inserts rows, and keeps those whose slot another statement holds. Returns those that are missing in a free slot. */
-  async #insertOrExplain(all: readonly PriceRow[], outcomes: Outcomes): Promise<readonly PriceRow[]> {
-    await this.#isolateErrors(all, outcomes, async (batch) => {
-      for (const id of await this.#insert(batch)) outcomes.set(id, { kind: 'written' })
-    })
-    const rows = all.filter(({ attestation }) => !outcomes.has(attestation.id))
-    if (rows.length === 0) return []
-    const { network } = this.options
+  /** Maps each row's id to the id of the stored row in the same slot. Rows whose slot is free have no entry. */
+  async #findSlotHolders(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, StatementId>> {
     const statements = rows.map(({ attestation }) => attestation.statement)
-    // A statement of its own: the snapshot of the insert cannot see a row that another transaction committed meanwhile,
-    // though it waited for it.
-    const findHolders = `-- name: find_holders
-      SELECT given.id, prices.id AS holder
-      FROM unnest($2::text[], $3::text[], $4::bigint[], $5::text[]) AS given (id, pair, round, first_signer)
-      JOIN public.prices ON prices.network = $1
-        AND prices.pair = given.pair
-        AND prices.round = given.round
-        AND prices.first_signer = given.first_signer`
-    const found = await this.pool.query<{ id: StatementId; holder: StatementId }>(findHolders, [
-      network,
+    const holders = await this.pool.query<{ id: StatementId; holder: StatementId }>(FIND_SLOT_HOLDERS, [
+      this.options.network,
       rows.map(({ attestation }) => attestation.id),
       statements.map(({ pair }) => pair),
       statements.map(({ round }) => String(round)),
       statements.map(({ proposer }) => proposer),
     ])
-    const holders = new Map(found.map(({ id, holder }) => [id, holder]))
-    for (const { attestation } of rows) {
-      const holder = holders.get(attestation.id)
-      if (holder !== undefined)
-        outcomes.set(attestation.id, { kind: holder === attestation.id ? 'present' : 'slot-taken' })
-    }
-    const losing = rows.filter(({ attestation }) => outcomes.get(attestation.id)?.kind === 'slot-taken')
-    await this.#isolateErrors(losing, outcomes, async (batch) => {
-      await this.pool.query(INSERT_EQUIVOCATIONS, [network, ...toRowParameters(batch)])
-    })
-    return rows.filter(({ attestation }) => !holders.has(attestation.id))
+    return new Map(holders.map(({ id, holder }) => [id, holder]))
   }
 
-  /** Sets the results of rows that the insert skipped without an error, although their slots are free. */
-  async #explainSkipped(rows: readonly PriceRow[], outcomes: Outcomes): Promise<void> {
+  /**
+   * Records the results of rows that the insert skipped without an error, although their slots are free. Either their id is already
+   * used by another row, or something that the user added to the table discarded them.
+   */
+  async #classifySkippedRows(rows: readonly PriceRow[], results: WriteResults): Promise<void> {
     if (rows.length === 0) return
     const ids = rows.map(({ attestation }) => attestation.id)
-    const findIds = `-- name: find_taken_ids
+    const select = `-- name: find_taken_ids
       SELECT id FROM public.prices WHERE id = ANY ($1::text[])`
-    const taken = await this.pool.query<{ id: StatementId }>(findIds, [ids])
-    for (const id of ids) outcomes.set(id, deferDiscardedRow(this.pool.name))
-    for (const { id } of taken) outcomes.set(id, { kind: 'refused', reason: 'the id belongs to a row of another slot' })
+    const takenIds = await this.pool.query<{ id: StatementId }>(select, [ids])
+
+    for (const id of ids) results.set(id, deferDiscardedRow(this.pool.name))
+    for (const { id } of takenIds) {
+      results.set(id, { kind: 'refused', reason: 'its id is already used by a row in another slot' })
+    }
   }
 }
 
-/** Each id once, and slots in one order for all writers: two that wait for each other's rows would be a deadlock. */
-function inLockingOrder(rows: readonly PriceRow[]): readonly PriceRow[] {
-  const distinct = new Map(rows.map((row) => [`${getSlotKey(row.attestation.statement)} ${row.attestation.id}`, row]))
-  return Array.from(distinct)
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([, row]) => row)
+/** Removes duplicates and sorts by slot. If two writers locked slots in a different order, they could deadlock. */
+function sortForLocking(rows: readonly PriceRow[]): readonly PriceRow[] {
+  const rowsByKey = new Map<string, PriceRow>()
+  for (const row of rows) {
+    const { id, statement } = row.attestation
+    rowsByKey.set(`${getSlotKey(statement)} ${id}`, row)
+  }
+  const sortedEntries = [...rowsByKey].toSorted(([keyA], [keyB]) => (keyA < keyB ? -1 : 1))
+  return sortedEntries.map(([, row]) => row)
 }

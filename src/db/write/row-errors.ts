@@ -18,41 +18,47 @@ export const ROW_CONSTRAINTS: ReadonlySet<string> = new Set([
 ])
 const ROW_TABLES: ReadonlySet<string> = new Set(['prices', 'equivocations'])
 
-/** SQLSTATE classes: data exception, integrity constraint violation. */
+/** The SQLSTATE classes for data exceptions (22) and integrity constraint violations (23). */
 const DATA_ERROR = /^2[23]/
-/** SQLSTATE classes that describe the connection, the transaction or the server: no other row would succeed either. */
+/** The SQLSTATEs for problems with the connection, the transaction or the server, with which no other row would succeed either. */
 const SERVER_ERROR = /^(?:08|25|40|53|55P03|57|58)/
 
-/** Whether an insert may have failed because of one of its rows: it raised a data error, or any error inside a trigger. */
+/** Whether an insert may have failed because of one of its rows, in which case the other rows can still be written. */
 export function isRowError(error: unknown): error is DatabaseError {
   if (!(error instanceof DatabaseError)) return false
-  const { code = '', where } = error
-  return DATA_ERROR.test(code) || (where !== undefined && !SERVER_ERROR.test(code))
+  const sqlState = error.code ?? ''
+  if (DATA_ERROR.test(sqlState)) return true
+  // `where` is the call stack of the failed function. A user's trigger can raise any error for a particular row.
+  const isFromTrigger = error.where !== undefined
+  return isFromTrigger && !SERVER_ERROR.test(sqlState)
 }
 
 /**
- * Decides what happens to a row that caused an error. The SQLSTATE can't tell, because users' constraints and missing
- * partitions raise the same one as our constraints. A user's copy of `prices` can even have the same constraint names.
+ * Decides what happens to a row that caused an error. If it violates one of our constraints, it is refused permanently. Otherwise it
+ * is deferred until the operator has fixed the database.
+ *
+ * The SQLSTATE isn't enough to tell these apart, because users' constraints and missing partitions raise the same one as our
+ * constraints. A user's copy of `prices` can even have the same constraint names.
  *
  * @param database - the name of the database, for the message
  */
 export function classifyRowError(error: DatabaseError, database: string): WriteResult {
   const { code, message, schema, table = '', constraint = '', where } = error
-  if (schema === 'public' && ROW_TABLES.has(table) && ROW_CONSTRAINTS.has(constraint)) {
-    return { kind: 'refused', reason: `SQLSTATE ${code}: ${message}` }
-  }
+  const isOurConstraint = schema === 'public' && ROW_TABLES.has(table) && ROW_CONSTRAINTS.has(constraint)
+  if (isOurConstraint) return { kind: 'refused', reason: `SQLSTATE ${code}: ${message}` }
+
   // The last line of the context is the outermost function, which is the trigger.
   const context = where === undefined ? '' : `, in ${where.split('\n').at(-1)}`
   const reason =
     `${database} rejects rows: ${message} (SQLSTATE ${code}${context}). Fix or remove the trigger or constraint that ` +
-    'raises this error. The rows wait, and are written automatically afterwards.'
+    'raises this error. The pending rows will then be written automatically.'
   return { kind: 'deferred', reason }
 }
 
-/** The result for a row that the database neither stored nor raised an error for. */
+/** Returns the result for a row that the database silently discarded. */
 export function deferDiscardedRow(database: string): WriteResult {
   const reason =
     `${database} discards rows without an error. Fix or remove the BEFORE INSERT trigger or the unique index that was ` +
-    'added to the table prices. The rows wait, and are written automatically afterwards.'
+    'added to the table prices. The pending rows will then be written automatically.'
   return { kind: 'deferred', reason }
 }

@@ -163,7 +163,7 @@ const EXPLANATIONS = new StatementExplainer({
   nodes: () => [],
   clock: systemClock,
   constants: OWN_CONSTANTS,
-  own: alice.address,
+  localSigner: alice.address,
 })
 
 /** A mocked node for the API, with an example of everything. Tests emit its events. */

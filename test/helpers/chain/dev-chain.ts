@@ -23,7 +23,7 @@ export class RpcFault extends ChainError {
   readonly fault: { readonly code: number; readonly message: string; readonly data?: Hex }
 
   constructor(fault: RpcFault['fault']) {
-    super(fault.message, { kind: classifyRpcError(200, fault).kind, data: fault.data })
+    super(fault.message, { code: classifyRpcError(200, fault).kind, data: fault.data })
     this.fault = fault
   }
 }

@@ -4,7 +4,7 @@ import { type TestContext, describe, it } from 'node:test'
 import { inspect } from 'node:util'
 import { ChainClient } from '../../../src/chain/chain-client.ts'
 import { lightFetch } from '../../../src/chain/light-fetch.ts'
-import { type ComputedPrice, OtherChainError, PoolReader } from '../../../src/chain/pool-reader.ts'
+import { type ComputedPrice, PoolReader } from '../../../src/chain/pool-reader.ts'
 import { requireConfig } from '../../../src/config/config.ts'
 import { LocalPrices } from '../../../src/core/local-prices.ts'
 import { RoundObserver } from '../../../src/core/round-observer.ts'
@@ -116,23 +116,23 @@ describe('the Uniswap v3 pool', () => {
     const reader = readerOf(provider)
     const batches = reader.computePrices([START + DAY_MS, START], await reader.getNewestBlock())
     assert.equal((await batches.next()).value?.[0]?.price, chain.priceAt(START + DAY_MS))
-    await assert.rejects(batches.next(), /returns a later state.*not an archive node/)
+    await assert.rejects(batches.next(), /returned a later state.*not an archive node/)
   })
 
   it("doesn't ask for an archive node if the state of the newest block is missing", async (t) => {
     const { provider } = await startPrunedProvider(t)
     provider.withoutState = 'empty'
     provider.states = 0
-    await assert.rejects(read(provider, [START + 2 * DAY_MS]), /returns nothing.*may still be syncing/)
+    await assert.rejects(read(provider, [START + 2 * DAY_MS]), /returned nothing.*may still be syncing/)
   })
 
   it('is not read on another chain, and errors reveal no part of the URL', async (t) => {
     const provider = await Provider.start(t, await UniswapChain.start(t, { timeMs: START }))
     provider.chainId = 369
-    await assert.rejects(read(provider, [START]), OtherChainError)
+    await assert.rejects(read(provider, [START]), { name: 'ChainError', code: 'wrong-chain' })
     provider.quota = 0
     const error: unknown = await read(provider, [START]).catch((thrown: unknown) => thrown)
-    assert.match(inspect(error), /the server answers eth_chainId with "\[redacted\] is used up"/)
+    assert.match(inspect(error), /the server responded to eth_chainId with "\[redacted\] is used up"/)
     assert.doesNotMatch(inspect(error), new RegExp(`${KEY}|127\\.0\\.0\\.1`))
   })
 })
@@ -170,7 +170,7 @@ async function startObserver(t: TestContext, { priceUrl }: { readonly priceUrl?:
   const answerAt = async (timeMs: number): Promise<void> => {
     await clock.advance(timeMs - clock.now().wallMs)
     attempts++
-    await until(() => logger.at('debug').filter((line) => line.startsWith('Asked')).length === attempts, 'an answer')
+    await until(() => logger.at('debug').filter((line) => line.startsWith('Requested')).length === attempts, 'an answer')
     await clock.settle()
   }
   const near = async (observedAtMs: number): Promise<bigint | string> => {
@@ -279,6 +279,6 @@ describe('a node with the source uniswap-v3', () => {
     const earlier = near(START - 59_999)
     await answerAt(START)
     await clock.advance(1)
-    assert.match(String(await earlier), /only the price of the current round/)
+    assert.match(String(await earlier), /only get the price of the current round/)
   })
 })

@@ -117,7 +117,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     assert.deepEqual(node.readiness(), [])
 
     disk.fill()
-    const full = `the disk at ${directory} is full, and GP_DATADIR ${dataDir} is on it: free some space there`
+    const full = `the disk at ${directory} is full: free some space on it, because it contains GP_DATADIR (${dataDir})`
     await network.until(() => node.readiness().includes(toSentence(full)), 'the node is not ready')
     const skipped = 'not proposed: failed to write to GP_DATADIR'
     await network.until(() => countLogged('info', skipped) >= 2, 'two rounds are skipped')
@@ -152,7 +152,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     const url = new URL(database.url)
     url.password = 'not-the-password'
     const node = await network.node('node1', { GP_DATABASEURL: url.href })
-    const sentence = /refuses this user and password \(.+\): correct GP_DATABASEURL/
+    const sentence = /Cannot log in to Postgres at .+: .+\. Check the user and password in GP_DATABASEURL/
     await network.until(() => node.line('warn', sentence) ?? false, 'the node logs the reason')
     const retries = (): number => node.counters.count('gp_table_failures_total', { code: 'wrong-password' })
     await network.until(() => retries() >= 2, 'the node retries')

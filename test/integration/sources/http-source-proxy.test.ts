@@ -88,9 +88,9 @@ describe('the HTTP source with a proxy from the environment', () => {
     it(`reports an unreachable proxy in ${variable}, without its password`, async (t) => {
       useProxies(t, { [variable]: `http://user:hunter2@127.0.0.1:${closedPort}` })
       const message = await failureOf(url)
-      const proxyText = `127\\.0\\.0\\.1:${closedPort} of ${variable} .*`
+      const proxyText = `127\\.0\\.0\\.1:${closedPort} from ${variable} failed `
       const advice = `: .*correct ${variable}, .* prices\\.invalid in NO_PROXY$`
-      assert.match(message, new RegExp(`^The proxy ${proxyText}\\(ECONNREFUSED\\)${advice}`))
+      assert.match(message, new RegExp(`^The connection to the proxy ${proxyText}\\(ECONNREFUSED\\)${advice}`))
       assert.doesNotMatch(message, /hunter2/)
     })
   }
@@ -98,13 +98,19 @@ describe('the HTTP source with a proxy from the environment', () => {
   it('reports that the proxy requires authentication, and which variable to change', async (t) => {
     useProxies(t, { HTTPS_PROXY: `http://127.0.0.1:${port}` })
     tunnelAnswer = 'HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\n\r\n'
-    assert.match(await failureOf(), /^The proxy 127\.0\.0\.1:\d+ of HTTPS_PROXY .* password/)
+    assert.match(
+      await failureOf(),
+      /^Authentication is required by the proxy 127\.0\.0\.1:\d+ from HTTPS_PROXY .*:PASSWORD@/,
+    )
   })
 
   it('reports an HTTP error from the proxy, mentioning both the source and the proxy', async (t) => {
     useProxies(t, { HTTPS_PROXY: `http://127.0.0.1:${port}` })
     tunnelAnswer = 'HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n'
-    assert.match(await failureOf(), /^coinbase \(prices\.invalid .* 127\.0\.0\.1:\d+ of HTTPS_PROXY\) .* 503: .* proxy/)
+    assert.match(
+      await failureOf(),
+      /^coinbase \(prices\.invalid .* 127\.0\.0\.1:\d+ from HTTPS_PROXY\) .* 503: .* proxy/,
+    )
   })
 
   it('reports a proxy timeout and closes the connection', async (t) => {
@@ -114,7 +120,7 @@ describe('the HTTP source with a proxy from the environment', () => {
     const failure = failureOf(SECURE, clock)
     const { closed } = await tunnelled.promise
     await clock.advance(5_000)
-    assert.match(await failure, / 127\.0\.0\.1:\d+ of HTTPS_PROXY\) .* in 5 s/)
+    assert.match(await failure, / 127\.0\.0\.1:\d+ from HTTPS_PROXY\) timed out after 5 s/)
     await closed
   })
 
@@ -129,6 +135,6 @@ describe('the HTTP source with a proxy from the environment', () => {
 
   it('does not mention a proxy that is disabled by NO_PROXY', async (t) => {
     useProxies(t, { HTTPS_PROXY: `http://127.0.0.1:${closedPort}`, NO_PROXY: 'prices.invalid' })
-    assert.match(await failureOf(), /^The name of prices\.invalid /)
+    assert.match(await failureOf(), /^Cannot resolve prices\.invalid /)
   })
 })

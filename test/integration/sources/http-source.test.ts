@@ -59,7 +59,7 @@ describe('the Coinbase source', () => {
       coinbase.next(withHeaders({ age: '10800', date: dateBefore(clock, 3 * HOUR_MS) }))
       const { observations, failures: faults } = await fetchUsd()
       assert.deepEqual(observations, [])
-      assert.match(faults[0]?.reason ?? '', /cached price of ETH-USD that is 180 min old.*caching proxy/)
+      assert.match(faults[0]?.reason ?? '', /cached ETH-USD price that is 180 min old.*caching proxy/)
 
       const acceptedByAge = { 0: true, 300: true, 301: false, '900, 5': false, '-900': true, soon: true }
       for (const [age, isAccepted] of Object.entries(acceptedByAge)) {
@@ -160,8 +160,13 @@ describe('the Coinbase source', () => {
     ['an unexpected structure', answers.json({ rates: { USD: '1' } }), 'unexpected-shape'],
     ['another currency', answers.otherCurrency('BTC'), 'unexpected-shape'],
     ['more than five megabytes', answers.oversize(5_000_000), 'unexpected-shape'],
-    ['an endless redirect', answers.redirect('/v2/exchange-rates'), 'http-status', /redirects/],
-    ['a redirect to another protocol', answers.redirect('ftp://127.0.0.1/'), 'http-status', /redirects/],
+    ['an endless redirect', answers.redirect('/v2/exchange-rates'), 'http-status', /redirected too many times/],
+    [
+      'a redirect to another protocol',
+      answers.redirect('ftp://127.0.0.1/'),
+      'http-status',
+      /redirected to an unsafe address/,
+    ],
     ['a truncated response', answers.breakOff(), 'unreachable'],
   ]
   for (const [title, answer, code, message = /./] of failures) {

@@ -62,7 +62,7 @@ describe('exchanges behind a base URL', () => {
     assert.deepEqual(observations, before)
     failures.set('gemini', 'wrong')
     const { failures: faults } = await sources.fetch(['ETH-USD'], never)
-    assert.match(faults[0]?.reason ?? '', /^Only 2 of 4 .* 60 min old; gemini gave .* median/)
+    assert.match(faults[0]?.reason ?? '', /^Only 2 of 4 .* 60 min old; gemini returned .* median/)
   })
 
   it('do not delay the price when one never responds and another is down', async (t) => {
@@ -78,7 +78,7 @@ describe('exchanges behind a base URL', () => {
     assert.match(formatPrice(observation.price), /^\d{4}\.\d+$/)
     assert.match(
       sources.getLatestPrices().find(({ name }) => name === 'kraken')?.problem ?? '',
-      /no complete answer in 2\.5 s/,
+      /timed out after 2\.5 s/,
     )
     failures.set('kraken', 'down')
     assert.equal((await sources.fetch(['ETH-USD'], never)).observations.length, 1)
@@ -114,7 +114,7 @@ describe('the exchanges of a network', () => {
     const components = { clock: new ManualClock(), logger: new RecordingLogger() }
     const prices = createNetworkSource(components, { sources: ['kraken'], priceUrl: undefined, constants })
     const { failures: faults } = await prices.fetch(['BTC-USD'], never)
-    assert.match(faults[0]?.reason ?? '', /kraken\.later: update it/)
+    assert.match(faults[0]?.reason ?? '', /kraken\.later: upgrade/)
     assert.match(prices.getLatestPrices()[0]?.problem ?? '', /kraken\.later/)
   })
 })

@@ -61,7 +61,7 @@ describe('nodes with the source uniswap-v3', () => {
     const provider = await Provider.start(t, await UniswapChain.start(t, { timeMs: Date.UTC(2025) }))
     provider.chainId = 8_453
     const network = await NodeNetwork.open(t, { databaseUrl: 'postgres://127.0.0.1:1/none', signers: 3, env: ENV })
-    const message = /^the GP_RPC endpoint is of the chain 8453, .*expected another URL in GP_RPC$/
+    const message = /^the GP_RPC endpoint serves chain 8453 instead of .*expected another URL in GP_RPC$/
     await assert.rejects(network.node('node1', { GP_RPC: provider.url }), { name: 'ConfigError', message })
   })
 })

@@ -134,9 +134,9 @@ describe('parsing a signer list', () => {
         const inVariable = parseSigners(all.map(formatSignerEntry).join(', '), noFiles)
         const text = `# all of them\n${all.map((one) => `${formatSignerEntry(one)} # one`).join('\r\n')}\n\n`
         const inFile = parseSigners('@signers', { read: () => ({ text }) })
-        assert.equal('faults' in inVariable, doOverlap)
-        assert.equal('faults' in inFile, doOverlap)
-        if ('faults' in inVariable || 'faults' in inFile) return
+        assert.equal('error' in inVariable, doOverlap)
+        assert.equal('error' in inFile, doOverlap)
+        if ('error' in inVariable || 'error' in inFile) return
         assert.deepEqual(inVariable.value.entries, all)
         assert.deepEqual(inFile.value.entries, all)
       }),

@@ -154,7 +154,7 @@ describe('RPC errors', () => {
     for (const example of examples) {
       it(`${kind}: ${example.source}`, async () => {
         const { thrown, requests } = await callFailingEndpoint(example)
-        assert.equal(thrown.kind, kind)
+        assert.equal(thrown.code, kind)
         assert.equal(requests, isRetried ? 3 : 1)
         const { error } = example
         const message = typeof error === 'string' ? error : (error as { message: string }).message

@@ -151,7 +151,7 @@ describe('the configuration of a command', () => {
     await writeFile(join(directory, '.env'), 'GP_NETWORK=a#b\nGP_BOOTSTRAP=true\n')
     const { stdout, stderr } = await cli('config print --json')
     assert.equal(JSON.parse(stdout)['GP_BOOTSTRAP'].value, 'true')
-    assert.match(stderr, /^gossip-price: line 1 of \.env: docker compose .*GP_NETWORK[^\n]*\n$/)
+    assert.match(stderr, /^gossip-price: line 1 of \.env: Docker Compose .*GP_NETWORK[^\n]*\n$/)
     // The node exits immediately because GP_DATADIR is a file.
     const node = await start('node', { env: { GP_DATADIR: '.env', GP_LOGFORMAT: 'json' } })
     const { level, msg } = JSON.parse(node.stdout.split('\n')[0] ?? '')
@@ -173,7 +173,7 @@ describe('a data directory that release 0.1 literally named ~ or $HOME', () => {
 
     const before = await print()
     assert.equal(JSON.parse(before.stdout)['GP_DATADIR'].value, join(directory, written))
-    const [, command = ''] = /stays in use; .* run: (.*)\n$/.exec(before.stderr) ?? []
+    const [, command = ''] = /still using .* literally; .* run: (.*)\n$/.exec(before.stderr) ?? []
     execFileSync('sh', ['-c', command])
 
     const { value } = JSON.parse(succeeded(await print()))['GP_DATADIR'] as { readonly value: string }
@@ -274,7 +274,7 @@ describe('a command that cannot run', () => {
     // Exit code 1 of verify means that a row is false.
     const unreachable = await cli(`verify --database postgres://u:hunter2@${address}/d`)
     assert.equal(unreachable.exitCode, 2)
-    assert.ok(unreachable.stderr.includes(`u@${address}/d cannot be reached`), unreachable.stderr)
+    assert.ok(unreachable.stderr.includes(`Cannot connect to Postgres at u@${address}/d`), unreachable.stderr)
     const invalid = await cli('verify --signers 0x12 --database mysql://u:hunter2@h/d')
     assert.equal(invalid.exitCode, 78)
     assert.match(invalid.stderr, /--signers="0x12": expected an address|--database="mysql:/)

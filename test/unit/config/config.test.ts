@@ -213,7 +213,7 @@ describe('a valid value', () => {
     ['with comments in an older encoding', `${A} # Z\uFFFDrich\n${B}`],
   ] as const) {
     it(`signers may be read from a file: ${title}`, () => {
-      const files = { read: () => (text.includes('\uFFFD') ? { reason: 'not UTF-8', partly: text } : { text }) }
+      const files = { read: () => (text.includes('\uFFFD') ? { reason: 'not UTF-8', partialText: text } : { text }) }
       const loaded = loadConfig({ GP_SIGNERS: '@signers', GP_MINIMUMSIGNERCOUNT: '2' }, files)
       assert.ok('config' in loaded)
       assert.deepEqual(loaded.config.constants.signers.getSignersAt(1 as Round), [A, B])

@@ -114,7 +114,7 @@ describe('address settings', () => {
 
   it('rejects TLS in GP_CONNECTIONADDR and refers to a TLS proxy and GP_ANNOUNCEADDR', () => {
     const parsed = parseListenAddresses('/ip4/0.0.0.0/tcp/443/wss')
-    assert.ok('faults' in parsed)
-    assert.match(parsed.faults[0]?.expected ?? '', /a proxy ends it .* GP_ANNOUNCEADDR/)
+    assert.ok('error' in parsed)
+    assert.match(parsed.error[0]?.expected ?? '', /let a proxy terminate it .* GP_ANNOUNCEADDR/)
   })
 })

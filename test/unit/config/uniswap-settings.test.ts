@@ -16,10 +16,10 @@ const UNISWAP = { GP_SOURCE: 'uniswap-v3', GP_PAIRS: 'ETH-USDC', GP_RPC }
 
 describe('the variables for uniswap-v3', () => {
   const CONTRADICTIONS: readonly (readonly [Environment, RegExp])[] = [
-    [{ GP_RPC: '' }, /^GP_RPC is unset: expected the URL of an Ethereum server/],
+    [{ GP_RPC: '' }, /^GP_RPC is unset: expected the URL of an Ethereum RPC endpoint/],
     [{ GP_PAIRS: '' }, /^GP_PAIRS="ETH-USD": expected only the pair ETH-USDC/],
     [{ GP_PAIRS: 'ETH-USDC,BTC-USDC' }, /only the pair ETH-USDC/],
-    [{ GP_SOURCE: 'kraken,uniswap-v3' }, /uniswap-v3 alone, or only exchanges/],
+    [{ GP_SOURCE: 'kraken,uniswap-v3' }, /either uniswap-v3 alone or only exchanges/],
     [{ GP_SOURCE: 'uniswapv3' }, /did you mean uniswap-v3/],
     [{ GP_FETCHPRICEINTERVAL: '59' }, /^GP_FETCHPRICEINTERVAL="59": expected rounds of at least 60 s/],
     ...['htps://', 'wss://', ''].map(

@@ -178,7 +178,7 @@ describe('reading exchange rates', () => {
     it(`rejects a response for currency ${currency} when ETH was requested`, () => {
       const error = errorOf(`{"data":{"currency":${currency},"rates":{"USD":"3021.455"}}}`)
       assert.equal(error.code, 'unexpected-shape')
-      assert.match(error.message, / ETH .* "[^"\\]*"$/)
+      assert.match(error.message, / expected ETH, got "[^"\\]*"$/)
     })
   }
 })
@@ -258,7 +258,7 @@ describe('exchange responses', () => {
     const answers = [[{ price: '1' }], [{ price: '1', date: '2025-01-01' }]]
     const [missing, invalid] = answers.map((answer) => ask('bitstamp', answer).failures[0]?.reason)
     assert.match(missing ?? '', /^bitstamp .*ETH-USD /)
-    assert.match(invalid ?? '', /^bitstamp .*"2025-01-01" .* ETH-USD\b/)
+    assert.match(invalid ?? '', /^bitstamp .* ETH-USD: .*"2025-01-01"$/)
   })
 
   it('can report an error with status 200, as Kraken does', () => {

@@ -63,7 +63,7 @@ describe('the prices of several exchanges', () => {
     network.give(['3000', '3000', '3000'])
     await priceOf(network)
     await priceOf(network)
-    assert.match(logger.at('info').join('\n'), /^bitstamp .*ETH-USD$/)
+    assert.match(logger.at('info').join('\n'), /^Including bitstamp .*ETH-USD again$/)
     assert.equal(logger.at('warn').length, 1)
   })
 

@@ -9,8 +9,12 @@ const names = new Map<string, string>(
   [alice, bob, carol].map(({ address }, at) => [address, ['alice', 'bob', 'carol'][at] ?? '']),
 )
 
-function failureOf(statements: readonly ApiJson<'Story'>[], own?: string, isTableAway = false): string {
-  return describeRoundFailure(statements, { own, nameOf: (signer) => names.get(signer) ?? signer, isTableAway })
+function failureOf(statements: readonly ApiJson<'Story'>[], localFailure?: string, isDatabaseDown = false): string {
+  return describeRoundFailure(statements, {
+    localFailure,
+    formatSigner: (signer) => names.get(signer) ?? signer,
+    isDatabaseDown,
+  })
 }
 
 function ended(

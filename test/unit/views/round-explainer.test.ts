@@ -40,7 +40,7 @@ function createRounds(
     node: { writer: idleWriter() },
     clock,
     constants: createFixedConstants({ ...constants([alice, bob]), source }),
-    own: own.address,
+    localSigner: own.address,
   })
   const receive = (round: Round, by = bob): void => {
     rounds.recordStatement({ round, pair, proposer: by.address })
@@ -95,9 +95,9 @@ describe('RoundExplainer', () => {
     assert.deepEqual(failures(), [])
     await clock.advance(INTERVAL_MS)
     const reason = describeRoundFailure([], {
-      own: 'coinbase answers with status 500',
-      nameOf: String,
-      isTableAway: false,
+      localFailure: 'coinbase answers with status 500',
+      formatSigner: String,
+      isDatabaseDown: false,
     })
     assert.deepEqual(failures(), [{ pair: 'ETH-USD', reason }])
     receive(first)

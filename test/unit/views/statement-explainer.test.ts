@@ -69,7 +69,7 @@ function createExplained(rules = RULES, explained = statement(), byRound = creat
     nodes: () => [...nodes.values()],
     clock,
     constants: byRound,
-    own: alice.address,
+    localSigner: alice.address,
   })
   events.subscribe((activity) => explanations.handle(activity))
   const handle = (event: EngineEvent): void =>

@@ -137,5 +137,5 @@ function parseFlag<Value>(flag: string, text: string | undefined, parse: Parser<
   if (text === undefined) return undefined
   const parsed = parse(text.trim())
   if ('value' in parsed) return parsed.value
-  throw new CommandError(`${flag}: expected ${parsed.faults.map(({ expected }) => expected).join('; ')}`)
+  throw new CommandError(`${flag}: expected ${parsed.error.map(({ expected }) => expected).join('; ')}`)
 }

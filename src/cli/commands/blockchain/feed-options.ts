@@ -9,6 +9,7 @@ import { type Parser, parsePercent, rejectValue } from '../../../config/parse.ts
 import { readKeyFiles } from '../../../keys/key-files.ts'
 import { readTextFile } from '../../../lib/files.ts'
 import type { Logger } from '../../../lib/logger.ts'
+import { isErr } from '../../../lib/result.ts'
 import { SecretValue } from '../../../lib/secret-value.ts'
 import type { VersionId } from '../../../protocol/members/network-version.ts'
 import { parsePrice } from '../../../protocol/price.ts'
@@ -138,7 +139,7 @@ export class FeedOptionReader {
 
     const parsed = FEED_OPTIONS[name].parse(text)
     if ('value' in parsed) return parsed.value as FeedOptionValue<Name>
-    const expected = parsed.faults.map((problem) => problem.expected).join('; ')
+    const expected = parsed.error.map((problem) => problem.expected).join('; ')
     throw new CommandError(`${this.#errorPrefix}${name}: expected ${expected}`)
   }
 
@@ -219,14 +220,14 @@ function parseNodeUrls(text: string): ParseResult<readonly string[]> {
 function parseRpcUrls(text: string): ParseResult<readonly SecretValue<string>[]> {
   const urls = expandRpcValues(text)
   const parsed = parseHttpUrls(urls.map((url) => url.reveal()))
-  return 'faults' in parsed ? parsed : { value: urls }
+  return isErr(parsed) ? parsed : { value: urls }
 }
 
 /** Returns the URLs unchanged, or the error for the first invalid one. */
 function parseHttpUrls(urls: readonly string[]): ParseResult<readonly string[]> {
   for (const url of urls) {
     const parsed = parseHttpUrl(url)
-    if ('faults' in parsed) return parsed
+    if (isErr(parsed)) return parsed
   }
   return { value: urls }
 }

@@ -207,7 +207,7 @@ async function readKeyFromStdin(): Promise<PrivateKey> {
   const parsed = parsePrivateKey(stripInvisible(input).trim())
   if ('value' in parsed) return toPrivateKey(parsed.value)
 
-  const expected = parsed.faults.map((problem) => problem.expected).join(', ')
+  const expected = parsed.error.map((problem) => problem.expected).join(', ')
   throw new KeyError('not-a-key', `standard input contains no private key: expected ${expected}`)
 }
 

@@ -8,14 +8,9 @@ import {
   isByProposer,
   validateEquivocation,
 } from '../../../core/consensus/equivocation.ts'
-import {
-  EvidenceFormatError,
-  getEvidenceDirectory,
-  listEvidenceFiles,
-  parseEvidence,
-  readEvidenceFile,
-} from '../../../db/disk/evidence.ts'
+import { getEvidenceDirectory, listEvidenceFiles, parseEvidence, readEvidenceFile } from '../../../db/disk/evidence.ts'
 import { TextFileError } from '../../../lib/decode-text.ts'
+import { InvalidDataError } from '../../../lib/errors.ts'
 import { type Result, isErr } from '../../../lib/result.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
 import { toChecksumAddress } from '../../../protocol/address.ts'
@@ -160,7 +155,7 @@ function parseClaim(readText: () => string): Result<Equivocation> {
     return parseEvidence(readText())
   } catch (error) {
     if (error instanceof TextFileError) return { error: error.reason }
-    if (error instanceof EvidenceFormatError) return { error: error.message }
+    if (error instanceof InvalidDataError) return { error: error.message }
     throw error
   }
 }

@@ -47,23 +47,31 @@ describe('writing to an unavailable database', () => {
     assert.doesNotMatch(inspect(logger.lines, { depth: 10 }), new RegExp(SECRET))
   }
 
-  it('reports a wrong password', (t) => failsWith(t, () => undefined, 'wrong-password', /refuses this user/))
+  it('reports a wrong password', (t) => failsWith(t, () => undefined, 'wrong-password', /^Cannot log in to Postgres/))
 
   it('reports a refused connection', (t) =>
-    failsWith(t, (url) => (url.port = '1'), 'unreachable', /127\.0\.0\.1:1\/.* cannot be reached .*ECONNREFUSED/))
+    failsWith(
+      t,
+      (url) => (url.port = '1'),
+      'unreachable',
+      /^Cannot connect to Postgres at \S*127\.0\.0\.1:1\/.*ECONNREFUSED/,
+    ))
 
   it('reports an unknown host', (t) =>
     failsWith(
       t,
       (url) => (url.hostname = 'nowhere.invalid'),
       'unreachable',
-      /nowhere\.invalid:\d+\/.* cannot be reached/,
+      /^Cannot connect to Postgres at \S*nowhere\.invalid:\d+\//,
     ))
 
   it('reports a missing database', async (t) => {
     const { url } = await createTestDatabase(t)
     const { table } = tableAt(t, url.replace(/[^/]*$/, 'no_such_database'))
-    await assert.rejects(table.write([priceRow()]), { code: 'no-database', message: /no_such_database: create it/ })
+    await assert.rejects(table.write([priceRow()]), {
+      code: 'no-database',
+      message: /no_such_database does not exist\. Create it/,
+    })
   })
 
   it('fails instead of reconnecting after the table has been closed', async (t) => {
@@ -81,7 +89,7 @@ it('reconnects when the server becomes read-only, since another server may now b
   const { table } = tableAt(t, database.url)
   const name = new URL(database.url).pathname.slice(1)
   await database.query(`ALTER DATABASE ${name} SET default_transaction_read_only = on`)
-  await assert.rejects(table.write([priceRow()]), /is read-only: .*GP_DATABASEURL/)
+  await assert.rejects(table.write([priceRow()]), /is read-only\. .*GP_DATABASEURL/)
   await database.query(`SET transaction_read_only = off; ALTER DATABASE ${name} RESET ALL`)
   assert.deepEqual(kindsOf(await table.write([priceRow()]), [priceRow()]), ['written'])
 })

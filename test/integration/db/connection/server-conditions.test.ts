@@ -68,7 +68,7 @@ describe('several servers in a connection string', () => {
   })
 })
 
-describe('a database that waits for a synchronous standby', () => {
+describe('a database that waiting for a synchronous standby', () => {
   // Postgres itself does not end a commit that waits.
   it('is reported as the cause before any timeout expires', async (t) => {
     const postgres = await startOwnPostgres(t)
@@ -77,7 +77,7 @@ describe('a database that waits for a synchronous standby', () => {
     await query(postgres.url, `ALTER SYSTEM SET synchronous_standby_names = '*'`)
     await query(postgres.url, 'SELECT pg_reload_conf()')
     const write = table.write([priceRow({ pair: 'BTC-USD' })])
-    await assert.rejects(write, { code: 'other', message: /waits for a synchronous standby/ })
+    await assert.rejects(write, { code: 'other', message: /waiting for a synchronous standby/ })
   })
 })
 

@@ -39,7 +39,7 @@ it('sslmode, sslrootcert, sslcert and sslkey behave as they do in psql', async (
   const { url, certificate, key } = server
   const unrelated = join(dirname(certificate), 'unrelated.crt')
   await writeFile(unrelated, selfSigned().certificate)
-  const unknown = /is signed by no authority .*: let sslrootcert name the file/
+  const unknown = /is not signed by (a trusted|an) authority.*\. Set sslrootcert to the file/
   await check(url, [
     ['', true],
     ['sslmode=disable', false],
@@ -53,8 +53,12 @@ it('sslmode, sslrootcert, sslcert and sslkey behave as they do in psql', async (
     [`sslmode=verify-ca&sslrootcert=${certificate}`, true, 'localhost'],
     [`sslmode=verify-ca&sslrootcert=${unrelated}`, unknown],
     [`sslmode=verify-full&sslrootcert=${certificate}`, true],
-    [`sslmode=verify-full&sslrootcert=${certificate}`, /is for another host .*sslmode=verify-ca/, 'localhost'],
-    ['sslmode=verify-full&sslrootcert=/nowhere', /no file \/nowhere, .*sslrootcert/],
+    [
+      `sslmode=verify-full&sslrootcert=${certificate}`,
+      /does not match the host name: .*sslmode=verify-ca/,
+      'localhost',
+    ],
+    ['sslmode=verify-full&sslrootcert=/nowhere', /sslrootcert file \/nowhere does not exist\. .*sslrootcert=system/],
     [`sslmode=verify-full&sslrootcert=${key}.no`, /sslrootcert/],
     ['sslmode=verify-full', unknown],
     ['sslrootcert=system', unknown],
@@ -63,13 +67,13 @@ it('sslmode, sslrootcert, sslcert and sslkey behave as they do in psql', async (
     ['sslmode=require&channel_binding=require', true],
     ['sslmode=disable&channel_binding=require', /channel_binding=require/],
   ])
-  assert.match(logger.at('warn').join('\n'), /^there is no file \/nowhere, .*sslrootcert[^\n]+$/)
+  assert.match(logger.at('warn').join('\n'), /^ignoring sslrootcert: the file \/nowhere does not exist$/)
 
   await server.letIn('hostssl')
   await check(url, [
     ['', true],
     ['sslmode=allow', true],
-    ['sslmode=disable', /accepts only encrypted connections .*: set sslmode=require/],
+    ['sslmode=disable', /the server requires TLS .*\. Set sslmode=require/],
   ])
   await server.letIn('hostssl', 'clientcert=verify-ca')
   await check(url, [
@@ -96,7 +100,7 @@ it('renewed certificates and a rotated password are used for the next connection
   const url = server.url.replace('guest:guest', 'guest')
   const parameters = new URLSearchParams({ sslmode: 'verify-ca', ...files }).toString()
 
-  await check(url, [[parameters, /is signed by no authority/]])
+  await check(url, [[parameters, /is not signed by (a trusted|an) authority/]])
   await copyFile(server.certificate, files.sslrootcert)
   assert.notEqual(await connect(url, parameters), true)
   await copyFile(server.certificate, files.sslcert)
@@ -119,7 +123,7 @@ it('default files that cannot be read are ignored, and a certificate without its
   await copyFile(certificate, join(home, '.postgresql', 'postgresql.crt'))
   const withoutKey = await pricesOf('sslmode=require')
   for (const { stderr } of [withoutFiles, withoutKey]) assert.match(stderr, /tables in .* are missing/)
-  assert.match(withoutKey.stderr, /certificate in ~\/\.postgresql .*postgresql\.key cannot be read/)
+  assert.match(withoutKey.stderr, /certificate in ~\/\.postgresql: cannot read .*postgresql\.key/)
   assert.doesNotMatch(withoutFiles.stderr, /certificate/)
 })
 
@@ -130,12 +134,12 @@ it('a server without TLS is accepted unless sslmode requires TLS, in which case 
     ['sslmode=prefer', false],
     [
       'sslmode=require',
-      /does not encrypt connections .* sslmode=require .*: turn on ssl in Postgres, or set sslmode=prefer/,
+      /sslmode=require requires TLS, but the server does not offer it .*\. Enable ssl in Postgres, or set sslmode=prefer/,
     ],
   ])
   const { exitCode, stdout, stderr } = await runCli(['prices', '--database', `${url}?sslmode=require`], {
     directory: await temporaryDirectory(t),
   })
   assert.deepEqual([exitCode, stdout], [1, ''])
-  assert.match(stderr, /^gossip-price: postgres@[^\n]+ set sslmode=prefer\.\n$/)
+  assert.match(stderr, /^gossip-price: Cannot connect to Postgres at postgres@[^\n]+ set sslmode=prefer\.\n$/)
 })

@@ -26,9 +26,9 @@ describe('an embedded Postgres that stopped because the disk was full', () => {
       await query(postgres.url, "SELECT pg_logical_emit_message(true, 'x', repeat('x', 9000000))").catch(
         () => undefined,
       )
-      return isLogged('Postgres ended by itself: ')
+      return isLogged('Postgres stopped unexpectedly and will be restarted: ')
     }, 'Postgres has ended')
-    await until(() => isLogged('Postgres does not start again yet'), 'a restart has failed')
+    await until(() => isLogged('failed to restart Postgres, retrying'), 'a restart has failed')
 
     disk.free()
     await until(() => isLogged('Postgres is up again'), 'Postgres is running again')

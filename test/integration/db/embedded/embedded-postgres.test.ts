@@ -26,7 +26,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { findBinaries } from '../../../../src/db/embedded/binaries.ts'
 import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../../../src/db/embedded/embedded-postgres.ts'
-import { findServerUser } from '../../../../src/db/embedded/data-directory.ts'
+import { findServerUser } from '../../../../src/db/embedded/server-user.ts'
 import { systemClock } from '../../../../src/lib/clock.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { prepareData, query } from '../../../helpers/db/postgres-server.ts'
@@ -272,9 +272,9 @@ describe('the embedded Postgres', () => {
   it('reports a missing or wrong password file without changing the data', async (t) => {
     const directory = await preparedDirectory(t)
     await rm(join(directory, 'password'))
-    await assert.rejects(start(t, directory), { code: 'password-lost', message: /password back/ })
+    await assert.rejects(start(t, directory), { code: 'password-lost', message: /is missing\. Restore .*password, / })
     await writeFile(join(directory, 'password'), 'another\n')
-    await assert.rejects(start(t, directory), { code: 'password-lost', message: /right one back/ })
+    await assert.rejects(start(t, directory), { code: 'password-lost', message: /Restore the original file/ })
   })
 
   it('uses a server that was started manually, and leaves it running', async (t) => {

@@ -78,7 +78,7 @@ describe('following rounds', () => {
 
     await table.write([rowOf(5, 1, '70')])
     await untilReported(7)
-    assert.match(reported[6] ?? '', /^round \d+ of ETH-USD in test-network has no price [^\n]+$/)
+    assert.match(reported[6] ?? '', /^round \d+ of ETH-USD in test-network no longer has a price: [^\n]+$/)
   })
 
   it('does not wait for a pause when rounds arrive back to back', async (t) => {

@@ -149,7 +149,7 @@ describe('following the prices table', () => {
     await tableOf(database).write(ROWS.slice(0, 2))
     await untilReported(1)
     assert.deepEqual(reported, IDS.slice(1, 2))
-    assert.match(logger.at('warn').join('\n'), /^the row 0x[0-9a-f]{64} .* no price: gossip-price verify /)
+    assert.match(logger.at('warn').join('\n'), /^skipping the invalid row 0x[0-9a-f]{64} .*: run gossip-price verify /)
   })
 
   it('reads through a pooler in transaction mode', { skip: WITHOUT_POOLER }, async (t) => {
@@ -180,7 +180,7 @@ describe('following the prices table', () => {
     await tableOf(database).write(ROWS.slice(1, 2))
     await untilReported(2)
     assert.deepEqual(reported, IDS.slice(0, 2))
-    assert.match(logger.at('warn')[0] ?? '', /^new prices cannot be read now/)
+    assert.match(logger.at('warn')[0] ?? '', /^cannot read new prices/)
   })
 })
 

@@ -292,7 +292,7 @@ describe('the round length of a network', () => {
     const row = priceRow({ pair: 'BTC-USD' })
     await assert.rejects(tableOf(database, { intervalMs: MINUTE_MS }).write([row]), {
       code: 'other-interval',
-      message: /test-network .* 600 s, .* 60 s: set GP_FETCHPRICEINTERVAL to 600/,
+      message: /test-network .* 600 s, .* 60 s\. Set GP_FETCHPRICEINTERVAL to 600/,
     })
     assert.equal((await database.query('SELECT FROM prices')).length, 1)
   })

@@ -93,7 +93,7 @@ describe('a row that the database rejects', () => {
   it('is treated as an outage if the server runs out of a resource inside a trigger', async (t) => {
     const database = await createTestDatabase(t)
     await database.query(createTrigger('RAISE disk_full'))
-    await assert.rejects(tableOf(database).write([priceRow({ pair: 'BTC-USD' })]), { message: /disk .* is full/ })
+    await assert.rejects(tableOf(database).write([priceRow({ pair: 'BTC-USD' })]), { message: /is out of disk space/ })
   })
 
   it('is refused permanently for exactly the CHECK constraints that the migrations create', async (t) => {

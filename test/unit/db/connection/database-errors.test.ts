@@ -19,26 +19,31 @@ function systemError(code: string, message = `connect ${code} 127.0.0.1:5432`): 
 
 describe('a database or connection error', () => {
   const CASES: readonly (readonly [what: string, error: unknown, code: string, message: RegExp])[] = [
-    ['a wrong password', databaseError('28P01'), 'wrong-password', /correct GP_DATABASEURL/],
-    ['no entry in pg_hba.conf', databaseError('28000'), 'wrong-password', /correct GP_DATABASEURL/],
+    ['a wrong password', databaseError('28P01'), 'wrong-password', /Check the user and password in GP_DATABASEURL/],
+    [
+      'no entry in pg_hba.conf',
+      databaseError('28000'),
+      'wrong-password',
+      /Check the user and password in GP_DATABASEURL/,
+    ],
     ['a missing password', new Error('SASL: SCRAM-SERVER-FIRST-MESSAGE: …'), 'wrong-password', /GP_DATABASEURL/],
     [
       'a pooler that refuses a password',
       databaseError('08P01', 'SASL authentication failed'),
       'wrong-password',
-      /correct/,
+      /Check the user and password/,
     ],
     [
       'a pooler without the database',
       databaseError('08P01', 'database "x" does not exist'),
       'no-database',
-      /create it/,
+      /Create it/,
     ],
     [
       'a pooler without free connections',
       databaseError('08P01', 'no more connections allowed (max_client_conn)'),
       'other',
-      /\(no more .*max_client_conn/,
+      /: no more .*max_client_conn/,
     ],
     [
       'the connection limit of a role',
@@ -56,9 +61,9 @@ describe('a database or connection error', () => {
       'a parameter that a pooler does not support',
       databaseError('08P01', 'unsupported startup parameter: options'),
       'other',
-      /\(unsupported startup parameter: options\): remove it from GP_DATABASEURL/,
+      /\(unsupported startup parameter: options\)\. Remove it from GP_DATABASEURL/,
     ],
-    ['a server that requires TLS', databaseError('28000', 'connection is insecure'), 'other', /set sslmode=require/],
+    ['a server that requires TLS', databaseError('28000', 'connection is insecure'), 'other', /Set sslmode=require/],
     [
       'a server without a matching pg_hba.conf rule',
       databaseError('28000', 'no pg_hba.conf entry for x'),
@@ -69,9 +74,9 @@ describe('a database or connection error', () => {
       'a missing database',
       databaseError('3D000'),
       'no-database',
-      /There is no database postgres@db\.example:5432\/prices: create it/,
+      /The database postgres@db\.example:5432\/prices does not exist\. Create it/,
     ],
-    ['a missing permission', databaseError('42501'), 'no-permission', /grant it SELECT and INSERT/],
+    ['a missing permission', databaseError('42501'), 'no-permission', /Grant the role SELECT and INSERT/],
     ['a missing table', databaseError('42P01'), 'not-migrated', /`gossip-price migrate`/],
     ['a table of another program', databaseError('42P07'), 'foreign-table', /CREATE DATABASE/],
     ['a missing column', databaseError('42703'), 'not-migrated', /`npm run migrate`/],
@@ -79,25 +84,30 @@ describe('a database or connection error', () => {
       'a refused connection',
       systemError('ECONNREFUSED'),
       'unreachable',
-      /\(connect ECONNREFUSED 127\.0\.0\.1:5432\): start Postgres/,
+      /: connect ECONNREFUSED 127\.0\.0\.1:5432\. Start Postgres/,
     ],
-    ['refused connections to several addresses', systemError('ECONNREFUSED', ''), 'unreachable', /\(ECONNREFUSED\)/],
-    ['a host name without an address', systemError('ENOTFOUND'), 'unreachable', /cannot be reached/],
+    ['refused connections to several addresses', systemError('ECONNREFUSED', ''), 'unreachable', /: ECONNREFUSED\./],
+    ['a host name without an address', systemError('ENOTFOUND'), 'unreachable', /^Cannot connect to Postgres/],
     [
       'a connection timeout',
       new Error('Connection terminated due to connection timeout'),
       'unreachable',
-      /^(?!.*start Postgres).*does not answer in time/,
+      /^(?!.*Start Postgres)Timed out waiting for Postgres/,
     ],
-    ['a broken connection', new Error('Connection terminated unexpectedly'), 'unreachable', /cannot be reached/],
-    ['a query timeout', new Error('Query read timeout'), 'unreachable', /does not answer in time/],
-    ['a server that is shutting down', databaseError('57P01'), 'unreachable', /cannot be reached/],
-    ['a server that is starting', databaseError('57P03'), 'unreachable', /cannot be reached/],
-    ['a standby', databaseError('25006'), 'other', /read-only: let GP_DATABASEURL name the primary/],
-    ['a full disk', databaseError('53100'), 'other', /make room/],
+    [
+      'a broken connection',
+      new Error('Connection terminated unexpectedly'),
+      'unreachable',
+      /^Cannot connect to Postgres/,
+    ],
+    ['a query timeout', new Error('Query read timeout'), 'unreachable', /^Timed out waiting for Postgres/],
+    ['a server that is shutting down', databaseError('57P01'), 'unreachable', /^Cannot connect to Postgres/],
+    ['a server that is starting', databaseError('57P03'), 'unreachable', /^Cannot connect to Postgres/],
+    ['a standby', databaseError('25006'), 'other', /read-only\. Point GP_DATABASEURL at the primary/],
+    ['a full disk', databaseError('53100'), 'other', /Free some space/],
     ['too many clients', databaseError('53300', 'sorry, too many clients already'), 'other', /max_connections/],
-    ['any other database error', databaseError('XX000'), 'other', /look into the log of Postgres/],
-    ['a thrown value that is not an Error', 'a text', 'other', /look into the log of Postgres/],
+    ['any other database error', databaseError('XX000'), 'other', /Check the Postgres log/],
+    ['a thrown value that is not an Error', 'a text', 'other', /Check the Postgres log/],
   ]
   for (const [what, error, code, message] of CASES) {
     it(`is reported with its remedy: ${what}`, () => {
@@ -128,7 +138,7 @@ describe('the description of a database', () => {
   })
 
   it('is generic when the URL cannot be parsed, since it might contain a password', () => {
-    assert.equal(describeDatabase('postgres://u:s3cret@[/prices'), 'the database of GP_DATABASEURL')
-    assert.equal(describeDatabase('postgres://u:s3/cret@host/prices'), 'the database of GP_DATABASEURL')
+    assert.equal(describeDatabase('postgres://u:s3cret@[/prices'), 'the database in GP_DATABASEURL')
+    assert.equal(describeDatabase('postgres://u:s3/cret@host/prices'), 'the database in GP_DATABASEURL')
   })
 })

@@ -6,13 +6,13 @@ import { type Hex, type TypedDataDefinition, hashTypedData, recoverTypedDataAddr
 import { createEquivocation, validateEquivocation } from '../../../../src/core/consensus/equivocation.ts'
 import {
   MAX_EVIDENCE_FILES,
-  EvidenceFormatError,
   createEvidenceStore,
   getEvidenceFileName,
   listEvidenceFiles,
   formatEvidence,
   parseEvidence,
 } from '../../../../src/db/disk/evidence.ts'
+import { InvalidDataError } from '../../../../src/lib/errors.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
 import { attest, bob, price, statement, testCurve } from '../../../helpers/protocol/statements.ts'
@@ -88,7 +88,7 @@ describe('evidence file', () => {
   for (const [what, change] of Object.entries(changes)) {
     it(`with ${what} is rejected`, () => {
       const damaged = JSON.stringify(change(JSON.parse(text) as Evidence))
-      assert.throws(() => parseEvidence(damaged), EvidenceFormatError)
+      assert.throws(() => parseEvidence(damaged), InvalidDataError)
     })
   }
 
@@ -104,7 +104,7 @@ describe('evidence file', () => {
   for (const [what, [before, after]] of Object.entries(replacements)) {
     it(`with ${what} is rejected`, () => {
       assert.ok(text.includes(before))
-      assert.throws(() => parseEvidence(text.replace(before, after)), EvidenceFormatError)
+      assert.throws(() => parseEvidence(text.replace(before, after)), InvalidDataError)
     })
   }
 })
@@ -202,7 +202,7 @@ describe('gossip-price evidence', () => {
     const [first = '', ...others] = invalid.stdout.trimEnd().split('\n')
     assert.match(first, /: true: /)
     assert.match(others.join('\n'), /^.*: invalid: .*\n.*: invalid: .*$/)
-    assert.match((await cli('list')).stdout, /^damaged\.json  damaged: /m)
+    assert.match((await cli('list')).stdout, /^damaged\.json  corrupt: /m)
   })
 
   it('does not report a file as invalid if it cannot decode it', async (test) => {

@@ -241,7 +241,7 @@ describe('a full disk', () => {
       () => {
         for (; kept < 1_000; kept++) keep(kept)
       },
-      { code: 'full', message: / \/.* is full, .*GP_DATADIR.*: free some space / },
+      { code: 'full', message: / \/.* is full: free some space .*GP_DATADIR / },
     )
     assert.ok(kept > 0)
     assert.equal(store.loadWaiting().length, kept)

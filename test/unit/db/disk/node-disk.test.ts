@@ -154,10 +154,10 @@ describe('signing history', () => {
   it('rejects a conflicting statement in the same slot, also after a restart', () => {
     const { disk, history } = openHistory()
     history.record([attested])
-    assert.throws(() => history.record([conflicting]), /signed already/)
+    assert.throws(() => history.record([conflicting]), /already signed for its slot/)
     disk.close()
     const again = openHistory().history
-    assert.throws(() => again.record([conflicting]), /signed already/)
+    assert.throws(() => again.record([conflicting]), /already signed for its slot/)
     assert.equal(again.findSignedInSlot(proposed), attested.id)
   })
 })
@@ -275,7 +275,7 @@ describe('a new signing history', () => {
     assert.ok(copied.completeFromMs > 0)
     assert.equal(copied.findSignedInSlot(at(1).statement), undefined)
     assert.equal(copied.getLowWaterMark(proposed), -1)
-    assert.match(logger.at('warn').join(), /was copied from elsewhere/)
+    assert.match(logger.at('warn').join(), /was copied from another location/)
   })
 })
 
@@ -300,7 +300,7 @@ describe('node database', () => {
     assert.ok(child.stdout)
     const [output] = (await once(child.stdout, 'data')) as [Buffer]
     assert.equal(output.toString(), 'remembered\n')
-    assertOpenFails('in-use', /another process .*GP_DATADIR/)
+    assertOpenFails('in-use', /in use by another process: .*GP_DATADIR/)
     await kill(child)
     assert.deepEqual(openHistory().history.loadSince(proposed.network, proposed.round), [attested])
   })
@@ -329,7 +329,7 @@ describe('node database', () => {
     openDisk().close()
     runSql('PRAGMA journal_mode = DELETE; PRAGMA user_version = 4')
     const before = readFileSync(file())
-    assertOpenFails('newer', /newer gossip-price/)
+    assertOpenFails('newer', /newer release of gossip-price/)
     assert.deepEqual(readFileSync(file()), before)
   })
 
@@ -357,7 +357,7 @@ describe('an unusable database file', () => {
       name: 'that is not a database',
       suffix: 'damaged',
       message:
-        /is damaged: it holds what this node has signed, and rows that wait for Postgres\. It was moved to .+: its key waits for a full round before it signs, and rows that waited in the old one are lost here unless/,
+        /is corrupt: it contains this node's signing history and the rows that are not in Postgres yet\. It was moved to .+\. The node waits a full round before it signs, and rows that were pending in the old file are lost unless/,
       damage: () => writeFileSync(file(), Buffer.alloc(8_192, 'not a database ')),
     },
     { name: 'that is truncated', suffix: 'damaged', message: /damaged/, damage: () => truncateSync(file(), 4_096) },
@@ -370,7 +370,7 @@ describe('an unusable database file', () => {
     {
       name: 'that belongs to another program',
       suffix: 'foreign',
-      message: /is a database of something else\. It was moved to /,
+      message: /is another program's database\. It was moved to /,
       damage: () => runSql('PRAGMA journal_mode = DELETE; PRAGMA application_id = 7; CREATE TABLE things (a)'),
     },
   ] as const

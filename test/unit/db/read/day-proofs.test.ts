@@ -71,7 +71,7 @@ describe("a proof from a day's record", () => {
     const history = [day, sign(1, LATER)]
     const newest = sign(20, LATER, history)
     assert.throws(() => verdict(day, FIRST, newest, [day]), /missing or was replaced/)
-    assert.throws(() => verdict(sign(2, [ETHER]), FIRST, newest, history), /does not contain /)
+    assert.throws(() => verdict(sign(2, [ETHER]), FIRST, newest, history), /does not include the record for /)
     const rounds = [{ ...ETHER, ids: [FIRST] }]
     assert.throws(
       () => proveRounds(rounds, computePairRoots(day.rounds), proveDay(day.record, createProvingDay(day, []))),

@@ -75,6 +75,6 @@ describe('an invitation', () => {
       assert.deepEqual(parsed.value.reveal(), invitation)
       assert.equal(JSON.stringify(parsed), '{"value":"[redacted]"}')
     }
-    assert.ok('faults' in parseInvitationValue(text.slice(0, -5), files))
+    assert.ok('error' in parseInvitationValue(text.slice(0, -5), files))
   })
 })

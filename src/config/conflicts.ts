@@ -1,0 +1,129 @@
+import { existsSync } from 'node:fs'
+import { findClosestName } from '../lib/closest-name.ts'
+import { SIMULATED_SOURCE, SIMULATED_SUFFIX, isSimulatedNetwork } from '../protocol/network.ts'
+import { getMaxSignerCount } from '../protocol/signer-set.ts'
+import { UNISWAP, findUniswapProblems } from '../protocol/uniswap-v3.ts'
+import { EXCHANGE_NAMES, isExchange, toSignedSource } from '../sources/exchanges.ts'
+import { getNetworkFilePath } from './network-file.ts'
+import type { ParseProblem } from './parse.ts'
+import { VARIABLES, type VariableKey, type VariableValues } from './variables.ts'
+
+/** A problem that is reported for the variable `key`, although it is caused by a combination of variables. */
+interface Conflict extends ParseProblem {
+  readonly key: VariableKey
+}
+
+/** The values that were parsed successfully. Variables that are invalid or weren't read are missing, and cause no conflicts. */
+type ParsedValues = Partial<VariableValues>
+
+/** Whether the user set a variable, as opposed to leaving it at its default. */
+type IsSet = (key: VariableKey) => boolean
+
+/** Finds values that are valid on their own, but contradict each other. */
+export function findConflicts(values: ParsedValues, isSet: IsSet): readonly Conflict[] {
+  return [...findQuorumConflicts(values), ...findKeyConflicts(isSet), ...findSourceConflicts(values, isSet)]
+}
+
+function findQuorumConflicts({ signers, minimumSigners = 0, maximumSigners = Infinity }: ParsedValues): Conflict[] {
+  const conflicts: Conflict[] = []
+  if (minimumSigners > maximumSigners) {
+    conflicts.push({ key: 'minimumSigners', expected: `at most GP_MAXIMUMSIGNERCOUNT, which is ${maximumSigners}` })
+  }
+
+  const signerCount = signers === undefined ? Infinity : getMaxSignerCount(signers)
+  if (minimumSigners > signerCount) {
+    const expected = `at most the number of addresses that GP_SIGNERS allows at a time, which is ${signerCount}`
+    conflicts.push({ key: 'minimumSigners', expected })
+  }
+  return conflicts
+}
+
+function findKeyConflicts(isSet: IsSet): Conflict[] {
+  const conflicts: Conflict[] = []
+  if (isSet('privateKey') && isSet('keyFile')) {
+    conflicts.push({ key: 'privateKey', expected: 'either this or GP_KEYFILE, not both' })
+  }
+
+  if (isSet('remoteSigner')) {
+    for (const key of ['privateKey', 'keyFile'] as const) {
+      if (isSet(key)) conflicts.push({ key, expected: 'either this or GP_REMOTESIGNER, not both' })
+    }
+  } else {
+    for (const key of ['remoteSignerAddress', 'remoteSignerCertFile'] as const) {
+      const expected = `the URL of the remote signer, because ${VARIABLES[key].name} is set`
+      if (isSet(key)) conflicts.push({ key: 'remoteSigner', expected })
+    }
+  }
+
+  if (isSet('keyFile') && !isSet('keyPasswordFile')) {
+    conflicts.push({ key: 'keyPasswordFile', expected: 'the file that contains the password for GP_KEYFILE' })
+  }
+  if (isSet('keyPasswordFile') && !isSet('keyFile')) {
+    conflicts.push({ key: 'keyFile', expected: 'the keystore whose password is in GP_KEYPASSWORDFILE' })
+  }
+  return conflicts
+}
+
+function findSourceConflicts(values: ParsedValues, isSet: IsSet): Conflict[] {
+  const { source: sources, priceUrl, dataDir } = values
+  if (sources === undefined) return []
+  const source = toSignedSource(sources)
+  // A member gets the network's name and source from the network itself, so GP_NETWORK and GP_SOURCE don't apply.
+  const isMember = isSet('join') || (dataDir !== undefined && existsSync(getNetworkFilePath(dataDir)))
+
+  const conflicts = isMember ? [] : findSimulationConflicts(source, values, isSet)
+  const hasQueryString = priceUrl !== undefined && priceUrl.search !== ''
+  if (sources.length > 1 && hasQueryString) {
+    const expected = "a base URL without a query string, because each exchange's name and path are appended to it"
+    conflicts.push({ key: 'priceUrl', expected })
+  }
+
+  // A bootstrap node doesn't fetch prices.
+  if (values.bootstrap === true) return conflicts
+  if (source === UNISWAP.source) {
+    if (!isMember) conflicts.push(...findUniswapConflicts(values, isSet))
+  } else if (!sources.every(isExchange) && !isSet('priceUrl')) {
+    conflicts.push(createUnknownSourceConflict(source))
+  }
+  return conflicts
+}
+
+/** Simulated prices may only be signed in a network whose name says so, and such a network may sign nothing else. */
+function findSimulationConflicts(source: string, { network, bootstrap }: ParsedValues, isSet: IsSet): Conflict[] {
+  if (network === undefined) return []
+  const isNetworkSimulated = isSimulatedNetwork(network)
+  const isSourceSimulated = source === SIMULATED_SOURCE
+
+  if (isSourceSimulated && !isNetworkSimulated) {
+    const expected = `a name that ends in ${SIMULATED_SUFFIX}, since GP_SOURCE is ${SIMULATED_SOURCE}`
+    return [{ key: 'network', expected, suggestion: `${network}${SIMULATED_SUFFIX}` }]
+  }
+  // A bootstrap node doesn't need to know the source, so its default doesn't count.
+  const isSourceIrrelevant = bootstrap === true && !isSet('source')
+  if (isNetworkSimulated && !isSourceSimulated && !isSourceIrrelevant) {
+    return [{ key: 'source', expected: `${SIMULATED_SOURCE}, since GP_NETWORK ends in ${SIMULATED_SUFFIX}` }]
+  }
+  return []
+}
+
+function findUniswapConflicts(values: ParsedValues, isSet: IsSet): Conflict[] {
+  // With only GP_PRICEURL, the node doesn't read the chain, and `uniswap-v3` is just a name like any other.
+  if (isSet('priceUrl') && !isSet('rpc')) return []
+
+  const conflicts: Conflict[] = []
+  if (!isSet('rpc')) {
+    conflicts.push({
+      key: 'rpc',
+      expected: `the URL of an Ethereum RPC endpoint, since GP_SOURCE is ${UNISWAP.source}`,
+    })
+  }
+  for (const { key, expected } of findUniswapProblems(values)) conflicts.push({ key, expected })
+  return conflicts
+}
+
+function createUnknownSourceConflict(source: string): Conflict {
+  const expected = `one or more of ${EXCHANGE_NAMES.join(', ')}, or ${UNISWAP.source}, unless GP_PRICEURL is set`
+  // The user may have copied the signed form of the source, which separates the names with dots.
+  if (source.includes('.')) return { key: 'source', expected, suggestion: source.replaceAll('.', ',') }
+  return { key: 'source', expected, suggestion: findClosestName(source, [...EXCHANGE_NAMES, UNISWAP.source]) }
+}

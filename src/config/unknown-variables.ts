@@ -1,0 +1,47 @@
+import { findClosestName } from '../lib/closest-name.ts'
+import type { ConfigProblem } from './problem.ts'
+import { type Environment, VARIABLE_NAMES } from './variables.ts'
+
+const IP_ADDRESS = /^(?:[\d.]+|[\da-f:]+)$/i
+const PORT = /^\d+$/
+
+/**
+ * The variables that Kubernetes sets in every pod for a service whose name starts with `gp`. They look like ours, but aren't typos.
+ *
+ * @see https://kubernetes.io/docs/concepts/services-networking/service/#environment-variables
+ */
+const KUBERNETES_VARIABLES: readonly { readonly name: RegExp; readonly value: RegExp }[] = [
+  { name: /^GP(?:_[A-Z\d_]+)?_SERVICE_HOST$/, value: IP_ADDRESS },
+  { name: /^GP(?:_[A-Z\d_]+)?_SERVICE_PORT(?:_[A-Z\d_]+)?$/, value: PORT },
+  { name: /^GP(?:_[A-Z\d_]+)?_PORT(?:_\d+_(?:TCP|UDP|SCTP))?$/, value: /^(?:tcp|udp|sctp):\/\/[^/\s]+:\d+$/ },
+  { name: /^GP(?:_[A-Z\d_]+)?_PORT_\d+_(?:TCP|UDP|SCTP)_PROTO$/, value: /^(?:tcp|udp|sctp)$/ },
+  { name: /^GP(?:_[A-Z\d_]+)?_PORT_\d+_(?:TCP|UDP|SCTP)_PORT$/, value: PORT },
+  { name: /^GP(?:_[A-Z\d_]+)?_PORT_\d+_(?:TCP|UDP|SCTP)_ADDR$/, value: IP_ADDRESS },
+]
+
+/** Finds variables whose names are probably typos, and would otherwise be ignored silently. The result is sorted by name. */
+export function findUnknownVariables(env: Environment): readonly ConfigProblem[] {
+  const problems: ConfigProblem[] = []
+  for (const [name, value = ''] of Object.entries(env)) {
+    if (!isMisspelled(name, value)) continue
+    problems.push({
+      variable: name,
+      // The message shows only the name, because the value may be a secret.
+      place: name,
+      expected: 'the name of a known variable (see .env.example)',
+      suggestion: findClosestName(name, VARIABLE_NAMES),
+    })
+  }
+  return problems.toSorted((a, b) => (a.variable < b.variable ? -1 : 1))
+}
+
+/** Whether the name has our prefix but isn't one of our variables, or is one of them in the wrong case. */
+function isMisspelled(name: string, value: string): boolean {
+  if (VARIABLE_NAMES.includes(name)) return false
+  if (name.startsWith('GP_')) return !isKubernetesVariable(name, value)
+  return VARIABLE_NAMES.includes(name.toUpperCase())
+}
+
+function isKubernetesVariable(name: string, value: string): boolean {
+  return KUBERNETES_VARIABLES.some((pattern) => pattern.name.test(name) && pattern.value.test(value))
+}

@@ -1,0 +1,30 @@
+import { CodedError } from '../../lib/errors.ts'
+
+type ConnectErrorCode =
+  /** The server requires a password, but none is configured. */
+  | 'missing-password'
+  /** The file in `sslrootcert`, `sslcert` or `sslkey` is missing or invalid. */
+  | 'invalid-tls-file'
+  | 'tls-not-supported'
+  /** The error's cause is the one that Node reported. */
+  | 'tls-handshake-failed'
+  | 'no-channel-binding'
+
+/**
+ * A failure to connect to Postgres that this client detected, as opposed to one that the server reported. It doesn't leave this
+ * folder: `toUnavailableError` turns it into a message for the operator.
+ */
+export class ConnectError extends CodedError<ConnectErrorCode> {
+  override readonly name = 'ConnectError'
+}
+
+const TLS_NEGOTIATION_CODES: ReadonlySet<ConnectErrorCode> = new Set([
+  'tls-not-supported',
+  'tls-handshake-failed',
+  'no-channel-binding',
+])
+
+/** Whether the client and the server could not agree on how to encrypt the connection. */
+export function isTlsNegotiationError(error: unknown): boolean {
+  return error instanceof ConnectError && TLS_NEGOTIATION_CODES.has(error.code)
+}

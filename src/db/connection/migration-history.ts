@@ -1,0 +1,120 @@
+import { readdir } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import type { Client } from 'pg'
+import type { Logger } from '../../lib/logger.ts'
+import { PACKAGE_DIRECTORY } from '../../version.ts'
+
+export const MIGRATIONS_DIRECTORY = join(PACKAGE_DIRECTORY, 'migrations')
+
+/**
+ * Finds out which history tables exist and can be read. Simply trying to query them would leave errors in the server's log.
+ * A `pgmigrations` table that belongs to another program may be unreadable.
+ */
+const FIND_HISTORY_TABLES = `
+SELECT relname AS table, has_table_privilege(oid, 'SELECT') AND attname IS NOT NULL AS readable
+FROM pg_class LEFT JOIN pg_attribute ON attrelid = oid AND attname = 'name'
+WHERE oid IN (to_regclass('public.gossip_price_migrations'), to_regclass('public.pgmigrations'))`
+
+const CREATE_HISTORY_TABLE = `
+CREATE TABLE IF NOT EXISTS public.gossip_price_migrations (
+  name         text PRIMARY KEY,
+  applied_time timestamptz NOT NULL DEFAULT now()
+);
+COMMENT ON TABLE public.gossip_price_migrations IS 'The migrations of gossip-price that have been applied to this database.';
+GRANT SELECT ON public.gossip_price_migrations TO PUBLIC`
+const INSERT_INTO_HISTORY = `INSERT INTO public.gossip_price_migrations SELECT unnest($1::text[]) ON CONFLICT DO NOTHING`
+
+const CREATE_LEGACY_TABLE = `
+CREATE TABLE public.pgmigrations (
+  id     serial PRIMARY KEY,
+  name   varchar(255) NOT NULL,
+  run_on timestamp NOT NULL
+);
+COMMENT ON TABLE public.pgmigrations IS 'Only used by gossip-price 0.4 and earlier. Drop it if another program needs this name.';
+GRANT SELECT ON public.pgmigrations TO PUBLIC`
+/** Logical replication copies rows but not sequences, so the sequence may be behind in a database that was moved. */
+const SYNC_LEGACY_SEQUENCE = `SELECT setval(pg_get_serial_sequence('public.pgmigrations', 'id'), max(id)) FROM public.pgmigrations`
+const INSERT_INTO_LEGACY_TABLE = `INSERT INTO public.pgmigrations (name, run_on) SELECT unnest($1::text[]), now()`
+const DELETE_FROM_LEGACY_TABLE = `DELETE FROM public.pgmigrations WHERE name = ANY ($1)`
+
+/**
+ * Which migrations have been applied to a database. Two tables record this:
+ *
+ * - `gossip_price_migrations` is the current history table.
+ * - `pgmigrations` is the legacy table, which releases up to 0.4 read. It is node-pg-migrate's default, so another program in the
+ *   same database may use it too.
+ */
+export interface MigrationHistory {
+  /** All migrations that this release contains. A newer release may have applied more. */
+  readonly known: readonly string[]
+  /** The known migrations that are in neither table. */
+  readonly pending: readonly string[]
+  readonly hasHistoryTable: boolean
+  /** The entries of the legacy table, or undefined if it doesn't exist. */
+  readonly legacyEntries: readonly string[] | undefined
+}
+
+export async function readMigrationHistory(client: Client): Promise<MigrationHistory> {
+  const files = await readdir(MIGRATIONS_DIRECTORY)
+  const known = files.map((file) => basename(file, '.sql')).toSorted()
+
+  const { rows: tables } = await client.query<{ table: string; readable: boolean }>(FIND_HISTORY_TABLES)
+  const entriesByTable = new Map<string, readonly string[]>()
+  for (const { table, readable } of tables) {
+    entriesByTable.set(table, readable ? await readEntries(client, table) : [])
+  }
+
+  const applied = new Set([...entriesByTable.values()].flat())
+  return {
+    known,
+    pending: known.filter((name) => !applied.has(name)),
+    hasHistoryTable: entriesByTable.has('gossip_price_migrations'),
+    legacyEntries: entriesByTable.get('pgmigrations'),
+  }
+}
+
+async function readEntries(client: Client, table: string): Promise<readonly string[]> {
+  const { rows } = await client.query<{ name: string }>(`SELECT name FROM public.${table}`)
+  return rows.map(({ name }) => name)
+}
+
+/** Whether none of our migrations has been applied yet. */
+export function isNewDatabase({ known, pending }: MigrationHistory): boolean {
+  return pending.length === known.length
+}
+
+/**
+ * Records that all known migrations have been applied.
+ *
+ * @param history - the history from before the pending migrations ran
+ */
+export async function recordMigrations(logger: Logger, client: Client, history: MigrationHistory): Promise<void> {
+  await client.query(CREATE_HISTORY_TABLE)
+  await client.query(INSERT_INTO_HISTORY, [history.known])
+  await updateLegacyTable(logger, client, history)
+}
+
+/** Keeps the legacy table up to date for nodes on older releases, unless another program uses it too. */
+async function updateLegacyTable(logger: Logger, client: Client, history: MigrationHistory): Promise<void> {
+  const { known, pending, legacyEntries } = history
+  if (legacyEntries === undefined) {
+    if (!isNewDatabase(history)) return
+    await client.query(CREATE_LEGACY_TABLE)
+    await client.query(INSERT_INTO_LEGACY_TABLE, [known])
+    return
+  }
+
+  const ourEntries = known.filter((name) => legacyEntries.includes(name))
+  if (ourEntries.length === 0) return
+  if (ourEntries.length === legacyEntries.length) {
+    await client.query(SYNC_LEGACY_SEQUENCE)
+    await client.query(INSERT_INTO_LEGACY_TABLE, [pending])
+    return
+  }
+
+  await client.query(DELETE_FROM_LEGACY_TABLE, [known])
+  logger.warn(
+    'removed the gossip-price entries from pgmigrations, because another program uses that table too. Upgrade all nodes ' +
+      'that use this database: earlier releases need those entries',
+  )
+}

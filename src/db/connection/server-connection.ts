@@ -1,0 +1,201 @@
+import type { ConnectionOptions as TlsOptions } from 'node:tls'
+import { Client, DatabaseError } from 'pg'
+import type { ConnectionSettings } from '../../lib/connection-string.ts'
+import { getErrorMessage } from '../../lib/errors.ts'
+import type { Logger } from '../../lib/logger.ts'
+import { ConnectError, isTlsNegotiationError } from './connect-error.ts'
+import { createTlsOptions, findPasswordInFile } from './credentials.ts'
+import { requiresTls } from './database-errors.ts'
+import type { DatabaseServer, DatabaseTarget } from './database-target.ts'
+import { SQL_STATE } from './sql-state.ts'
+
+const DEFAULT_CONNECT_TIMEOUT_MS = 10_000
+const MAX_CONNECT_TIMEOUT_MS = 3_600_000
+/** TCP keepalive detects a host that has disappeared, even while we are waiting for a response. */
+const KEEP_ALIVE_MS = 30_000
+
+export interface ConnectOptions {
+  /**
+   * How long each server may take to accept the connection.
+   *
+   * @default `connect_timeout` from the connection string, or 10 seconds
+   */
+  readonly timeoutMs?: number | undefined
+  /**
+   * How long to wait for the response to a query.
+   *
+   * @default no limit
+   */
+  readonly queryTimeoutMs?: number | undefined
+  /**
+   * Whether to send statements without waiting for the responses to earlier ones.
+   *
+   * @default false
+   */
+  readonly pipeline?: boolean
+  /** Aborts the attempt to connect. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface ConnectContext extends ConnectOptions {
+  readonly logger: Logger
+  readonly target: DatabaseTarget
+}
+
+/**
+ * Connects to one of the servers in a connection string. Depending on `sslmode`, this may try twice: with TLS and without.
+ *
+ * @throws a {@link ConnectError}, or the error from `pg` or the socket
+ */
+export async function connectToServer(context: ConnectContext, server: DatabaseServer): Promise<Client> {
+  let failure: unknown
+  for (const useTls of listTlsAttempts(context.target.settings, server)) {
+    context.signal?.throwIfAborted()
+    const client = createClient(context, server, useTls)
+    try {
+      await openConnection(client, context)
+      return client
+    } catch (error) {
+      if (!mayDependOnTls(error)) throw error
+      failure ??= error
+    }
+  }
+  throw failure
+}
+
+/** Returns whether to use TLS for each attempt, in the order that libpq defines for `sslmode`. */
+function listTlsAttempts({ sslmode, sslrootcert }: ConnectionSettings, { host }: DatabaseServer): readonly boolean[] {
+  const isUnixSocket = host.startsWith('/')
+  if (isUnixSocket) return [false]
+
+  const defaultMode = sslrootcert === 'system' ? 'verify-full' : 'prefer'
+  switch (sslmode ?? defaultMode) {
+    case 'disable':
+      return [false]
+    case 'allow':
+      return [false, true]
+    case 'prefer':
+      return [true, false]
+    default:
+      return [true]
+  }
+}
+
+/** Whether the same server might accept the connection if TLS were switched on or off. */
+function mayDependOnTls(error: unknown): boolean {
+  if (!(error instanceof DatabaseError)) return isTlsNegotiationError(error)
+  // pg_hba.conf can have separate rules for encrypted and unencrypted connections.
+  return error.code === SQL_STATE.invalidAuthorization || requiresTls(error)
+}
+
+/** Connects a client, with a timeout. Failures of TLS are thrown as a {@link ConnectError}. */
+async function openConnection(client: Client, context: ConnectContext): Promise<void> {
+  const { target, signal, timeoutMs = getConnectTimeoutMs(target.settings) } = context
+  const { connection } = client
+
+  let isInTlsHandshake = false
+  connection.on('sslconnect', () => {
+    isInTlsHandshake = true
+    connection.stream.once('secureConnect', () => {
+      isInTlsHandshake = false
+    })
+  })
+
+  const abort = (): void => {
+    connection.stream.destroy()
+  }
+  signal?.addEventListener('abort', abort)
+  // `toUnavailableError` recognizes this error by the word "timeout".
+  const timeoutError = new Error(`connection timeout after ${timeoutMs / 1_000} s`)
+  const cancelTimeout = setStallTolerantTimeout(() => connection.stream.destroy(timeoutError), timeoutMs)
+
+  try {
+    await client.connect()
+  } catch (cause) {
+    // Otherwise the server may keep waiting for a password.
+    connection.stream.destroy()
+    const message = getErrorMessage(cause)
+    if (isInTlsHandshake && cause !== timeoutError) throw new ConnectError('tls-handshake-failed', message, { cause })
+    if (message.includes('SSL connection')) throw new ConnectError('tls-not-supported', message, { cause })
+    throw cause
+  } finally {
+    cancelTimeout()
+    signal?.removeEventListener('abort', abort)
+  }
+}
+
+/**
+ * Like `setTimeout`, but time during which the event loop was blocked hardly counts. A plain timer would fire right after such a
+ * stall, even though the response may have arrived in the meantime. This one counts ten shorter ticks instead.
+ *
+ * @returns a function that cancels the timeout
+ */
+function setStallTolerantTimeout(callback: () => unknown, timeoutMs: number): () => void {
+  let remainingTicks = 10
+  const timer = setInterval(() => {
+    remainingTicks--
+    if (remainingTicks > 0) return
+    clearInterval(timer)
+    callback()
+  }, timeoutMs / remainingTicks)
+  return () => clearInterval(timer)
+}
+
+/** Uses the default if `connect_timeout` is unset, too large, or 0 (which libpq takes to mean no limit). */
+function getConnectTimeoutMs({ connect_timeout: seconds }: ConnectionSettings): number {
+  const timeoutMs = 1_000 * Number(seconds)
+  const isUsable = timeoutMs > 0 && timeoutMs <= MAX_CONNECT_TIMEOUT_MS
+  return isUsable ? timeoutMs : DEFAULT_CONNECT_TIMEOUT_MS
+}
+
+function createClient(context: ConnectContext, server: DatabaseServer, useTls: boolean): Client {
+  const { logger, target, pipeline, queryTimeoutMs } = context
+  const { settings, user, database } = target
+  const needsChannelBinding = settings['channel_binding'] === 'require'
+
+  const client = new Client({
+    host: server.address ?? server.host,
+    port: server.port,
+    user,
+    database,
+    // `pg` calls this only if the server asks for a password.
+    password: async () => {
+      const password = target.password ?? (await findPasswordInFile(logger, server, target))
+      if (password === undefined) throw new ConnectError('missing-password', 'no password supplied')
+      return password
+    },
+    application_name: settings['application_name'] ?? 'gossip-price',
+    options: settings['options'],
+    pipeline,
+    query_timeout: queryTimeoutMs,
+    keepAlive: true,
+    keepAliveInitialDelayMillis: KEEP_ALIVE_MS,
+    enableChannelBinding: needsChannelBinding,
+    ssl: useTls ? createTlsOptionsForServer(context, server) : false,
+    sslnegotiation: useTls && settings['sslnegotiation'] === 'direct' ? 'direct' : 'postgres',
+  })
+  client.on('error', (error) => logger.debug('lost a connection to the database', { error }))
+  if (needsChannelBinding) enforceChannelBinding(client)
+  return client
+}
+
+function createTlsOptionsForServer({ logger, target }: ConnectContext, { host, address }: DatabaseServer): TlsOptions {
+  const options = createTlsOptions(logger, target.settings)
+  if (address === undefined || address === host) return options
+  // The certificate must match the host name, even though `hostaddr` tells us to connect to an IP address.
+  return { host, servername: host, ...options }
+}
+
+/**
+ * Closes the connection if the server tries to authenticate us without channel binding, which is its proof that the TLS
+ * connection ends at the server itself. `pg` only offers channel binding, and has no option to require it.
+ */
+function enforceChannelBinding({ connection }: Client): void {
+  let isOffered = false
+  connection.on('message', ({ name, mechanisms }: { name: string; mechanisms?: readonly string[] }) => {
+    if (!name.startsWith('authentication')) return
+    if (mechanisms !== undefined) isOffered = mechanisms.some((mechanism) => mechanism.endsWith('-PLUS'))
+    if (isOffered) return
+    connection.stream.destroy(new ConnectError('no-channel-binding', 'the server does not support channel binding'))
+  })
+}

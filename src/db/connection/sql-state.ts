@@ -1,0 +1,32 @@
+/**
+ * The Postgres error codes (SQLSTATE) that we react to.
+ *
+ * @see https://www.postgresql.org/docs/18/errcodes-appendix.html
+ */
+export const SQL_STATE = {
+  uniqueViolation: '23505',
+  readOnlyTransaction: '25006',
+  invalidAuthorization: '28000',
+  unknownDatabase: '3D000',
+  insufficientPrivilege: '42501',
+  undefinedColumn: '42703',
+  undefinedFunction: '42883',
+  undefinedTable: '42P01',
+  duplicateDatabase: '42P04',
+  duplicateTable: '42P07',
+  diskFull: '53100',
+  tooManyConnections: '53300',
+  lockNotAvailable: '55P03',
+  queryCanceled: '57014',
+  internalError: 'XX000',
+} as const
+
+/** Whether the code means that the connection failed (class 08), or that the server is starting or shutting down (57P). */
+export function isConnectionFailure(sqlState: string): boolean {
+  return sqlState.startsWith('08') || sqlState.startsWith('57P')
+}
+
+/** Whether the code means that the server rejected the user or the password (class 28). */
+export function isAuthorizationFailure(sqlState: string): boolean {
+  return sqlState.startsWith('28')
+}

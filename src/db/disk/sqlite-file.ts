@@ -1,0 +1,202 @@
+import { existsSync, mkdirSync, renameSync, statSync } from 'node:fs'
+import { dirname } from 'node:path'
+import type { Components } from '../../lib/components.ts'
+import {
+  NodeDiskError,
+  SqliteDatabase,
+  createCorruptError,
+  createInUseError,
+  lockFile,
+  toNodeDiskError,
+} from './sqlite.ts'
+
+/** "GPnd" in ASCII. It is stored in SQLite's `application_id` field, to distinguish our file from other programs' databases. */
+const APPLICATION_ID = 0x47506e64
+
+/**
+ * The SQL that upgrades each schema version to the next, starting from an empty file. Never change an entry that has been released.
+ *
+ * - `memory`: for each signer, the time from which its signing history is complete
+ * - `signed`: the signing history, with one statement per slot
+ * - `low_water`: the newest round that has been deleted from the signing history
+ * - `outbox`: rows that have a quorum but aren't in Postgres yet
+ */
+const SCHEMA_UPGRADES: readonly string[] = [
+  `
+  CREATE TABLE memory (
+    signer           TEXT PRIMARY KEY,
+    complete_from_ms INTEGER NOT NULL
+  ) STRICT, WITHOUT ROWID;
+
+  CREATE TABLE signed (
+    signer      TEXT    NOT NULL,
+    network     TEXT    NOT NULL,
+    pair        TEXT    NOT NULL,
+    proposer    TEXT    NOT NULL,
+    round       INTEGER NOT NULL,
+    id          TEXT    NOT NULL,
+    price       TEXT    NOT NULL,
+    observed_at INTEGER NOT NULL,
+    source      TEXT    NOT NULL,
+    signatures  TEXT    NOT NULL,
+    PRIMARY KEY (signer, network, pair, proposer, round)
+  ) STRICT, WITHOUT ROWID;
+
+  CREATE TABLE low_water (
+    signer   TEXT    NOT NULL,
+    network  TEXT    NOT NULL,
+    pair     TEXT    NOT NULL,
+    proposer TEXT    NOT NULL,
+    round    INTEGER NOT NULL,
+    PRIMARY KEY (signer, network, pair, proposer)
+  ) STRICT, WITHOUT ROWID;
+
+  CREATE TABLE peers (
+    peer_id   TEXT PRIMARY KEY,
+    addresses TEXT NOT NULL
+  ) STRICT, WITHOUT ROWID;
+  `,
+  `
+  CREATE TABLE outbox (
+    id             TEXT PRIMARY KEY,
+    network        TEXT    NOT NULL,
+    pair           TEXT    NOT NULL,
+    proposer       TEXT    NOT NULL,
+    round          INTEGER NOT NULL,
+    price          TEXT    NOT NULL,
+    observed_at    INTEGER NOT NULL,
+    source         TEXT    NOT NULL,
+    signatures     TEXT    NOT NULL,
+    last_signed_at INTEGER NOT NULL,
+    parked         TEXT
+  ) STRICT, WITHOUT ROWID;
+  `,
+  `
+  CREATE TABLE quorums (
+    network TEXT    NOT NULL,
+    from_ms INTEGER NOT NULL,
+    minimum INTEGER NOT NULL,
+    PRIMARY KEY (network, from_ms)
+  ) STRICT, WITHOUT ROWID;
+  `,
+]
+
+export const CURRENT_SCHEMA_VERSION = SCHEMA_UPGRADES.length
+
+/**
+ * The suffixes of a database and the files that SQLite keeps next to it, in the order in which they are renamed. The database goes
+ * first, because it would be incomplete if it stayed behind without its journal.
+ */
+const FILE_SUFFIXES = ['', '-wal', '-journal', '-shm']
+
+/**
+ * Opens and locks `node.sqlite`, and upgrades its schema. If the file is corrupt or belongs to another program, this renames it and
+ * creates a new one.
+ *
+ * @throws {NodeDiskError}
+ */
+export function openOrReplaceDatabase(
+  { clock, logger }: Pick<Components, 'clock' | 'logger'>,
+  file: string,
+): SqliteDatabase {
+  try {
+    return openDatabase(file)
+  } catch (error) {
+    if (!isReplaceable(error)) throw error
+  }
+
+  // Try again under a lock. Otherwise, two processes that start at the same time could each rename the other's new file.
+  const unlock = lockFile(`${file}.lock`)
+  if (unlock === undefined) throw createInUseError(file)
+  try {
+    return openDatabase(file)
+  } catch (error) {
+    if (!isReplaceable(error)) throw error
+    const label = error.code === 'foreign' ? 'foreign' : 'damaged'
+    const newName = moveAside(file, label, clock.now().wallMs)
+    logger.error(
+      `${error.message}. It was moved to ${newName}, and the node continues with a new file. The node waits a full round ` +
+        'before it signs, and rows that were pending in the old file are lost unless another node has them. Never restore ' +
+        'that file or an older copy of it',
+      { file: newName, error },
+    )
+    return openDatabase(file)
+  } finally {
+    unlock()
+  }
+}
+
+function isReplaceable(error: unknown): error is NodeDiskError {
+  return error instanceof NodeDiskError && (error.code === 'corrupt' || error.code === 'foreign')
+}
+
+function openDatabase(file: string): SqliteDatabase {
+  let database: SqliteDatabase | undefined
+  try {
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
+    // A journal without its database means that data was lost. SQLite would silently delete the journal.
+    if (getFileSize(file) === 0 && getFileSize(`${file}-wal`) > 0) throw createCorruptError(file)
+
+    database = new SqliteDatabase(file)
+    database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL;')
+    // SQLite only takes the lock in the first transaction, so this is where we find out whether another process holds it.
+    database.exec('BEGIN EXCLUSIVE')
+    upgradeSchema(database, file)
+    database.exec('COMMIT')
+    // The journal mode is stored in the file, so we don't change it until we know that the file is ours.
+    database.exec('PRAGMA journal_mode = WAL')
+    return database
+  } catch (error) {
+    if (database?.isOpen === true) database.close()
+    throw toNodeDiskError(error, file)
+  }
+}
+
+/** Upgrades the schema to the current version and keeps all data. If the file is unusable, this throws without changing it. */
+function upgradeSchema(database: SqliteDatabase, file: string): void {
+  const isEmpty = database.getValue('SELECT count(*) FROM sqlite_schema') === 0
+  const version = isEmpty ? 0 : checkExistingFile(database, file)
+  if (version === CURRENT_SCHEMA_VERSION) return
+
+  for (const upgrade of SCHEMA_UPGRADES.slice(version)) database.exec(upgrade)
+  database.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${CURRENT_SCHEMA_VERSION};`)
+}
+
+/** Checks that this release can use the file, and returns its schema version. */
+function checkExistingFile(database: SqliteDatabase, file: string): number {
+  const version = Number(database.getValue('PRAGMA user_version'))
+  if (database.getValue('PRAGMA application_id') !== APPLICATION_ID) {
+    throw new NodeDiskError('foreign', `${file} is another program's database`)
+  }
+  if (database.getValue('PRAGMA quick_check(1)') !== 'ok') throw createCorruptError(file)
+  if (version > CURRENT_SCHEMA_VERSION) {
+    const message = `${file} was written by a newer release of gossip-price: upgrade to that release or a later one`
+    throw new NodeDiskError('newer', message)
+  }
+  return version
+}
+
+function getFileSize(path: string): number {
+  return statSync(path, { throwIfNoEntry: false })?.size ?? 0
+}
+
+/**
+ * Renames a database and its journal files to `FILE.LABEL-20250101T120000Z`. If that name is taken, a number is appended.
+ *
+ * @returns the database's new name
+ */
+function moveAside(file: string, label: string, wallMs: number): string {
+  const timestamp = new Date(wallMs).toISOString().replaceAll(/[-:]|\.\d+/g, '')
+  const baseName = `${file}.${label}-${timestamp}`
+  let newName = baseName
+  for (let copy = 2; isNameTaken(newName); copy++) newName = `${baseName}-${copy}`
+
+  for (const suffix of FILE_SUFFIXES) {
+    if (existsSync(file + suffix)) renameSync(file + suffix, newName + suffix)
+  }
+  return newName
+}
+
+function isNameTaken(name: string): boolean {
+  return FILE_SUFFIXES.some((suffix) => existsSync(name + suffix))
+}
