@@ -120,10 +120,10 @@ export class FeedContract {
     const method = FUNCTIONS[functionName] as Method
     const call = { to: this.address, data: toHex(method.encodeInput(undefined)) }
     const result = await this.#chain.call('eth_call', call, block).catch((error: unknown) => {
-      const { kind, message, data } = error as ChainError
-      const hasReverted = kind === 'reverted' || data !== undefined
+      const { code, message, data } = error as ChainError
+      const hasReverted = code === 'reverted' || data !== undefined
       if (!hasReverted) throw error
-      throw new ChainError(`${this.address} cannot be read as a GossipPriceFeed: ${message}`, { kind, data })
+      throw new ChainError(`${this.address} cannot be read as a GossipPriceFeed: ${message}`, { code, data })
     })
 
     try {

@@ -119,7 +119,7 @@ export class FeedHistory {
       return events
     } catch (error) {
       // Some providers use the same error code for a range that is too large as for their rate limit.
-      const mayBeTooLarge = error instanceof ChainError && (!error.isTemporary || error.kind === 'rate-limited')
+      const mayBeTooLarge = error instanceof ChainError && (!error.isTemporary || error.code === 'rate-limited')
       if (mayBeTooLarge) {
         const requestedBlocks = range.last - first + 1
         const blocks = Math.max(MIN_RANGE_BLOCKS, Math.ceil(requestedBlocks / 4))

@@ -170,7 +170,7 @@ export class FeedPusher {
       if (revertReason?.startsWith('NotNewer') === true) return false
 
       const isSignerChange = push.reason === 'signer change'
-      if (revertReason !== undefined || error.kind === 'reverted') {
+      if (revertReason !== undefined || error.code === 'reverted') {
         this.status.recordAttempt('would-revert', push, revertReason ?? error.message)
         if (!isSignerChange) this.state.discardNetworkPrice()
         return false

@@ -89,7 +89,7 @@ describe('the HTTP source with a proxy from the environment', () => {
       useProxies(t, { [variable]: `http://user:hunter2@127.0.0.1:${closedPort}` })
       const message = await failureOf(url)
       const proxyText = `127\\.0\\.0\\.1:${closedPort} from ${variable} failed `
-      const advice = `: .*correct ${variable}, .* prices\\.invalid in NO_PROXY$`
+      const advice = `: .*correct ${variable}, .* prices\\.invalid to NO_PROXY$`
       assert.match(message, new RegExp(`^The connection to the proxy ${proxyText}\\(ECONNREFUSED\\)${advice}`))
       assert.doesNotMatch(message, /hunter2/)
     })

@@ -310,7 +310,7 @@ describe('the Coinbase source', () => {
         other.next(answers.redirect(`http://${closedHost}/`))
         const failure = await failureOf(createFeed(other.url).fetch(['ETH-USD'], never))
         const { host } = new URL(other.url)
-        assert.match(failure.message, new RegExp(` ${closedHost} \\(ECONNREFUSED\\)\\W.* ${host} `))
+        assert.match(failure.message, new RegExp(` ${closedHost} \\(ECONNREFUSED, .* ${host}\\)`))
       } finally {
         await other.close()
       }

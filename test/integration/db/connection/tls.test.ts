@@ -62,7 +62,7 @@ it('sslmode, sslrootcert, sslcert and sslkey behave as they do in psql', async (
     [`sslmode=verify-full&sslrootcert=${key}.no`, /sslrootcert/],
     ['sslmode=verify-full', unknown],
     ['sslrootcert=system', unknown],
-    ['sslmode=require&sslrootcert=system', /expected sslmode=verify-full/],
+    ['sslmode=require&sslrootcert=system', /expected sslmode to be verify-full/],
     ['sslmode=require&sslnegotiation=direct', true],
     ['sslmode=require&channel_binding=require', true],
     ['sslmode=disable&channel_binding=require', /channel_binding=require/],

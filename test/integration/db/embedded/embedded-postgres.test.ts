@@ -204,7 +204,7 @@ describe('the embedded Postgres', () => {
     await assert.rejects(start(t, await temporaryDirectory(t), { port }), {
       name: 'EmbeddedPostgresError',
       code: 'port-in-use',
-      message: new RegExp(`^Port ${port} of 127\\.0\\.0\\.1.* another port`),
+      message: new RegExp(`^Cannot start the embedded Postgres: port ${port} on 127\\.0\\.0\\.1.* another port`),
     })
   })
 
@@ -213,7 +213,7 @@ describe('the embedded Postgres', () => {
     await writeFile(join(directory, 'data', 'postgresql.conf'), 'no_such_setting = 1\n')
     await assert.rejects(start(t, directory), {
       code: 'start-failed',
-      message: /postgres\.log:\n.*unrecognized configuration parameter "no_such_setting"/,
+      message: /postgres\.log are:\n.*unrecognized configuration parameter "no_such_setting"/,
     })
   })
 
@@ -427,7 +427,7 @@ it('data that belongs to another user is not touched', { skip: onlyForRoot }, as
   const { uid } = await stat(join(directory, 'data'))
   await chmod(directory, 0o777)
   const child = spawn(process.execPath, [OWNER, directory], { uid: 12_345, gid: 12_345 })
-  assert.match(await text(child.stderr), new RegExp(`user id ${uid}, .* 12345: .*chown -R 12345 `))
+  assert.match(await text(child.stderr), new RegExp(`user id ${uid}, .* 12345\\. .*chown -R 12345 `))
 })
 
 it(
