@@ -1,6 +1,5 @@
 import { join } from 'node:path'
 import { ArchiveDirectory } from '../../../archive/archive-directory.ts'
-import { parseOption } from '../../../config/config.ts'
 import { VARIABLES } from '../../../config/variables.ts'
 import { loadSecp256k1 } from '../../../keys/native-secp256k1.ts'
 import { toInvalidDataError } from '../../../lib/errors.ts'
@@ -25,6 +24,7 @@ import {
 } from '../../../protocol/timestamps/verify-timestamps.ts'
 import { type FoundRecord, findConflictingRecords, locateRecords } from '../../../receipts/conflicting-records.ts'
 import { CommandError } from '../../errors.ts'
+import { parseOptionIfSet } from '../../options/config-values.ts'
 import { type JsonFlag, printLines, printNote, printResult } from '../../output/terminal.ts'
 
 export interface TimestampFlags extends JsonFlag {
@@ -55,8 +55,7 @@ export class DayRecordComparison {
   /** @throws {ConfigError} if `--stamp-roots` is invalid */
   constructor(flags: TimestampFlags) {
     this.#flags = flags
-    const extraRoots =
-      flags.stampRoots === undefined ? [] : parseOption('--stamp-roots', flags.stampRoots, VARIABLES.stampRoots)
+    const extraRoots = parseOptionIfSet('--stamp-roots', flags.stampRoots, VARIABLES.stampRoots) ?? []
     this.timestampTrust = { subtle: crypto.subtle, roots: getTimestampRoots(extraRoots), curve: loadSecp256k1().curve }
   }
 
@@ -96,10 +95,7 @@ export class DayRecordComparison {
     const coveredCount = records.filter(({ day }) => savedDays.has(day)).length
     if (coveredCount === 0) process.exitCode ??= EXIT_CODES.notVerified
     const outcome = coveredCount === 0 ? 'NOT compared' : 'compared'
-    const coverage =
-      records.length === 0
-        ? 'it has no signed day'
-        : `${coveredCount} of its ${formatCount(records.length, 'signed day')}`
+    const coverage = describeCoverage(coveredCount, records.length)
     printNote(`${origin}: ${outcome} with the timestamps in ${directory}: ${coverage}`)
   }
 
@@ -210,6 +206,11 @@ export function describeRecordTimestamps(records: readonly DatedRecord[]): reado
 export function toTimestampJson({ name, id, stamp, isLate = false, problem }: DatedRecord): object {
   const timestamp = stamp && { time: new Date(stamp.timeMs).toISOString(), authority: stamp.authority, late: isLate }
   return { day: name, record: id, stamp: timestamp ?? null, fault: problem?.message }
+}
+
+function describeCoverage(coveredCount: number, dayCount: number): string {
+  if (dayCount === 0) return 'it has no signed day'
+  return `${coveredCount} of its ${formatCount(dayCount, 'signed day')}`
 }
 
 /** The same record can be found in several places. This keeps only the copy with the earliest timestamp. */
