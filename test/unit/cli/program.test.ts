@@ -197,7 +197,7 @@ describe('gossip-price keys', () => {
     await writeFile(join(directory, made.password), 'hunter2\n')
     const closed = await cli('keys show')
     assert.equal(closed.exitCode, 78)
-    assert.match(closed.stderr, /^gossip-price: the password .* \S*signing-key\.json, [^\n]*\n$/)
+    assert.match(closed.stderr, /^gossip-price: cannot decrypt \S*signing-key\.json: the password is wrong, [^\n]*\n$/)
     const debugged = await cli('keys show', { env: { GP_LOGLEVEL: 'debug' } })
     assert.match(debugged.stderr, /\n {4}at /)
   })

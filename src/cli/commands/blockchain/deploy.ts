@@ -7,6 +7,7 @@ import { quoteForShell } from '../../../lib/files.ts'
 import { redactUrls } from '../../../lib/secret-value.ts'
 import { toSignedSource } from '../../../sources/exchanges.ts'
 import { CommandError } from '../../errors.ts'
+import { parseOptionIfSet } from '../../options/config-values.ts'
 import { parsePair } from '../../options/parsers.ts'
 import { type JsonFlag, printLines, printNote } from '../../output/terminal.ts'
 import { createCommandLogger } from '../../runtime.ts'
@@ -80,7 +81,7 @@ async function runDeploy(flags: DeployFlags): Promise<void> {
   const { feed, chainId, submissionWindowMs, owner, pendingOwner, transferError } = await deployFeed({
     nodes: options.getRequired('node'),
     pin: options.getOptional('pin'),
-    signers: signers === undefined ? undefined : parseOption('--signers', signers, VARIABLES.signers),
+    signers: parseOptionIfSet('--signers', signers, VARIABLES.signers),
     pair,
     source: source && toSignedSource(parseOption('--source', source, VARIABLES.source)),
     heartbeatMs,

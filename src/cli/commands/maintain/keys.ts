@@ -137,8 +137,12 @@ async function showKey(flags: SourceFlags & { readonly addressOnly?: boolean }):
 }
 
 async function importKey(keyFile: string | undefined, flags: OutputFlags & SourceFlags): Promise<void> {
-  const key = keyFile === undefined ? await readKeyFromStdin() : await readKey(selectKeySource({ ...flags, keyFile }))
-  await writeKey(key, flags)
+  if (keyFile === undefined) {
+    await writeKey(await readKeyFromStdin(), flags)
+    return
+  }
+  const source = selectKeySource({ ...flags, keyFile })
+  await writeKey(await readKey(source), flags)
 }
 
 async function exportKey(flags: OutputFlags & SourceFlags & { readonly raw?: boolean }): Promise<void> {

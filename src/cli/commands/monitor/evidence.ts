@@ -163,9 +163,8 @@ function parseClaim(readText: () => string): Result<Equivocation> {
 function describeClaim(claim: Equivocation): string {
   const { signer, slot, statements } = claim
   const [firstPrice, secondPrice] = statements.map(({ statement }) => formatPrice(statement.price))
-  const action = isByProposer(claim)
-    ? 'made and signed two statements'
-    : `signed two statements by ${toChecksumAddress(slot.proposer)}`
+  let action = `signed two statements by ${toChecksumAddress(slot.proposer)}`
+  if (isByProposer(claim)) action = 'made and signed two statements'
   return `${toChecksumAddress(signer)} ${action} of ${slot.pair} in round ${slot.round} of ${slot.network}: ${firstPrice} and ${secondPrice}`
 }
 
