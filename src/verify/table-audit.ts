@@ -9,15 +9,13 @@ import type { BlockRange, RowChanges, RowReader } from './row-reader.ts'
 import { ROW_TABLES, type RawRow, type RowTable } from './row-sql.ts'
 import { type ExpectedRules, type InvalidRow, findInvalidRows } from './validate-row.ts'
 
-export interface TableAuditComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
+export interface TableAuditComponents extends Pick<Components, 'clock' | 'random' | 'logger' | 'isBusy'> {
   readonly curve: Secp256k1
   readonly source: Pick<RowReader, 'read' | 'findConflicts' | 'findChanges'>
   /** Called once for each invalid row. The audit logs the row itself. */
   readonly onInvalidRow: (invalidRow: InvalidRow) => void
   /** Called whenever a row passes validation. */
   readonly onValidRow?: ((row: RawRow) => void) | undefined
-  /** Returns whether the process is overloaded, which slows the audit down. By default, it never is. */
-  readonly isBusy?: (() => boolean) | undefined
 }
 
 export interface TableAuditOptions {

@@ -79,7 +79,7 @@ describe('PeerScores: invalid messages', () => {
     times(5, () => scores.penalize('last', GRAVE))
     const [first = '', last = '', ...others] = logger.at('warn')
     assert.match(first, /peer 0 .* \(high-s\)$/)
-    assert.match(last, / last .* high-s; 49 /)
+    assert.match(last, / last .* \(high-s\); 49 /)
     assert.deepEqual(others, [])
   })
 })
