@@ -143,7 +143,7 @@ describe('gossip-price node', OPTIONS, () => {
       node.send('SIGTERM')
       // Another code when it takes ten seconds.
       assert.equal(await node.ended, 0, node.lines.slice(-20).join('\n'))
-      assert.ok(node.lines.some((line) => line.includes('stopped with rows')))
+      assert.ok(node.lines.some((line) => line.includes('stopped with unwritten rows')))
       goOn()
       await waitForExit(servers)
     })

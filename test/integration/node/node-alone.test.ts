@@ -56,7 +56,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
 
     const other = await network.node('other', { GP_FETCHPRICEINTERVAL: '60' })
     const { message } = await network.failureOf(other)
-    assert.match(message, / \d+ s, .* 60 s: set GP_FETCHPRICEINTERVAL to \d+,/)
+    assert.match(message, / \d+ s, .* 60 s\. Set GP_FETCHPRICEINTERVAL to \d+,/)
   })
 
   it('signs nothing without a price, logs the reason, and resumes when the source recovers', async (t) => {
