@@ -145,10 +145,7 @@ export class FeedState {
   async readNodes(): Promise<void> {
     const { nodes } = this.options
     // The refresh waits for the slowest node, so it runs in the background and never delays a price.
-    void this.network?.refresh(nodes).then((failure) => {
-      if (failure === undefined) this.problems.delete('versions')
-      else this.recordProblem('versions', failure.error)
-    })
+    if (this.network !== undefined) void this.#refreshVersions(this.network)
     if (this.constants === undefined || this.signers === undefined) return
 
     const { pair, source, ...rules } = this.constants
@@ -172,6 +169,12 @@ export class FeedState {
       if (!(error instanceof PriceError)) throw error
       this.#recordPriceError(error, rules.intervalMs)
     }
+  }
+
+  async #refreshVersions(network: PinnedNetwork): Promise<void> {
+    const failure = await network.refresh(this.options.nodes)
+    if (failure === undefined) this.problems.delete('versions')
+    else this.recordProblem('versions', failure.error)
   }
 
   #recordPriceError({ code, message }: PriceError, intervalMs: number): void {

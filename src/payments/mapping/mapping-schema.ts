@@ -56,7 +56,6 @@ function jsonObject(
   getFieldSchema: (key: string) => v.GenericSchema | undefined,
   requiredKeys: readonly string[],
 ): v.GenericSchema {
-  const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null && !Array.isArray(value)
   return v.pipe(
     v.custom<Record<string, unknown>>(isObject, 'must be a JSON object'),
     v.rawCheck(({ dataset, addIssue }) => {
@@ -76,6 +75,10 @@ function jsonObject(
       }
     }),
   )
+}
+
+function isObject(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 function findFirstIssue(schema: v.GenericSchema, value: unknown): v.BaseIssue<unknown> | undefined {

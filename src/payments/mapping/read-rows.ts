@@ -261,6 +261,8 @@ interface CellReading {
 
 /** Splits the words around a number into a unit and a direction. A cell can be as wordy as `refund 0.1 ETH`. */
 function parseCellWords(text: string): { readonly cellUnit: string; readonly hasOutgoingWord: boolean } {
+  if (text === '') return { cellUnit: '', hasOutgoingWord: false }
+
   const unitWords: string[] = []
   let hasOutgoingWord = false
   for (const word of text.split(' ')) {

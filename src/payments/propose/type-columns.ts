@@ -159,8 +159,9 @@ function hasTypeContent(column: Column, { isJournal, isUnknownLanguage }: TableC
   const { normalizedName: header, cells } = column
   const values = [...new Set(cells.map(({ cell }) => formatCell(cell)))]
 
-  const isInformative = (value: string): boolean => !['payment', '-'].includes(normalizeType(value))
-  if (mostCellsMatch(column, isTypeWord) && values.some(isInformative)) return true
+  // A column that only ever says "payment", or has a dash as a placeholder, reveals nothing.
+  const isInformative = values.some((value) => !['payment', '-'].includes(normalizeType(value)))
+  if (isInformative && mostCellsMatch(column, isTypeWord)) return true
 
   const hasSingleWords = mostCellsMatch(column, (cell) => !formatCell(cell).includes(' '))
   if (hasSingleWords && values.some((value) => value.length < 12 && PAID_STATUSES.test(normalizeType(value))))
