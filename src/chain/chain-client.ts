@@ -61,8 +61,6 @@ type ChainErrorCode = RpcErrorKind | 'wrong-chain'
 
 interface ChainErrorOptions {
   readonly code?: ChainErrorCode
-  /** An alias of `code`. */
-  readonly kind?: RpcErrorKind
   readonly data?: Hex | undefined
   readonly isTemporary?: boolean
 }
@@ -75,7 +73,7 @@ export class ChainError extends CodedError<ChainErrorCode> {
   /** Whether the same request may succeed if it is retried soon. */
   readonly isTemporary: boolean
 
-  constructor(message: string, { kind, code = kind ?? 'other', data, isTemporary = false }: ChainErrorOptions = {}) {
+  constructor(message: string, { code = 'other', data, isTemporary = false }: ChainErrorOptions = {}) {
     super(code, message)
     this.data = data
     this.isTemporary = isTemporary

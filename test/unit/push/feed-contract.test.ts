@@ -36,7 +36,7 @@ describe('FeedContract', () => {
   it('reports that the address may belong to another contract if a call reverts', async () => {
     class RevertingChain extends ChainClient {
       override call(): Promise<unknown> {
-        return Promise.reject(new ChainError('execution reverted', { kind: 'reverted' }))
+        return Promise.reject(new ChainError('execution reverted', { code: 'reverted' }))
       }
     }
     const feed = new FeedContract(new RevertingChain(new SecretValue('http://127.0.0.1:1'), systemClock), alice.address)
