@@ -8,50 +8,63 @@ import type { FeedOptions } from '../src/push/feed-options.ts'
 import { seededRandom } from '../test/helpers/seeded-random.ts'
 
 /**
- * Prints how many prices `gossip-price push` sends in a year, for the table in docs/contracts.md: node bench/push-year.ts
+ * Prints how many transactions `gossip-price push` sends in a year, for the table in docs/contracts.md. Run it with
+ * `node bench/push-year.ts`.
  *
- * The price is a random walk in which the logarithm changes by 70 % in a year (standard deviation), about as that of ether.
+ * The price follows a geometric random walk whose annual volatility is about the same as ether's.
  */
 
 const HOUR_MS = 3_600_000
 const INTERVAL_MS = HOUR_MS / 6
 const ROUNDS = (365 * 24 * HOUR_MS) / INTERVAL_MS
+/** The standard deviation of the price's logarithm over one year. */
 const VOLATILITY = 0.7
-/** Between the observation of a price and its transaction. */
-const WRITTEN_AFTER_MS = 31_000
+/** The delay from the observation of a price to its transaction. */
+const PUSH_DELAY_MS = 31_000
+const HEARTBEAT_HOURS = [1, 6, 24]
+const DEVIATION_PERCENTAGES = [0.5, 1, 2, 5]
 
 const random = seededRandom(1)
-let logarithm = Math.log(3_000)
-const prices = Array.from({ length: ROUNDS }, () => {
-  logarithm += (VOLATILITY / Math.sqrt(ROUNDS)) * normal()
-  return BigInt(Math.round(Math.exp(logarithm) * 1e6)) * 10n ** 12n
-})
 
-/** A random number with the standard normal distribution: Box–Muller. */
-function normal(): number {
-  const [a, b] = [random.below(2 ** 32) + 1, random.below(2 ** 32)]
-  return Math.sqrt(-2 * Math.log(a / 2 ** 32)) * Math.cos((2 * Math.PI * b) / 2 ** 32)
+/** Draws from the standard normal distribution with the Box–Muller transform. */
+function drawNormal(): number {
+  const radiusSample = (random.below(2 ** 32) + 1) / 2 ** 32
+  const angleSample = random.below(2 ** 32) / 2 ** 32
+  return Math.sqrt(-2 * Math.log(radiusSample)) * Math.cos(2 * Math.PI * angleSample)
 }
 
-function pushesWith(rules: Pick<FeedOptions, 'heartbeatMs' | 'deviation'>): number {
+/** Returns one price for each round of the year. */
+function simulatePrices(): readonly Price[] {
+  const prices: Price[] = []
+  let logPrice = Math.log(3_000)
+  for (let round = 0; round < ROUNDS; round++) {
+    logPrice += (VOLATILITY / Math.sqrt(ROUNDS)) * drawNormal()
+    const microDollars = BigInt(Math.round(Math.exp(logPrice) * 1e6))
+    prices.push((microDollars * 10n ** 12n) as Price)
+  }
+  return prices
+}
+
+function countPushes(prices: readonly Price[], rules: Pick<FeedOptions, 'heartbeatMs' | 'deviation'>): number {
   let stored: FeedPrice | undefined
   let pushes = 0
-  for (const [index, value] of prices.entries()) {
+  for (const [index, price] of prices.entries()) {
     const timeMs = index * INTERVAL_MS
-    const next = { price: value as Price, round: index as Round }
-    // The heartbeat can end at any moment until the next price.
-    const nowMs = timeMs + INTERVAL_MS + WRITTEN_AFTER_MS - 1
-    if (getDueReason(stored, next, { ...rules, nowMs }) === undefined) continue
-    stored = { price: next.price, round: next.round, timeMs }
+    const latest = { price, round: index as Round }
+    // The heartbeat can expire at any time while this price is the latest, so check just before the next one arrives.
+    const nowMs = timeMs + INTERVAL_MS + PUSH_DELAY_MS - 1
+    if (getDueReason(stored, latest, { ...rules, nowMs }) === undefined) continue
+    stored = { ...latest, timeMs }
     pushes++
   }
   return pushes
 }
 
-const HEARTBEATS = [1, 6, 24]
-process.stdout.write(`| deviation | ${HEARTBEATS.map((hours) => `heartbeat ${hours} h`).join(' | ')} |\n`)
-for (const percent of [0.5, 1, 2, 5]) {
+const yearOfPrices = simulatePrices()
+const headers = HEARTBEAT_HOURS.map((hours) => `heartbeat ${hours} h`)
+process.stdout.write(`| deviation | ${headers.join(' | ')} |\n`)
+for (const percent of DEVIATION_PERCENTAGES) {
   const deviation = (DEVIATION_SCALE * BigInt(percent * 10)) / 1_000n
-  const cells = HEARTBEATS.map((hours) => pushesWith({ heartbeatMs: hours * HOUR_MS, deviation }).toLocaleString('en'))
-  process.stdout.write(`| ${percent} % | ${cells.join(' | ')} |\n`)
+  const counts = HEARTBEAT_HOURS.map((hours) => countPushes(yearOfPrices, { heartbeatMs: hours * HOUR_MS, deviation }))
+  process.stdout.write(`| ${percent}% | ${counts.map((count) => count.toLocaleString('en')).join(' | ')} |\n`)
 }

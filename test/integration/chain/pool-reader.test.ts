@@ -170,7 +170,10 @@ async function startObserver(t: TestContext, { priceUrl }: { readonly priceUrl?:
   const answerAt = async (timeMs: number): Promise<void> => {
     await clock.advance(timeMs - clock.now().wallMs)
     attempts++
-    await until(() => logger.at('debug').filter((line) => line.startsWith('Requested')).length === attempts, 'an answer')
+    await until(
+      () => logger.at('debug').filter((line) => line.startsWith('Requested')).length === attempts,
+      'an answer',
+    )
     await clock.settle()
   }
   const near = async (observedAtMs: number): Promise<bigint | string> => {

@@ -7,5 +7,5 @@ describeSecp256k1(nobleSecp256k1)
 
 const { curve, fallback: fault } = loadSecp256k1()
 if (fault === undefined) describeSecp256k1(curve)
-// secp256k1-loading.test.ts tests that the library loads on supported platforms.
+// native-secp256k1.test.ts tests that the library loads on supported platforms.
 else describe('the libsecp256k1 curve', { skip: fault.reason })

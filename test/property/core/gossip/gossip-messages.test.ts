@@ -45,7 +45,7 @@ const text = fc.oneof(
 )
 const bytes = (maxLength: number) => fc.uint8Array({ maxLength })
 const hex = (maxLength: number) => bytes(maxLength).map(toHex)
-/** Numbers of a status; status-shape.test.ts has larger ones. */
+/** Numbers of a status; status-message.test.ts has larger ones. */
 const whole = fc.oneof(
   fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }),
   fc.constantFrom(0, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 53),
