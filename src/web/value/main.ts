@@ -172,6 +172,7 @@ function changeMapping(changedTable: PaymentTable, mapping: Mapping): void {
     ...file,
     tables: file.tables.map((table) => (table === changedTable ? { ...table, mapping } : table)),
   }))
+  // The last entry is replaced with the mapping as it was reviewed, which also includes any answers given since then.
   mappingHistory = [...mappingHistory.slice(0, -1), createMappingFile(reviewed.files), createMappingFile(changedFiles)]
 
   // The answers are now part of the mapping. If they stayed in the form, they would override the change.

@@ -15,7 +15,8 @@ export function renderChartPlaceholder(state: PageState, round: LiveRound): void
   if (!isNeeded) return
 
   const isBlocked = round.phase === 'blocked'
-  setText(getElement('placeholder-message'), isBlocked ? describeMissingQuorum(state) : describeNextPrice(state, round))
+  const message = isBlocked ? describeMissingQuorum(state) : describeNextPrice(state, round)
+  setText(getElement('placeholder-message'), message)
   // If too few signers are online, tips for getting started would distract from the problem.
   getElement('placeholder-help').hidden = isBlocked
   getElement('placeholder-interval-tip').hidden = getConstants(state).intervalMs <= MINUTE_MS

@@ -120,9 +120,13 @@ export function createChartView(initialPage: Page) {
     // A gap is described in a tooltip, and so is a price on a touch screen. There, changing the readout above the chart
     // could move the chart under the user's finger.
     const usesTooltip = selectedLevel === undefined || matchMedia('(hover: none)').matches
-    const readout = usesTooltip ? undefined : description
-    setText(getElement('readout'), readout ?? describeExtent(page, extent))
-    drawMarks(selectedLevel, usesTooltip ? description : undefined)
+    if (usesTooltip || description === undefined) {
+      setText(getElement('readout'), describeExtent(page, extent))
+      drawMarks(selectedLevel, description)
+    } else {
+      setText(getElement('readout'), description)
+      drawMarks(selectedLevel, undefined)
+    }
   }
 
   /** Draws everything that lies on top of the chart: the dragged area, the price level, the crosshair and the tooltip. */

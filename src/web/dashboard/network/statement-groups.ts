@@ -44,12 +44,13 @@ export function groupStatements(state: PageState): readonly StatementGroup[] {
   const writtenByRound = Map.groupBy(prices, ({ round }) => round)
   const rounds = [...new Set([...pendingByRound.keys(), ...writtenByRound.keys()])].toSorted((a, b) => b - a)
   // If the list of rows has reached its limit, some rows of its oldest round have probably been cut off.
-  const truncatedRound = prices.length >= getPricesLimit(state) ? Math.min(...writtenByRound.keys()) : -1
+  const isListFull = prices.length >= getPricesLimit(state)
+  const oldestWrittenRound = Math.min(...writtenByRound.keys())
 
   const groups: StatementGroup[] = []
   for (const round of rounds) {
     const pending = pendingByRound.get(round) ?? []
-    const isIncomplete = round <= truncatedRound
+    const isIncomplete = isListFull && round <= oldestWrittenRound
     // Hide an incomplete round, unless it is still being signed or is the only round with rows.
     if (isIncomplete && pending.length === 0 && writtenByRound.size !== 1) continue
 

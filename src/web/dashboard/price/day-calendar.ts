@@ -93,12 +93,8 @@ async function fetchMonths(
   pair: string | null,
   beforeDate: string | undefined,
 ): Promise<{ readonly loadedDays: readonly Day[]; readonly mayHaveEarlierDays: boolean }> {
-  const start = beforeDate === undefined ? new Date() : toLocalMidnight(beforeDate)
-  // In the first request, the current month counts as one of the months.
-  const monthsBack = beforeDate === undefined ? MONTHS_PER_REQUEST - 1 : MONTHS_PER_REQUEST
-  start.setMonth(start.getMonth() - monthsBack, 1)
   // The Swedish locale formats dates as YYYY-MM-DD.
-  const from = start.toLocaleDateString('sv')
+  const from = getRequestStart(beforeDate).toLocaleDateString('sv')
   const timezone = Intl.DateTimeFormat().resolvedOptions().timeZone
   const path = buildPath('/v1/prices/daily', { pair, timezone, from, to: beforeDate })
   const { days } = await fetchJson<ApiJson<'Days'>>(path)
@@ -108,6 +104,19 @@ async function fetchMonths(
   if (oldest === undefined || mayHaveEarlierDays) return { loadedDays: days, mayHaveEarlierDays }
   // The oldest day is the network's first day. The rounds before its first price don't count as missing.
   return { loadedDays: [...days.slice(0, -1), { ...oldest, missing: 0 }], mayHaveEarlierDays }
+}
+
+/** Returns the first day of the oldest month that `fetchMonths` requests. */
+function getRequestStart(beforeDate: string | undefined): Date {
+  // The first request includes the current month.
+  if (beforeDate === undefined) return getEarlierMonthStart(new Date(), MONTHS_PER_REQUEST - 1)
+  return getEarlierMonthStart(toLocalMidnight(beforeDate), MONTHS_PER_REQUEST)
+}
+
+function getEarlierMonthStart(date: Date, monthsBack: number): Date {
+  const start = new Date(date)
+  start.setMonth(start.getMonth() - monthsBack, 1)
+  return start
 }
 
 function toLocalMidnight(date: string): Date {

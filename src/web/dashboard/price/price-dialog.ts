@@ -151,7 +151,8 @@ async function loadProposals(page: Page, { pair, round, unstored }: RoundPrice):
 function describeProposals(count: number, isFinal: boolean): string {
   let description = 'This is the only proposal that reached a quorum in this round.'
   if (count > 1) description = `This price is the median of the ${count} proposals that reached a quorum in this round.`
-  return isFinal ? description : `${description} The round is not final yet, so its price can still change.`
+  if (isFinal) return description
+  return `${description} The round is not final yet, so its price can still change.`
 }
 
 /** Draws a proposal as a collapsible section. The proposal that provides the round's price starts out expanded. */

@@ -110,7 +110,9 @@ export function getLiveRound(state: PageState): LiveRound | null {
     toSignerInRound(state, address, condition, facts),
   )
 
-  const lastStartedRound = phase === 'written' ? number : getRoundAt(state.nowMs - sourceDelayMs, intervalMs)
+  // After a written round, the page waits for the round that follows it, even if that round has already started.
+  const currentRound = getRoundAt(state.nowMs - sourceDelayMs, intervalMs)
+  const awaitedRound = phase === 'written' ? number + 1 : currentRound + 1
   return {
     number,
     phase,
@@ -120,7 +122,7 @@ export function getLiveRound(state: PageState): LiveRound | null {
     leading,
     result,
     quietLeftMs: phase === 'quiet' && leading !== undefined ? getQuietLeftMs(state, leading) : 0,
-    nextRoundInMs: (lastStartedRound + 1) * intervalMs + sourceDelayMs - state.nowMs,
+    nextRoundInMs: awaitedRound * intervalMs + sourceDelayMs - state.nowMs,
   }
 }
 
@@ -225,7 +227,8 @@ function findProposal(address: string, facts: RoundFacts): Proposal | undefined 
 
   // The proposal is part of the round's result, which is more recent than the list of statements.
   const price = result.prices[result.proposers.indexOf(address)]
-  return { statement: pending?.statement, price, status: result.unstored === undefined ? 'written' : 'quorum' }
+  const isWritten = result.unstored === undefined
+  return { statement: pending?.statement, price, status: isWritten ? 'written' : 'quorum' }
 }
 
 function getProposalStatus(statement: PendingStatement, facts: RoundFacts): ProposalStatus {

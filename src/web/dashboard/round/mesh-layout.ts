@@ -53,7 +53,8 @@ export function layOutMesh(count: number): MeshLayout {
   const yValues = points.map(({ y }) => y)
   const top = Math.min(0, ...yValues) - topMargin
   const bottom = Math.max(0, ...yValues) + bottomMargin
-  return { viewBox: formatViewBox(top, bottom - top), labels: 'detailed', nodeRadius: count <= 6 ? 20 : 16, points }
+  const nodeRadius = count <= 6 ? 20 : 16
+  return { viewBox: formatViewBox(top, bottom - top), labels: 'detailed', nodeRadius, points }
 }
 
 function layOutLargeMesh(count: number): MeshLayout {

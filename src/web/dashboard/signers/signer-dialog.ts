@@ -15,7 +15,7 @@ import {
   describeHistory,
   drawHistoryBar,
   explainMissedRounds,
-  listMissedRounds,
+  listMissedRuns,
 } from './signer-history.ts'
 
 /** Opens the dialog that explains what a signer did in the live round, and why it missed earlier rounds. */
@@ -30,13 +30,13 @@ function getSignerDialog(page: Page, address: string): DialogContent | undefined
 
   const [status = '', ...reasons] = explainStatus(signer, page)
   const history = computeSignerHistory(page, address)
-  const missedRounds = listMissedRounds(history)
+  const missedRuns = listMissedRuns(history)
   const failedThisRound = signer.status === 'unsigned' || signer.status === 'no-proposal'
   const load = async (): Promise<Content> => {
     const missingSignatures = failedThisRound ? await loadMissingSignatures(signer, round.number) : []
     return [
       drawReasons('Missing signatures in this round', missingSignatures),
-      drawReasons('Missed rounds', await explainMissedRounds(missedRounds, address, page)),
+      drawReasons('Missed rounds', await explainMissedRounds(missedRuns, address, page)),
       page.nodes.has(address) && el('p', { class: 'actions' }, createNodeDetailsButton(page, address)),
     ]
   }
@@ -53,7 +53,7 @@ function getSignerDialog(page: Page, address: string): DialogContent | undefined
       createParagraph(`It ${describeHistory(history)}.`),
     ],
     load,
-    version: JSON.stringify([failedThisRound && [round.number, signer.statement?.refusals.length], missedRounds]),
+    version: JSON.stringify([failedThisRound && [round.number, signer.statement?.refusals.length], missedRuns]),
   }
 }
 

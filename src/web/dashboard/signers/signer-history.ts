@@ -103,7 +103,7 @@ interface MissedRun {
 const MAX_EXPLAINED_RUNS = 8
 
 /** Groups the rounds that a signer didn't sign into runs, newest first. */
-export function listMissedRounds(history: SignerHistory): readonly MissedRun[] {
+export function listMissedRuns(history: SignerHistory): readonly MissedRun[] {
   const runs: MissedRun[] = []
   for (const state of ['missed', 'no-price'] as const) {
     const rounds = findIndexes(history, state).map((index) => history.firstRound + index)

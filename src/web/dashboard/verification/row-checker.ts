@@ -145,7 +145,7 @@ function getReportedConstants(network: Network | null): ReportedConstants | null
   return { ...network.constants, network: network.network, signers: network.signers }
 }
 
-/** Adds the proof to a row. The displayed fields override the fetched ones, because the user needs to know that they are valid. */
+/** Adds the proof to a row. The displayed fields override the fetched ones, so that the page verifies what the user sees. */
 async function loadProof(row: DisplayedRow): Promise<RowToVerify> {
   if (hasProof(row)) return row
   const fetched = await fetchJson<ProvedPrice>(`/v1/prices/${encodeURIComponent(row.id)}`)

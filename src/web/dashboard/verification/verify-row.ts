@@ -64,8 +64,8 @@ export function verifyRow(row: RowToVerify, getRules: RulesLookup = () => ({})):
     const statement = { ...row, price: parsePrice(row.price), observedAt: Date.parse(row.observedTime) }
     const price = verifySignedPrice({ id: row.id, statement, signatures, signedDay })
 
-    const { network = row.network } = getRules(price.statement.round)
-    if (network !== row.network) {
+    const { network } = getRules(price.statement.round)
+    if (network !== undefined && network !== row.network) {
       return createInvalidResult(`It belongs to the network ${row.network}, not to ${network}.`)
     }
 
