@@ -62,12 +62,12 @@ describe('row verification in the browser', () => {
     const swapped = signatures.map(({ signer }) => ({ signer, signature: other.signature }))
     const result = verify(withSignatures(swapped), { ...constants, minimumSigners: 1 })
     assertInvalid(result, /proposer/)
-    assertInvalid(verify(withSignatures(swapped), constants), /^1 .* not 3\.$/)
+    assertInvalid(verify(withSignatures(swapped), constants), /^It is signed by 1 trusted signer, but needs 3\.$/)
   })
 
   it('rejects a row with too few signers for a quorum', () => {
     const kept = validRow.proof.signatures.filter(({ signer }) => signer === validRow.proposer)
-    assertInvalid(verify(withSignatures(kept), constants), /^1 .* not 3\.$/)
+    assertInvalid(verify(withSignatures(kept), constants), /^It is signed by 1 trusted signer, but needs 3\.$/)
   })
 
   it('does not count signers outside the signer set', () => {
@@ -75,7 +75,7 @@ describe('row verification in the browser', () => {
     const signers = constants.signers.filter((signer) => signer !== other)
     const { invalidReason, signers: counted } = verify(validRow, { ...constants, signers, minimumSigners: 2 })
     assert.deepEqual([invalidReason, counted], [undefined, validRow.signers.filter((signer) => signer !== other)])
-    assertInvalid(verify(validRow, { ...constants, signers: [] }), /^0 /)
+    assertInvalid(verify(validRow, { ...constants, signers: [] }), /^It is signed by 0 trusted signers,/)
     assert.equal(verify(validRow, { ...constants, signers: null }).invalidReason, undefined)
   })
 
@@ -83,7 +83,7 @@ describe('row verification in the browser', () => {
     for (const range of [`${validRow.round}-`, `-${validRow.round}`, `0-${validRow.round}`])
       assert.equal(verifyWithRounds(range).invalidReason, undefined, range)
     for (const range of [`${validRow.round + 1}-`, `-${validRow.round - 1}`])
-      assertInvalid(verifyWithRounds(range), /^0 /)
+      assertInvalid(verifyWithRounds(range), /^It is signed by 0 trusted signers,/)
   })
 
   it('rejects a row from another network, even with valid signatures', () => {
@@ -154,7 +154,7 @@ describe('a row of a signed day', () => {
   })
 
   it('is valid after its signers have left, if the current signers have signed the day', () => {
-    assertInvalid(verify(sample.proved(price), later), /^\d .* not 3/)
+    assertInvalid(verify(sample.proved(price), later), /^It is signed by \d trusted signers?, but needs 3/)
     world.signDays(present)
     const { invalidReason, role, needsRecord } = verify(world.proved(price), later)
     assert.deepEqual([invalidReason, role, needsRecord], [undefined, 'price', true])
