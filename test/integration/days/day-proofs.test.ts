@@ -185,7 +185,7 @@ describe('a price of a signed day', () => {
     assert.equal(status, 409)
     const { exitCode, stderr } = await runCli(['prove', other.attestation.id, '--past'], options)
     assert.equal(exitCode, 1)
-    for (const text of [body, stderr]) assert.match(text, new RegExp(`whose price is ${attestation.id}`))
+    for (const text of [body, stderr]) assert.match(text, new RegExp(`the price of its round is ${attestation.id}`))
   })
 
   it("has no day proof if the role can't read the records, or if the schema is from an older release", async (t) => {
