@@ -61,11 +61,11 @@ def find_day_files(node: str, settings: Settings) -> DayFiles | None:
 
     :raises NodeError: if the request fails or the index is malformed
     """
-    if node not in settings.day_files:
+    if node not in settings.files:
         index = _request_optional_file(node + _INDEX_PATH, settings)
         is_index = isinstance(index, dict) and "days" in index
-        settings.day_files[node] = DayFiles(node, index) if is_index else None
-    files: DayFiles | None = settings.day_files[node]
+        settings.files[node] = DayFiles(node, index) if is_index else None
+    files: DayFiles | None = settings.files[node]
     return files
 
 

@@ -16,16 +16,16 @@ from typing import Any
 from eth_hash.auto import keccak
 
 from ._day_files import get_day_length_ms, get_rounds_of_day
-from ._lazy_price import LazyPrice, fetch_signatures, to_decimal
-from ._merkle_tree import compute_merkle_root, hash_leaf, hash_pair, hash_record_leaf, parse_hash
-from ._settings import Settings, ignore
-from ._signatures import (
+from ._eip712 import (
     compute_statement_id,
     compute_struct_digest,
     hash_string,
     parse_signatures,
     select_valid_signatures,
 )
+from ._merkle_tree import compute_merkle_root, hash_leaf, hash_pair, hash_record_leaf, parse_hash
+from ._settings import Settings, ignore
+from ._signatures import LazyPrice, signatures_of, to_decimal
 from ._time import DAY_MS, to_datetime
 from ._types import NodeProblem, Price
 
@@ -167,7 +167,7 @@ def verify_day(record: DayRecord, json: Any, rules: DayRules, problems: Sequence
     :raises InvalidRecordError: if the rounds don't match the record
     """
     # Each price keeps the settings to fetch its signatures later. Without callbacks and caches, it can be pickled.
-    rules = replace(rules, settings=replace(rules.settings, on_problem=ignore, on_progress=ignore, day_files={}))
+    rules = replace(rules, settings=replace(rules.settings, on_problem=ignore, on_progress=ignore, files={}))
     pair_hash = hash_string(rules.settings.pair)
     prices: list[Price] = []
     leaves: list[bytes] = []
@@ -220,7 +220,7 @@ def _verify_round_price(
         proposer=proposer,
         problems=tuple(problems),
         day_record=record.id,
-        _load_signatures=partial(fetch_signatures, statement_id, round_, settings),
+        _find_signatures=partial(signatures_of, statement_id, round_, settings),
     )
 
 

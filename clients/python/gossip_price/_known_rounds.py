@@ -66,7 +66,7 @@ class KnownRounds:
             self.proven_days.problems.append(problem)
             self.settings.on_problem(problem)
 
-    def require_period_end(self, start_ms: int, end_ms: int) -> int:
+    def require_last_known_round(self, start_ms: int, end_ms: int) -> int:
         """Checks that the nodes are up to date enough to cover the end of a period.
 
         :returns: the last round that is known either to have a price or to have none
@@ -164,7 +164,7 @@ def _load_archive(
     :raises PriceError: if no node has valid signed days either
     """
     problems = list(node_problems)
-    for node, files in settings.day_files.items():
+    for node, files in settings.files.items():
         if files is None:
             continue
         # An archive is not expected to have a current price.

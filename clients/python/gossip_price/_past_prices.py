@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING, Any, overload
 
 from ._errors import format_problems
 from ._known_rounds import KnownRounds, load_known_rounds, read_rounds
-from ._lazy_price import to_decimal
 from ._pinned_trust import refresh_trust
 from ._price_pages import PriceQuery
 from ._proven_days import MAX_PARALLEL_REQUESTS
 from ._query_nodes import query_nodes
 from ._round_prices import compute_round_prices
 from ._settings import Options, Settings, ignore, parse_settings
+from ._signatures import to_decimal
 from ._time import (
     DAY_MS,
     HOUR_MS,
@@ -58,8 +58,7 @@ def prices(
     :raises PriceError: if any part of the period couldn't be read. The message says which part
     """
     settings = refresh_trust(parse_settings(pair, options))
-    zone = settings.time_zone
-    if end is not None and parse_time(end, zone) < parse_time(start, zone) <= time.time() * 1000:
+    if end is not None and _is_reversed_past_period(start, end, settings):
         # Programs written for release 0.2 expect an empty result here, not an error.
         warn_at_caller(f"the start {start} is after the end {end}, so the result is empty")
         end = start
@@ -70,7 +69,7 @@ def prices(
     if frame is None:
         return period_prices
     if plain and period_prices:
-        frame["time"] = frame["time"].dt.tz_convert(zone or "UTC").dt.tz_localize(None)
+        frame["time"] = frame["time"].dt.tz_convert(settings.time_zone or "UTC").dt.tz_localize(None)
     return frame.set_index("time")
 
 
@@ -127,7 +126,7 @@ def daily_prices(
     first_day = to_date(start_ms, zone)
 
     known = load_known_rounds(settings, start_ms, end_ms)
-    last_known_round = known.require_period_end(parse_time(first_day, zone), end_ms)
+    last_known_round = known.require_last_known_round(parse_time(first_day, zone), end_ms)
     known.report_archive_start(start_ms)
     summaries = _summarize_days(known, _get_rounds_by_day(known, first_day, end_ms, last_known_round))
 
@@ -140,11 +139,18 @@ def daily_prices(
     return frame.set_index("day")
 
 
+def _is_reversed_past_period(start: Moment, end: Moment, settings: Settings) -> bool:
+    end_ms = parse_time(end, settings.time_zone)
+    start_ms = parse_time(start, settings.time_zone)
+    has_started = start_ms <= time.time() * 1000
+    return has_started and end_ms < start_ms
+
+
 def _read_period(settings: Settings, start: Moment, end: Moment | None) -> list[Price]:
     try:
         start_ms, end_ms = parse_period(start, end, settings.time_zone)
         known = load_known_rounds(settings, start_ms, end_ms)
-        known.require_period_end(start_ms, end_ms)
+        known.require_last_known_round(start_ms, end_ms)
         known.report_archive_start(start_ms)
     except PriceError as error:
         # Programs written for release 0.2 poll for new prices, and expect an empty result when there are none.

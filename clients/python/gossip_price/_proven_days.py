@@ -175,7 +175,7 @@ class ProvenDays:
     def find_first_archived_round(self) -> int | None:
         """Returns the first round of the oldest day in any node's index of day files. Ignores unproven indexes."""
         first_days = []
-        for files in self._rules.settings.day_files.values():
+        for files in self._rules.settings.files.values():
             first_day = None if files is None else min(files.days, default=None)
             if first_day is not None and self._is_signed(first_day):
                 first_days.append(first_day)
@@ -191,7 +191,7 @@ class ProvenDays:
         if earlier is not None and later is not None and infer_has_record(day, earlier, later) is True:
             return True
 
-        for node, files in list(self._rules.settings.day_files.items()):
+        for node, files in list(self._rules.settings.files.items()):
             is_in_index = files is not None and day in files.days
             if is_in_index and self._verify_signed_record(node, files.get_proving_record(day)) is not None:
                 return True

@@ -9,10 +9,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from ._lazy_price import LazyPrice, get_valid_signatures, to_decimal
 from ._median import find_median_statement, select_undisputed
 from ._query_nodes import NodeResult
 from ._settings import Settings
+from ._signatures import LazyPrice, to_decimal, valid_signatures
 from ._time import to_datetime
 from ._types import NodeProblem, Price
 from ._verify_statement import ListedStatement
@@ -87,7 +87,7 @@ def compute_prices_up_to(
             source=median.source,
             proposer=median.proposer,
             problems=tuple(problems),
-            _load_signatures=partial(get_valid_signatures, median.id, median.signatures),
+            _find_signatures=partial(valid_signatures, median.id, median.signatures),
         )
         prices.append(price)
     return prices

@@ -71,7 +71,10 @@ class Options(TypedDict, total=False):
 
 @dataclass(frozen=True)
 class Settings:
-    """Validated options with their defaults applied, and the state of one call. Durations are in seconds."""
+    """Validated options with their defaults applied, and the state of one call. Durations are in seconds.
+
+    Pickled prices contain their settings, so this class, its fields and `ignore` must keep their names and their module.
+    """
 
     pair: str
     nodes: tuple[str, ...]
@@ -93,7 +96,7 @@ class Settings:
     on_progress: Callable[[float], None]
     versions: tuple[dict[str, Any], ...] = ()
     """The network versions that have been verified from `pin` so far."""
-    day_files: dict[str, Any] = field(default_factory=dict, compare=False)
+    files: dict[str, Any] = field(default_factory=dict, compare=False)
     """Caches the `DayFiles` of each node that has been queried. The value is None if the node serves none."""
 
     def get_quorum(self, round_: float) -> int:

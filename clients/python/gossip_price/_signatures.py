@@ -1,115 +1,85 @@
-"""EIP-712 digests, and the verification of signatures over them."""
+"""Prices whose full list of signatures is only verified or fetched if the user accesses it.
+
+Pickled prices refer to this module, `LazyPrice`, `_find_signatures`, `valid_signatures` and `signatures_of` by name.
+Don't rename or move them, or prices that an older client pickled will no longer load.
+"""
 
 from __future__ import annotations
 
-import math
-import re
-from collections.abc import Iterable
-from functools import lru_cache
+from collections.abc import Callable, Iterable
+from decimal import Decimal
+from functools import cached_property
 from typing import Any
 
-from eth_account.messages import encode_typed_data
-from eth_hash.auto import keccak
-from eth_keys.main import KeyAPI
-
+from ._eip712 import parse_signatures, select_valid_signatures
+from ._errors import NodeError, to_price_error
+from ._request import request_json
 from ._settings import Settings
-from ._types import Signature
+from ._types import NodeProblem, Price, Signature
+from ._verify_statement import MALFORMED_PRICE_MESSAGE
 
-_PRICE_TYPE_HASH = keccak(
-    b"Price(string pair,uint256 price,uint64 round,uint64 observedAt,string source,address proposer)"
-)
-# Half the order of secp256k1. A signature with a larger s is not canonical.
-_MAX_CANONICAL_S = 0x7FFFFFFFFFFFFFFFFFFFFFFFFFFFFFFF5D576E7357A4501DDFE92F46681B20A0
+_PRICE_DECIMALS = 18
 
 
-def compute_statement_id(
-    settings: Settings, value: int, round_: int, observed_ms: int, source: str, proposer: str
-) -> str:
-    """Returns the EIP-712 digest of a price statement. It is ten times faster than `compute_typed_data_digest`."""
-    encoded_fields = (
-        hash_string(settings.pair),
-        value.to_bytes(32, "big"),
-        round_.to_bytes(32, "big"),
-        observed_ms.to_bytes(32, "big"),
-        hash_string(source),
-        bytes.fromhex(proposer[2:]).rjust(32, b"\0"),
-    )
-    return compute_struct_digest(settings.network, _PRICE_TYPE_HASH + b"".join(encoded_fields))
+class LazyPrice(Price):
+    """Loads `signatures` on first access, because each signature takes up to 9 ms to verify and may need a request."""
+
+    _find_signatures: Callable[[], tuple[Signature, ...]]
+
+    def __init__(self, **fields: Any) -> None:
+        # Price is a frozen dataclass, so its attributes can't be assigned in the normal way.
+        vars(self).update(fields)
+
+    @cached_property
+    def signatures(self) -> tuple[Signature, ...]:
+        return self._find_signatures()
 
 
-def compute_struct_digest(network: str, encoded_struct: bytes) -> str:
-    """Returns the EIP-712 digest of a struct in the network's domain.
+def to_decimal(value: int) -> Decimal:
+    """Converts a price scaled by 10^18 to an exact Decimal without trailing zeros.
 
-    :param encoded_struct: the type hash, followed by 32 bytes for each field
+    The Decimal is built from a string, because division would round it to 28 digits.
     """
-    return "0x" + keccak(_get_digest_prefix(network) + keccak(encoded_struct)).hex()
+    decimals = _PRICE_DECIMALS
+    while decimals > 0 and value % 10 == 0:
+        value //= 10
+        decimals -= 1
+    return Decimal(f"{value}E-{decimals}")
 
 
-def compute_typed_data_digest(network: str, types: dict[str, list[dict[str, str]]], message: dict[str, Any]) -> str:
-    """Returns the EIP-712 digest of any typed data in the network's domain."""
-    signable = encode_typed_data(_get_domain(network), types, message)
-    return "0x" + keccak(b"\x19" + signable.version + signable.header + signable.body).hex()
+def valid_signatures(statement_id: str, signatures: Iterable[Signature]) -> tuple[Signature, ...]:
+    """Returns one valid signature per signer, sorted by address."""
+    valid = select_valid_signatures(statement_id, signatures)
+    return tuple(sorted(valid.values(), key=lambda signature: signature.signer))
 
 
-@lru_cache(64)
-def hash_string(text: str) -> bytes:
-    return bytes(keccak(text.encode()))
+def signatures_of(statement_id: str, round_: int, settings: Settings) -> tuple[Signature, ...]:
+    """Fetches a statement's valid signatures from trusted signers, sorted by address.
 
+    The result may be smaller than a quorum if some of the statement's signers have since left the network.
 
-def parse_signatures(items: Any) -> list[Signature]:
-    """Parses an untrusted list of signatures, and skips malformed entries."""
-    if not isinstance(items, list):
-        return []
-
-    signatures = []
-    for item in items:
-        if not isinstance(item, dict):
+    :raises PriceError: if no node returns the statement
+    """
+    longest: tuple[Signature, ...] | None = None
+    problems: list[NodeProblem] = []
+    for node in settings.nodes:
+        try:
+            proof = request_json(f"{node}v1/prices/{statement_id}", settings.timeout)["proof"]
+            listed = parse_signatures(proof["signatures"])
+        except NodeError as error:
+            problems.append(error.to_problem(node))
             continue
-        signer = item.get("signer")
-        signature = item.get("signature")
-        if isinstance(signer, str) and isinstance(signature, str):
-            signatures.append(Signature(signer, signature))
-    return signatures
+        except Exception:
+            problems.append(NodeProblem(node, "invalid", MALFORMED_PRICE_MESSAGE))
+            continue
 
+        trusted = [signature for signature in listed if settings.is_trusted_signer(signature.signer, round_)]
+        valid = valid_signatures(statement_id, trusted)
+        if len(valid) >= settings.get_quorum(round_):
+            return valid
+        if longest is None or len(valid) > len(longest):
+            longest = valid
 
-def select_valid_signatures(
-    digest: str, signatures: Iterable[Signature], limit: float = math.inf
-) -> dict[str, Signature]:
-    """Returns the first valid signature of each signer, by address. Stops verifying once it has found `limit` signers."""
-    valid: dict[str, Signature] = {}
-    for signature in signatures:
-        if len(valid) < limit and signature.signer not in valid and is_valid_signature(digest, signature):
-            valid[signature.signer] = signature
-    return valid
-
-
-@lru_cache(4096)
-def is_valid_signature(digest: str, signature: Signature) -> bool:
-    """Checks that a signature is canonical (low s), and that its claimed signer made it."""
-    try:
-        if re.fullmatch("0x[0-9a-f]{130}", signature.signature) is None:
-            return False
-
-        raw = bytes.fromhex(signature.signature[2:])
-        s = int.from_bytes(raw[32:64], "big")
-        v = raw[64]
-        if v not in (27, 28) or s > _MAX_CANONICAL_S:
-            return False
-
-        # eth_keys expects v to be 0 or 1.
-        recoverable = KeyAPI.Signature(raw[:64] + bytes([v - 27]))
-        public_key = recoverable.recover_public_key_from_msg_hash(bytes.fromhex(digest[2:]))
-        return public_key.to_address() == signature.signer
-    except Exception:  # The libraries raise several types of exception for out-of-range values.
-        return False
-
-
-def _get_domain(network: str) -> dict[str, Any]:
-    return {"name": "gossip-price", "version": "1", "salt": keccak(network.encode())}
-
-
-@lru_cache(16)
-def _get_digest_prefix(network: str) -> bytes:
-    """Returns EIP-712's two prefix bytes and the domain separator."""
-    domain_separator = encode_typed_data(_get_domain(network), {"Empty": []}, {}).header
-    return b"\x19\x01" + bytes(domain_separator)
+    if longest is None:
+        raise to_price_error(problems)
+    return longest

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
+from ._eip712 import compute_statement_id, parse_signatures, select_valid_signatures
 from ._errors import FUTURE_PRICE_MESSAGE, NodeError
 from ._settings import Settings
-from ._signatures import compute_statement_id, parse_signatures, select_valid_signatures
 from ._types import Signature
 
 MALFORMED_PRICE_MESSAGE = "the node returned malformed data"

@@ -10,7 +10,7 @@ import json
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from ._signatures import compute_typed_data_digest, is_valid_signature
+from ._eip712 import compute_typed_data_digest, is_valid_signature
 from ._time import DAY_MS
 from ._types import Signature
 

@@ -48,6 +48,7 @@ class _Poll:
     prices: Sequence[Price]
     problems: Sequence[NodeProblem]
     unsettled_round: int | None = None
+    """The first round that some node lists, but that half of the nodes haven't reached yet. The next poll rereads it."""
 
 
 class _PriceWatcher:
@@ -129,7 +130,9 @@ class _PriceWatcher:
         with self._lock:
             first_round = None
             if self._start_round is not None:
-                first_round = int(max(self._start_round, min(self._oldest_changed_round, self._newest_round)))
+                # The newest round is always reread. `_oldest_changed_round` is infinity if no round has changed.
+                oldest_needed_round = min(self._oldest_changed_round, self._newest_round)
+                first_round = int(max(self._start_round, oldest_needed_round))
             query = PriceQuery(first_round, is_range=self._needs_catch_up)
             self._oldest_changed_round = math.inf
             self._needs_catch_up = False

@@ -24,8 +24,8 @@ from eth_utils.crypto import keccak
 
 from gossip_price import PriceError, daily_prices, latest_price, price_at, prices, watch_prices
 from gossip_price import _price_pages, _query_nodes, _request, _watch_prices
+from gossip_price._eip712 import compute_statement_id
 from gossip_price._settings import ignore, parse_settings
-from gossip_price._signatures import compute_statement_id
 from gossip_price._time import EPOCH, parse_time
 from gossip_price._verify_statement import is_time_in_round
 

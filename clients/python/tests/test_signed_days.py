@@ -24,13 +24,13 @@ from eth_utils.crypto import keccak
 
 from gossip_price import NodeProblem, PriceError, _known_rounds, _proven_days, _request, daily_prices, price_at, prices
 from gossip_price._day_records import DayRecord, DayRules, infer_has_record, is_complete_day, parse_record
+from gossip_price._eip712 import compute_statement_id
 from gossip_price._errors import NodeError
 from gossip_price._known_rounds import KnownRounds, read_rounds
 from gossip_price._merkle_tree import parse_hash
 from gossip_price._proven_days import ProvenDays
 from gossip_price._request import parse_json, request_json
 from gossip_price._settings import parse_settings
-from gossip_price._signatures import compute_statement_id
 
 VECTORS = json.loads((Path(__file__).parents[3] / "test/vectors/signed-days.json").read_text())
 NETWORK, INTERVAL_MS = VECTORS["network"], VECTORS["interval"]

@@ -1,0 +1,115 @@
+"""EIP-712 digests, and the verification of signatures over them."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Iterable
+from functools import lru_cache
+from typing import Any
+
+from eth_account.messages import encode_typed_data
+from eth_hash.auto import keccak
+from eth_keys.main import KeyAPI
+
+from ._settings import Settings
+from ._types import Signature
+
+_PRICE_TYPE_HASH = keccak(
+    b"Price(string pair,uint256 price,uint64 round,uint64 observedAt,string source,address proposer)"
+)
+# Half the order of secp256k1. A signature with a larger s is not canonical.
+_MAX_CANONICAL_S = 0x7FFFFFFFFFFFFFFFFFFFFFFFFFFFFFFF5D576E7357A4501DDFE92F46681B20A0
+
+
+def compute_statement_id(
+    settings: Settings, value: int, round_: int, observed_ms: int, source: str, proposer: str
+) -> str:
+    """Returns the EIP-712 digest of a price statement. It is ten times faster than `compute_typed_data_digest`."""
+    encoded_fields = (
+        hash_string(settings.pair),
+        value.to_bytes(32, "big"),
+        round_.to_bytes(32, "big"),
+        observed_ms.to_bytes(32, "big"),
+        hash_string(source),
+        bytes.fromhex(proposer[2:]).rjust(32, b"\0"),
+    )
+    return compute_struct_digest(settings.network, _PRICE_TYPE_HASH + b"".join(encoded_fields))
+
+
+def compute_struct_digest(network: str, encoded_struct: bytes) -> str:
+    """Returns the EIP-712 digest of a struct in the network's domain.
+
+    :param encoded_struct: the type hash, followed by 32 bytes for each field
+    """
+    return "0x" + keccak(_get_digest_prefix(network) + keccak(encoded_struct)).hex()
+
+
+def compute_typed_data_digest(network: str, types: dict[str, list[dict[str, str]]], message: dict[str, Any]) -> str:
+    """Returns the EIP-712 digest of any typed data in the network's domain."""
+    signable = encode_typed_data(_get_domain(network), types, message)
+    return "0x" + keccak(b"\x19" + signable.version + signable.header + signable.body).hex()
+
+
+@lru_cache(64)
+def hash_string(text: str) -> bytes:
+    return bytes(keccak(text.encode()))
+
+
+def parse_signatures(items: Any) -> list[Signature]:
+    """Parses an untrusted list of signatures, and skips malformed entries."""
+    if not isinstance(items, list):
+        return []
+
+    signatures = []
+    for item in items:
+        if not isinstance(item, dict):
+            continue
+        signer = item.get("signer")
+        signature = item.get("signature")
+        if isinstance(signer, str) and isinstance(signature, str):
+            signatures.append(Signature(signer, signature))
+    return signatures
+
+
+def select_valid_signatures(
+    digest: str, signatures: Iterable[Signature], limit: float = math.inf
+) -> dict[str, Signature]:
+    """Returns the first valid signature of each signer, by address. Stops verifying once it has found `limit` signers."""
+    valid: dict[str, Signature] = {}
+    for signature in signatures:
+        if len(valid) < limit and signature.signer not in valid and is_valid_signature(digest, signature):
+            valid[signature.signer] = signature
+    return valid
+
+
+@lru_cache(4096)
+def is_valid_signature(digest: str, signature: Signature) -> bool:
+    """Checks that a signature is canonical (low s), and that its claimed signer made it."""
+    try:
+        if re.fullmatch("0x[0-9a-f]{130}", signature.signature) is None:
+            return False
+
+        raw = bytes.fromhex(signature.signature[2:])
+        s = int.from_bytes(raw[32:64], "big")
+        v = raw[64]
+        if v not in (27, 28) or s > _MAX_CANONICAL_S:
+            return False
+
+        # eth_keys expects v to be 0 or 1.
+        recoverable = KeyAPI.Signature(raw[:64] + bytes([v - 27]))
+        public_key = recoverable.recover_public_key_from_msg_hash(bytes.fromhex(digest[2:]))
+        return public_key.to_address() == signature.signer
+    except Exception:  # The libraries raise several types of exception for out-of-range values.
+        return False
+
+
+def _get_domain(network: str) -> dict[str, Any]:
+    return {"name": "gossip-price", "version": "1", "salt": keccak(network.encode())}
+
+
+@lru_cache(16)
+def _get_digest_prefix(network: str) -> bytes:
+    """Returns EIP-712's two prefix bytes and the domain separator."""
+    domain_separator = encode_typed_data(_get_domain(network), {"Empty": []}, {}).header
+    return b"\x19\x01" + bytes(domain_separator)
