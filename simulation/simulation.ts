@@ -133,7 +133,8 @@ function createCluster(world: World, checker: InvariantChecker, disabledGuards: 
 }
 
 /**
- * Nodes skip the range check if the network has no more signers than a quorum, so this world pretends that it hasn't.
+ * Nodes skip the range check if a quorum needs all signers. To disable the check, the returned world therefore reports
+ * the quorum size as the number of signers.
  */
 function disableRangeCheck(world: World): World {
   const { constants } = world.scenario

@@ -7,8 +7,8 @@ import type { PriceStatement, StatementId } from '../../src/protocol/statement.t
 import type { NodeProcess } from '../machine/node-process.ts'
 import type { Scenario } from '../scenario.ts'
 
-// These restate docs/security.md on purpose. Importing them from the node would let a mistake there pass the check.
-/** A price may lie one part in this many (0.1%) outside the range of the honest proposals. */
+// These limits restate docs/security.md. If they were imported from src/, a wrong limit there would pass the check.
+/** A price may lie outside the range of the honest proposals by 1/1,000, or 0.1%. */
 const TOLERANCE_DIVISOR = 1_000n
 const MAX_DELAY_MS = 20_000
 
@@ -31,7 +31,7 @@ interface RoundRecord {
 export interface HonestRangeResult {
   /** The number of rounds with a price. Each pair counts separately. */
   readonly pricedRounds: number
-  /** How many of those had few enough dishonest, offline or late signers for the guarantee to apply. */
+  /** How many priced rounds had few enough dishonest, offline or late signers for the guarantee to apply. */
   readonly coveredRounds: number
   /** A description of each price that violates the guarantee. */
   readonly outliers: readonly string[]

@@ -298,7 +298,7 @@ export class InvariantChecker implements ProcessObserver {
       this.fail('bounded-memory', `${machine.name} holds ${otherCount} statements, but the limit is ${limit}`)
     }
 
-    // Statements with a quorum pile up while the database is down, but only as far as they are in the outbox too.
+    // Statements with a quorum pile up while the database is down, so each row in the outbox raises their limit.
     const unwrittenCount = quorum + closed
     const unwrittenLimit = machine.disk.image.outbox.size + limit
     if (unwrittenCount > unwrittenLimit) {

@@ -81,7 +81,9 @@ export class Machine implements MachineResources {
     this.peerId = getSimulatedPeerId(index)
     this.key = key
     this.database = database
-    this.syncsWithPeers = syncsWrites && !losesSigningHistory
+    // Catching up from peers would restore what an unreliable disk has lost, and so hide the effect that a test expects.
+    const hasReliableDisk = syncsWrites && !losesSigningHistory
+    this.syncsWithPeers = hasReliableDisk
     this.clock = new MachineClock(world.scheduler, options)
     this.disk = new Disk({
       takeWriteFault: () => this.#takeWriteFault(),

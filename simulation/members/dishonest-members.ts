@@ -133,7 +133,7 @@ export class DishonestMembers {
   }
 
   /**
-   * Shows the victim a complete chain. Usually it is the smallest improvement, which saves the better ones for later.
+   * Shows the victim a complete chain. It is usually the smallest improvement, to keep better chains for later.
    */
   #revealChain({ chain: victimChain, decisions }: Agreement): AgreementMessage {
     const chains = [...this.#knowledge.chains.values()]

@@ -11,7 +11,7 @@ import { type Agreement, type AgreementFactory, DRAFT_VERSION } from './agreemen
  * The `NetworkAgreement` of release 0.5. These are the names in that release, so they must not follow renames in src/.
  * Some of its methods take a round where the current ones take a time.
  */
-interface ReleasedAgreement extends Pick<Agreement, 'chain' | 'pending' | 'decisions' | 'approve'> {
+interface OldReleaseAgreement extends Pick<Agreement, 'chain' | 'pending' | 'decisions' | 'approve'> {
   readonly own: Address
   readonly next: Agreement['next'] & { readonly needed: number }
   /** Returns why the chain is invalid, or undefined if it is valid. */
@@ -22,7 +22,7 @@ interface ReleasedAgreement extends Pick<Agreement, 'chain' | 'pending' | 'decis
   complete: Agreement['completeTask']
 }
 
-type ReleasedOptions = AgreementOptions & { readonly own: Address }
+type OldReleaseOptions = AgreementOptions & { readonly own: Address }
 
 /**
  * Loads the `NetworkAgreement` of release 0.5, so that the simulations can mix nodes of that release with current ones.
@@ -31,44 +31,44 @@ type ReleasedOptions = AgreementOptions & { readonly own: Address }
  */
 export async function loadReleasedAgreement(directory: string): Promise<AgreementFactory> {
   const file = pathToFileURL(resolve(directory, 'src/members/network-agreement.ts'))
-  const release: { NetworkAgreement: new (options: ReleasedOptions) => ReleasedAgreement } = await import(file.href)
+  const release: { NetworkAgreement: new (options: OldReleaseOptions) => OldReleaseAgreement } = await import(file.href)
   return (options) => createAdapter(new release.NetworkAgreement({ ...options, own: options.localSigner }))
 }
 
 /** Wraps the agreement of release 0.5 in the current interface. */
-function createAdapter(released: ReleasedAgreement): Agreement {
+function createAdapter(oldAgreement: OldReleaseAgreement): Agreement {
   return {
-    localSigner: released.own,
+    localSigner: oldAgreement.own,
     get chain() {
-      return released.chain
+      return oldAgreement.chain
     },
     get pending() {
-      return released.pending
+      return oldAgreement.pending
     },
     get decisions() {
-      return released.decisions
+      return oldAgreement.decisions
     },
     get next() {
-      return Object.assign(released.next, { approvalsNeeded: released.next.needed })
+      return Object.assign(oldAgreement.next, { approvalsNeeded: oldAgreement.next.needed })
     },
     get lock() {
-      const { signed, approval = NO_LOCK } = released.decisions
+      const { signed, approval = NO_LOCK } = oldAgreement.decisions
       const hasSignedSince = signed !== undefined && signed.number > approval.signedNumber
       return hasSignedSince ? toLock(signed) : approval
     },
     receiveChain(chain, nowMs) {
       // In release 0.5, the ledger makes this check instead of the agreement.
-      const isRepeat = chain.length === released.chain.length && chain.at(-1)?.id !== released.chain.at(-1)?.id
-      if (isRepeat && isSettled(released.chain, getRoundAt(nowMs, DRAFT_VERSION.interval))) {
+      const isRepeat = chain.length === oldAgreement.chain.length && chain.at(-1)?.id !== oldAgreement.chain.at(-1)?.id
+      if (isRepeat && isSettled(oldAgreement.chain, getRoundAt(nowMs, DRAFT_VERSION.interval))) {
         return { error: 'the chain repeats a change that is already settled' }
       }
-      const error = released.takeChain(chain, nowMs)
+      const error = oldAgreement.takeChain(chain, nowMs)
       return error === undefined ? undefined : { error }
     },
-    receivePending: (pending) => released.takePending(pending),
-    approve: (change) => released.approve(change),
-    retry: (nowMs) => released.retry(getRoundAt(nowMs, DRAFT_VERSION.interval)),
-    getNextTask: (nowMs) => released.nextTask(getRoundAt(nowMs, DRAFT_VERSION.interval)),
-    completeTask: (task, signature, nowMs) => released.complete(task, signature, nowMs),
+    receivePending: (pending) => oldAgreement.takePending(pending),
+    approve: (change) => oldAgreement.approve(change),
+    retry: (nowMs) => oldAgreement.retry(getRoundAt(nowMs, DRAFT_VERSION.interval)),
+    getNextTask: (nowMs) => oldAgreement.nextTask(getRoundAt(nowMs, DRAFT_VERSION.interval)),
+    completeTask: (task, signature, nowMs) => oldAgreement.complete(task, signature, nowMs),
   }
 }

@@ -38,7 +38,7 @@ const CHAOS_WEIGHTS = {
   changePlan: 2,
   approve: 11,
 }
-/** This is more than the week within which a change may be signed again. */
+/** A change may only be signed again within a week, and this is longer. */
 const LONG_PAUSE_MS = 8 * DAY_MS
 
 /** Once the network works, a message takes this long. */

@@ -115,6 +115,7 @@ inline approveOrNot() {
  * witnesses, and an honest member only signs a version that is already permitted.
  */
 inline checkApprovals() {
+  /* In Promela, a condition is 1 or 0, so adding it to a sum counts the members for which it holds. */
   count = DISHONEST;
   for (member : 0 .. HONEST - 1) {
     witnesses = DISHONEST;
@@ -122,6 +123,7 @@ inline checkApprovals() {
       witnesses = witnesses +
         (approvedChange[other] == change && reportedChange[other] == change && reportedNumber[other] > reportedNumber[member])
     }
+    /* An approval counts if the member reports no lock, reports a lock on this change, or has enough witnesses. */
     count = count + (approvedChange[member] == change &&
       (reportedNumber[member] == 0 || reportedChange[member] == change || witnesses >= WITNESSES))
   }

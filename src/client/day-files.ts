@@ -54,7 +54,7 @@ export class DayFiles {
 
   /**
    * Returns the newest signed record, and the index's other signed records within the period. The result has the format
-   * of a page of `/v1/rounds/signed` whose days are all still to come.
+   * of a page of `/v1/rounds/signed` that lists no days and refers to a next page.
    */
   getSignedRecords({ fromMs, toMs }: Period): ListedDays {
     const { index } = this

@@ -26,8 +26,8 @@ export interface KnownRounds {
   readonly newestTimeMs: number
   readonly provenDays: ProvenDays
   /**
-   * The period that the archives cover. It is only set if no live node has prices, so that signed days are all there
-   * is.
+   * The period that the archives cover. It is only set if no live node has prices, which leaves signed days as the
+   * only source.
    */
   readonly archive?: Period & { readonly node: string }
 }

@@ -79,7 +79,7 @@ export function toNodeError(error: unknown): NodeError {
 
 /**
  * Frameworks such as Next.js patch `fetch`, and throw errors from it to control how a page is rendered. They mark those
- * errors with a `digest`, and have to be the ones to catch them.
+ * errors with a `digest`, and the client must let them propagate to the framework.
  */
 export function rethrowFrameworkError(error: unknown): void {
   if ('digest' in Object(error)) throw error

@@ -64,7 +64,7 @@ export async function fetchSignedDays(
  * Returns the earliest RFC 3161 timestamp that any node or archive has for each of the days.
  *
  * A day can be covered by the timestamp of a later day. A node that started late, or whose database was restored, may
- * only have such a later timestamp, so the other nodes are queried until one has the day's own.
+ * only have such a later timestamp, so the other nodes are queried until one has a timestamp of the day itself.
  */
 export async function queryTimestamps(
   settings: Settings,

@@ -27,7 +27,7 @@ export async function verifySignatures(
     Array.from(result.statements.values(), (listed) => ({ result, listed })),
   )
   const newestFirst = [...groupBy(allListings, ({ listed }) => listed.round)].toSorted(([a], [b]) => b - a)
-  // Each node's newest round is verified in full, because any of its statements can determine how far the node has got.
+  // Each node's newest round is verified in full, because any of its statements can prove that the node has reached it.
   const withVerifiedRound = new Set<NodeResult>()
   const yieldToEventLoop = createBrowserTimeSlice()
 

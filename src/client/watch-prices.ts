@@ -118,7 +118,9 @@ class PriceWatcher {
   #takeNextQuery(): WatchQuery {
     let firstRound: number | undefined
     if (this.#startRound !== undefined) {
-      firstRound = Math.max(this.#startRound, Math.min(this.#oldestChangedRound, this.#newestRound))
+      // The newest round is always reread. `#oldestChangedRound` is Infinity if no round has changed.
+      const oldestNeededRound = Math.min(this.#oldestChangedRound, this.#newestRound)
+      firstRound = Math.max(this.#startRound, oldestNeededRound)
     }
     const query = { firstRound, isRange: this.#needsCatchUp }
     this.#oldestChangedRound = Infinity
@@ -131,6 +133,7 @@ class PriceWatcher {
     const { onProblem } = this.#settings
     const { prices, unsettledRound, problems } = computeRoundPrices(results, this.#settings)
     for (const problem of problems) onProblem?.(problem)
+    // Too few nodes have reached this round to compute its price, so the next poll has to read it again.
     if (unsettledRound !== undefined) this.#markChanged(unsettledRound)
 
     const isCatchingUp = isRange && firstRound !== undefined
