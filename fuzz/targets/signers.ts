@@ -66,7 +66,7 @@ function checkSingleEntry(text: string): void {
     const reparsed = parseSignerEntry(formatSignerEntry(entry))
     assertRule(isDeepStrictEqual(reparsed, entry), 'the entry survives a round trip')
   } else {
-    assertRule(entry.expected !== '', 'an error says what was expected')
+    assertRule(entry.error !== '', 'an error says what was expected')
   }
 }
 

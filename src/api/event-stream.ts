@@ -74,8 +74,8 @@ const RESUME_WINDOW_MS = 60_000
 const RESET_DATA = { detail: 'Some events were missed: reload your data.' }
 
 interface Client {
-  /** The key under which the limit per client is counted. See `getClientKey`. */
-  readonly address: string
+  /** Identifies the client by its IP address, for the limit on streams per client. See `getClientKey`. */
+  readonly clientKey: string
   /** Decides which events the client receives. */
   readonly accepts: (event: StreamEvent) => boolean
   readonly response: ServerResponse
@@ -129,8 +129,8 @@ export class EventPublisher {
    * @param lastEventId - the id after which to resume. Without it, the stream starts with the next event.
    * @throws {HttpProblem} if too many streams are open
    */
-  open(reply: FastifyReply, lastEventId: string | undefined, reader: Pick<Client, 'address' | 'accepts'>): void {
-    this.#assertBelowStreamLimits(reader.address)
+  open(reply: FastifyReply, lastEventId: string | undefined, reader: Pick<Client, 'clientKey' | 'accepts'>): void {
+    this.#assertBelowStreamLimits(reader.clientKey)
     reply.hijack()
     const { raw: response } = reply
     for (const [name, value] of Object.entries(reply.getHeaders())) response.setHeader(name, value ?? '')
@@ -170,11 +170,11 @@ export class EventPublisher {
     }
   }
 
-  #assertBelowStreamLimits(address: string): void {
+  #assertBelowStreamLimits(clientKey: string): void {
     const { streams, streamsPerClient } = this.#limits
     const options = { headers: { 'retry-after': '10' } }
-    const streamsFromAddress = [...this.#clients].filter((client) => client.address === address).length
-    if (streamsFromAddress >= streamsPerClient) throw new HttpProblem(503, 'You have too many event streams.', options)
+    const clientStreamCount = [...this.#clients].filter((client) => client.clientKey === clientKey).length
+    if (clientStreamCount >= streamsPerClient) throw new HttpProblem(503, 'You have too many event streams.', options)
     if (this.#clients.size >= streams) {
       throw new HttpProblem(503, 'There are too many event streams: try again later.', options)
     }

@@ -64,7 +64,7 @@ const CLIENT_ERROR_PROBLEMS: Readonly<Record<string, HttpProblem>> = {
 }
 const MALFORMED_REQUEST_PROBLEM = new HttpProblem(400, 'The request is malformed.')
 
-/** Responds to data that is not a valid HTTP request and closes the connection. There is only a socket to write to. */
+/** Responds to a malformed request and closes the connection. Node provides no response object here, so this writes raw HTTP. */
 export function handleClientError(error: NodeJS.ErrnoException, socket: Duplex): void {
   if (error.code === 'ECONNRESET' || !socket.writable) {
     socket.destroy()

@@ -1,6 +1,7 @@
 import { MAX_TIMER_MS } from '../lib/async.ts'
 import { findClosestName } from '../lib/closest-name.ts'
 import { isStringArray } from '../lib/json.ts'
+import { isErr } from '../lib/result.ts'
 import { escapeInvisibleInJson } from '../lib/text.ts'
 import {
   type DailyHours,
@@ -205,7 +206,7 @@ function parseSignerTrust(options: Partial<PriceOptions>): Trust {
 
 function parseSigner(text: string): SignerEntry {
   const entry = parseSignerEntry(text.trim())
-  if ('expected' in entry) rejectOption('signers', text, entry.expected)
+  if (isErr(entry)) rejectOption('signers', text, entry.error)
   return entry
 }
 

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { deriveAddress } from '../keys/keystore.ts'
-import { isErr } from '../lib/result.ts'
+import { type Result, isErr } from '../lib/result.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import { type Address, parseAddress } from '../protocol/address.ts'
 import { fromHex, toHex } from '../protocol/hex.ts'
@@ -79,14 +79,14 @@ interface ListItem {
 export const parseSigners: Parser<SignerSet> = allowFromFile((content, fileLabel) => {
   const items = fileLabel === undefined ? splitList(content) : splitFile(content, fileLabel)
   const parsedItems = items.map(({ text, label }) => ({ label, entry: parseSignerItem(text) }))
-  const entries = parsedItems.map(({ entry }) => entry).filter((entry) => 'address' in entry)
+  const entries = parsedItems.map(({ entry }) => entry).filter((entry): entry is SignerEntry => !isErr(entry))
   const overlapping = findOverlappingEntries(entries)
 
   const problems: ParseProblem[] = []
   for (const { label, entry } of parsedItems) {
-    if ('expected' in entry) {
+    if (isErr(entry)) {
       const fileHint = looksLikeFileName(label) ? ', or @FILE to read the addresses from a file' : ''
-      problems.push({ item: label, expected: entry.expected + fileHint })
+      problems.push({ item: label, expected: entry.error + fileHint })
     } else if (overlapping.has(entry)) {
       problems.push({ item: label, expected: 'each address only once, or with round ranges that do not overlap' })
     }
@@ -98,8 +98,8 @@ export const parseSigners: Parser<SignerSet> = allowFromFile((content, fileLabel
   return { value: createSignerSet(entries) }
 })
 
-function parseSignerItem(text: string): SignerEntry | { readonly expected: string } {
-  return text === '' ? { expected: EXPECTED_NO_EMPTY_ITEM } : parseSignerEntry(text)
+function parseSignerItem(text: string): Result<SignerEntry> {
+  return text === '' ? { error: EXPECTED_NO_EMPTY_ITEM } : parseSignerEntry(text)
 }
 
 /** Whether an invalid item might be a file name without its `@`, as opposed to a mistyped address. */

@@ -173,7 +173,7 @@ function memoizeBounded(compute: (text: string) => Uint8Array): (text: string) =
 /** Creates EIP-712's `hashStruct` for one struct: the keccak256 hash of its type hash, followed by one word per field. */
 function createStructHasher(types: StructTypes, name: string): (value: FieldValues) => Uint8Array {
   const fields = (types[name] ?? []).map((field) => ({ name: field.name, write: createWordWriter(types, field.type) }))
-  // The buffer is reused, because allocating more than 64 bytes takes V8 a quarter as long as computing a hash.
+  // The buffer is reused, because allocating a new one for each hash would add about 25% to the time.
   const words = new Uint8Array(WORD_BYTES * (fields.length + 1))
   words.set(computeTypeHash(types, name))
 

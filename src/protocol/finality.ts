@@ -5,8 +5,9 @@ export const ASSUMED_QUIET_PERIOD_MS = 30_000
 export const WRITE_MARGIN_MS = 60_000
 
 /**
- * Returns the time, in milliseconds since the Unix epoch, from which a round is final. A signature can arrive until the next
- * round ends, and its row is written one quiet period later. The view `price_finality` applies the same rule in SQL.
+ * Returns the time, in milliseconds since the Unix epoch, from which a round is final, so that its price no longer changes. A
+ * signature can arrive until the next round ends, and its row is written one quiet period later. The view `price_finality`
+ * applies the same rule in SQL.
  */
 export function computeFinalTimeMs(
   round: number,

@@ -1,4 +1,4 @@
-/** Conversions between bytes, hexadecimal and base64. The hex functions run for every hash and signature, so they are tuned. */
+/** Conversions between bytes, hexadecimal and base64. The hex functions run for every hash and signature, so they are optimized. */
 import { InvalidDataError } from '../lib/errors.ts'
 
 /** Bytes encoded as `0x` followed by lowercase hexadecimal digits. We never accept or produce uppercase digits. */
@@ -59,7 +59,8 @@ export function fromHex(hex: string): Uint8Array {
 export function writeHex(hex: string, target: Uint8Array, start = 0, length = target.length): void {
   if (hex.length !== 2 * length + 2 || !hex.startsWith('0x')) throw createInvalidHexError()
 
-  // To keep branches out of the loop, it combines all codes and all bytes with OR. An invalid digit makes a byte negative.
+  // For speed, the loop has no branches. It combines all character codes and all bytes with OR, and they are checked afterward:
+  // a non-ASCII character makes `combinedCodes` too large, and any other invalid digit makes `combinedBytes` negative.
   let combinedCodes = 0
   let combinedBytes = 0
   for (let index = 0; index < length; index++) {
@@ -86,7 +87,7 @@ function getDigitValue(code: number): number {
 export function isHash(value: unknown): value is Hex {
   if (typeof value !== 'string' || value.length !== HASH_LENGTH || !value.startsWith('0x')) return false
 
-  // Like the loop in `writeHex`, this one has no branches.
+  // This validates the digits without branches, in the same way as `writeHex`.
   let combinedCodes = 0
   let combinedDigits = 0
   for (let index = 2; index < HASH_LENGTH; index++) {

@@ -16,7 +16,7 @@ export interface HistoryRange {
 /** The part of a committed statement that goes into the hash of its day. */
 export interface HistoryLeaf {
   readonly id: StatementId
-  /** Whether another statement in the same slot also reached a quorum. It doesn't matter which of the two came first. */
+  /** Whether another statement with the same pair, round and proposer also reached a quorum, either earlier or later. */
   readonly disputed: boolean
 }
 

@@ -18,7 +18,7 @@ export interface NetworkConstants extends Omit<AgreedConstants, 'signerCount' | 
  * signers while the network runs, so those values are only valid for the round for which they were looked up.
  */
 export interface ConstantsByRound extends Pick<NetworkConstants, 'network' | 'intervalMs' | 'maximumSigners'> {
-  /** The signers of all rounds. Its entries can change, but not for past rounds, and it never changes between open and closed. */
+  /** The signers of all rounds. The entries for future rounds can change, but an open set stays open and a closed one closed. */
   readonly signers: SignerSet
   /** Returns an immutable object. Rounds with the same constants share the same object. */
   at(round: Round): NetworkConstants
@@ -35,7 +35,7 @@ export const SIMULATED_SOURCE = 'simulated'
 /** The name of a network with simulated prices must end in this suffix, so that they can never be mixed with real prices. */
 export const SIMULATED_SUFFIX = '-simulated'
 
-/** A status message lists all pairs, and this many take up about half of its maximum size. */
+/** The most pairs that a network can have. A status message lists them all, and they fill up to half of its maximum size. */
 export const MAX_PAIRS = 64
 
 /** The most signatures that a statement can have in any network. More might not fit into a message. */

@@ -21,7 +21,7 @@ import {
 /** A statement from an untrusted source. Any field may be undefined or have the wrong type. */
 export type UnvalidatedStatement = Readonly<Record<keyof PriceStatement, unknown>>
 
-/** Returns the names of the fields that are not in the one form in which nodes sign them. */
+/** Returns the names of the fields that are malformed, or that are not in the canonical form in which nodes sign them. */
 export function findInvalidFields(fields: UnvalidatedStatement): readonly (keyof PriceStatement)[] {
   const { price, proposer, network, pair, round, source, observedAt } = fields
   const invalidFields: (keyof PriceStatement)[] = []

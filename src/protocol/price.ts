@@ -1,6 +1,6 @@
 /**
  * A price as a fixed-point integer with 18 decimals, so 1 USD is 10^18. A JavaScript number has only 53 bits, and could not hold
- * it exactly. A price is at least 1 and below {@link PRICE_LIMIT}.
+ * it exactly. The integer is at least 1 and below {@link PRICE_LIMIT}.
  */
 export type Price = bigint & { readonly __brand: 'Price' }
 
@@ -11,8 +11,8 @@ const ONE = 10n ** BigInt(PRICE_DECIMALS)
 export const PRICE_LIMIT = 10n ** 18n * ONE
 
 /**
- * Why a string is not a price. The parsers return this code directly instead of a `Result`, because the frozen readers of proof
- * files depend on that.
+ * Why a string is not a price. The parsers return this code directly instead of a `Result`, because the code for released formats
+ * of proof files relies on that, and must not be changed.
  */
 export type PriceParseError = 'not-decimal' | 'too-precise' | 'zero' | 'too-large'
 

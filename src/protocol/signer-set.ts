@@ -1,4 +1,5 @@
 import { groupBy } from '../lib/group-by.ts'
+import { type Result, isErr } from '../lib/result.ts'
 import { type Address, parseAddress } from './address.ts'
 import type { Round } from './statement.ts'
 
@@ -11,7 +12,7 @@ export interface SignerEntry {
   readonly toRound: Round | undefined
 }
 
-/** The addresses whose signatures count in a network, by round. An address can have several entries if it left and rejoined. */
+/** The addresses that may sign in each round of a network. An address can have several entries if it left and rejoined. */
 export interface SignerSet {
   /** True if the set has no entries, which means that anyone may sign. */
   readonly open: boolean
@@ -55,7 +56,7 @@ export function createSignerSet(entries: readonly SignerEntry[]): SignerSet {
  */
 export function parseReportedSigners(signers: readonly string[] | null): SignerSet {
   const results = (signers ?? []).toSorted().map(parseSignerEntry)
-  return createSignerSet(results.filter((result) => 'address' in result))
+  return createSignerSet(results.filter((result): result is SignerEntry => !isErr(result)))
 }
 
 /** Returns the highest number of signers in any single round from `firstRound` onward, or Infinity if the set is open. */
@@ -82,8 +83,8 @@ export function getMaxSignerCount(signers: SignerSet, firstRound = 0): number {
 }
 
 /**
- * Returns whether a dishonest proposer could get a quorum for two statements in the same slot, although each honest signer signs
- * only one of them. That is possible if two quorums can have just one signer in common, the proposer itself.
+ * Returns whether a dishonest proposer could get a quorum for two statements in the same slot (pair and round), although each honest
+ * signer signs only one of them. That is possible if two quorums can have just one signer in common, the proposer itself.
  */
 export function isDisputePossible(minimumSigners: number, signerCount: number): boolean {
   return 2 * minimumSigners <= signerCount + 1
@@ -94,21 +95,21 @@ const ENTRY_PATTERN = /^(?<addressText>[^@]*)(?:@(?<from>\d{0,15})-(?<to>\d{0,15
 /**
  * Parses `ADDRESS` or `ADDRESS@FROM-TO`. The range includes both rounds, and either one of them may be left out.
  *
- * @returns the entry, or a phrase that can follow the word "expected"
+ * @returns the entry, or an error whose message can follow the word "expected"
  */
-export function parseSignerEntry(text: string): SignerEntry | { readonly expected: string } {
+export function parseSignerEntry(text: string): Result<SignerEntry> {
   const { addressText, from, to } = ENTRY_PATTERN.exec(text)?.groups ?? {}
-  if (addressText === undefined) return { expected: 'ADDRESS or ADDRESS@FROM-TO, where FROM and TO are round numbers' }
+  if (addressText === undefined) return { error: 'ADDRESS or ADDRESS@FROM-TO, where FROM and TO are round numbers' }
 
   const address = parseAddress(addressText)
-  if (address === undefined) return { expected: describeExpectedAddress(addressText) }
+  if (address === undefined) return { error: describeExpectedAddress(addressText) }
 
   const fromRound = parseOptionalRound(from)
   const toRound = parseOptionalRound(to)
   if (text.includes('@') && fromRound === undefined && toRound === undefined) {
-    return { expected: 'a round on at least one side of the hyphen' }
+    return { error: 'a round on at least one side of the hyphen' }
   }
-  if ((fromRound ?? 0) > (toRound ?? Infinity)) return { expected: 'a range in which FROM is not after TO' }
+  if ((fromRound ?? 0) > (toRound ?? Infinity)) return { error: 'a range in which FROM is not after TO' }
   return { address, fromRound, toRound }
 }
 

@@ -3,6 +3,7 @@
  * their verdicts from here. The "reader" is the person who checks the file, and who decides which signers to trust.
  */
 import { isInvalidData } from '../lib/errors.ts'
+import { type Result, isErr } from '../lib/result.ts'
 import { validateDaySigners } from '../protocol/days/day-proof.ts'
 import type { DayRules } from '../protocol/days/day-record.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
@@ -136,7 +137,7 @@ async function evaluateFile(
   // Trusted signers must have signed its prices and its member list.
   const getRules: ReaderRules = (round) => trust.getRules({ network, round }) ?? rules
   const trustedPrices = evaluatePrices(prices, getRules)
-  if ('status' in trustedPrices) return trustedPrices
+  if (isErr(trustedPrices)) return { status: 'invalid', ...trustedPrices.error, prices }
   if (trust.versions !== undefined && !isConfirmedBy(memberList, trust.versions)) {
     const message = `its member list is not the one that the members of ${network} signed`
     return { status: 'invalid', code: 'other-members', message }
@@ -164,16 +165,16 @@ async function evaluateFile(
   }
 }
 
-function evaluatePrices(prices: FilePrices, getRules: ReaderRules): TrustedPrices | InvalidFile {
+function evaluatePrices(prices: FilePrices, getRules: ReaderRules): Result<TrustedPrices, PriceProblem> {
   if (prices.kind === 'price') {
     const verdict = evaluatePrice(prices.price, getRules)
     if (verdict.problem === undefined) return { ...prices, verdict }
-    return { status: 'invalid', code: verdict.problem.code, message: verdict.problem.message, prices }
+    return { error: verdict.problem }
   }
 
   const verdict = evaluatePriceList(prices.list, getRules)
   if (verdict.problem === undefined) return { ...prices, verdict }
-  return { status: 'invalid', code: 'below-threshold', message: verdict.problem, prices }
+  return { error: { code: 'below-threshold', message: verdict.problem } }
 }
 
 /** Verifies the timestamps of the records that enough trusted signers have signed. Any other records are left out. */

@@ -104,12 +104,12 @@ function compareFactValues(
 function findWrongValueIndex(displayed: readonly string[], signed: readonly string[]): number {
   if (displayed.length === signed.length) return displayed.findIndex((value, index) => value !== signed[index])
 
-  // The page has additional values. One that repeats a signed value is merely extra content.
+  // The page has additional values. A value that only repeats a signed one is extra content, and not a changed fact.
   const signedValues = new Set(signed)
   return displayed.findIndex((value) => !signedValues.has(value))
 }
 
-/** HTML sanitizers remove the attribute that marks a fact, so a fact is only missing if its text is gone too. */
+/** Finds a signed value that the page no longer displays. HTML sanitizers remove `data-fact`, so its text must be gone too. */
 function findMissingValue(signed: readonly string[], { added, removed }: TextChanges): ChangedValue | undefined {
   const removedTexts = new Set(removed)
   const missing = signed.find((value) => removedTexts.has(value))

@@ -13,8 +13,9 @@ export type BlockId = (typeof BLOCK_IDS)[number]
 export type DataBlocks = ReadonlyMap<BlockId, string>
 
 /**
- * Finding blocks doesn't need a full HTML parser. Whatever this pattern finds is verified and rendered, and the comparison
- * with the parsed page then fails if a browser would not see the same blocks.
+ * A regular expression is enough to find the blocks, although crafted markup could fool it. To check a file, we render a new page
+ * from the blocks that were found, and `compare-page.ts` compares the two pages with a real HTML parser. If a browser would see
+ * different blocks than this pattern does, that comparison fails.
  */
 const BLOCK_PATTERN = new RegExp(
   `(?<startTag><script\\s[^<>]{0,200}?\\bid="(?<id>${BLOCK_IDS.join('|')})"[^<>]{0,200}>)(?<json>[^<]*)(?=</script)`,

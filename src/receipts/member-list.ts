@@ -62,7 +62,7 @@ function validateVersion(signed: SignedVersion, ancestors: VersionChain | undefi
  */
 function validateFirstVersion({ version, signatures }: SignedVersion): Err | undefined {
   const { members, firstRound } = version
-  // A round of 0 means that the member has no first round, or no last round.
+  // Find the signers from just before this version. A round of 0 means that the member has no first round, or no last round.
   const earlierMembers = members.filter(({ fromRound, toRound }) => {
     const hadJoined = fromRound === 0 || fromRound < firstRound
     const hadNotLeft = toRound === 0 || toRound === firstRound - 1
@@ -79,7 +79,7 @@ export function findNewestVersion(memberList: MemberList): NetworkVersion | unde
   return memberList.at(-1)?.at(-1)?.version
 }
 
-/** Returns whether every version in a file belongs to the same network as the versions that the reader trusts. */
+/** Returns whether the versions in a file are consistent with the versions that the reader trusts. */
 export function isConfirmedBy(memberList: MemberList, trusted: VersionChain): boolean {
   const trustedNames = new Set(trusted.flatMap(listSignersWithNames))
   return memberList.every((chain) => {
@@ -118,7 +118,7 @@ export function getNameStatus(memberList: MemberList, { isPinned, signers }: Rea
   if (isPinned) return 'confirmed'
   if (signers === undefined) return 'unconfirmed'
 
-  // An honest list can fail this test too, if its last version replaced all signers at the same time.
+  // `signed-by-strangers` doesn't prove a forgery. It also results from a genuine version that replaced all signers at once.
   const isSignedByTrustedSigner = ({ signatures }: SignedVersion): boolean =>
     signers.entries.some(({ address }) => signatures.has(address))
   return memberList.flat().some(isSignedByTrustedSigner) ? 'unconfirmed' : 'signed-by-strangers'

@@ -83,12 +83,12 @@ function findFileType(types: readonly FileType[], text: string): FileType | unde
   return types.find(({ patterns }) => patterns.some((pattern) => pattern.test(text)))
 }
 
-/** A mail gateway may have put plain text in front of a page, so containing the block `file-info` is enough too. */
+/** A mail gateway may put plain text in front of a page, so any text that contains the data block `file-info` is HTML too. */
 export function isHtmlDocument(text: string): boolean {
   return text.trimStart().startsWith('<') || text.includes('<script type="application/json" id="file-info">')
 }
 
-/** Explains what a text file is that contains no proof, and what the user should do. */
+/** For a text file that contains no proof: explains what kind of file it is, and what the user should do. */
 export function describeOtherFile(text: string): string {
   const looksLikeJson = /^\s*[{[]/.test(text)
   if (!looksLikeJson) return findFileType(TEXT_FILE_TYPES, text)?.explanation ?? UNKNOWN_FILE_MESSAGE

@@ -65,7 +65,7 @@ export function createMomentsPage(proof: MomentsProof, options: ListOptions): st
   return createMomentsPageParts(proof, options).join('')
 }
 
-/** Like {@link createMomentsPage}, but returns chunks. Writing them one by one saves two copies of a proof of many megabytes. */
+/** Like {@link createMomentsPage}, but returns chunks. Writing them one by one avoids copying a proof of many megabytes. */
 export function createMomentsPageParts(proof: MomentsProof, options: ListOptions): readonly string[] {
   const info = { kind: 'moments', createdAt: Math.floor(options.nowMs) } as const
   try {
@@ -91,9 +91,10 @@ function dropInvalidSignatures({ record, signatures }: SignedRecord, network: st
 }
 
 /**
- * Renders a file as a list of chunks, and makes sure that it would pass `checkFile` without actually calling that, which would
- * verify every signature a second time. The page is rendered from data blocks that were serialized and then verified. As long as
- * those same blocks can be read back from the output, `checkFile` will render an identical page.
+ * Renders a file as a list of chunks, and makes sure that it would pass `checkFile`.
+ *
+ * Calling `checkFile` would verify every signature a second time. Instead, this verifies the serialized data blocks and renders
+ * the page from them. As long as the same blocks can be read back from the output, `checkFile` will render an identical page.
  */
 function createFile(
   info: Omit<FileInfo, 'format'>,

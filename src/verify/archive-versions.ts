@@ -41,6 +41,7 @@ export function verifyVersions(text: string, trusted: TrustSettings): VerifiedVe
   const newest = chain.at(-1)
   if (first === undefined || newest === undefined) return verified
 
+  // Pinning the newest version checks only that each version contains the hash of the one before it.
   const brokenLink = validateChain(chain, { kind: 'version', id: newest.id })
   if (brokenLink !== undefined) throw new InvalidDataError(brokenLink.error)
 
@@ -66,6 +67,8 @@ export function verifyVersions(text: string, trusted: TrustSettings): VerifiedVe
   if (chain.length === 1 || trustedMembers.length < minimumSigners) {
     throw new InvalidDataError(`${trustedSignatures.length} of your signers have signed the newest version`)
   }
+
+  // Pinning the first version also checks that each later one was signed by enough members of the one before it.
   const unapprovedChange = validateChain(chain, { kind: 'version', id: first.id })
   if (unapprovedChange !== undefined) throw new InvalidDataError(unapprovedChange.error)
   return { ...verified, isConfirmed: false }

@@ -91,7 +91,7 @@ export function parseArchiveIndex(text: string, network?: string): DayIndex {
   return parseDayIndex(json, network ?? findMostCommonNetwork(json))
 }
 
-/** An index repeats its network's name in every record. Going by the majority still finds the name if one copy is corrupt. */
+/** An index repeats its network's name in every record. The most common name is used, in case one copy is corrupt. */
 function findMostCommonNetwork(json: unknown): string | undefined {
   const { network, signed } = getJsonFields(json)
   const names = [network]
@@ -225,7 +225,7 @@ export class ArchiveVerifier {
 function matchesNewestRecord(index: DayIndex): boolean {
   const newest = index.signed[0]?.record
   if (newest?.history !== computeRecordsRoot(getHistoryRecordIds(index))) return false
-  // The `history` covers only the ids of records, and not the days under which the index lists them.
+  // The `history` covers only record ids, so a forged index could list one of them under a day after the newest record.
   return getIndexDays(index).every((day) => day <= newest.day)
 }
 

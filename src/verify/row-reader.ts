@@ -43,7 +43,7 @@ export interface ChangesQuery {
 export interface RowChanges {
   /** A transaction id that marks the time of this check. Pass it as `since` to get the rows that change afterward. */
   readonly mark: string
-  /** Identifies the server process and its tables. A mark is only meaningful as long as the origin stays the same. */
+  /** Identifies the Postgres server process and its tables. If this changes, earlier marks are no longer meaningful. */
   readonly origin: string
   /** The number of blocks in each table. */
   readonly blocks: Readonly<Record<RowTable, number>>
@@ -51,7 +51,7 @@ export interface RowChanges {
   readonly rows: readonly RawRow[]
 }
 
-/** The unsigned columns of a row in `signed_days`. */
+/** The columns of a row in `signed_days` that its signatures don't cover. */
 export interface ListedRecord {
   /** The row's physical position. Null for a network that has no records, whose day and rounds are then null too. */
   readonly ctid: string | null

@@ -31,7 +31,7 @@ export interface RowRange {
   readonly network?: string | undefined
 }
 
-// Values are truncated to these lengths. Every valid value is shorter, and the rest of an invalid one isn't worth the memory.
+// Values are truncated to these lengths. Every valid value is shorter, so this only limits the memory for invalid ones.
 const MAX_VALUE_LENGTH = 200
 const MAX_SIGN_DATA_LENGTH = 32_768
 
@@ -111,7 +111,7 @@ WHERE oid IN ('public.prices'::regclass, 'public.equivocations'::regclass)`
 function buildChangedRowsSql(table: RowTable, startCtidParameter: string): string {
   return `(
   ${buildSelectRowsSql(table)}
-  -- The first check has no mark. Testing for that keeps Postgres from scanning the whole table for nothing.
+  -- The first check has no mark. Without this condition, Postgres would scan the whole table and find no rows.
   WHERE $1::xid8 IS NOT NULL AND ctid >= ${startCtidParameter}::tid
     AND age(xmin) BETWEEN 0 AND (SELECT since FROM snapshot)
   ORDER BY age(xmin), ctid DESC

@@ -240,7 +240,7 @@ export class SignedRecords {
     }
 
     const missingDays = this.#reportMissingRecords(recentProven)
-    // The recent records cover all others. The older ones only need checking if something is wrong, to find where it started.
+    // The `history` of the recent records includes all older ones. Those are only checked to find where a mismatch started.
     if (missingDays.size > 0 || recentProven.some((signedDay) => this.#hasWrongHistory(signedDay))) {
       this.#reportFirstWrongHistory(allRecords)
     }
@@ -251,7 +251,7 @@ export class SignedRecords {
     this.#addProblem('false-record', day, reason)
   }
 
-  /** Returns the days in the `history` of these records that have no accepted record, and reports those not yet reported. */
+  /** Returns the days in the `history` of these records whose own record is missing or rejected. Each is reported only once. */
   #reportMissingRecords(provenRecords: readonly SignedDay[]): ReadonlySet<DayNumber> {
     const reportedDays = new Set(this.problems.map(({ day }) => day))
     const expectedDays = provenRecords.flatMap(({ historyDays }) => historyDays)

@@ -28,7 +28,7 @@ export interface TableAuditOptions {
 
 // Validation
 const DEFAULT_ROWS_PER_SECOND = 100
-/** The audit pauses after this many rows. With 16 signatures each they take a few milliseconds, and the node has other work. */
+/** The audit pauses after this many rows. With 16 signatures per row, a batch blocks the event loop for a few milliseconds. */
 const ROWS_PER_BATCH = 4
 /** A busy node pauses this long between batches, because new prices are more urgent than old rows. */
 const BUSY_PAUSE_MS = 2_000
@@ -36,7 +36,7 @@ const BUSY_PAUSE_MS = 2_000
 // Passes
 const DEFAULT_PASS_INTERVAL_MS = 6 * 3_600_000
 const MAX_PASS_DURATION_MS = 16 * 3_600_000
-/** A query that returns all rows reads 256 kB, or a few hundred rows. */
+/** A block is an 8 kB page of a Postgres table. A query that returns all rows reads 256 kB, or a few hundred rows. */
 const BLOCKS_PER_FULL_READ = 32
 /** A query that returns only changed rows scans 32 MB, which takes about 30 ms. */
 const BLOCKS_PER_INCREMENTAL_READ = 4_096
@@ -47,8 +47,8 @@ const CHECK_INTERVAL_MS = 60_000
 /** Each interval is randomly extended by up to this fraction, so that nodes that share a database don't check at the same time. */
 const CHECK_JITTER = 0.5
 /**
- * A check scans the last 32 MB of each table, which is about 25,000 rows and takes a few milliseconds. When a row in a full block
- * is updated, its new version goes there too. Any other change to an older row is found by the next pass.
+ * A check scans the last 32 MB of each table, which is about 25,000 rows and takes a few milliseconds. It also finds an updated row
+ * from a full block, because Postgres writes the new version near the end. Other changes to older rows wait for the next pass.
  */
 const BLOCKS_PER_CHECK = 4_096
 const MAX_CHANGED_ROWS_PER_QUERY = 500

@@ -219,8 +219,8 @@ function applyTableInterval(row: RawRow, rules: PriceRules, report: ReportProble
 /**
  * Verifies that each signature was made by the signer that is listed with it.
  *
- * If the id doesn't match the columns, the signatures are verified against both, and the better result is used. A single changed
- * column then causes a single problem, whose message can say whether it was the id or another column.
+ * If the id doesn't match the columns, the signatures are verified against both, and the result with fewer problems is used.
+ * A single changed column then causes a single problem, whose message says whether the id or another column was changed.
  *
  * @param id - the row's id, or undefined if that is malformed
  * @param digest - the id that follows from the row's other columns, or undefined if one of those is malformed

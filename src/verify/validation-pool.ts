@@ -9,7 +9,7 @@ import type { InvalidRow } from './validate-row.ts'
 /** The build bundles `validation-worker.ts` into this file. */
 const WORKER_PATH = join(PACKAGE_DIRECTORY, 'dist/validation-worker.js')
 
-/** With fewer blocks, starting another thread takes longer than validating their rows. */
+/** A block is an 8 kB page of a Postgres table. Fewer blocks than this are validated faster than another thread can start. */
 const MIN_BLOCKS_PER_THREAD = 128
 const MAX_THREADS = 16
 
@@ -22,7 +22,8 @@ export function chooseThreadCount({ prices, equivocations }: Readonly<Record<Row
 interface ValidationPoolOptions {
   /** At least 1. */
   readonly threads: number
-  readonly expected?: TrustSettings
+  /** The network and the signers that rows must come from. By default, any are accepted. */
+  readonly trusted?: TrustSettings
 }
 
 interface Thread {
@@ -36,8 +37,8 @@ export class ValidationPool {
   readonly #threads: readonly Thread[]
   #failure: Error | undefined
 
-  constructor({ threads, expected = {} }: ValidationPoolOptions) {
-    this.#threads = Array.from({ length: threads }, () => this.#startThread(expected))
+  constructor({ threads, trusted = {} }: ValidationPoolOptions) {
+    this.#threads = Array.from({ length: threads }, () => this.#startThread(trusted))
   }
 
   /**

@@ -29,7 +29,7 @@ export interface DayVerificationOptions {
   readonly range: RowRange
   /** The ids of the rows whose content was already found to differ from what was signed. */
   readonly changedRows: ReadonlySet<string>
-  /** The records that a running node reports. They reveal it if the newest records were deleted from the table. */
+  /** The records that a running node reports. They are needed to detect that the newest records were deleted from the table. */
   readonly nodeRecords?: readonly UndatedRecord[] | undefined
   readonly onProblem: (problem: DayProblem) => void
 }
@@ -68,7 +68,7 @@ export async function verifyDays(records: SignedRecords, options: DayVerificatio
   return { network, signed: days, unsigned, lateRows }
 }
 
-/** Reports the problems with the records themselves, including differences from the node's. Returns the affected days. */
+/** Reports the problems with the records themselves, including differences from `nodeRecords`. Returns the affected days. */
 function reportRecordProblems(
   records: SignedRecords,
   { nodeRecords = [], onProblem }: DayVerificationOptions,

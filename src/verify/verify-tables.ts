@@ -35,7 +35,7 @@ interface Page {
   readonly progress: number
 }
 
-/** A page has 512 kB of blocks, plus any values that Postgres stores out of line. That is several hundred rows. */
+/** Postgres stores a table in blocks of 8 kB, so a query reads 512 kB plus any TOAST values. That is several hundred rows. */
 const BLOCKS_PER_PAGE = 64
 const MAX_CONFLICTS = 10_000
 

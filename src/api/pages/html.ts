@@ -12,7 +12,7 @@ export type HtmlValue = string | Html | false | undefined | readonly HtmlValue[]
 
 /** A template tag that builds HTML. It escapes every string that is interpolated. */
 export function html(template: TemplateStringsArray, ...values: readonly HtmlValue[]): Html {
-  // Passing the template's cooked strings as `raw` makes `String.raw` simply interleave them with the values.
+  // `String.raw` is only used to interleave the template's strings with the values. Escape sequences still work as usual.
   return new Html(String.raw({ raw: template }, ...values.map(renderValue)))
 }
 

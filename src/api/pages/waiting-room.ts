@@ -9,8 +9,8 @@ import { type Html, type HtmlValue, html } from './html.ts'
 import { renderSiteHeader } from './site-header.ts'
 
 /**
- * Renders the page that a node shows while its network has no members yet. It explains how others can join, lists who has asked
- * to, and tells the founder (the member that created the network) how to add them. The script
+ * Renders the page that a node shows while its network has no members yet. It explains how others can join, lists the nodes that
+ * have asked to join, and tells the founder (the member that created the network) how to add them. The script
  * `src/web/dashboard/waiting-room.ts` keeps the page up to date until the dashboard replaces it.
  */
 export function renderWaitingRoomPage(membership: Membership): string {

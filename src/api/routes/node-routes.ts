@@ -62,7 +62,7 @@ export function createServiceRoutes(
   }
 }
 
-/** A round has one row per pair and signer. This limit covers all but the rare network with more than 64 signers. */
+/** A round has one row per pair and signer. This limit assumes that a network has at most `MAX_SIGNATURES` signers, as most do. */
 const MAX_ROWS_PER_ROUND = MAX_PAIRS * MAX_SIGNATURES
 
 /** Creates the routes about the node's own state: its pending statements, its peers, and explanations of what happened. */

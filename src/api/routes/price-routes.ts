@@ -16,7 +16,7 @@ import {
   encodePriceCursor,
   encodeRoundCursor,
 } from './list-responses.ts'
-import { TABLE_ROUTE_DEFAULTS, requireTable } from './table-queries.ts'
+import { TABLE_ROUTE_DEFAULTS, assertNotBootstrapNode, requireTable } from './table-queries.ts'
 
 /**
  * Creates the routes that list prices, rounds and days.
@@ -47,7 +47,7 @@ export function createPriceRoutes(prices: PriceReader | undefined, view: NodeVie
       // These prices are in memory, so the request needs no database query.
       cost: 1,
       handle({ parameters: { pair } }) {
-        requireTable(prices)
+        assertNotBootstrapNode(prices)
         return createJsonResponse({ prices: listProvisionalPrices(view, pair) })
       },
     },
@@ -82,7 +82,7 @@ export function createPriceRoutes(prices: PriceReader | undefined, view: NodeVie
         const { pair = '', cursor, limit = DEFAULT_PAGE_SIZE } = parameters
         const { fromMs = 0, toMs = Infinity } = getTimeRange(parameters)
         const from = Math.ceil(fromMs / view.intervalMs) as Round
-        // The cursor may come from a request with a later end, so both limits apply.
+        // The cursor may come from a request with a later `to`, so the page ends at whichever of the two is earlier.
         const cursorRound = cursor === undefined ? Infinity : decodeRoundCursor(cursor).round
         const before = Math.min(cursorRound, Math.ceil(toMs / view.intervalMs))
 
@@ -112,7 +112,7 @@ export function createPriceRoutes(prices: PriceReader | undefined, view: NodeVie
       content: { schema: 'SignedDays' },
       errorStatuses: [404],
       handle({ parameters }) {
-        requireTable(prices)
+        assertNotBootstrapNode(prices)
         const days = listSignedDays(view, getTimeRange(parameters))
         return createJsonResponse({ network: view.network, days, overdue: findLastOverdueDay(view) })
       },
@@ -179,7 +179,7 @@ function getRoundPageStart(cursor: string | undefined, endRound: number | undefi
   const cursorPosition = cursor === undefined ? undefined : decodeRoundCursor(cursor)
   if (endRound === undefined) return cursorPosition
   if (cursorPosition !== undefined && cursorPosition.round < endRound) return cursorPosition
-  // Every pair sorts after the empty string, so the page includes all pairs of this round.
+  // Within a round, pairs are listed in ascending order. The empty string sorts first, so no pair of this round is skipped.
   return { round: (endRound - 1) as Round, pair: '' }
 }
 

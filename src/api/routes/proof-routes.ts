@@ -80,7 +80,8 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
     '/v1/prices/{id}/receipt': {
       summary: 'A receipt: an HTML file that displays this price and contains its proof',
       description:
-        'Disputed prices and mere proposals have receipts too, with a warning. The status is 409 if the receipt would not ' +
+        'Disputed prices, and proposals that did not become the price of their round, have receipts too, with a warning. ' +
+        'The status is 409 if the receipt would not ' +
         'pass verification, because the price, its signatures, the record of its day or the network versions in the ' +
         'database are corrupt. Run `gossip-price verify` to check the database.',
       errorStatuses: ERROR_STATUSES_WITH_CONFLICT,

@@ -62,11 +62,11 @@ export function createStreamRoute(events: EventPublisher, follower: PriceFollowe
         type: 'text/event-stream; charset=utf-8',
         headers: isCrossOrigin ? { ...CORS_HEADERS, ...STREAM_HEADERS } : STREAM_HEADERS,
         async body(reply) {
-          // The follower starts before the stream opens, so that no row falls between the data that the client loads next and
-          // the events that it receives. If the database is down, the client gets a `reset` event once it is back.
+          // The follower starts before the stream opens, so that every row is either in the data that the client loads next, or
+          // in an event. If the database is down, the client gets a `reset` event once the database is back.
           await follower?.start().catch(() => undefined)
           const resumeAfterId = headers['last-event-id']?.toString() ?? lastEventId
-          events.open(reply, resumeAfterId, { address: getClientKey(ip), accepts })
+          events.open(reply, resumeAfterId, { clientKey: getClientKey(ip), accepts })
         },
       }
     },

@@ -126,7 +126,7 @@ const Node = object(
       "A hash of the node's price history. Nodes with equal roots have the same history, but roots normally differ for about 15 s in each round. Null in an open network, and for a while after the node starts",
     ).orNull(),
     state: oneOf('here', 'behind', 'gone').describe(
-      '`here`: the node is up to date. `behind`: a status message is late, or its newest row is two rounds older than that of half of the signers. `gone`: it has missed three status messages, or fewer after its connection was lost, and stays listed for a day',
+      '`here`: the node is up to date. `behind`: a status message is late, or its newest row is two rounds older than that of half of the signers. `gone`: it has missed three status messages. If its connection was lost, it is considered gone sooner. A node that is gone stays listed for a day',
     ),
     behindBecause: string.orNull('Why the node is behind. Null if it is not'),
   },

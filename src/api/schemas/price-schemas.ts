@@ -171,7 +171,7 @@ const Round = object('The price of a round', {
   endTime: time.describe('When the round ends'),
   median,
   prices: decimal.list("Each proposer's price, in the same order as `proposers`"),
-  proposers: address.list('The signers whose proposals count in this round, in ascending order'),
+  proposers: address.list('The signers that have an undisputed statement in this round, in ascending order'),
   signers: address.list('The addresses that signed the price of the round, in ascending order'),
   proof: proof.optional(),
 })
@@ -254,7 +254,7 @@ export const PRICE_SCHEMAS = {
     ),
     signed: signedRecord.list('The newest record, and any records that its `history` does not include, newest first'),
     days: record(
-      "The id of each record, keyed by day. The records that are not in `signed` make up the newest record's `history`",
+      "The id of each record, keyed by day. Each of these records is either listed in `signed`, or included in the newest record's `history`",
       hash('The EIP-712 hash of the record'),
     ),
   }),

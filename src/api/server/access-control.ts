@@ -79,7 +79,7 @@ export const DOCS_HEADERS = { 'content-security-policy': createContentSecurityPo
  */
 const CONNECTION_HEADERS = { 'keep-alive': 'timeout=60' }
 
-/** The dashboard loads files only from this server, and the other responses load nothing at all. */
+/** These headers are sent with every response. They let a page load files only from this server. */
 const SECURITY_HEADERS = {
   'content-security-policy': createContentSecurityPolicy(),
   'x-content-type-options': 'nosniff',
@@ -97,7 +97,7 @@ export const CORS_HEADERS = {
   'cross-origin-resource-policy': 'cross-origin',
 }
 
-/** Every preflight request succeeds. That grants nothing, because a page can only read responses with {@link CORS_HEADERS}. */
+/** Every CORS preflight request succeeds. That is safe, because a page can still only read responses with {@link CORS_HEADERS}. */
 const PREFLIGHT_HEADERS = {
   allow: ALLOWED_METHODS,
   ...CORS_HEADERS,

@@ -83,6 +83,7 @@ function isUpgradeAllowed({ headers: { host, origin } }: IncomingMessage, accept
   const hostnameWithoutBrackets = hostname.replace(/^\[(?<ipv6>.*)\]$/, '$<ipv6>')
   if (!isLoopbackHost(hostnameWithoutBrackets)) return true
 
-  // An empty host would be accepted, so an origin that can't be parsed gets a name that isn't.
-  return acceptsHost(URL.parse(origin)?.host ?? 'none')
+  // `acceptsHost` allows a missing host. To reject an origin that can't be parsed, such as `null`, we pass a placeholder instead.
+  const originHost = URL.parse(origin)?.host ?? 'none'
+  return acceptsHost(originHost)
 }

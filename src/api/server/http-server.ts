@@ -181,7 +181,7 @@ function addRoute(app: FastifyInstance, path: string, route: Endpoint): void {
 const compress = promisify(gzip)
 /** Shorter responses are not worth compressing. */
 const MIN_COMPRESSED_LENGTH = 16_384
-/** Our responses repeat themselves within a few lines, so a window of 8 kB is faster and compresses almost as well. */
+/** Repeated strings in our responses are close together, so a small window (8 kB) compresses almost as well, and is faster. */
 const GZIP_OPTIONS = { level: constants.Z_BEST_SPEED, windowBits: 13, memLevel: 6, chunkSize: 65_536 }
 
 /** Sends a route's response, taking care of conditional requests, compression and HEAD requests. */

@@ -34,7 +34,7 @@ export interface DayIndex {
   readonly pairs: readonly string[]
   /** The newest record, and the records that its `history` doesn't cover, newest first. */
   readonly signed: readonly SignedRecord[]
-  /** The id of every record, keyed by day number. The records that are not in `signed` make up the newest record's `history`. */
+  /** The id of every record, keyed by day number. Each record is either listed in `signed`, or in the newest record's `history`. */
   readonly days: Readonly<Record<string, DayRecordId>>
 }
 
@@ -43,7 +43,7 @@ export function getDayFilePath(pair: string, day: DayNumber, network: string): s
   return `v1/days/${pair}/${formatDayName(day, network)}.json`
 }
 
-/** Returns the name of a day in file paths. It is the date, except in simulated networks, whose short days use their number. */
+/** Returns the name of a day in file paths. It is the date, or the day number in a simulated network, whose days are short. */
 export function formatDayName(day: DayNumber, network: string): string {
   return isSimulatedNetwork(network) ? String(day) : formatUtcTime(day * DAY_MS).slice(0, 10)
 }

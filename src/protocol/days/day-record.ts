@@ -86,8 +86,8 @@ export function getAnnouncementDataToSign(network: string, day: DayNumber, recor
 }
 
 /**
- * With a confirmation, a current signer vouches for a record whose signers have left the network. It states that it already knew
- * the record while they were still signers.
+ * With a confirmation, a current signer vouches for a record whose signers have left the network. The signer attests that it
+ * already knew the record before they left.
  */
 export function getConfirmationDataToSign(network: string, day: DayNumber, record: DayRecordId): DataToSign {
   return CONFIRMATION_STRUCT.getDataToSign(network, { day, record })
@@ -207,6 +207,7 @@ export function hasEnoughCurrentSigners(
 ): boolean {
   const { isSigner, requiredSignatures } = getDaySignersAtRound(currentRound, rules)
   const currentSigners = Array.from(signers).filter(isSigner)
+  // A complete record needs more than two thirds of the signers, so half of that number is more than one third.
   return currentSigners.length >= requiredSignatures / 2
 }
 
@@ -248,15 +249,16 @@ function findClosingIds(rounds: readonly RoundContent[]): readonly StatementId[]
 
 /** Returns the id of a round's price: the middle one of its sorted ids, or the lower of the middle two. */
 export function getMedianId(ids: RoundContent['ids']): StatementId | undefined {
-  return ids[(ids.length - 1) >> 1]
+  return ids[Math.floor((ids.length - 1) / 2)]
 }
 
 /**
- * Infers whether a day has a record, from the `history` of two other records. The day's record would first appear in a `history`
- * {@link HISTORY_DELAY_DAYS} later. So if the `history` is the same before and after that point, the day has no record.
+ * Infers whether a day has a record, from the `history` of two other records. The day's record would first appear in the
+ * `history` of its *inclusion day*, which is {@link HISTORY_DELAY_DAYS} later. So if the `history` didn't change on the inclusion
+ * day, the day has no record.
  *
- * @param before - a record from before that point, or undefined if there is none
- * @param after - a record from that point or later
+ * @param before - a record from before the inclusion day, or undefined if there is none
+ * @param after - a record from the inclusion day or later
  * @returns undefined if the two records are inconclusive
  */
 export function inferRecordExists(
@@ -324,7 +326,7 @@ export function computePairPath(rounds: readonly RoundContent[], pair: string): 
 
 const hashRoundLeaves = /* @__PURE__ */ memoize((rounds: readonly RoundContent[]) => rounds.map(hashRoundLeaf))
 
-// These buffers are reused, because allocating an array of this size takes a quarter as long as computing a hash.
+// These buffers are reused, because allocating a new one for each hash would add about 25% to the time.
 /** The three 32-byte words of a round's leaf. */
 const roundBuffer = new Uint8Array(96)
 /** Room for 16 ids, which is enough for most rounds. */
@@ -334,7 +336,7 @@ const idsBuffer = new Uint8Array(512)
 export function hashRoundLeaf({ pair, round, ids }: RoundContent): Uint8Array {
   const idsHash = hashStatementIds(ids)
   roundBuffer.set(hashString(pair))
-  // The round number ends at byte 64, and the hash of the ids starts there.
+  // The round number is right-aligned in the second word, which ends at byte 64. The hash of the ids is the third word.
   writeUint64(round, roundBuffer, 64)
   roundBuffer.set(idsHash, 64)
   return hashLeaf(roundBuffer)

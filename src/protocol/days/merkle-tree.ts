@@ -9,7 +9,8 @@ import { keccak256 } from '../keccak.ts'
 
 const HASH_BYTES = 32
 
-// These buffers are reused. V8 would first have to move a new array off the heap, which takes half as long as computing a hash.
+// These buffers are reused for speed. V8 allocates small arrays on its heap, and has to move them off it before they can be
+// hashed. With a new array for each hash, that would add about 50% to the time.
 const leafBuffer = new Uint8Array(HASH_BYTES)
 const pairBuffer = new Uint8Array(2 * HASH_BYTES)
 

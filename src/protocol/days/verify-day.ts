@@ -29,7 +29,7 @@ export interface ListedDays {
 
 /** The rounds of one pair on one day, with their proof. */
 export interface ListedDay extends ListedDayProof {
-  /** The rounds of the other pairs. They are included if this pair may cover only part of the day. */
+  /** The rounds of the other pairs. If `rounds` covers only part of the day, they prove that no round was left out. */
   readonly others?: readonly PairRounds[]
   /** The Merkle path from the root of this pair's rounds to the record's `prices`. */
   readonly pairPath: readonly Hex[]

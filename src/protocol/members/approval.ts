@@ -6,7 +6,8 @@ import type { VerifiedSignature } from '../statement.ts'
 
 /**
  * A member's vote for a change, which its node signs once the operator has approved that change. Approvals are the first phase of
- * the agreement on a network version. By approving an attempt, a member promises not to sign the version of any earlier attempt.
+ * the agreement on a network version. That agreement can take several numbered *attempts*. By approving an attempt, a member
+ * promises not to sign the version of any earlier attempt.
  */
 export interface Approval {
   readonly network: string

@@ -58,7 +58,7 @@ export function formatInvitation({ network, pin, addresses, networkKey }: Invita
   return bech32m.encode(BECH32_PREFIX, bech32m.toWords(Uint8Array.from(payload)), MAX_LENGTH)
 }
 
-/** Removes the peer id from the end of an address. Dialing only needs it if the address goes through a relay. */
+/** Removes the peer id from the end of an address. The id is only needed to dial an address that goes through a relay. */
 function shortenAddress(address: string): string {
   if (address.includes('/p2p-circuit')) return address
   return address.replace(/\/p2p\/[^/]+$/, '')

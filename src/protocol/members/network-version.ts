@@ -31,7 +31,7 @@ export interface Member {
  */
 export interface NetworkVersion {
   readonly network: string
-  /** Increases with each version, but not always by one, because failed attempts use up numbers. */
+  /** Increases with each version, but not always by one, because each failed attempt to agree on a version uses up a number. */
   readonly number: number
   readonly parent: VersionId
   readonly firstRound: Round
@@ -121,7 +121,7 @@ export function applyChange(
     const periods = existing.filter((member) => member.signer === signer)
     if (periods.some(isCurrentMember)) continue
 
-    // The first members of a new network have no lower limit. A returning member starts after its earlier periods have ended.
+    // The first members of a new network may sign in any round. A returning member starts after its earlier periods have ended.
     const isNewNetwork = parent.members.length === 0
     const fromRound = isNewNetwork ? 0 : Math.max(firstRound, ...periods.map(({ toRound }) => toRound + 1))
     added.push({ signer, name, fromRound: fromRound as Round, toRound: 0 as Round })

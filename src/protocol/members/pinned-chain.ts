@@ -129,7 +129,7 @@ function traceAncestors(supplied: SuppliedVersions, pin: VersionId): VersionChai
   }
 }
 
-/** Returns the best valid continuation of the trusted chain `start`. */
+/** Extends the trusted chain `start` with the supplied versions. If there are several branches, `selectPreferredChain` decides. */
 function extendChain(
   curve: Curve,
   supplied: SuppliedVersions,

@@ -37,8 +37,8 @@ export type TrustRoot =
 export type VersionChain = readonly SignedVersion[]
 
 /**
- * How long after a version begins its change may be repeated in another version. Without a limit, the members that a change removed
- * could postpone it by signing it again.
+ * A change can be signed twice, with different first rounds: see {@link selectPreferredChain}. This is how far apart those rounds
+ * may be. Without a limit, the members that a change removed could postpone their removal by signing the change again.
  */
 const REPEAT_WINDOW_MS = 7 * DAY_MS
 
@@ -125,7 +125,7 @@ export function getLastVersionNumber(chain: VersionChain | undefined): number {
   return chain?.at(-1)?.version.number ?? 0
 }
 
-/** Whether the last change of a chain is too old to be repeated. */
+/** Whether the last change of a chain is too old to be signed again with another first round. See {@link REPEAT_WINDOW_MS}. */
 export function isSettled(chain: VersionChain, round: Round): boolean {
   const last = chain.at(-1)?.version
   if (last === undefined) return false

@@ -1,9 +1,9 @@
 import * as v from 'valibot'
-import { type JsonObject, isObject } from '../../lib/json.ts'
 import { isAscending } from '../../lib/lists.ts'
 import { type Result, isErr } from '../../lib/result.ts'
 import { type Address, isAddress } from '../address.ts'
 import { type Hex, fromHex, isHash } from '../hex.ts'
+import { getJsonFields } from '../json-schemas.ts'
 import { MAX_PAIRS, MAX_SIGNATURES } from '../network.ts'
 import { type Curve, recoverSigner } from '../signature.ts'
 import {
@@ -134,12 +134,12 @@ export function parseNetworkVersion(json: unknown): Result<NetworkVersion> {
 
 /** Parses a change, whose pairs and members may be in any order. A change is valid if a network's first version could contain it. */
 export function parseNetworkChange(json: unknown): Result<NetworkChange> {
-  const { members, pairs, ...settings } = getFields(json)
+  const { members, pairs, ...settings } = getJsonFields(json)
   if (!Array.isArray(members) || !Array.isArray(pairs)) return { error: 'members or pairs are missing' }
 
   // Wrap the change in a placeholder version, so that the same rules validate both.
   const uncheckedMembers = members.map((member) => {
-    const { signer, name } = getFields(member)
+    const { signer, name } = getJsonFields(member)
     return { signer, name, fromRound: 0, toRound: 0 } as Member
   })
   const version = parseNetworkVersion({
@@ -162,7 +162,7 @@ export function parseNetworkChange(json: unknown): Result<NetworkChange> {
  * @param signers - if given, the signatures of all other signers are skipped
  */
 export function parseSignedVersion(curve: Curve, json: unknown, signers?: readonly Address[]): Result<SignedVersion> {
-  const fields = getFields(json)
+  const fields = getJsonFields(json)
   const version = parseNetworkVersion(fields['version'])
   if (isErr(version)) return version
 
@@ -233,7 +233,7 @@ export function collectValidSignatures(
 
 /** Parses an object with the fields `signer` and `signature`, and verifies that this signer has signed the digest. */
 export function parseAndVerifySignature(curve: Curve, digest: Hex, json: unknown): Result<VerifiedSignature> {
-  const { signer, signature: hex } = getFields(json)
+  const { signer, signature: hex } = getJsonFields(json)
   if (typeof hex !== 'string' || !SIGNATURE_HEX.test(hex)) return { error: 'a signature is not 65 bytes' }
 
   const signature = fromHex(hex)
@@ -243,9 +243,9 @@ export function parseAndVerifySignature(curve: Curve, digest: Hex, json: unknown
   return { signer: recovered.signer, signature }
 }
 
-/** Returns the last unverified signature of each of `signers` that has one. */
+/** Picks the list items of the given signers, without verifying them. If a signer is listed twice, the last item is used. */
 function selectBySigner(items: readonly unknown[], signers: readonly Address[]): readonly unknown[] {
-  const bySigner = new Map(items.map((item) => [getFields(item)['signer'], item]))
+  const bySigner = new Map(items.map((item) => [getJsonFields(item)['signer'], item]))
   return signers.filter((signer) => bySigner.has(signer)).map((signer) => bySigner.get(signer))
 }
 
@@ -257,16 +257,11 @@ function hasOverlappingPeriods(members: readonly Member[]): boolean {
   })
 }
 
-/** Treats anything but an object as an object without fields. */
-function getFields(json: unknown): JsonObject {
-  return isObject(json) ? json : {}
-}
-
 function wholeNumber<T extends number = number>(field: string): v.GenericSchema<T> {
   return v.custom<T>(isNonNegativeInteger, `${field} is not a whole number`)
 }
 
-/** An object schema uses one message both for a value that isn't an object and for a missing field. */
+/** valibot reports a value that isn't an object and a missing field as the same kind of issue. This gives each its own message. */
 function describeObjectIssue(subject: string): (issue: v.ObjectIssue) => string {
   return ({ path }) => {
     const missingField = path?.[0].key

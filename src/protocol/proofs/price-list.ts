@@ -1,5 +1,5 @@
 /**
- * The parts that files of daily closes and proofs of payments have in common. Each of them proves a list of prices for one pair.
+ * The parts that files of daily closes and proofs of payments have in common. Both kinds of file prove a list of prices for one pair.
  *
  * As with a single price, there are two steps. `verifyClosesProof` or `verifyMomentsProof` checks the hashes and signatures, and
  * returns a {@link PriceList}. {@link evaluatePriceList} then compares the signers with those that the reader trusts.
@@ -49,17 +49,17 @@ export type PriceFields = Pick<PriceStatement, 'round' | 'observedAt' | 'source'
   readonly price: string
 }
 
-/** The prices in a file whose hashes and signatures are valid. Nobody has checked yet whether the signers are trusted. */
+/** The prices in a file whose hashes and signatures are valid. Whether the signers are trusted has not been checked yet. */
 export interface PriceList extends Pick<ListProof, 'network' | 'pair'> {
-  /** The values that the file displays after the pair and the network: its first and last day, or its time zone. */
+  /** What the list is about: `[firstDay, lastDay]` for daily closes, or `[timeZone]` for a proof of payments. */
   readonly about: readonly string[]
-  /** One entry for each day or time that the file lists. */
+  /** One entry for each day or time that the file lists. An entry contains `prices` of its own: none, one, or all of a mean. */
   readonly prices: readonly ListedPrice[]
   /** A description of the UTC offsets that the file assumes for its time zone, or an empty string. They are not signed. */
   readonly offsets: string
   /** The encrypted payments that these prices apply to. The key is in the table of payments, not in the file. */
   readonly payments?: string | undefined
-  /** The mappings and the rows that have no value, encrypted with the same key as `payments`. */
+  /** The mappings with which the table of payments was read, and its rows that could not be valued. Encrypted like `payments`. */
   readonly ledger?: string | undefined
   /** Earlier days, for which files written by release 0.3 state that the absence of a price is not proven. */
   readonly unprovenBefore?: readonly string[]
@@ -80,6 +80,8 @@ export interface FoundPrice {
   /** The entry's price, or all the prices that make up its mean. Empty if there is no price. */
   readonly prices: readonly SignedPrice[]
   /**
+   * What the file has shown, in the sense of proven, about the entry's price:
+   *
    * - `proven`: signed records prove that this is the right price.
    * - `no-price`: a signed record proves that there was no price.
    * - `no-record`: later records prove that the day has no record, so its last price can never be proven.
@@ -193,11 +195,12 @@ interface EvaluatedEntry {
 
 /** Decides for each entry of a list whether a reader with the given rules can rely on it. */
 export function evaluatePriceList(list: PriceList, getRules: ReaderRules): ListVerdict {
+  const { prices: listedEntries } = list
   // Many entries can share the same price or the same record, so each of those is evaluated only once.
-  const prices = [...new Set(list.prices.flatMap((entry) => entry.prices))]
+  const prices = [...new Set(listedEntries.flatMap((entry) => entry.prices))]
   const getVerdict = memoize((price: SignedPrice) => evaluatePrice(price, getRules))
   const validateRecord = createRecordValidator(prices[0], getRules)
-  const entries = list.prices.map((entry) => evaluateEntry(entry, getVerdict, validateRecord))
+  const entries = listedEntries.map((entry) => evaluateEntry(entry, getVerdict, validateRecord))
 
   const getLabels = (result: ListedResult): readonly string[] =>
     entries.filter((entry) => entry.result === result).map(({ label }) => label)
@@ -251,9 +254,10 @@ function evaluateEntry(
   return { label, result: 'unproven', reason: undefined, hasNote }
 }
 
-/** A price is vouched for by the signers of its record if that record was accepted, and by its own signers otherwise. */
+/** Returns the signers that vouch for a price: those of its day's record if that was accepted, or else those of the price itself. */
 function getVouchingSigners({ role, signers, recordSigners }: PriceVerdict): readonly Address[] {
-  return role === undefined ? signers : recordSigners
+  const isRecordAccepted = role !== undefined
+  return isRecordAccepted ? recordSigners : signers
 }
 
 /** A note lists up to this many times or days individually, and otherwise gives their range. */

@@ -43,9 +43,9 @@ export interface CloseProof {
   readonly close: PriceFields | null
   /** The proof of the day's record. Undefined if the day is not signed. */
   readonly proof?: ListedDayProof | undefined
-  /** For a signed day without a close: the closes of all other pairs, which show that the record has none for this pair. */
+  /** For a signed day without a close: the closes of all other pairs. They show that no close in the record is this pair's. */
   readonly others?: readonly (PriceFields & Pick<PriceStatement, 'pair'>)[] | undefined
-  /** For an unsigned day: two later records that show that it will never have a record. See {@link inferRecordExists}. */
+  /** For an unsigned day: two later records, which prove that the day will never be signed. See {@link inferRecordExists}. */
   readonly unsigned?: readonly ListedDayProof[] | undefined
   /** For an unsigned day: the signatures of its close. */
   readonly signatures?: readonly ListedSignature[] | undefined
@@ -111,7 +111,7 @@ function listRecordProofs({ proof, unsigned = [] }: ParsedDay): readonly ListedD
   return proof === undefined ? unsigned : [proof]
 }
 
-/** The reader for the files of earlier releases compares these `texts` with their pages, so the wording must not change. */
+/** `src/receipts/legacy` compares these `texts` with the pages that earlier releases wrote, so the wording must not change. */
 function toListedPrice({ label, isUnproven }: ParsedDay, found: FoundPrice): ListedPrice {
   const entry = { ...found, at: label, rule: 'close' } as const
   const statement = found.prices[0]?.statement
@@ -150,7 +150,7 @@ function verifySignedDay(day: ParsedDay, { record, evidence }: ProvenRecord): Fo
 function verifyUnsignedDay(parsedDay: ParsedDay, records: readonly ProvenRecord[]): FoundPrice {
   const { day, label, close, signatures = [] } = parsedDay
   const { exists, around } = findSurroundingRecords(day, records)
-  // A missing record is only an error for a day with a price, because release 0.3 left out the records of the other days.
+  // A missing record is only an error for a day with a price, because release 0.3 left out the records of days without one.
   if (exists === true && close !== undefined) {
     throw new InvalidDataError(`the record of ${label} is missing, although later records show that it exists`)
   }

@@ -57,12 +57,12 @@ export interface MomentsProof extends ListProof {
   readonly timeZone: string
   /** The time zone's UTC offsets when the file was created. Missing in files written by release 0.4. */
   readonly offsets?: readonly ZoneOffset[]
-  /** The rounds from which the prices of the moments follow, grouped by signed day. */
+  /** The rounds that determine the prices of the moments, grouped by signed day. */
   readonly days: readonly ProvenRounds[]
   readonly moments: readonly MomentProof[]
   /** The encrypted payments. See `src/payments/proof/compare-tables.ts`. */
   readonly payments?: string
-  /** The mappings and the rows without a value, encrypted like `payments`. Missing in files written before release 1.0. */
+  /** See {@link PriceList.ledger}. Missing in files written before release 1.0. */
   readonly ledger?: string
 }
 
@@ -83,8 +83,8 @@ export interface ProvenRounds extends ListedDayProof {
 
 /** Selects a price: the last one observed at or before the time `at`, or the closing or mean price of a local `day`. */
 export type MomentRule =
-  | { readonly at: number; readonly rule?: undefined }
-  | { readonly day: string; readonly rule: 'close' | 'mean' }
+  // A time has no `rule` field, so `rule === undefined` tells the two cases apart.
+  { readonly at: number; readonly rule?: undefined } | { readonly day: string; readonly rule: 'close' | 'mean' }
 
 export type MomentProof = MomentRule & {
   /** The price with its own signatures. Only present if no signed record proves yet which price applies. */
@@ -102,7 +102,7 @@ interface VerifiedRound {
 
 interface VerifiedDays {
   readonly rounds: ReadonlyMap<number, VerifiedRound>
-  /** The days for which the file lists every round that exists, by day number. Their other rounds had no price. */
+  /** The days for which the file lists every round that exists, by day number. A round that is not listed had no price. */
   readonly exhaustiveDays: ReadonlyMap<number, RecordEvidence>
 }
 
@@ -170,7 +170,7 @@ function verifyDays(proof: MomentsProof, verifyRecord: (day: ListedDayProof) => 
   return { rounds, exhaustiveDays }
 }
 
-/** Checks whichever of the three links between rounds and record the day uses. See {@link ProvenRounds}. */
+/** Returns whether a day's rounds are included in its record. {@link ProvenRounds} lists the three ways to prove that. */
 function areRoundsInRecord(
   { rounds, pairPath, others }: ProvenRounds,
   hashedRounds: readonly { readonly leaf: Uint8Array; readonly path?: unknown }[],
@@ -259,7 +259,7 @@ function findMomentPrice(
   return findLastPrice(rule, history)
 }
 
-/** Verifies a price that has only its own signatures. Nothing proves that a different price doesn't apply instead. */
+/** Verifies a price that has only its own signatures. Without a record, another price might be the right one. */
 function verifyPriceWithoutRecord(fields: SignedPriceFields, rule: MomentRule, history: PairHistory): MomentPrice {
   const price = parsePriceFields(fields, history)
   if (!canPriceApply(price.statement, rule, history.timeZone)) {
@@ -267,7 +267,8 @@ function verifyPriceWithoutRecord(fields: SignedPriceFields, rule: MomentRule, h
   }
 
   const signedPrice = verifySignedPrice({ ...price, signatures: fields.signatures })
-  const shown = rule.rule === undefined ? 'signed' : 'unproven'
+  const isForTime = rule.rule === undefined
+  const shown = isForTime ? 'signed' : 'unproven'
   return { texts: formatPriceCells(price, history.timeZone), prices: [signedPrice], shown, provenBy: [] }
 }
 

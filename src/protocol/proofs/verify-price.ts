@@ -128,8 +128,8 @@ function verifyRecordEvidence(price: ProvenPrice, signedDay: unknown): RecordEvi
  * Decides whether the reader can rely on a price. It is valid if the record of its day is accepted, or else if a quorum of
  * trusted signers signed the price itself.
  *
- * A record is accepted only if current signers signed it, because former signers can still sign, and thereby backdate, both
- * prices and records from their time as signers.
+ * A record is accepted only if current signers signed it. Former signers keep their keys, so they could backdate prices and
+ * records to the time when they were signers.
  */
 export function evaluatePrice(price: SignedPrice, getRules: ReaderRules): PriceVerdict {
   const { statement, record } = price
@@ -139,7 +139,7 @@ export function evaluatePrice(price: SignedPrice, getRules: ReaderRules): PriceV
   const recordSigners = getTrustedRecordSigners(record, dayRules)
   const verdict: PriceVerdict = { problem: undefined, signers, recordSigners, role: undefined, note: undefined }
 
-  // Not even a signed record makes up for the wrong pair, source or round.
+  // A price with the wrong pair, source or round is invalid even if a signed record includes it.
   const [statementProblem] = findPriceProblems(statement, undefined, rules)
   if (statementProblem !== undefined) return { ...verdict, problem: statementProblem }
 

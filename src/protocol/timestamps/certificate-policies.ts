@@ -11,6 +11,7 @@ const ANY_POLICY = '2.5.29.32.0'
  */
 export function satisfiesPolicyConstraints(path: readonly Certificate[]): boolean {
   // Each counter is the number of further certificates after which its restriction takes effect.
+  // The names are those of the RFC's state variables.
   let explicitPolicy = Infinity
   let policyMapping = Infinity
   let inhibitAnyPolicy = Infinity

@@ -61,7 +61,7 @@ function findCoveringDay(day: DayNumber, timestampedDays: readonly DayNumber[]):
   return timestampedDays.find((candidate) => candidate === day || candidate >= day + HISTORY_DELAY_DAYS)
 }
 
-/** Returns the part of the newest `history` that the record of an earlier day has as its own `history`. */
+/** Returns the record ids in the `history` of a day's record. They are a subset of those in the newest record's `history`. */
 function getHistoryIdsOfDay(day: DayNumber, newestHistory: DayIndex['days']): readonly DayRecordId[] {
   const entries = Object.entries(newestHistory).filter(([earlierDay]) => Number(earlierDay) + HISTORY_DELAY_DAYS <= day)
   return entries.map(([, recordId]) => recordId)
@@ -115,7 +115,7 @@ export async function readTimestampFiles(read: ReadFile, paths: readonly string[
   return { text: new TextDecoder().decode(text), token: toBase64(token) }
 }
 
-/** Creates a source that reads the timestamp files of a node or an archive. Those of release 0.4 have no such files. */
+/** Creates a source that reads the timestamp files of a node or an archive. Release 0.4 provides no such files. */
 export function createFileTimestampSource(read: ReadFile, index: DayIndex): TimestampSource {
   const { network } = index
   return {

@@ -23,7 +23,7 @@ interface CandidatePath {
   readonly algorithmError?: UnverifiedTimestampError | undefined
 }
 
-/** A few certificates that all sign each other form millions of paths. Real timestamps need fewer than ten checks. */
+/** Limits the work, because a few certificates that sign each other form millions of paths. Real timestamps need under ten. */
 const MAX_SIGNATURE_CHECKS = 100
 
 /**

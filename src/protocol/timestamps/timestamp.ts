@@ -35,7 +35,7 @@ const parseAnchor = /* @__PURE__ */ memoize(parseCertificate)
  * Encodes a TimeStampReq. The server learns only the hash.
  *
  * @param hash - the SHA-256 hash of the data
- * @param nonce - 8 random bytes that the response must repeat. The first must be from 0x01 to 0x7f, as DER requires.
+ * @param nonce - 8 random bytes that the response must repeat. The first byte must be 0x01 to 0x7f, to be a positive DER integer.
  */
 export function encodeTimestampRequest(hash: Hex, nonce: Hex): Uint8Array {
   // Only the hash and the nonce vary, so the rest of the DER encoding is written out as hex.
@@ -70,7 +70,7 @@ export async function verifyTimestampResponse(
     throw new InvalidDataError('it is the response to another request')
   }
 
-  // The token must include the signer's certificate even if that is an anchor, because other readers have other anchors.
+  // The token must include the signer's certificate even if we trust it directly, because other people may not have it.
   const included = certificates.slice(0, MAX_CERTIFICATES).map(parseCertificate)
   const signer = await findSigner(subtle, signerInfo.signingCertificate, included)
   const contentHash = await computeDigest(subtle, getHashName(signerInfo.digestAlgorithm), eContent)

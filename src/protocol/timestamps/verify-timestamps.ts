@@ -62,12 +62,15 @@ interface TimestampedRecord extends DatedRecord, Pick<DayRecord, 'history'> {
   readonly isSigned: boolean
 }
 
-/** A day that missed its own timestamp is covered by the timestamp of the eighth day after it, which this limit allows for. */
+/**
+ * A timestamp is late if it was made more than this many days after its day. The limit leaves room for a day that has no timestamp
+ * of its own, and is covered only through the `history` of the record that is signed eight days later.
+ */
 const MAX_TIMESTAMP_DELAY_DAYS = 10
 
 /**
- * Reuse the same options object where possible. Signatures are cached per object, so that each timestamp is verified only once,
- * even if it occurs in several files or the trusted signers change.
+ * Reuse the same options object where possible. Verification results are cached per object, so that each timestamp is verified
+ * only once, even if it occurs in several files or the trusted signers change.
  */
 export interface TimestampVerifierOptions extends TimestampTrust {
   /** Defaults to the JavaScript implementation, which needs several seconds for a year of timestamps. */

@@ -31,7 +31,7 @@ export function createBuiltInTrust({ network, client, versions }: CheckPageNetwo
 
   const { pin, signers = [], minimum = 1, intervalMs } = client
   if (pin === undefined) {
-    const entries = signers.map(parseSignerEntry).filter((entry): entry is SignerEntry => !('expected' in entry))
+    const entries = signers.map(parseSignerEntry).filter((entry): entry is SignerEntry => !isErr(entry))
     const trust = trustSigners({ signers: createSignerSet(entries), minimumSigners: minimum, intervalMs }, network)
     return { source: entries.length === 0 ? 'nobody' : 'page', resolveTrust: () => trust }
   }
@@ -65,7 +65,7 @@ export function parsePastedTrust(text: string, minimumSigners: number, page: Che
   const entries: SignerEntry[] = []
   for (const word of text.match(SIGNER_PATTERN) ?? []) {
     const entry = parseSignerEntry(word)
-    if ('expected' in entry) return { error: `${word} should be a fingerprint or ${entry.expected}.` }
+    if (isErr(entry)) return { error: `${word} should be a fingerprint or ${entry.error}.` }
     entries.push(entry)
   }
   if (entries.length === 0) return { error: 'Fingerprints and addresses start with 0x.' }

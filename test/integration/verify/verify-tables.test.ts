@@ -231,7 +231,7 @@ describe('verifying the tables', () => {
     const { database, reader } = await databaseWith(t, rows)
     await dropConstraints(database)
     await database.query('UPDATE prices SET price = price + 1 WHERE price::integer % 3 = 0')
-    const pool = new ValidationPool({ threads: 2, expected: DATA })
+    const pool = new ValidationPool({ threads: 2, trusted: DATA })
     database.defer(() => pool.close())
     const found: InvalidRow[] = []
     const progress: number[] = []

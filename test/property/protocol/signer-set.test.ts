@@ -107,7 +107,7 @@ describe('parsing a signer entry', () => {
         fc.pre(other !== letter)
         const wrong = `${right.slice(0, at + 2)}${other}${right.slice(at + 3)}`
         fc.pre(wrong !== wrong.toLowerCase())
-        assert.ok('expected' in parseSignerEntry(wrong))
+        assert.ok('error' in parseSignerEntry(wrong))
       }),
       { numRuns: 200 },
     )
@@ -118,7 +118,7 @@ describe('parsing a signer entry', () => {
     fc.assert(
       fc.property(anything, anything, (a, b) => {
         const parsed = parseSignerEntry(`${a}${b}`)
-        if ('expected' in parsed) assert.notEqual(parsed.expected, '')
+        if ('error' in parsed) assert.notEqual(parsed.error, '')
         else assert.deepEqual(parseSignerEntry(formatSignerEntry(parsed)), parsed)
       }),
       { numRuns: 500 },

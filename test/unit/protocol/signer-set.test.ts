@@ -104,12 +104,12 @@ describe('parseSignerEntry', () => {
   })
 
   it('rejects an address with an invalid checksum', () => {
-    assert.ok('expected' in parseSignerEntry(CHECKSUMMED.replace('aA', 'AA')))
+    assert.ok('error' in parseSignerEntry(CHECKSUMMED.replace('aA', 'AA')))
   })
 
   for (const text of ['', 'x', `${A}@`, `${A}@-`, `${A}@7`, `${A}@7-5`, `${A}@1-2-3`, `${A}@-1-2`, `@1-2`, `${A} `]) {
     it(`rejects "${text}"`, () => {
-      assert.ok('expected' in parseSignerEntry(text))
+      assert.ok('error' in parseSignerEntry(text))
     })
   }
 })

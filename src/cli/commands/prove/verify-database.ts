@@ -114,7 +114,7 @@ class DatabaseVerification {
       process.stderr.write(`signatures are verified without libsecp256k1, about 30 times slower: ${fallback.reason}\n`)
     }
 
-    const pool = new ValidationPool({ threads, expected: trusted })
+    const pool = new ValidationPool({ threads, trusted })
     try {
       const records = await loadSignedRecords({ source: this.#reader.days, curve, expected: trusted })
       const localSigners = await LocalSignerCheck.open(this.#url, this.#context)
