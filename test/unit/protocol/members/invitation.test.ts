@@ -60,7 +60,10 @@ describe('an invitation', () => {
     const mistyped = `${text.slice(0, at)}${replacement}${text.slice(at + 1)}`
     const place = `"${replacement}" after "${text.slice(at - 4, at)}"`
     assert.equal(faultOf(mistyped).split(':', 1)[0], `${place} is mistyped`)
-    assert.match(faultOf(`${text.slice(0, at)}o${text.slice(at + 1)}`), /^"o" after .* no invitation contains it$/)
+    assert.match(
+      faultOf(`${text.slice(0, at)}o${text.slice(at + 1)}`),
+      /^"o" after .* invitations never contain this character$/,
+    )
     assert.match(faultOf(text.slice(0, -5)), /its end is missing/)
     assert.match(faultOf('0x1d4486a2'), /begins with gp1/)
     assert.match(faultOf(text.repeat(20).replaceAll('gp1', '')), /begins with gp1/)
