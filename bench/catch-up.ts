@@ -92,7 +92,7 @@ interface NewNode {
   readonly startedAtMs: number
 }
 
-/** Polls the new node's table until it is complete. Rates count from the first copied row, to exclude connecting. */
+/** Polls the new node's table until it is complete. Rates are measured from the first copied row, so they exclude startup. */
 async function watchCatchUp(workbench: Workbench, newNode: NewNode): Promise<CatchUpResult> {
   const { node, databaseUrl, expected, startedAtMs } = newNode
   let baseline: { readonly elapsedMs: number; readonly rows: number; readonly cpuMs: number } | undefined

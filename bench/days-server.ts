@@ -78,9 +78,11 @@ function createPageRenderer(files: ReadonlyMap<string, string>): (query: URLSear
   const renderDay = (day: DayNumber): string => {
     // A day is either signed itself, or proven by a Merkle path to the first signed record.
     const signedIndex = index.signed.findIndex(({ record }) => record.day === day)
+    const isSignedItself = signedIndex !== -1
+    const signedBy = isSignedItself ? signedIndex : 0
     const recordId = index.days[day] as (typeof recordIds)[number]
-    const historyPath = signedIndex === -1 ? computeRecordsPath(recordIds, recordId).map(toHex) : []
-    const proofFields = `"historyPath":${JSON.stringify(historyPath)},"signedBy":${Math.max(0, signedIndex)}`
+    const historyPath = isSignedItself ? [] : computeRecordsPath(recordIds, recordId).map(toHex)
+    const proofFields = `"historyPath":${JSON.stringify(historyPath)},"signedBy":${signedBy}`
     const fileWithoutOpeningBrace = files.get(getDayFilePath(PAIR, day, CONSTANTS.network))?.slice(1)
     return `{${proofFields},${fileWithoutOpeningBrace}`
   }

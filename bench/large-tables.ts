@@ -103,7 +103,7 @@ async function createQueries(
   connections.defer(() => client.end())
   await client.connect()
 
-  // The history caches what it has read, so each run needs a new one.
+  // A `PostgresPriceHistory` caches what it has read, so each run needs a new instance.
   const readHistory = async (): Promise<void> => {
     const options = { url, network: NETWORK, intervalMs: INTERVAL_MS }
     const history = addCurrentMethodNames(new PostgresPriceHistory(components, options))

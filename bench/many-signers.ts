@@ -1,4 +1,4 @@
-// Measures large networks. Two of them don't fit on a small machine, so the versions run one after the other.
+// Measures large networks. A small machine can't run two of them at once, so compared versions run one after the other.
 
 import { type Network, type NetworkPlan, readMetrics, withNetworks } from './network.ts'
 import type { Version } from './node-process.ts'
@@ -22,7 +22,7 @@ interface NetworkSize {
 }
 
 interface ColdStartPlan extends NetworkSize {
-  /** Rounds that start earlier than this after the launch are not measured. */
+  /** How long the network may settle after its launch. Rounds that start during this time are not measured. */
   readonly settleSeconds: number
   readonly rounds: number
 }
@@ -92,10 +92,10 @@ export async function measureNodeCost(workbench: Workbench, size: NetworkSize): 
   for (const version of workbench.versions) results.push(await runConnected(workbench, version, size))
 
   const rounds = PHASE_MS / (size.intervalSeconds * 1_000)
-  const perHour = (key: keyof Usage, divisor: number): number[] =>
-    results.map(({ idle }) => (idle[key] * HOUR_MS) / PHASE_MS / divisor)
-  const perRound = (key: keyof Usage, divisor = 1): number[] =>
-    results.map(({ idle, busy }) => (busy[key] - idle[key]) / rounds / divisor)
+  const computeUsagePerIdleHour = (key: keyof Usage, unitSize: number): number[] =>
+    results.map(({ idle }) => (idle[key] * HOUR_MS) / PHASE_MS / unitSize)
+  const computeExtraUsagePerRound = (key: keyof Usage, unitSize = 1): number[] =>
+    results.map(({ idle, busy }) => (busy[key] - idle[key]) / rounds / unitSize)
   return [
     {
       name: 'CPU time per node and round',
@@ -103,11 +103,11 @@ export async function measureNodeCost(workbench: Workbench, size: NetworkSize): 
       values: results.map(({ busy }) => busy.cpuMs / rounds),
       note: `including idle time, with rounds of ${size.intervalSeconds} s`,
     },
-    { name: 'CPU time that a round adds', unit: 'CPU ms', values: perRound('cpuMs') },
-    { name: 'CPU time per idle hour', unit: 'CPU s', values: perHour('cpuMs', 1_000) },
-    { name: 'traffic sent per round', unit: 'kB', values: perRound('sentBytes', 1_000) },
-    { name: 'traffic sent per idle hour', unit: 'MB', values: perHour('sentBytes', 1_000_000) },
-    { name: 'price messages validated per round', unit: '', values: perRound('priceMessages') },
+    { name: 'CPU time that a round adds', unit: 'CPU ms', values: computeExtraUsagePerRound('cpuMs') },
+    { name: 'CPU time per idle hour', unit: 'CPU s', values: computeUsagePerIdleHour('cpuMs', 1_000) },
+    { name: 'traffic sent per round', unit: 'kB', values: computeExtraUsagePerRound('sentBytes', 1_000) },
+    { name: 'traffic sent per idle hour', unit: 'MB', values: computeUsagePerIdleHour('sentBytes', 1_000_000) },
+    { name: 'price messages validated per round', unit: '', values: computeExtraUsagePerRound('priceMessages') },
     {
       name: 'table data per round',
       unit: 'kB',
@@ -168,8 +168,8 @@ async function measurePhase(workbench: Workbench, network: Network, fromMs: numb
     const cpuMs = readAverageCpuMs(network)
     const bytes = await readSocketCounters(network, 'bytes_sent')
     // Only one node's metrics are read, because serving them costs CPU time too.
-    const readMetric = await readMetrics(network.httpUrls.slice(0, 1))
-    return { cpuMs, bytes, messages: readMetric('gp_messages_received_total', 'topic="prices"') }
+    const sumMetric = await readMetrics(network.httpUrls.slice(0, 1))
+    return { cpuMs, bytes, messages: sumMetric('gp_messages_received_total', 'topic="prices"') }
   }
   const before = await readCounters(fromMs)
   const after = await readCounters(fromMs + PHASE_MS)

@@ -10,7 +10,7 @@ import type { Workbench } from './workbench.ts'
 
 const PAYMENTS = 10_000
 const DAYS = 360
-/** The best of these runs is reported. */
+/** Each version runs the command this many times, and its lowest usage is reported. */
 const RUNS = 4
 
 type Cell = string | number | Date
@@ -90,7 +90,7 @@ async function runValueCommand(version: Version, file: string, nodeUrl: string):
   const recordPeakMemory = `import { writeFileSync } from 'node:fs'
 process.on('exit', () => writeFileSync(${JSON.stringify(memoryFile)}, String(process.resourceUsage().maxRSS)))`
 
-  // Only the script is used, because commands run without the V8 flags that nodes have.
+  // `version.command` is the V8 flags for nodes, followed by the script. Users run `value` without those flags, so drop them.
   const script = version.command.at(-1) ?? ''
   const signers = testSigners(4).map(({ address }) => address)
   const cpuMs = await runNodeJs(version, [

@@ -7,8 +7,8 @@ import { type SocketCounters, countIncrease, readSocketCounters } from './socket
 import { type Workbench, query } from './workbench.ts'
 
 /**
- * Whether each phase has prices. The pattern repeats. It gives both kinds of phase an equal share of the periodic work (connection
- * checks every 10 s, and statuses every 15 s), and of the work that tapers off after startup.
+ * Whether each phase has prices, as a repeating pattern. This order gives the phases with and without prices equal shares of
+ * the periodic work (connection checks every 10 s, statuses every 15 s) and of the work that tapers off after startup.
  */
 const PHASE_PATTERN = [true, false, false, true, false, true, true, false]
 const PHASE_MS = 15_000
@@ -49,7 +49,7 @@ interface PriceCost {
   readonly prices: number
   readonly fullySignedPrices: number
   readonly medianLatencyMs: number
-  /** This and the following values are per price. */
+  /** This field and the two below are averages per price. */
   readonly cpuMs: number
   readonly sqlStatements: number
   readonly tcpSegments: number
@@ -166,7 +166,7 @@ function toMeasurements(costs: readonly PriceCost[], plan: PricesPlan): Measurem
   ]
 }
 
-/** Computes how much more the phases with prices used than the phases without, of which there are equally many. */
+/** Computes how much more the phases with prices used than those without. There are equally many phases of each kind. */
 function computeExtraUsage(phases: readonly Phase[], key: 'cpuMs' | 'tcpSegments'): number {
   const costPerSearch = estimateSearchCost(phases, key)
   let extraUsage = 0

@@ -21,7 +21,7 @@ export async function readSocketCounters(
     return new Map([['', Number.NaN]])
   }
 
-  // Each socket has one line that ends with its local and remote address, and one line of counters.
+  // For each socket, `ss` prints one line that ends with the local and remote address, followed by one line of counters.
   const socketPattern = new RegExp(`:(\\d+) +\\S+:(\\d+) *\\n.* ${counter}:(\\d+)`, 'g')
   const counters = new Map<string, number>()
   for (const [, localPort, remotePort, value] of output.matchAll(socketPattern)) {

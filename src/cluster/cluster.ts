@@ -141,7 +141,7 @@ async function checkPriceSource(
   let reason: string | undefined
   if (rpc !== undefined && sources.includes(UNISWAP.source)) {
     // Only connect, because the chain may not have confirmed the current round's price yet.
-    reason = (await openUniswapPool(rpc, clock)).fault
+    reason = (await openUniswapPool(rpc, clock)).connectionProblem
   } else {
     const priceSource = createExchangeSources({ clock, logger }, { ...settings, sources })
     const result = await fetchPrices({ priceSource, logger }, pairs.slice(0, 1), new AbortController().signal)

@@ -4,8 +4,8 @@ import type { TableContents } from './consensus/price-rows.ts'
 type ServerMarkers = Pick<TableContents, 'server' | 'removals' | 'insertions'>
 
 /**
- * Notices when the database may have lost rows that it had confirmed, by comparing the markers in consecutive responses. That
- * can happen in a failover to a standby that was behind, when a backup is restored, or when someone deletes rows.
+ * Notices when the database may have lost rows that it had confirmed. Rows are lost in a failover to a standby that was behind,
+ * when a backup is restored, or when someone deletes them. Each such event changes the {@link ServerMarkers} in the responses.
  */
 export class FailoverDetector {
   #previous: ServerMarkers | undefined

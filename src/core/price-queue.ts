@@ -65,8 +65,8 @@ export class PriceQueue {
   }
 
   /**
-   * Finds the cached observation that is nearest to `observedAtMs`, among those that are in the period and fit. If the source
-   * has one price per round, the period is ignored.
+   * Finds the cached observation that is nearest to `observedAtMs`. It must be within the period, and pass `query.fits` if that
+   * is given. If the source has one price per round, the period is ignored.
    */
   findNearest(pair: string, query: ObservationPeriod & Partial<Pick<RecheckRequest, 'fits'>>): Observation | undefined {
     const getDistanceMs = ({ observedAtMs }: Observation): number => Math.abs(observedAtMs - query.observedAtMs)
@@ -77,7 +77,7 @@ export class PriceQueue {
     return candidates.toSorted((a, b) => getDistanceMs(a) - getDistanceMs(b))[0]
   }
 
-  /** Waits until some request brings an observation that fits. Resolves with undefined after an abort or a stop. */
+  /** Waits until any response contains an observation that matches `request`. Resolves with undefined after an abort or a stop. */
   waitForMatch(pair: string, request: RecheckRequest): Promise<Observation | undefined> {
     const { signal } = request
     return new Promise((resolve) => {
@@ -149,7 +149,7 @@ export class PriceQueue {
     })
   }
 
-  /** Cancels any scheduled or running request once nobody is waiting, which allows the next one to be scheduled. */
+  /** Called when the last waiter has left. Cancels the timer and any unfinished request, so that a new request can be scheduled. */
   #resetRequest(): void {
     this.#cancelTimer?.()
     this.#currentRequest?.abort()

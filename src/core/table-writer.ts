@@ -42,17 +42,18 @@ export const BATCH_SIZE = 200
 export const STOP_TIMEOUT_MS = 3_000
 /** How often the table is polled while there is nothing to write. */
 export const POLL_INTERVAL_MS = 60_000
-/** After this time, the node with the first turn has usually written its rows, and the second turn has not come yet. */
+/** The delay of {@link TableWriter.pollSoon}. By then, the node with the first turn has usually written, and no other has yet. */
 const POLL_DELAY_MS = 400
 /** Each poll covers at least this many rounds: the current one, and the previous ones whose rows may still be written. */
 export const RECENT_ROUNDS = 3
-/** This exceeds the number of rows in the recent rounds, which every poll returns again. It takes about two megabytes. */
+/** This must exceed the number of rows that one poll returns, or they would be reported again. It takes about two megabytes. */
 const MAX_REPORTED_ROWS = 16_384
 /** While this many rows are deferred, no old rows are loaded from the disk or from peers, which limits memory use. */
 export const MAX_DEFERRED_ROWS = 2_000
 
 /**
- * Writes each row to the database when it is this node's turn, and keeps retrying while the database is unavailable.
+ * Writes each row to the database, and keeps retrying while the database is unavailable. Nodes that share a database take
+ * turns: each waits for a different delay, and writes a row only if no other node has written it by then.
  *
  * The writer also polls the table for the most recent rounds, which shows what other nodes have written. If the
  * {@link FailoverDetector} finds that the database may have lost rows, a {@link Reconciliation} searches the last two weeks.
@@ -286,7 +287,7 @@ export class TableWriter {
     }
   }
 
-  /** To limit memory use, the next day is only searched for lost rows once the queue has been worked off. */
+  /** To limit memory use, another day is searched for lost rows only when all scheduled rows have been written. */
   #shouldReconcile(): boolean {
     const hasRoom = this.#queue.scheduledCount === 0 && this.#queue.deferred.size < MAX_DEFERRED_ROWS
     return hasRoom && !this.#reconciliation.isDone
@@ -294,7 +295,7 @@ export class TableWriter {
 
   // Writing
 
-  /** Selects the next rows to write. They are all within a day of the first, so the query that precedes the write is small. */
+  /** Selects the next rows to write. They are all within a day of the first, which keeps the query in `#writeBatch` small. */
   #selectBatch(): readonly QueuedRow[] {
     // During shutdown, no row waits for its turn.
     const untilMs = this.#state === 'started' ? this.#nowMs : Number.POSITIVE_INFINITY
@@ -333,7 +334,7 @@ export class TableWriter {
     }
   }
 
-  /** A queued row can always be deferred. A row from a peer's history can only be if the writer is running and has room. */
+  /** A queued row can always be deferred. A row from a peer's history is deferred only if the writer is running and has room. */
   #canDefer(id: StatementId): boolean {
     if (this.#queue.find(id) !== undefined) return true
     return this.#state === 'started' && this.#queue.deferred.size < MAX_DEFERRED_ROWS

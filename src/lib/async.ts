@@ -108,8 +108,8 @@ export async function mapInParallel<T, Mapped>(
 const MAX_SLICE_MS = 1_000
 
 /**
- * Keeps a long task from blocking the event loop, without letting a busy event loop starve the task. If the other tasks
- * took longer than a slice, the next slice lasts as long as they did, so the task gets about half of the time.
+ * Splits a long task into time slices, so that it doesn't block the event loop. A busy event loop can't starve the task: each
+ * slice lasts as long as the other tasks ran before it, so the task gets about half of the time.
  *
  * @param nextTurn - resolves when the event loop has run other tasks
  * @param minSliceMs - how long the task runs before it yields to an idle event loop

@@ -18,7 +18,7 @@ export class MalformedMessageError extends CodedError<'malformed'> {
 
 /**
  * An encoding feature that standard protobuf libraries support and the strict decoder doesn't. The strict decoder rejects the
- * first three. Of a nested message that is split into several parts, it reads only the last part. These strings appear in logs.
+ * first three. If a nested message is split into several parts, it reads only the last part. These strings appear in logs.
  */
 export type EncodingDifference = 'groups' | 'overlong varints' | 'a bool other than 0 and 1' | 'a split nested message'
 
@@ -59,7 +59,7 @@ export interface LenientlyDecoded<T> {
   readonly differences: ReadonlySet<EncodingDifference>
 }
 
-/** This is more than fit into a status of 8 KiB. Each repeated field also has its own limit. */
+/** A status, which is limited to 8 KiB, can't contain this many nested messages. Each repeated field also has its own limit. */
 const MAX_NESTED_MESSAGES = 4_096
 const MAX_VARINT32_BYTES = 5
 

@@ -128,7 +128,7 @@ export interface ZoneOffset {
   readonly offset: number
 }
 
-/** Either a zone's name or its offsets during some period, oldest first. Stored offsets are immune to later changes of law. */
+/** Either a zone's name, or its offsets during some period, oldest first. Stored offsets stay valid if the zone's rules change. */
 export type TimeZone = string | readonly ZoneOffset[]
 
 /** Lists the offsets that a time zone has during a period, oldest first. */
@@ -192,7 +192,7 @@ export function getStartOfDay(day: string, timeZone: TimeZone): number {
   return findFirstInteger(utcMidnightMs - searchRadiusMs, utcMidnightMs + searchRadiusMs, hasDayStarted)
 }
 
-/** Uses binary search to find the first integer in (`low`, `high`] that satisfies a predicate, which must stay true after it. */
+/** Finds the first integer in (`low`, `high`] that satisfies a predicate, by binary search. All larger ones must satisfy it too. */
 function findFirstInteger(low: number, high: number, predicate: (value: number) => boolean): number {
   if (high - low <= 1) return high
   const middle = Math.floor((low + high) / 2)

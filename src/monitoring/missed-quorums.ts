@@ -9,7 +9,7 @@ import { REFUSAL_DESCRIPTIONS, formatAbsences, describeRefusal } from './refusal
 
 const GENERAL_ADVICE = 'check that enough nodes are running and observe the same price'
 
-/** A statement that expired without a quorum, and not because it was left out of a round that has a price. */
+/** A statement that expired without a quorum. This excludes proposals that the range check left out for a harmless reason. */
 export interface MissedQuorum extends Pick<StatementSnapshot, 'statement' | 'signatures' | 'refusals'> {
   readonly id: StatementId
 }
@@ -99,7 +99,7 @@ function findSilentSigners(missed: readonly MissedQuorum[], signers: readonly Ad
   })
 }
 
-/** A connection problem comes first, because it explains more than refusals do. It includes its own advice. */
+/** Lists a connection problem first, because it is the likelier cause. Its message includes advice, so none is added. */
 function formatCauses(absences: string, { connectionProblem }: MissedQuorumContext): string {
   const causes = connectionProblem === undefined ? [absences, GENERAL_ADVICE] : [connectionProblem, absences]
   return causes.filter((cause) => cause !== '').join('; ')

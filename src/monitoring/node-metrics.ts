@@ -178,7 +178,7 @@ function recordFinalSignatures(snapshot: StatementSnapshot, { counters, constant
   const hasQuorum = signatures.size >= constants.at(statement.round).minimumSigners
   for (const signer of constants.signers.getSignersAt(statement.round)) {
     if (signatures.has(signer)) continue
-    // Older nodes without the range check can give a quorum to a proposal that this signer was right to leave out.
+    // Older nodes have no range check, so they can give a quorum to a proposal that this signer correctly refused.
     const refusal = refusals.get(signer)?.refusal
     const isExcused = hasQuorum && refusal !== undefined && isEdgeRefusal(refusal, statement, constants)
     if (!isExcused) counters.add('gp_signatures_missing_total', { signer })
@@ -215,7 +215,7 @@ function createLastEventGauge({ gauges, clock, constants }: MetricsOptions, name
   return recordEvent
 }
 
-/** Starts all known series at 0. Prometheus's `increase()` would miss the first event of a series that appears only with it. */
+/** Starts all known series at 0. If a series first appeared with the value 1, Prometheus's `increase()` would miss that event. */
 function initializeCounters(counters: Counters, pairs: readonly string[], signers: readonly string[]): void {
   const initialize = (name: string, label: string, values: readonly string[]): void => {
     for (const value of values) counters.add(name, { [label]: value }, 0)

@@ -32,7 +32,7 @@ export interface OverduePricesOptions {
 }
 
 export interface RefreshOptions {
-  /** Allows skipping the query, if there is no reason to doubt the rows that the writer has confirmed. */
+  /** Allows relying on the rows that the writer has confirmed instead of querying the table, unless they are in doubt. */
   readonly mayUseConfirmations?: boolean
 }
 
@@ -60,7 +60,7 @@ export class OverduePrices {
   #nextReadAtMs: number
   /** On the monotonic clock. */
   #nextRefreshAtMs = Number.POSITIVE_INFINITY
-  /** Whether the table has gained a row since the last query whose pair and time this node doesn't know. */
+  /** Whether another node has written a row since the last query, and this node doesn't know that row's pair and time. */
   #hasUnknownRows = false
   /** Set when a query finds a price overdue although the writer had confirmed a newer row. Cleared when the problem ends. */
   #areConfirmationsWrong = false

@@ -33,7 +33,7 @@ export function measureProcess(registry: Registry): void {
     registry.removeSingleMetric(name)
 
     const config: GaugeConfiguration<string> = { name, help, registers: [registry] }
-    // The registry reads the first gauge first, so that is when all of them are updated.
+    // The registry reads gauges in the order of registration, so the first gauge's `collect` updates all of them.
     if (gauges.length === 0) config.collect = updateAllGauges
     gauges.push(new Gauge(config))
   }

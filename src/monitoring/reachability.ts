@@ -120,8 +120,9 @@ function explainUnconnectedSigners(connectivity: Connectivity, options: Reachabi
   const unconnectedSigners = unconnected.map(({ signer }) => signer)
   let cause = describeSigners(constants, unconnectedSigners, 'known but not connected')
   const areOfflineSignersNeeded = reached.length + unconnected.length < required
-  if (areOfflineSignersNeeded && offline.length > 0)
+  if (areOfflineSignersNeeded && offline.length > 0) {
     cause += `, and ${describeSigners(constants, offline, 'not online')}`
+  }
 
   const unconnectedPeers = unconnected.map(({ status }) => status.peerId)
   const excludedPeers = unconnectedPeers.filter((peerId) => allowedPeers.length > 0 && !allowedPeers.includes(peerId))

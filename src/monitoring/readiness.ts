@@ -18,7 +18,7 @@ type LocalProblemCode = 'price' | 'clock' | 'disk' | 'signer' | 'shared-key' | '
 /** A reason why a node can't do its work right now. */
 export interface ReadinessProblem {
   readonly code: PeerProblemCode | LocalProblemCode
-  /** Distinguishes problems that have the same code. The reason can't, because it contains measurements that keep changing. */
+  /** Distinguishes problems with the same code. `reason` can't be used for that, because it contains changing measurements. */
   readonly about?: string | number
   readonly reason: string
 }
@@ -91,8 +91,9 @@ function listLocalProblems(options: ReadinessOptions, startedAtMs: number): read
   addIfPresent('disk', getDiskProblem())
 
   const signingProblem = getSigningProblem()
-  if (signingProblem)
+  if (signingProblem) {
     problems.push({ code: 'signer', reason: `this node cannot sign: the remote signer ${signingProblem}` })
+  }
   addIfPresent('shared-key', node.signer.getProblem())
 
   const tableProblem = node.writer.getProblem()

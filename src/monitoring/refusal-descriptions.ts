@@ -18,8 +18,9 @@ export const REFUSAL_DESCRIPTIONS: Readonly<Record<RefusalReason, string>> = {
 }
 
 /**
- * Whether a signer refused a price only because it is at the edge of the round's proposals. There is no separate refusal reason
- * for that, because older releases wouldn't know it. It shows as a `deviation` whose local price is within the allowed deviation.
+ * Whether a signer refused a price only because it is among the highest or lowest of the round's proposals. Such a refusal has
+ * the reason `deviation`, because older releases wouldn't understand a new reason. It can be recognized by its `ownPrice`,
+ * which is within the allowed deviation.
  */
 export function isEdgeRefusal({ ownPrice }: Refusal, statement: PriceStatement, constants: ConstantsByRound): boolean {
   const { maxDeviation } = constants.at(statement.round)

@@ -4,7 +4,7 @@ import type { Attestation, Round, StatementId } from '../protocol/statement.ts'
 
 /** A signer is reported after at least this many rounds without its signature. */
 export const MIN_MISSED_ROUNDS = 5
-/** A signer is reported only if the probability that a working signer is left out so often by chance is below this. */
+/** A signer is reported only if a working signer would miss as many statements by chance with less than this probability. */
 const MAX_FALSE_ALARM_PROBABILITY = 1e-6
 
 /** A run of statements for one pair that reached a quorum without a signer's signature. */
@@ -27,10 +27,9 @@ export interface MissedPair {
 /**
  * Finds signers that are online, but whose signatures appear on none of the statements that reach a quorum.
  *
- * One signature on any such statement shows that a signer works. A missing signature shows much less: a volatile round may
- * have a single row with just a quorum, and signers take turns in a network that has more of them than fit in a row. So the
- * fewer rows there are, and the fewer signers each row has, the longer it takes until a signer is reported. Rounds without a
- * quorum, and proposals that don't reach one, count against nobody.
+ * One signature on any such statement shows that a signer works, but a missing signature shows little. A volatile round may
+ * have a single row with just a quorum, and in a large network not all signers fit in a row. So the fewer rows there are, and
+ * the fewer signers each row has, the longer it takes until a signer is reported. Statements without a quorum are ignored.
  */
 export class SignerActivity {
   /** Each online signer's current streaks, by pair. */

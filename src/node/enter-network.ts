@@ -26,7 +26,7 @@ import { Shutdown } from './shutdown.ts'
 export interface NodeKey {
   readonly key: TypedDataSigner
   /** The path of the keystore, if it is in the data directory. A keystore that the operator specified is never modified. */
-  readonly ownKeystore?: string | undefined
+  readonly managedKeystore?: string | undefined
 }
 
 /** The context of a node that knows its network. Its `config` reflects the invitation and the signed network versions. */
@@ -49,17 +49,17 @@ interface EnterOptions extends Partial<NodeKey> {
  */
 export async function enterNetwork(context: NodeContext, options: EnterOptions = {}): Promise<EnteredContext> {
   const { config, curve, clock, shutdown } = context
-  const { key, ownKeystore, entry } = options
+  const { key, managedKeystore, entry } = options
   const hasKey = key !== undefined
 
   const saved = await findNetwork({ config, curve, localSigner: key?.address, entry })
   if (saved === undefined) {
-    if (ownKeystore !== undefined) requireNoNetwork(ownKeystore)
+    if (managedKeystore !== undefined) requireNoNetwork(managedKeystore)
     if (hasKey) await openControlSocket(context, config.constants.network, undefined)
     return { ...context, constants: createFixedConstants(config.constants), ledger: undefined, versions: () => [] }
   }
-  if (ownKeystore !== undefined && entry?.createsNetwork === true) {
-    requireNewNetwork(ownKeystore, saved.network, config.dataDir)
+  if (managedKeystore !== undefined && entry?.createsNetwork === true) {
+    requireNewNetwork(managedKeystore, saved.network, config.dataDir)
   }
 
   const membersContext = { ...context, logger: context.logger.child('members') }
@@ -68,7 +68,7 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
 
   // A bootstrap node that already knows its network doesn't need to write to its directory.
   const mustSave = isAwaitingFirstVersion(saved) || (hasKey && !isStaticallyConfigured(saved))
-  if (mustSave) await saveNetwork(membersContext, saved, ownKeystore)
+  if (mustSave) await saveNetwork(membersContext, saved, managedKeystore)
 
   if (hasKey) await openControlSocket(context, saved.network, ledger)
   // The ledger must stop before the control socket, whose requests may be waiting for it.
@@ -99,14 +99,14 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
 
 function createLedger(context: NodeContext, saved: SavedNetwork, options: EnterOptions): NetworkLedger {
   const { config } = context
-  const { key, ownKeystore, entry } = options
+  const { key, managedKeystore, entry } = options
   return new NetworkLedger(
     {
       ...context,
       key,
       async save(network) {
         try {
-          await saveNetwork(context, network, ownKeystore)
+          await saveNetwork(context, network, managedKeystore)
         } catch (error) {
           if (error instanceof ConfigError) context.onFatal(error)
           throw error

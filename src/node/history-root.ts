@@ -42,7 +42,7 @@ export function createHistoryRoot(
   let nextReadAtMs = Number.NEGATIVE_INFINITY
 
   function updateRoot(days: readonly UtcDayHash[]): void {
-    // The root is needed for every incoming status. Unchanged days come as the same array, so we can skip the hashing.
+    // The root is needed for every incoming status. If no day has changed, we get the same array again and can skip hashing.
     const root = days === cached?.days ? cached.root : computeHistoryRoot(days)
     cached = { days, root, confirmedAtMs: clock.now().monoMs }
   }

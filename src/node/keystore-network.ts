@@ -3,9 +3,11 @@
 
 import { existsSync } from 'node:fs'
 import { lstat } from 'node:fs/promises'
+import * as v from 'valibot'
 import { ConfigError } from '../config/problem.ts'
 import { getNetworkFilePath } from '../config/network-file.ts'
 import { readTextFile, writeFileAtomically } from '../lib/files.ts'
+import type { JsonObject } from '../lib/json.ts'
 import type { Logger } from '../lib/logger.ts'
 import { type SavedNetwork, forgetInvitation } from '../members/saved-network.ts'
 import { toChecksumAddress } from '../protocol/address.ts'
@@ -14,16 +16,17 @@ import { type TrustRoot, validateChain } from '../protocol/members/version-chain
 /** Our field in the keystore. Other programs ignore it, just as they ignore the `x-ethers` field that ethers adds. */
 const NETWORK_FIELD = 'x-gossip-price'
 
-type Keystore = Readonly<Record<string, unknown>> & { readonly [NETWORK_FIELD]?: KeyNetwork }
-
 type SignedTrustRoot = Exclude<TrustRoot, { readonly kind: 'configured' }>
 
 /** The network that a key belongs to. */
-interface KeyNetwork {
-  readonly network: string
-  /** Distinguishes networks that have the same name. It is missing in older keystores and in statically configured networks. */
-  readonly root?: SignedTrustRoot | undefined
-}
+const KeyNetworkSchema = v.object({
+  network: v.string(),
+  // The root distinguishes networks with the same name. It is missing in older keystores and in statically configured networks.
+  // Any value is accepted, because a malformed root must not make the key look as if it belonged to no network.
+  root: v.optional(v.custom<SignedTrustRoot>(() => true)),
+})
+
+type KeyNetwork = v.InferOutput<typeof KeyNetworkSchema>
 
 /**
  * Call this before signing in an open network.
@@ -86,7 +89,7 @@ export async function saveNetworkInKeystore(
     if (isUpToDate) return
 
     const keyNetwork: KeyNetwork = root.kind === 'configured' ? { network } : { network, root }
-    const updated: Keystore = { ...readKeystore(keystore), [NETWORK_FIELD]: keyNetwork }
+    const updated = { ...readKeystore(keystore), [NETWORK_FIELD]: keyNetwork }
     // A symbolic link points to a file that someone else manages, so leave it alone.
     const stats = await lstat(keystore)
     if (!stats.isSymbolicLink()) await writeFileAtomically(keystore, `${JSON.stringify(updated)}\n`, { mode: 0o600 })
@@ -116,9 +119,9 @@ function describeKeyNetwork({ network, root }: KeyNetwork): string {
 
 function readKeyNetwork(keystore: string): KeyNetwork | undefined {
   const recorded = readKeystore(keystore)[NETWORK_FIELD]
-  return typeof recorded?.network === 'string' ? recorded : undefined
+  return v.is(KeyNetworkSchema, recorded) ? recorded : undefined
 }
 
-function readKeystore(file: string): Keystore {
+function readKeystore(file: string): JsonObject {
   return JSON.parse(readTextFile(file))
 }

@@ -30,7 +30,7 @@ export interface Libp2pNetwork extends PeerNetwork {
   readonly addresses: readonly string[]
   readonly peerList: PeerList
   readonly syncStreams: RequestStreams
-  /** The connection for the network ledger. It reports no signers as online, so callers that know better override that. */
+  /** The connection for the network ledger. Its `getOnlineSigners` returns nobody, so a gossip node replaces that method. */
   readonly members: LedgerConnection
   /** The streams for requests about signed days. */
   readonly dayStreams: RequestStreams

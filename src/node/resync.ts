@@ -15,7 +15,7 @@ import { openTable } from './table.ts'
 
 const SHUTDOWN_LIMITS = { allMs: 9_000, stepMs: 4_000 }
 const FIRST_PEER_TIMEOUT_MS = 30_000
-/** After all connected peers are done, wait this long in case more of them connect. */
+/** After syncing with all connected peers, wait this long in case more peers connect. */
 const MORE_PEERS_TIMEOUT_MS = 3_000
 const PEER_POLL_INTERVAL_MS = 250
 /** The pause before retrying a peer whose session was interrupted. */

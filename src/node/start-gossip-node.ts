@@ -42,20 +42,21 @@ export async function startGossipNode(
   const logger = initialContext.logger.child('node')
   const { rpc, dataDir: directory } = initialContext.config
 
-  const { pool, fault: rpcWarning } = await openUniswapPool(rpc, clock, logger)
-  if (rpcWarning !== undefined) logger.warn(rpcWarning)
+  const { pool, connectionProblem } = await openUniswapPool(rpc, clock, logger)
+  if (connectionProblem !== undefined) logger.warn(connectionProblem)
 
   // Open the disk and the key, and find out which network they belong to.
   const disk = new NodeDisk({ clock, logger }, { directory })
   shutdown.add('disk', () => disk.close())
-  const { key, isNew, ownKeystore } = await openKey(withChildLogger(initialContext, 'keys'))
+  const { key, isNew, managedKeystore } = await openKey(withChildLogger(initialContext, 'keys'))
   // A new key's history must be created right away. Otherwise it would count as incomplete, and the node would wait to sign.
   disk.openSigningHistory(key.address, { isNew })
-  const context = await enterNetwork(initialContext, { key, ownKeystore, entry })
+  const context = await enterNetwork(initialContext, { key, managedKeystore, entry })
   const { config, constants, ledger, versions } = context
   const common = { ...context, logger }
 
-  // Entering the network can take long, and the key may have signed elsewhere meanwhile, so an incomplete history restarts now.
+  // Entering the network can take a long time, during which the key may have signed elsewhere. Reopening an incomplete history
+  // makes it start from now.
   const signingHistory = disk.openSigningHistory(key.address, { isNew: false })
   const isFirstStart = isNew || disk.quorums.load(constants.network).length === 0
   if (isFirstStart) logFirstStart(common, { directory, isNewKey: isNew })
@@ -161,7 +162,7 @@ async function openKey(context: NodeContext): Promise<NodeKey & { readonly isNew
   }
 
   const { isNew, file, ...key } = await loadSigningKey(source, logger)
-  return { key: createLocalSigner(curve, key), isNew, ownKeystore: source.kind === 'data-dir' ? file : undefined }
+  return { key: createLocalSigner(curve, key), isNew, managedKeystore: source.kind === 'data-dir' ? file : undefined }
 }
 
 /** Maps each online signer to the multiaddrs of its peer. The list is empty if this node isn't connected to that peer. */

@@ -38,8 +38,8 @@ export interface StopRequest {
 /**
  * Whether this process is attached to a terminal, and should therefore stop when the terminal closes.
  *
- * `nohup` ignores SIGHUP, but we can't detect that, because Node.js resets signal handlers at startup. What we can detect is
- * that it redirects stdout and stderr, and on Linux also stdin.
+ * A process under `nohup` must survive SIGHUP. We can't see that `nohup` ignores the signal, because Node.js resets signal
+ * handlers at startup. But we can see that it redirects stdout and stderr, and on Linux also stdin.
  */
 function hasTerminal(): boolean {
   return isatty(1) || isatty(2) || (process.platform === 'linux' && isatty(0))

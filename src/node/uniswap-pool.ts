@@ -12,7 +12,7 @@ interface OpenedPool {
   /** Undefined if GP_RPC is not set. */
   readonly pool?: PoolReader
   /** Why the test request failed. The pool is returned anyway, because the endpoint may recover. */
-  readonly fault?: string
+  readonly connectionProblem?: string
 }
 
 /**
@@ -30,7 +30,7 @@ export async function openUniswapPool(rpc: Config['rpc'], clock: Clock, logger?:
     return { pool }
   } catch (error) {
     const isWrongChain = error instanceof ChainError && error.code === 'wrong-chain'
-    if (!isWrongChain) return { pool, fault: getErrorMessage(error) }
+    if (!isWrongChain) return { pool, connectionProblem: getErrorMessage(error) }
     throw new ConfigError([{ variable: 'GP_RPC', place: error.message, expected: 'another URL in GP_RPC' }])
   }
 }
@@ -46,9 +46,11 @@ export function assertRpcConfigured(logger: Logger, { constants, rpc, priceUrl, 
   if (rpc !== undefined && priceUrl !== undefined) logger.warn('GP_PRICEURL has no effect, since GP_RPC is set')
   if (rpc !== undefined || priceUrl !== undefined) return
 
-  // A founding member must keep running even without prices, because the others are waiting for its signature.
-  const isFoundingMember = join !== undefined && 'founder' in join.reveal().pin
-  if (isFoundingMember) return
+  // While a network is being created, its invitations identify the founder instead of a version. A node that joins with such
+  // an invitation must keep running even without prices, because the other members are waiting for its signature.
+  const invitation = join?.reveal()
+  const isFirstMember = invitation?.pin.kind === 'founder'
+  if (isFirstMember) return
 
   const expected = `the URL of an Ethereum RPC endpoint, since the network's source is ${UNISWAP.source}`
   throw new ConfigError([{ variable: 'GP_RPC', expected }])

@@ -22,7 +22,7 @@ export interface WaitForPeersOptions {
  * Waits after startup until a node is connected well enough to propose: to a quorum, and to two thirds of the other signers.
  *
  * When a large network starts all at once, its first rounds would otherwise run over a sparse mesh, where every message
- * is forwarded many times. That load would delay the very connections that end it.
+ * is forwarded many times. That load would in turn slow down the new connections that the mesh needs.
  *
  * @throws the signal's reason when it aborts
  */

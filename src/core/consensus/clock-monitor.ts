@@ -105,8 +105,8 @@ export class ClockMonitor {
     const atMostMs = computeMedianWithLocalClock(ranges.map((range) => range.atMostMs))
     if (atMostMs < WARNING_THRESHOLD_MS) return { ms: atMostMs, signers }
 
-    // No overload delays statuses this long, and waiting is costly: a signer that has proposed for a round far in the
-    // future refuses the current rounds after its clock is corrected.
+    // An offset this large can't be network delay, so report it without waiting for more samples. Waiting is risky: once
+    // a signer has proposed for a round far in the future, it refuses the current rounds after its clock is corrected.
     if (atMostMs > MAX_PLAUSIBLE_OFFSET_MS) return { ms: atMostMs, signers }
 
     const atLeastMs = computeMedianWithLocalClock(ranges.map((range) => range.atLeastMs))
@@ -116,7 +116,7 @@ export class ClockMonitor {
   /** Returns how far the other signers' clocks are ahead. Statuses, metrics and the API all report the offset this way. */
   getOthersAheadMs(): number | undefined {
     const offset = this.getOffset()
-    // Unlike a unary minus, the subtraction never results in -0.
+    // `-offset.ms` would turn 0 into -0.
     return offset && 0 - offset.ms
   }
 
@@ -140,13 +140,15 @@ export class ClockMonitor {
       .filter((signerClock) => this.#isFresh(signerClock, now))
       .map(({ samples }) => samples.estimateOffset(now.wallMs - now.monoMs))
 
-    // If the signers with similar clocks make up a quorum together with this node, outliers are no reason to doubt it.
+    // Ignore the signers whose clocks are far off, provided that the remaining signers and this node make up a quorum.
     const plausible = ranges.filter(({ atMostMs }) => Math.abs(atMostMs) <= MAX_PLAUSIBLE_OFFSET_MS)
     const selected = plausible.length >= Math.max(1, minimumSigners - 1) ? plausible : ranges
 
-    // Require a quorum of other signers, but not so many that dishonest ones could disable the check by staying silent.
+    // Require samples from a quorum of other signers. Cap that at two thirds of them, so that dishonest signers can't
+    // disable the check by staying silent.
     const otherSigners = constants.signers.getSizeAt(round) - 1
-    const required = Math.min(minimumSigners, otherSigners - Math.floor(otherSigners / 3))
+    const twoThirdsOfOthers = otherSigners - Math.floor(otherSigners / 3)
+    const required = Math.min(minimumSigners, twoThirdsOfOthers)
     return selected.length >= Math.max(MIN_COMPARED_SIGNERS, required) ? selected : undefined
   }
 
@@ -187,14 +189,19 @@ export class ClockMonitor {
     this.#components.logger.info(message, { clockOffsetMs: Math.round(0 - offset.ms) })
   }
 
-  #wouldBeRefused({ ms }: ClockOffset, observedAtMs: number): boolean {
-    return getCoSignWindowState(observedAtMs, this.#components.clock.now().wallMs - ms) !== 'open'
+  #wouldBeRefused({ ms: offsetMs }: ClockOffset, observedAtMs: number): boolean {
+    const othersWallMs = this.#components.clock.now().wallMs - offsetMs
+    return getCoSignWindowState(observedAtMs, othersWallMs) !== 'open'
   }
 }
 
-/** The local clock, with offset 0, breaks a tie, so it takes more than half of the other signers to contradict it. */
+/**
+ * Computes the median offset. If the number of offsets is even, the local clock (offset 0) is added to break the tie. The
+ * local clock is therefore considered wrong only if more than half of the other signers disagree with it.
+ */
 function computeMedianWithLocalClock(offsets: readonly number[]): number {
-  const sorted = (offsets.length % 2 === 0 ? [...offsets, 0] : offsets).toSorted((a, b) => a - b)
+  const oddCountOffsets = offsets.length % 2 === 0 ? [...offsets, 0] : offsets
+  const sorted = oddCountOffsets.toSorted((a, b) => a - b)
   return sorted[(sorted.length - 1) / 2] ?? 0
 }
 

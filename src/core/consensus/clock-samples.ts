@@ -2,8 +2,8 @@ import type { Instant } from '../../lib/clock.ts'
 import { STATUS_INTERVAL_MS } from '../../protocol/status.ts'
 
 /**
- * The number of recent samples that determine the offset. More samples would ride out a longer overload, but a wrong clock
- * must show in all of them within a minute, and statuses are up to 21 s apart in the largest networks.
+ * The number of recent samples that determine the offset. More samples would tolerate a longer overload, but we want to detect
+ * a wrong clock within a minute, and statuses are up to 21 s apart in the largest networks.
  */
 const OFFSET_SAMPLES = 3
 /** The latest samples can agree by chance, so the jitter is also measured over a longer period. */
@@ -12,7 +12,7 @@ const JITTER_SAMPLES = 8
 const SAMPLE_SPACING_MS = STATUS_INTERVAL_MS / 2
 /** The delay of statuses varies by this much on a healthy network. */
 const NORMAL_JITTER_MS = 200
-/** Even the fastest of a few statuses may be delayed. We assume a delay of up to this many times the excess jitter. */
+/** Even the fastest of a few statuses may be delayed. We assume up to this much delay per millisecond of abnormal jitter. */
 const DELAY_PER_JITTER = 10
 /** A status counts as punctual if its timestamp is this close to the local wall clock when it arrives. */
 const PUNCTUAL_MS = 1_000
@@ -52,7 +52,7 @@ export class ClockSamples {
     if (latest === undefined || receivedAtMs - latest.receivedAtMs >= SAMPLE_SPACING_MS) {
       this.#samples = [...this.#samples, { receivedAtMs, wallMinusMonoMs, wasPunctual }].slice(-JITTER_SAMPLES)
     } else if (wallMinusMonoMs > latest.wallMinusMonoMs) {
-      // This status belongs to the latest sample, and was delayed less than the others in it.
+      // This status is merged into the latest sample. It was delayed less than that sample's reading, so it replaces it.
       this.#samples = [...this.#samples.slice(0, -1), { ...latest, wallMinusMonoMs, wasPunctual }]
     }
   }

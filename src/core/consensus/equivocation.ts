@@ -17,7 +17,10 @@ export interface SignedStatement {
   readonly signature: Signature
 }
 
-/** Proof that one signer signed two different statements for the same slot, which an honest signer never does. */
+/**
+ * Proof that one signer signed two different statements for the same slot (the same proposer, pair and round). An honest
+ * signer never does that.
+ */
 export interface Equivocation {
   readonly signer: Address
   readonly slot: Slot
@@ -42,13 +45,13 @@ export function isByProposer({ signer, slot }: Equivocation): boolean {
   return signer === slot.proposer
 }
 
-export type EquivocationFault = 'same-statement' | 'other-slot' | 'wrong-id' | 'bad-signature' | 'other-signer'
+export type InvalidEquivocationCode = 'same-statement' | 'other-slot' | 'wrong-id' | 'bad-signature' | 'other-signer'
 
 /** Checks that the accused signer really signed two different statements for the slot. */
 export function validateEquivocation(
   curve: Secp256k1,
   { signer, slot, statements }: Equivocation,
-): Err<EquivocationFault> | undefined {
+): Err<InvalidEquivocationCode> | undefined {
   for (const { id, statement, signature } of statements) {
     if (getSlotKey(statement) !== getSlotKey(slot)) return { error: 'other-slot' }
     if (computeStatementId(statement) !== id) return { error: 'wrong-id' }

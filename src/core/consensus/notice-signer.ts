@@ -4,8 +4,8 @@ import type { NodeStatus, SignedStatus } from '../../protocol/status.ts'
 import { getRefusalDataToSign, getStatusDataToSign } from '../../protocol/typed-data.ts'
 
 /**
- * Signs notices, which are status messages and refusals. It computes every digest itself, so it can't be misused to sign a
- * price statement behind the back of the `Signer`.
+ * Signs notices, which are status messages and refusals. It computes every digest itself, so a caller can't use it to sign a
+ * price statement and bypass the checks in `Signer`.
  */
 export class NoticeSigner {
   readonly #key: TypedDataSigner

@@ -11,7 +11,7 @@ export type Objection = { readonly message: string } & (
       readonly code: 'deviation'
       /** The price that this node observed. The name matches the field of a refusal. */
       readonly ownPrice: Price
-      /** Set if the statement is merely at the edge of a round that has a price, which is no cause for a warning. */
+      /** Set if the price is merely one of the highest or lowest in a round that has a quorum. That needs no warning. */
       readonly isRoutine?: boolean
     }
   | { readonly code: 'slot-signed'; readonly signedInstead: StatementId }

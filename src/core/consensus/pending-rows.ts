@@ -11,7 +11,7 @@ import type { PriceRow, WriteOutcome } from './price-rows.ts'
 export const ROW_RETENTION_MS = 14 * DAY_MS
 /** Additional signatures for a stored row are collected this long before they are saved, unless they are published first. */
 export const STORE_DELAY_MS = 500
-/** Written rows are collected this long before they are saved. There are thousands when a node first reads the table. */
+/** Confirmations from the database are batched for this long, because thousands arrive when a node first reads the table. */
 export const RELEASE_DELAY_MS = 1_000
 /** A failed disk write is retried after this time, or earlier if there is another change. */
 export const RETRY_MS = 5_000
@@ -200,7 +200,7 @@ export class PendingRows {
 
   #onWriteFailure(error: unknown): void {
     this.#components.counters.add('gp_outbox_failures_total')
-    // Rows that have reached the database in the meantime are safe, and memory is limited.
+    // To limit memory use, stop trying to store the rows that have reached the database in the meantime. They are safe there.
     for (const id of this.#toRelease.keys()) this.#toKeep.delete(id)
     if (this.#toKeep.size > 0) this.#logFailure(error)
     this.#writeTask.runWithin(RETRY_MS)

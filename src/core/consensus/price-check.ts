@@ -42,7 +42,7 @@ export interface LocalObservations {
     pair: string,
     options: ObservationPeriod & { readonly untilMs: number },
   ): Promise<Observation | { readonly reason: string }>
-  /** Returns an observation in the period that fits. It keeps fetching prices until one fits or the signal aborts. */
+  /** Returns an observation in the period for which `fits` is true. It fetches prices until there is one or the signal aborts. */
   recheck(pair: string, options: RecheckRequest): Promise<Observation | undefined>
 }
 
@@ -119,8 +119,9 @@ async function waitForRangeVerdict(
 }
 
 /**
- * Waits until the round has started according to the local clock or an honest proposer's clock. Otherwise a signer could run
- * down the others' wait for supporting proposals by proposing before the round, when no honest proposal can exist yet.
+ * Waits until the round has started according to the local clock or an honest proposer's clock. The timeout for supporting
+ * proposals must not start before that. Otherwise a dishonest signer could propose early, so that the timeout would expire
+ * before any honest proposal could exist.
  */
 async function waitForRoundStart(
   { changes, clock }: PriceCheckComponents,

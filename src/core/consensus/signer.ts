@@ -62,7 +62,8 @@ interface QueuedWrite {
 }
 
 /**
- * Signs price statements, and guarantees that the key never signs two different statements for the same slot.
+ * Signs price statements, and guarantees that the key never signs two different statements for the same slot (the same
+ * proposer, pair and round).
  *
  * A signature is returned only after it is on disk together with its statement. With a remote signer, the statement is also
  * written to disk before the request is sent. Concurrent requests share one disk write.
@@ -79,7 +80,7 @@ export class Signer {
   readonly #key: TypedDataSigner
   readonly #intervalMs: number
   readonly #startedAt: Instant
-  /** Whether this process created the history for an existing key, so that `completeFromMs` is based on our own clock. */
+  /** Whether this process created the history for an existing key. If so, `completeFromMs` came from this process's clock. */
   readonly #isHistoryNew: boolean
   /** Rounds that start before this wall-clock time are not signed, because the key was recently used elsewhere. */
   #pausedUntilMs = 0
@@ -103,7 +104,8 @@ export class Signer {
     this.#intervalMs = intervalMs
     this.#startedAt = clock.now()
 
-    // A new history counts as complete from MAX_CLOCK_SKEW_MS after its creation. The extra millisecond allows for rounding.
+    // A new history is complete from MAX_CLOCK_SKEW_MS after its creation, so a time this near means that it was just
+    // created. The extra millisecond allows for rounding.
     const completeInMs = history.completeFromMs - this.#startedAt.wallMs
     this.#isHistoryNew = completeInMs > 0 && completeInMs < MAX_CLOCK_SKEW_MS + 1
   }
@@ -304,7 +306,7 @@ export class Signer {
     return recorded.find((attestation) => attestation.id === id)?.signatures.get(this.address)
   }
 
-  /** Returns how much longer a signature is of any use. A proposal becomes useless sooner, once it is too old to co-sign. */
+  /** Returns how much longer a signature would be useful. For this node's own proposal, that ends when others can't co-sign it. */
   #getTimeLeftMs(statement: PriceStatement): number {
     const { wallMs } = this.#clock.now()
     if (statement.proposer === this.address) return getCoSignDeadlineMs(statement, this.#intervalMs) - wallMs

@@ -2,7 +2,10 @@ import type { Clock } from '../../lib/clock.ts'
 
 /** A batch ends when no statement has arrived for this long, so an offline signer delays it by no more than this. */
 export const BATCH_PAUSE_MS = 200
-/** A batch may last this long per expected signer. With up to seven signers, that adds up to less than one pause. */
+/**
+ * A batch's time limit grows by this much per expected signer. Every batch may last at least {@link BATCH_PAUSE_MS}, so this
+ * only matters with more than seven signers.
+ */
 const MAX_BATCH_MS_PER_SIGNER = 28
 const MAX_BATCH_MS = 1_000
 

@@ -15,7 +15,7 @@ import type { SignedStatement } from './equivocation.ts'
 import { type LeftOutReason, type RangeRules, type RoundProposals, findLeftOutReason } from './honest-range.ts'
 import type { PriceRow } from './price-rows.ts'
 
-/** The network settings that govern a statement's lifecycle. They are those of the statement's round. */
+/** The network settings that govern a statement's lifecycle, as they apply in the statement's round. */
 export type StatementRules = RangeRules & Pick<NetworkConstants, 'quietPeriodMs' | 'maximumSigners'>
 
 /** The network settings that the consensus engine needs. */
@@ -52,11 +52,11 @@ export interface StatementSnapshot extends Attestation {
   /** Signatures that arrived after the statement had closed. */
   readonly setAside: SignatureSet
   readonly refusals: ReadonlyMap<Address, SignedRefusal>
-  /** The time until the row is due, unless another signature arrives. Only set in the phases `quorum` and `closed`. */
+  /** The time until the row is due to be written, unless another signature arrives. Only set in `quorum` and `closed`. */
   readonly quietEndsInMs: number | undefined
   /** The time until the statement stops accepting signatures. Only set in the phases `quorum` and `closed`. */
   readonly closesInMs: number | undefined
-  /** Set if the statement has no quorum for a normal reason, in a round that has a price. */
+  /** Set if the statement has no quorum for a harmless reason, and another statement of its round has one. */
   readonly leftOut: LeftOutReason | undefined
 }
 
@@ -156,7 +156,7 @@ export class StatementState {
     return !this.isOpen && this.#phase !== 'closed'
   }
 
-  /** How many more refusals can be stored. They have the same limit as signatures, which is enough to explain any failure. */
+  /** How many more refusals can be stored. The limit is `maximumSigners`, since that many explain any missing quorum. */
   get roomForRefusals(): number {
     return this.#rules.maximumSigners - this.#refusals.size
   }

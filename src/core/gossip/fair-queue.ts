@@ -24,7 +24,7 @@ export class FairQueue<T> {
 
     const dropped = longest.pop()
     this.#size -= 1
-    // Any other list that is the longest has at least two items, so only this sender's list can have become empty.
+    // Another sender's list is chosen only if it has at least two items, so only this sender's list can have become empty.
     if (senderItems.length === 0) this.#itemsBySender.delete(sender)
     return dropped
   }

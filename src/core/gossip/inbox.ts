@@ -95,8 +95,8 @@ export class Inbox {
     const { validator, label } = this.#options
     if (data.length > validator.maxBytes) return reject('oversize')
 
-    // Unknown peers normally share one rate limit and one turn in the queue. Statuses are exempt, because a status is how a
-    // signer's peer becomes known, and other unknown peers must not be able to block that.
+    // Peers that are not known to belong to a signer share one rate limit and one turn in the queue. Statuses are exempt,
+    // because a status is what identifies a signer's peer, and a flood from other peers must not be able to block it.
     const isShared = label !== 'status'
     if (!scores.admitsMessage(from, { bytes: data.length, isShared })) return ignore('flood')
 
@@ -147,8 +147,8 @@ export class Inbox {
    * us for forwarding the original bytes, so a valid message is republished in the canonical encoding instead.
    */
   async #retryInCanonicalEncoding(message: QueuedMessage, original: ValidationResult): Promise<ValidationResult> {
-    // If a nested message is split into several parts, the strict decoder reads only the last part. That can be well formed
-    // and yet differ from what was signed, in which case the recovered signer is an unknown address.
+    // If a nested message is split into several parts, the strict decoder reads only the last part. The result can be well
+    // formed and yet differ from what was signed, in which case the signature appears to come from an unknown address.
     const hasUnknownSigner = original.kind === 'ignore' && original.code === 'signer-not-allowed'
     if (original.kind !== 'reject' && !hasUnknownSigner) return original
 

@@ -12,7 +12,7 @@ const MAX_TRACKED_PEERS = 4_096
 /** A peer is banned when its penalty points exceed this capacity. All points are forgiven within ten minutes. */
 const PENALTY_ALLOWANCE: BucketOptions = { capacity: 20, refillPerSecond: 20 / 600 }
 const POINTS_BY_SEVERITY: Readonly<Record<Severity, number>> = { mild: 2, grave: 5 }
-/** 128 rate-limited requests in quick succession lead to a ban. Correct software waits several seconds after each one. */
+/** A peer is banned after 128 rate-limited requests in quick succession. Correct software pauses for seconds after each one. */
 const POINTS_PER_EXCESS_REQUEST = 20 / 128
 
 /** Each further ban of the same peer lasts twice as long as the previous one, up to the maximum. */
@@ -26,14 +26,15 @@ const BANNED_SCORE = -1_000
 /** A large message uses one token of the rate limit for every this many bytes. */
 const BYTES_PER_TOKEN = 8_192
 
-// Anyone can create new peer ids, so all unknown peers share the following limits.
+// An unknown peer is one that no signer claims in its status. Anyone can create new peer ids, so all unknown peers share the
+// following limits.
 
-/** The CPU time for verifying their signatures. */
+/** The CPU time for verifying the signatures that unknown peers send. */
 const UNKNOWN_PEERS_VERIFICATION_TIME: TimeBudgetOptions = { burstMs: 400, share: 0.2 }
 const MAX_UNKNOWN_PEERS = 200
 /** The rate of new connections. The burst is large enough for a cluster whose nodes all start at the same time. */
 const UNKNOWN_CONNECTION_RATE: BucketOptions = { capacity: 64, refillPerSecond: 10 }
-/** A ban uses up this many connections, so an attacker that returns with new peer ids gets in once every four seconds. */
+/** Each ban uses up this many connection tokens, so an attacker that returns with new peer ids gets in only every four seconds. */
 const CONNECTION_COST_OF_BAN = 40
 
 /** The peer that sent a message, as a validator sees it. */
@@ -41,7 +42,7 @@ export interface Sender {
   readonly peerId: string
   /** The CPU time that is available for verifying this peer's signatures. Undefined means unlimited. */
   readonly budget: TimeBudget | undefined
-  /** Records that the peer made this node verify a signature that turned out not to count. */
+  /** Records that the peer made this node verify a signature that was valid but unusable, such as one from a non-signer. */
   recordWastedSignature(): void
 }
 
@@ -149,7 +150,7 @@ export class PeerScores {
     return sharedByUnknownPeers.take(tokens, this.#nowMs())
   }
 
-  /** Returns the key under which a peer's messages wait for validation. All unknown peers share one key, and so one turn. */
+  /** Returns the key under which a peer's messages wait for validation. All unknown peers share one key, and thus one turn. */
   getQueueKey(peerId: string): string {
     return this.isSignerPeer(peerId) ? peerId : 'unknown peers'
   }

@@ -91,7 +91,7 @@ export function parseWireAttestation(
   const { pair, source, signatures } = wire
   if (!isPair(pair)) return { error: 'bad-pair' }
   if (!isValidName(source)) return { error: 'bad-source' }
-  const price = priceFromBytes(wire.price)
+  const price = bytesToPrice(wire.price)
   if (price === undefined) return { error: 'bad-price' }
   if (wire.proposer.length !== ADDRESS_BYTES) return { error: 'bad-proposer' }
 
@@ -134,7 +134,7 @@ export function encodeAttestations(
   for (const attestation of attestations) {
     let batch = batches.at(-1)
     if (batch === undefined || isFull(batch)) {
-      // The reserve more than covers the message's header.
+      // Leave room for the message's header, which is much smaller than the largest attestation.
       batch = { attestations: [], attempt: 0, freeBytes: MAX_PRICE_MESSAGE_BYTES - MAX_ATTESTATION_BYTES }
       batches.push(batch)
     }
@@ -175,13 +175,13 @@ export function toWireAttestation({ statement, signatures }: Attestation): WireA
 }
 
 /** Decodes a price from an unsigned big-endian integer without leading zeros. Returns undefined if it is invalid. */
-export function priceFromBytes(data: Uint8Array): Price | undefined {
+export function bytesToPrice(data: Uint8Array): Price | undefined {
   if (data.length === 0 || data.length > MAX_PRICE_BYTES || data[0] === 0) return undefined
   const price = integerToPrice(BigInt(toHex(data)))
   return isPriceParseError(price) ? undefined : price
 }
 
-/** The inverse of {@link priceFromBytes}. */
+/** The inverse of {@link bytesToPrice}. */
 export function priceToBytes(price: Price): Uint8Array {
   const digits = price.toString(16)
   const padding = digits.length % 2 === 0 ? '' : '0'

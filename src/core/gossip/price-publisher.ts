@@ -16,6 +16,8 @@ export const MAX_POSTPONEMENT_MS = 15_000
 /** An announcement includes other signers' signatures only if the statement has at most this many. */
 export const MAX_ANNOUNCED_SIGNATURES = 4
 
+const NO_RESENDS: ReadonlyMap<StatementId, number> = new Map()
+
 interface PricePublisherComponents extends Pick<Components, 'clock' | 'counters' | 'logger' | 'isBusy'> {
   readonly topic: Pick<Topic, 'publish'>
   readonly pool: { get(id: StatementId): Pick<StatementView, 'toAttestation' | 'phase'> | undefined }
@@ -54,7 +56,8 @@ export class PricePublisher {
    * Publishes a statement with all of its signatures, for nodes that may have missed some. A busy node waits first: under
    * load, signatures are usually just late, and sending them again would delay them further.
    *
-   * @param attempt - greater than 0 for a repeat. It makes the bytes differ, because gossipsub drops duplicates for two minutes
+   * @param attempt - 0, or the number of the repeat. It makes a repeat's bytes differ, because gossipsub drops identical
+   *   messages for two minutes
    */
   resend(id: StatementId, attempt: number): void {
     this.#resends.set(id, Math.max(attempt, this.#resends.get(id) ?? 0))
@@ -79,7 +82,7 @@ export class PricePublisher {
     if (shouldPostpone) {
       this.#postponedSinceMs ??= nowMs
       this.#flushTask.runWithin(BUSY_CHECK_MS)
-      this.#publish(new Map())
+      this.#publish(NO_RESENDS)
     } else {
       this.#publish(this.#takeResends())
     }

@@ -102,8 +102,8 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
     const result = combineItemResults({ isNew: valid.length > 0, ignoreCodes })
     if (valid.length === 0) return result
     if (result.kind !== 'accept') {
-      // The message is not forwarded. If every receiver republished its valid parts although nobody is missing them, one
-      // late signature would cost as many messages as a whole round.
+      // Gossipsub won't forward this message, so this node republishes its valid parts, but only if some peer may have missed
+      // them. If every receiver always did so, one late signature would cost as many messages as a whole round.
       deliver(valid, { reemit: !hasReachedAllPeers(sender.peerId, valid) })
       return result
     }
@@ -121,7 +121,7 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
     return hasSignedAll(peerId, signatureSets)
   }
 
-  /** Whether every set has a signature from this peer's signer. A node publishes each statement that it signs. */
+  /** Whether this peer's signer has signed every statement. If so, the peer has published them itself, as every signer does. */
   function hasSignedAll(peerId: string, signatureSets: readonly SignatureSet[]): boolean {
     const signers = getPeerSigners(peerId)
     return signatureSets.every((signatures) => signers.some((signer) => signatures.has(signer)))
@@ -216,7 +216,7 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
     return { attestation: { id, statement, signatures: accepted }, code: ignoreCode }
   }
 
-  /** Returns the reason why a valid signature from this signer doesn't count, if there is one. */
+  /** Returns the reason why a valid signature from this signer can't be added to the statement, if there is one. */
   function findIgnoreCode(signer: Address, id: StatementId, { round }: PriceStatement): IgnoreCode | undefined {
     if (!rules.signers.allows(signer, round)) return 'signer-not-allowed'
     if (pool.get(id)?.findSignedBy(signer) !== undefined) return 'second-signature'

@@ -48,8 +48,8 @@ export type Recovery = ReturnType<typeof recoverSigner> | Err<'budget'>
 /**
  * Recovers the signers of signatures within a time budget, and yields to the event loop between recoveries.
  *
- * Each signature should be verified only once. Signatures that count are stored in the statement pool, so callers don't pass
- * them in again. Valid signatures that don't count are cached here instead.
+ * Each signature should be verified only once. Callers find the signatures that were accepted in the statement pool, and don't
+ * pass them in again. Signatures that were valid but not accepted, for example from a non-signer, are cached here instead.
  */
 export class SignatureVerifier {
   readonly #curve: Secp256k1
@@ -73,7 +73,7 @@ export class SignatureVerifier {
   }
 
   /**
-   * Caches the signer of a valid signature that doesn't count.
+   * Caches the signer of a valid signature that was not accepted.
    *
    * @returns false if the signature was already cached, which means that it cost nothing to verify this time
    */

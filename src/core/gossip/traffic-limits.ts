@@ -5,10 +5,10 @@ import type { NetworkConstants } from '../../protocol/network.ts'
 import { getMaxSignerCount } from '../../protocol/signer-set.ts'
 import { STATUS_INTERVAL_MS } from '../../protocol/status.ts'
 
-/** The rate limits for a single peer. They allow for that peer forwarding all of the network's traffic. */
+/** The rate limits for a single peer. They are high enough for one peer to forward all of the network's traffic. */
 export interface TrafficLimits {
   readonly messages: BucketOptions
-  /** Signatures that this node verifies, and that turn out not to count. */
+  /** Signatures that this node verifies but can't use, such as a signer's second signature on a statement. */
   readonly wastedSignatures: BucketOptions
 }
 
@@ -35,11 +35,13 @@ export const getTrafficLimits = memoize((constants: NetworkConstants): TrafficLi
   // In the worst case nobody co-signs, and every refusal is repeated once.
   const refusalMessages = 2 * statements * (responsesPerStatement - 1)
 
-  // A correct peer forwards only signatures that count from its own point of view. But dishonest signers, of which there are
-  // fewer than a quorum, can send a different signature and refusal to each node for every statement. They can also fill each
-  // of their own slots with a second statement.
+  // A correct peer forwards only the signatures that it could use. But dishonest signers, of which there are fewer than a
+  // quorum, can send each node a different signature, so the forwarded one may be useless here.
   const dishonestSigners = signers.open ? signerCount : Math.min(signerCount, minimumSigners - 1)
-  const wastedSignatures = 2 * dishonestSigners * (signerCount + dishonestSigners) * pairs.length
+  // Each dishonest signer can also propose a second statement for each pair.
+  const statementsWithEquivocations = statements + dishonestSigners * pairs.length
+  // For every statement, each dishonest signer can sign both the statement and a refusal.
+  const wastedSignatures = 2 * dishonestSigners * statementsWithEquivocations
 
   const messages = priceMessages + statusMessages + refusalMessages
   return {

@@ -117,7 +117,7 @@ interface ItemResults {
   readonly ignoreCodes: readonly IgnoreCode[]
 }
 
-/** Computes the result for a message with several items. It is accepted if one item is new and all are either new or known. */
+/** Computes the result for a message with several items. It is accepted if at least one is new, and the rest are already known. */
 export function combineItemResults({ isNew, ignoreCodes }: ItemResults): ValidationResult {
   // `budget` takes precedence, so that the skipped items are validated when another peer sends the same message.
   if (ignoreCodes.includes('budget')) return ignore('budget')

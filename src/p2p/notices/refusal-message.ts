@@ -8,7 +8,7 @@ import { validateSignatureFormat } from '../../protocol/signature.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import type { RejectCode } from '../../core/gossip/validation-result.ts'
 import { HEADER, WIRE_VERSION } from '../../core/gossip/header.ts'
-import { priceFromBytes, priceToBytes } from '../../core/gossip/price-message.ts'
+import { bytesToPrice, priceToBytes } from '../../core/gossip/price-message.ts'
 import { bytes, field, message, repeated, sparse, string, uint32, uint64 } from '../../lib/protobuf.ts'
 
 export const MAX_REFUSAL_MESSAGE_BYTES = 16_384
@@ -81,7 +81,7 @@ export function parseRefusal(
   // The reason `deviation` requires the signer's own price, and all other reasons forbid it.
   let ownPrice: Price | undefined
   if (reason === 'deviation') {
-    ownPrice = priceFromBytes(wire.ownPrice)
+    ownPrice = bytesToPrice(wire.ownPrice)
     if (ownPrice === undefined) return { error: 'bad-price' }
   } else if (wire.ownPrice.length > 0) {
     return { error: 'bad-price' }

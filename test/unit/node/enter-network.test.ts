@@ -30,7 +30,10 @@ const INVITATION: Invitation = {
 }
 const { curve } = loadSecp256k1()
 
-async function open(env: Environment, options: { readonly ownKeystore?: string; readonly entry?: EntryOptions } = {}) {
+async function open(
+  env: Environment,
+  options: { readonly managedKeystore?: string; readonly entry?: EntryOptions } = {},
+) {
   const logger = new RecordingLogger()
   const components = { ...noopMetrics, clock: systemClock, random: Math.random, logger, onFatal: assert.fail }
   const shutdown = new Shutdown()
@@ -75,29 +78,29 @@ test('a new invitation adds its addresses, and an invitation to a different netw
 test('a key that was restored without its network does not sign for the open network', async (t) => {
   const dataDir = await temporaryDirectory(t)
   const source = { kind: 'data-dir', directory: dataDir } as const
-  const { file: ownKeystore = assert.fail() } = await loadSigningKey(source, new RecordingLogger())
-  await open({ GP_DATADIR: dataDir }, { ownKeystore })
+  const { file: managedKeystore = assert.fail() } = await loadSigningKey(source, new RecordingLogger())
+  await open({ GP_DATADIR: dataDir }, { managedKeystore })
   await writeNetwork(dataDir, { ...acceptInvitation(INVITATION, ''), chain: TEST_CHAIN })
-  await open({ GP_DATADIR: dataDir }, { ownKeystore })
-  assert.equal((await findSigningKey(source, new RecordingLogger()))?.file, ownKeystore)
+  await open({ GP_DATADIR: dataDir }, { managedKeystore })
+  assert.equal((await findSigningKey(source, new RecordingLogger()))?.file, managedKeystore)
 
   await rm(join(dataDir, 'network.json'))
-  await assert.rejects(open({ GP_DATADIR: dataDir }, { ownKeystore }), /GP_JOIN is unset: .* test-network/)
+  await assert.rejects(open({ GP_DATADIR: dataDir }, { managedKeystore }), /GP_JOIN is unset: .* test-network/)
 })
 
 test('a restored key neither joins nor creates a different network with the same name', async (t) => {
   const dataDir = await temporaryDirectory(t)
   const source = { kind: 'data-dir', directory: dataDir } as const
-  const { file: ownKeystore = assert.fail() } = await loadSigningKey(source, new RecordingLogger())
+  const { file: managedKeystore = assert.fail() } = await loadSigningKey(source, new RecordingLogger())
   const chain = TEST_CHAIN
   await writeNetwork(dataDir, { ...acceptInvitation(INVITATION, ''), chain })
-  await open({ GP_DATADIR: dataDir }, { ownKeystore })
+  await open({ GP_DATADIR: dataDir }, { managedKeystore })
   await rm(join(dataDir, 'network.json'))
 
   const isOther =
     /the network test-network with the version 0x.*\. To return to that network, run gossip-price network invite/
   const entry = { name: '', createsNetwork: true }
-  await assert.rejects(open({ GP_DATADIR: dataDir, GP_NETWORK: 'test-network' }, { ownKeystore, entry }), isOther)
+  await assert.rejects(open({ GP_DATADIR: dataDir, GP_NETWORK: 'test-network' }, { managedKeystore, entry }), isOther)
 
   const another = firstVersion([[alice, 'alice']], { minimum: 1 })
   const other = {
@@ -105,7 +108,7 @@ test('a restored key neither joins nor creates a different network with the same
     chain: [another],
   }
   await writeNetwork(dataDir, { ...other, chain: [] })
-  await assert.rejects(requireSameNetwork(ownKeystore, other, dataDir), isOther)
+  await assert.rejects(requireSameNetwork(managedKeystore, other, dataDir), isOther)
   assert.equal(await readNetwork(curve, dataDir), undefined, 'the next invitation counts')
-  await requireSameNetwork(ownKeystore, { ...other, chain }, dataDir)
+  await requireSameNetwork(managedKeystore, { ...other, chain }, dataDir)
 })

@@ -4,7 +4,7 @@ import { Readable } from 'node:stream'
 import type { Command } from 'commander'
 import {
   type Equivocation,
-  type EquivocationFault,
+  type InvalidEquivocationCode,
   isByProposer,
   validateEquivocation,
 } from '../../../core/consensus/equivocation.ts'
@@ -52,7 +52,7 @@ Exit codes:
   1  A file is invalid or cannot be read.`,
 }
 
-const ERROR_MESSAGES: Readonly<Record<EquivocationFault, string>> = {
+const ERROR_MESSAGES: Readonly<Record<InvalidEquivocationCode, string>> = {
   'same-statement': 'both statements are the same',
   'other-slot': 'a statement has a different network, pair, round or proposer',
   'wrong-id': 'an id is not the digest of its statement',
