@@ -11,15 +11,16 @@ export async function renderMetricsPage(): Promise<string> {
   try {
     // Some metrics are not registered until the first scrape.
     await metrics.text()
-    const others = listMetrics(metrics.registry).filter(({ name }) => !Object.hasOwn(METRICS, name))
-    const ours = Object.entries(METRICS).map(([name, { kind, help, labels }]) => ({ name, kind, help, labels }))
-    const selectByPrefix = (prefix: RegExp): readonly Row[] => others.filter(({ name }) => prefix.test(name))
+    const libraryMetrics = listMetrics(metrics.registry).filter(({ name }) => !Object.hasOwn(METRICS, name))
+    const nodeMetrics = Object.entries(METRICS).map(([name, { kind, help, labels }]) => ({ name, kind, help, labels }))
+    const selectByPrefix = (prefix: RegExp): readonly Row[] => libraryMetrics.filter(({ name }) => prefix.test(name))
     const processMetrics = selectByPrefix(/^(?:process|nodejs)_/)
+    // The gossipsub library misspells its own prefix in some names.
     const gossipsub = selectByPrefix(/^(?:gossipsub|gossisub|gossip)_/)
-    const libp2p = others.filter((row) => !processMetrics.includes(row) && !gossipsub.includes(row))
+    const libp2p = libraryMetrics.filter((row) => !processMetrics.includes(row) && !gossipsub.includes(row))
     return [
       INTRODUCTION,
-      renderTable(ours),
+      renderTable(nodeMetrics),
       '## gossip-price push\n',
       '`gossip-price push`, which [keeps a price feed up to date](contracts.md#keep-a-feed-up-to-date), serves these metrics\nat its own `/metrics` endpoint.\n',
       renderTable(listMetrics(createPushRegistry([]))),

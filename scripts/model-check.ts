@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import process from 'node:process'
 
-// Checks simulation/model/agreement.pml with the Spin model checker.
+// Checks simulation/model/agreement.pml with the Spin model checker. The model describes how a network's members agree on a change
+// to its members or settings. The network "splits" if two conflicting changes both collect a quorum of signatures.
 
 const MODEL = 'agreement.pml'
 
@@ -50,11 +51,12 @@ const CHECKS: readonly Check[] = [
   },
 ]
 
-/** @returns whether the result is the expected one */
+/** Runs one check in `directory`, prints the result, and returns whether it is the expected one. */
 function runCheck({ name, defines, expectsCounterexample }: Check, directory: string): boolean {
   const run = (command: string, ...args: readonly string[]): string =>
     execFileSync(command, args, { cwd: directory, encoding: 'utf8' })
   const flags = defines.map((define) => `-D${define}`)
+  // Spin generates the C source of a verifier, which it calls pan.
   run('spin', ...flags, '-a', MODEL)
   run('cc', '-O2', '-w', '-DSAFETY', '-DNOREDUCE', '-o', 'pan', 'pan.c')
   const report = run('./pan')
@@ -65,6 +67,7 @@ function runCheck({ name, defines, expectsCounterexample }: Check, directory: st
   const stateCount = /(?<count>\S+) states, stored/.exec(report)?.groups?.['count']
   process.stdout.write(`${isExpected ? 'ok' : 'FAILED'}: ${name}; ${stateCount} states\n`)
   if (hasCounterexample) {
+    // Replay the counterexample, and print the steps that the model logs.
     const steps = run('spin', ...flags, '-t', '-T', MODEL).split('\n')
     for (const step of steps.filter((line) => line.startsWith('attempt '))) process.stdout.write(`    ${step}\n`)
   } else if (!isExpected) {

@@ -9,17 +9,25 @@ import { fileURLToPath } from 'node:url'
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)))
 const REQUIRED_NODE = 24
+/** EX_CONFIG in sysexits.h, which the commands also use for problems that a retry won't fix. */
+const CONFIGURATION_EXIT_CODE = 78
 const { env } = process
 
 /**
- * To install from a git URL, npm clones the repository, runs a second `npm install` in the clone, and packs the result. That
- * second npm inherits `--global`. So instead of installing the dependencies that the build needs, it links the temporary clone
- * into the global `node_modules`. Both effects are corrected below.
+ * Works around a problem with `npm install --global GIT_URL`, which involves two npm processes:
  *
- * The correction only works if the first npm is not unpacking our dependencies into the same directory meanwhile. That is why
- * package.json lists one small package in `bundleDependencies`: npm unpacks a package with a bundle before anything else.
+ * - The outer npm, which the user started, clones the repository, packs the clone and unpacks it into the global `node_modules`.
+ * - Before packing, it runs an inner `npm install` in the clone, and that runs this script.
+ *
+ * The inner npm inherits `--global`. So it doesn't install the dependencies that the build needs, and it replaces our directory
+ * in the global `node_modules` with a link to the temporary clone. Below, we install the dependencies and remove the link.
+ *
+ * Normally the outer npm would be unpacking our dependencies into that directory at the same time, which would break the
+ * workaround. But if a package has `bundleDependencies`, npm finishes unpacking it before it starts on any dependency. That is
+ * the only reason why package.json bundles one small package.
  */
 const isGlobal = env['npm_config_global'] === 'true' || env['npm_config_location'] === 'global'
+// npm sets this variable only for the inner npm.
 const isGlobalInstallFromGit = isGlobal && env['_PACOTE_NO_PREPARE_'] !== undefined
 
 if (isGlobalInstallFromGit) {
@@ -36,7 +44,7 @@ function requireNodeVersion() {
   process.stderr.write(
     `gossip-price needs Node ${REQUIRED_NODE} or newer for a global install, and this is ${process.version}. Upgrade Node (https://nodejs.org), or clone the repository and run npm ci, which works on Node 20.\n`,
   )
-  process.exit(78)
+  process.exit(CONFIGURATION_EXIT_CODE)
 }
 
 function installBuildDependencies() {
@@ -58,7 +66,7 @@ function installBuildDependencies() {
   if (status !== 0) process.exit(status ?? 1)
 }
 
-/** Restores the empty directory that the first npm has created, and is about to unpack the package into. */
+/** Replaces the link with the empty directory that the outer npm had created, and is about to unpack the package into. */
 function removeLinkToClone() {
   const prefix = env['npm_config_global_prefix'] ?? ''
   const link = join(prefix, process.platform === 'win32' ? '' : 'lib', 'node_modules', env['npm_package_name'] ?? '')

@@ -4,24 +4,27 @@ import { existsSync } from 'node:fs'
 // on the Node.js from the npm package `node`. That package is unusable after an install with NODE_ENV=production, or with
 // install scripts disabled.
 const REQUIRED_NODE = 24
+/** EX_CONFIG in sysexits.h, which the commands also use for problems that a retry won't fix. */
+const CONFIGURATION_EXIT_CODE = 78
 
-/** @param {string} file */
+/** @param {string} file - a path within node_modules */
 function isInstalled(file) {
   return existsSync(new URL(`../node_modules/${file}`, import.meta.url))
 }
 
 if (Number.parseInt(process.versions.node, 10) < REQUIRED_NODE) {
-  // If npm has installed the package `node`, then its install script didn't run. A company's .npmrc often disables such
-  // scripts. Only npm writes this lock file, so its absence means that another package manager was used.
+  // If npm has installed the package `node` and we still run on an old Node.js, the package's install script was skipped, as a
+  // company's .npmrc often requires. The file .package-lock.json shows that npm did the install, and not pnpm or yarn.
   const wasScriptSkipped = isInstalled('.package-lock.json') && isInstalled('node')
   const command = wasScriptSkipped ? 'npm rebuild node --ignore-scripts=false' : 'npm ci --include=dev'
   process.stderr.write(
     `gossip-price needs Node ${REQUIRED_NODE} or newer, and this is ${process.version}: run ${command}, which installs it here, or see https://nodejs.org\n`,
   )
-  process.exit(78)
+  process.exit(CONFIGURATION_EXIT_CODE)
 }
 
-if (!isInstalled('')) {
+const hasNodeModules = isInstalled('')
+if (!hasNodeModules) {
   process.stderr.write('gossip-price: the dependencies are not installed. Run npm ci in this directory first.\n')
-  process.exit(78)
+  process.exit(CONFIGURATION_EXIT_CODE)
 }

@@ -1,4 +1,7 @@
-/** Saves the sample files of the current format as test vectors. It never overwrites one, because a template must not change. */
+/**
+ * Saves sample proof files (HTML receipts and price lists) in the current file format as test vectors. Existing vectors are never
+ * overwritten: they are there to detect accidental changes to a format that has been released.
+ */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'

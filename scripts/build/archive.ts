@@ -1,5 +1,5 @@
-// gossip-price.tgz, which every node offers for download. Both npm and pip can install it. It contains the commands, the clients
-// and the contracts, and has no dependencies, because everything in it is bundled.
+// Creates gossip-price.tgz, which every node offers for download. Both npm and pip can install it. It contains the commands, the
+// clients and the contracts, and has no dependencies, because everything in it is bundled.
 
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -17,7 +17,7 @@ export function listPackagedSources(): readonly string[] {
 function listArchiveFiles(): readonly string[] {
   const programs = listFiles('dist').filter((file) => file.endsWith('.js'))
   const checkPage = [...listFiles('dist/check'), 'dist/dashboard/favicon.svg']
-  // The archive leaves out Swagger UI, so /docs only shows an explanation. That page needs these files.
+  // The archive leaves out Swagger UI. A node installed from it serves a short notice at /docs instead, which needs these files.
   const docsPage = ['docs.js', 'docs-style.css', 'early.js'].map((file) => `dist/dashboard/${file}`)
   return [
     ...programs,

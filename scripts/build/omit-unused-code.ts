@@ -3,13 +3,13 @@ import type { Plugin, PluginBuild } from 'esbuild'
 
 /** Modules that our dependencies import, but never use with our configuration. */
 const UNUSED_MODULES = [
-  // axios supports HTTP/2.
+  // axios imports this for its optional HTTP/2 support.
   'http2',
   // Fastify's schema compilers, and its HTTP client for tests.
   '@fastify/ajv-compiler',
   '@fastify/fast-json-stringify-compiler',
   'light-my-request',
-  // The DHT's list of 32,768 keys for refreshing the routing table, which is turned off.
+  // A list of 32,768 keys that libp2p's DHT only needs to refresh its routing table. We turn that feature off.
   '.*/generated-prefix-list\\.js',
 ]
 

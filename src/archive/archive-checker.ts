@@ -32,19 +32,25 @@ const DAY_NOT_INDEXED = 'the index does not list this day'
 const ONLY_WHITESPACE_DIFFERS =
   'its content is correct, but an editor or a file transfer has added spaces or line breaks: gossip-price publish removes them'
 
-/** Determines whose signatures count. It receives the archive's file of signed network versions, if there is one. */
+/**
+ * Returns the signers to trust. It receives the archive's file of network versions (the signed history of the network's members
+ * and settings), if there is one.
+ */
 type TrustResolver = (versionsText: string | undefined) => TrustSettings
 
 interface DayFileResults {
   /** The id of the day record in each file that could be verified. */
   readonly recordIds: ReadonlyMap<ArchivedDayFile, DayRecordId>
-  /** Days whose files are all valid, but don't contain all of the day's prices between them. */
+  /** The days that are missing some prices even though each of their files is valid, with those files. */
   readonly incompleteDays: ReadonlyMap<DayNumber, readonly VerifiedFile[]>
 }
 
 /**
- * Checks every file of an untrusted archive of signed days. Each file is verified, serialized again from the verified data, and
- * compared byte for byte with the original, so that nothing can hide in it.
+ * Checks every file of an untrusted archive. An archive stores signed days: for each day, one price file per pair, and a record
+ * (a hash of the day's prices) that the network's signers have signed. An index lists the id of each day's record.
+ *
+ * Each file is verified, serialized again from the verified data, and compared byte for byte with the original. That way, a file
+ * can't contain any extra, unsigned content.
  */
 export class ArchiveChecker {
   /** What is wrong with each invalid file, keyed by its path in the archive. */
@@ -89,22 +95,23 @@ export class ArchiveChecker {
     const verifiedIndex = await this.#verifyIndex({ ...index, pairs }, recordIds, verifier)
     if (verifiedIndex !== undefined) this.#compareBytes(DAY_INDEX_PATH, indexBytes, verifiedIndex.text)
 
-    const bestIndex = verifiedIndex ?? index
+    // If the index is invalid, its unverified content can still point to missing or mismatched day files.
+    const referenceIndex = verifiedIndex ?? index
     for (const [{ path, day }, id] of recordIds) {
-      if (bestIndex.days[day] === undefined) this.problems.set(path, DAY_NOT_INDEXED)
-      else if (bestIndex.days[day] !== id) this.problems.set(path, 'its record is not the one that was signed')
+      if (referenceIndex.days[day] === undefined) this.problems.set(path, DAY_NOT_INDEXED)
+      else if (referenceIndex.days[day] !== id) this.problems.set(path, 'its record is not the one that was signed')
     }
-    for (const day of getIndexDays(bestIndex)) {
+    for (const day of getIndexDays(referenceIndex)) {
       const incompleteFiles = incompleteDays.get(day)
-      if (!filesByDay.has(day)) this.#reportIncompleteDay(bestIndex, day, [])
-      else if (incompleteFiles !== undefined) this.#reportIncompleteDay(bestIndex, day, incompleteFiles)
+      if (!filesByDay.has(day)) this.#reportIncompleteDay(referenceIndex, day, [])
+      else if (incompleteFiles !== undefined) this.#reportIncompleteDay(referenceIndex, day, incompleteFiles)
     }
     return this.problems.has(DAY_INDEX_PATH) ? undefined : verifiedIndex
   }
 
   /**
-   * Checks that the timestamp files are intact and correctly listed. A timestamp from an authority or from signers that the reader
-   * doesn't know is not a problem with the archive.
+   * Checks that the RFC 3161 timestamp files are intact and correctly listed. A timestamp is not reported just because the user
+   * doesn't trust its authority or its signers.
    *
    * @param records - the days of the index, with the results of verifying their timestamps
    */
@@ -116,6 +123,7 @@ export class ArchiveChecker {
       if (isCorruptTimestamp(problem)) {
         this.problems.set(tokenPath, problem?.message ?? '')
       } else if (timestamp === undefined && problem === undefined) {
+        // The day has a timestamp file, but no timestamp was verified. A complete timestamp is a .json and a .tsr file.
         this.problems.set(tokenPath, days[day] ? 'one of its two files is missing' : DAY_NOT_INDEXED)
       }
     }
@@ -127,10 +135,10 @@ export class ArchiveChecker {
     }
   }
 
-  /** Checks the file of network versions, and returns whose signatures count. */
+  /** Checks the file of network versions, and returns the signers to trust. */
   async #checkVersions(resolveTrust: TrustResolver): Promise<TrustSettings> {
     const bytes = await this.#archive.read(VERSIONS_PATH)
-    // If the versions don't lead to the pinned one, the archive is invalid, but its other files can still be checked.
+    // If the versions don't match the fingerprint in `--pin`, the archive is invalid, but its other files can still be checked.
     const trusted = (await this.#tryVerify(VERSIONS_PATH, () => resolveTrust(bytes?.toString()))) ?? {}
 
     if (bytes === undefined) {
@@ -186,7 +194,10 @@ export class ArchiveChecker {
     return this.#tryVerify(DAY_INDEX_PATH, () => verifier.verifyIndex({ ...index, days }))
   }
 
-  /** Reports the files that could hold a day's missing prices. A pair need not exist on every day, so we can't tell which one does. */
+  /**
+   * Reports every file that could contain the prices that are missing from a day. We can't tell exactly which file is at fault,
+   * because the network may not have signed every pair on that day.
+   */
   #reportIncompleteDay({ network, pairs }: DayIndex, day: DayNumber, files: readonly VerifiedFile[]): void {
     const missingPairs = pairs.filter((pair) => !files.some((file) => file.pair === pair))
     const partialFiles = files.filter(({ hasAllRounds }) => !hasAllRounds)

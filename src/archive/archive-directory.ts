@@ -88,7 +88,7 @@ export class ArchiveDirectory {
     }
   }
 
-  /** Gives access to the RFC 3161 timestamps. Each one consists of two files, and a day is listed if either of them exists. */
+  /** Returns a reader for the days' RFC 3161 timestamps. A timestamp is a .json and a .tsr file; a day is listed if either exists. */
   getTimestampSource(network: string, directory = TIMESTAMPS_DIRECTORY): TimestampSource {
     return {
       listDays: async () => {
@@ -110,7 +110,7 @@ export class ArchiveDirectory {
     return join(this.#directory, path)
   }
 
-  /** Skips hidden files, and the temporary files of an interrupted write. */
+  /** Lists the names in a directory, except hidden files and the temporary files of an interrupted write. */
   async #listDirectory(path: string): Promise<readonly string[]> {
     const names = (await readdir(this.resolvePath(path)).catch(ignoreMissingFile)) ?? []
     return names.filter((name) => !name.startsWith('.') && !name.endsWith('.new')).toSorted()

@@ -22,7 +22,10 @@ import type { ArchiveDirectory } from './archive-directory.ts'
 import { type Publication, publishDay } from './publish-day.ts'
 
 export interface PublishOptions extends Pick<Publication, 'archive' | 'sourceUrl' | 'download'> {
-  /** Determines whose signatures count. It receives the source's file of signed network versions, if there is one. */
+  /**
+   * Returns the signers to trust. It receives the source's file of network versions (the signed history of the network's members
+   * and settings), if there is one.
+   */
   readonly resolveTrust: (versionsText: string | undefined) => TrustSettings
   /** Called after each day, with the fraction of days that are done and the day's name. */
   readonly onProgress: (fraction: number, dayName: string) => void
@@ -41,8 +44,9 @@ export interface PublishResult extends Pick<Publication, 'problems' | 'repairs'>
 }
 
 /**
- * Creates or updates an archive: downloads the signed days that it is missing from a node or another archive, verifies them and
- * writes them. The index is written after the days, so that it never lists a file that isn't there yet.
+ * Creates or updates an archive, which is a directory of static files with a network's signed days. The missing days are
+ * downloaded from the source (a node or another archive), verified and written. The index of days is written after the day files,
+ * so that it never lists a file that isn't there yet.
  *
  * @throws {InvalidDataError} if the source's index or network versions are invalid
  * @throws {Error} with a message for the user if the source has no signed days, or contradicts the existing archive
@@ -73,7 +77,7 @@ export async function publishArchive(options: PublishOptions): Promise<PublishRe
   }
   if (versions !== undefined) await archive.write(VERSIONS_PATH, versions.text)
 
-  // The archive's index lists only the pairs that it has files for.
+  // List a pair in the archive's index only if the archive contains files of that pair.
   const { dayFiles } = await archive.listDayFiles(network)
   const pairs = sourceIndex.pairs.filter((pair) => dayFiles.some((file) => file.pair === pair))
   const index = verifier.verifyIndex({ ...acceptedIndex, pairs })
@@ -98,7 +102,7 @@ async function downloadIndex({ download, sourceUrl }: PublishOptions, network: s
   return parseArchiveIndex(bytes.toString(), network)
 }
 
-/** Checks that the source belongs to the archive's network, agrees on all days that both have, and isn't behind the archive. */
+/** Checks that the source belongs to the archive's network, agrees with the archive on every shared day, and isn't behind it. */
 function assertContinuesDays(archive: ArchiveDirectory, localIndex: DayIndex, sourceIndex: DayIndex): void {
   const { network } = sourceIndex
   const directory = archive.resolvePath('')
@@ -107,9 +111,9 @@ function assertContinuesDays(archive: ArchiveDirectory, localIndex: DayIndex, so
   }
 
   const conflictingDay = getIndexDays(localIndex).find((day) => {
-    const localId = localIndex.days[day]
-    const sourceId = sourceIndex.days[day] ?? localId
-    return sourceId !== localId
+    const sourceId = sourceIndex.days[day]
+    const isShared = sourceId !== undefined
+    return isShared && sourceId !== localIndex.days[day]
   })
   if (conflictingDay !== undefined) {
     const conflict = `the node and ${directory} have different signed records of ${formatDay(conflictingDay, network)}`
@@ -126,8 +130,9 @@ function assertContinuesDays(archive: ArchiveDirectory, localIndex: DayIndex, so
 }
 
 /**
- * Prevents network versions that the trusted signers haven't signed from replacing different ones. Readers who verify the archive
- * with `--pin` depend on that file.
+ * Checks that the source's network versions start with the versions that the archive already stores. This is needed when too few
+ * trusted signers have signed the source's versions: they could be forged, and overwriting the archive's file with them would
+ * break `verify --pin` for the archive's users.
  */
 async function assertContinuesVersions(archive: ArchiveDirectory, { chain }: VerifiedVersions): Promise<void> {
   const localText = (await archive.read(VERSIONS_PATH))?.toString() ?? '[]'
@@ -135,7 +140,7 @@ async function assertContinuesVersions(archive: ArchiveDirectory, { chain }: Ver
   try {
     localChain = parseVersions(localText)
   } catch (error) {
-    // A corrupt file is of no use to anybody, so it can be replaced.
+    // The archive's file is corrupt, so nothing is lost by replacing it.
     if (isInvalidData(error)) return
     throw error
   }
@@ -148,8 +153,10 @@ async function assertContinuesVersions(archive: ArchiveDirectory, { chain }: Ver
 }
 
 /**
- * Removes the days that could be forged from the source's index. Once in the archive, a forged day would conflict with the genuine
- * one and block all later runs. A day that the archive already contains is kept, with the signatures that it was accepted with.
+ * Returns the source's index without the unrecognized days, which too few of the trusted signers have signed. Such a day could be
+ * forged. Once in the archive, it would conflict with the genuine day and make all later runs fail.
+ *
+ * An unrecognized day is kept if the archive already contains the same record, along with the signatures that the archive stores.
  */
 function omitUnrecognizedDays(
   sourceIndex: DayIndex,
@@ -174,7 +181,8 @@ function omitUnrecognizedDays(
 
 /**
  * Copies the RFC 3161 timestamps that are missing or corrupt in the archive. A valid timestamp is never replaced, because it may
- * be the oldest one. Timestamps from all authorities are copied, since it is up to readers which ones they trust.
+ * be older than the source's, and an older timestamp proves more. Timestamps from all authorities are copied, since it is up to
+ * the archive's users which authorities they trust.
  *
  * @returns the number of files written
  */
@@ -191,12 +199,16 @@ async function publishTimestamps(
   for (const day of await source.listDays()) {
     const id = days[day]
     if (id === undefined) continue
+    // A missing timestamp is verified as an empty one, and is therefore reported as corrupt.
     const verify = (timestamp: object | undefined): Promise<DatedRecord> =>
       verifyRecordTimestamp({ day, id, stamp: { ...timestamp, historyPath: [] } }, rules, verifierOptions)
 
-    // An intact timestamp of a different record is kept too, because it is evidence that the day was signed twice.
     const existing = await verify(await local.read(day))
-    if (!isCorruptTimestamp((existing.stamped ?? existing).problem)) continue
+    // Judge the archive's timestamp against the signed record inside it, even if that isn't the record in the index. An intact
+    // timestamp of a different record must be kept, because it is evidence that the day was signed twice.
+    const recordInTimestamp = existing.stamped ?? existing
+    const isMissingOrCorrupt = isCorruptTimestamp(recordInTimestamp.problem)
+    if (!isMissingOrCorrupt) continue
 
     const [textPath, tokenPath] = getTimestampPaths(day, network)
     const downloaded = await source.read(day)

@@ -19,7 +19,7 @@ export interface Publication {
   readonly repairs: string[]
 }
 
-/** Identifies the file of one pair and day, together with the index that says which record it must contain. */
+/** Identifies the file of one pair and day. `index` lists the id of the signed record (a hash of the day's prices) to expect in it. */
 interface DayFileKey {
   readonly pair: string
   readonly day: DayNumber
@@ -43,13 +43,14 @@ export async function publishDay(day: DayNumber, index: DayIndex, publication: P
   const { network, pairs } = index
 
   const existingFiles = await readExistingFiles(day, index, publication)
+  // For each pair, the valid file with the most rounds that we have seen so far.
   const bestFiles = new Map<string, VerifiedFile>()
   for (const [pair, { result }] of existingFiles) {
     if (!isErr(result)) bestFiles.set(pair, result)
   }
 
-  // The network may not have had every pair on this day, or for the whole day. Only all files together show what is missing, so
-  // we download files until the day is complete, starting with the pair that has the fewest rounds.
+  // A missing or short file can be correct, because the network may not have signed that pair all day. Completeness can only be
+  // checked for the day as a whole, so we download files until the day is complete, starting with the pair with the fewest rounds.
   const isComplete = (): boolean => hasAllPrices([...bestFiles.values()], pairs)
   const countRounds = (pair: string): number => countOrderedRounds(bestFiles.get(pair))
   for (const pair of pairs.toSorted((a, b) => countRounds(a) - countRounds(b))) {
@@ -128,7 +129,7 @@ async function verifyAgainstIndex(
   return file
 }
 
-/** Ranks the copies of a file. A copy whose rounds are out of order is as useless as no copy. */
+/** Used to choose between two copies of a file. It returns 0 for a missing copy, and for a copy whose rounds are out of order. */
 function countOrderedRounds(file: VerifiedFile | undefined): number {
   return file?.isOrdered === true ? file.rounds.length : 0
 }

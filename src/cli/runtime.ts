@@ -48,7 +48,7 @@ export async function runUntilStopped(
   makeNonBlocking(process.stderr)
   const request = watchForStop({ clock: systemClock, logger: logger.child('process') }, { deadlineMs: stopTimeoutMs })
 
-  // Startup can be slow to react to a stop request. It is safe to abandon it at any point, so don't wait for long.
+  // After a stop request, wait only half of the timeout for a startup that is still running. It is safe to abandon at any point.
   const startAbandoned = request.reason.then(() => systemClock.sleep(stopTimeoutMs / 2))
   const starting = start(request).catch((error: unknown) => {
     // Ctrl-C also kills the child processes that startup is waiting for, such as initdb. Their errors are expected.
@@ -68,8 +68,9 @@ export async function runUntilStopped(
 }
 
 /**
- * Opens the terminal through /dev/tty if it belongs to another user, as it does after `su`. Node.js can't reopen such a
- * terminal by its device name, and without that, writes to `process.stdout` always block.
+ * Opens the terminal through /dev/tty if it belongs to another user, as it does after `su`. To write to a terminal without
+ * blocking, Node.js has to reopen it by its device name. It has no permission to do that for another user's terminal, so writes to
+ * `process.stdout` would always block.
  *
  * @returns undefined if `process.stdout` can be used as it is
  */

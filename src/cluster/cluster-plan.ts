@@ -6,7 +6,10 @@ import { SIMULATED_SOURCE, SIMULATED_SUFFIX, isSimulatedNetwork } from '../proto
 export const DEFAULT_CLUSTER_DIR = '.gossip-price'
 const DEFAULT_INTERVAL_SECONDS = 600
 const DEFAULT_NETWORK = 'gossip-price'
-/** A cluster uses the normal 30-second quiet period, unless that would be more than a fifth of a round. */
+/**
+ * The quiet period is how long nodes wait after a price's last signature before they write it. A cluster uses the normal 30
+ * seconds, unless that would be more than a fifth of a round.
+ */
 const MAX_QUIET_PERIOD_SECONDS = 30
 const MIN_QUIET_PERIODS_PER_ROUND = 5
 
@@ -128,8 +131,8 @@ function getNetworkVariables(plan: ClusterPlan): Environment {
 }
 
 /**
- * Round numbers depend on the round length, so each length needs a network of its own. Simulated prices are also kept in a
- * separate network, so that they can't be mistaken for real ones.
+ * Derives the network's name from the settings. Round numbers depend on the round length, so each length needs a separate network.
+ * Simulated prices also get a separate network, so that they can't be mistaken for real ones.
  */
 function chooseNetworkName({ env, simulatedUrl }: ClusterPlan, intervalSeconds: number): string {
   let name = env['GP_NETWORK']?.trim().replace(new RegExp(`${SIMULATED_SUFFIX}$`), '') || DEFAULT_NETWORK

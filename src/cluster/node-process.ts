@@ -8,9 +8,9 @@ import { PACKAGE_DIRECTORY } from '../version.ts'
 import type { PlannedProcess } from './cluster-plan.ts'
 
 /**
- * By default, V8 lets its young generation grow to 48 MB. A node only needs 6 MB, which saves about 30 MB of memory. The minimum
- * is set too: in a smaller space, more objects would be promoted to the old generation, and stay there until a full garbage
- * collection.
+ * Reduces the memory use of each node by fixing the size of V8's semi-space at 2 MB. V8's young generation is three times that
+ * size, so it stays at 6 MB instead of growing to 48 MB. The minimum is set too, because in an even smaller space, more objects
+ * would be promoted to the old generation and stay there until a full garbage collection.
  */
 export const NODE_FLAGS = ['--min-semi-space-size=2', '--max-semi-space-size=2']
 
@@ -19,7 +19,7 @@ const MIN_RESTART_DELAY_MS = 1_000
 const MAX_RESTART_DELAY_MS = 30_000
 /** The restart delay is reset once a node has been running for this long. */
 const STABLE_UPTIME_MS = 30_000
-/** A node exits within 10 seconds of SIGTERM. If it doesn't, it is killed after this time. */
+/** How long to wait after SIGTERM before sending SIGKILL. It is a little longer than the 10 seconds that a node allows itself. */
 const KILL_TIMEOUT_MS = 12_000
 
 /** The message that a node sends over the IPC channel when it has started. */

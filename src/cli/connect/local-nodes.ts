@@ -12,7 +12,7 @@ import type { DataDirFlags } from '../options/flags.ts'
 import { parseNodeUrl } from '../options/parsers.ts'
 import { readSettings } from '../runtime.ts'
 
-/** The file in its data directory to which a running node writes the URL of its HTTP API. */
+/** A running node writes the URL of its HTTP API to this file in its data directory. */
 export const httpAddressFile = new UrlFile('http.json', parseNodeUrl)
 
 /** A running node. Its `databaseUrl` is undefined until the node has started its embedded Postgres. */
@@ -85,7 +85,7 @@ function isPermissionError(error: unknown): error is Error {
   return error instanceof Error && ['EACCES', 'EPERM'].includes(getErrorCode(error.cause))
 }
 
-/** A cluster keeps the data of each node in a subdirectory. */
+/** Returns the directories and their direct entries, because a cluster keeps the data of each node in a subdirectory. */
 async function includeSubdirectories(directories: readonly string[]): Promise<readonly string[]> {
   const listings = directories.map(async (directory) => {
     const names = await readdir(directory).catch(() => [])

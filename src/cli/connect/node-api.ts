@@ -11,10 +11,10 @@ import { findHttpAddresses, getSearchDirectories } from './local-nodes.ts'
 
 /** Several times as long as a node waits for its database, so that the node's own error arrives first. */
 const REQUEST_TIMEOUT_MS = 15_000
-/** Container health checks give up after five seconds. */
+/** Shorter than the five seconds after which container health checks give up, so that our error message is still printed. */
 const HEALTH_TIMEOUT_MS = 4_000
 const HEALTH_PATHS = new Set(['/livez', '/readyz', '/healthz'])
-/** The largest response is a signed day, which has 40 MB with one-second rounds and four signers. */
+/** A generous limit. The largest response is a day's price file, which is 40 MB with one-second rounds and four signers. */
 const MAX_RESPONSE_BYTES = 200_000_000
 
 /** An error response of the API (RFC 9457). Malformed `errors` are ignored, so that `detail` can still be shown. */
@@ -89,7 +89,10 @@ export class NodeApi {
     }
   }
 
-  /** Keeps the path of the node's URL, because a proxy may serve the node under a prefix. A final health check path is dropped. */
+  /**
+   * Appends an API path to the node's URL. That URL may contain a path prefix, because a proxy may serve the node under one. If
+   * the URL ends in a health check such as `/readyz`, that part is removed first.
+   */
   #resolveUrl(path: string): string {
     const base = new URL(this.url)
     base.pathname = base.pathname.replace(/\/(?:livez|readyz|healthz)?$/, '').concat('/')
@@ -97,7 +100,10 @@ export class NodeApi {
   }
 }
 
-/** Returns the things that an operator should know about, but that don't make this node unhealthy. */
+/**
+ * Returns warnings that don't make this node unhealthy: the messages in `requests`, which need the operator's attention, and one message
+ * for each other signer that has stopped signing.
+ */
 export function listWarnings({ requests = [], health, self }: NetworkResponse): string[] {
   const otherInactiveSigners = (health.notSigning ?? []).filter(({ signer }) => signer !== self)
   return [...requests, ...otherInactiveSigners.map(({ sentence }) => sentence)]
@@ -127,8 +133,12 @@ export async function findNode(flags: NodeFlags): Promise<NodeApi> {
     )
   }
   const configuredNode = new NodeApi(toClientUrl(httpAddress.host, httpAddress.port))
+  const isAddressSetByUser = httpAddress.kind === 'exact'
+  if (isAddressSetByUser) return configuredNode
+
+  // Without a data directory, no node has ever run here, so the default address is the only candidate.
   const existingDirectory = directories.find((directory) => existsSync(directory))
-  if (httpAddress.kind === 'exact' || existingDirectory === undefined) return configuredNode
+  if (existingDirectory === undefined) return configuredNode
 
   const node = await findRespondingNode([...new Set([...localUrls, configuredNode.url])])
   const isFromDataDirectory = localUrls.some((localUrl) => new NodeApi(localUrl).url === node.url)

@@ -5,7 +5,7 @@ import type { TrustSettings } from '../../verify/trust-settings.ts'
 import { parseOptionIfSet } from './config-values.ts'
 import { createIntegerParser, parseIntervalSeconds, parseVersionId } from './parsers.ts'
 
-/** The default quorum of a network. */
+/** How many trusted signers must have signed a price if `--threshold` is omitted. It equals a network's default quorum. */
 const DEFAULT_THRESHOLD = 3
 
 /**

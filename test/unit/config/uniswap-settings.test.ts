@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { inspect } from 'node:util'
-import { type ConstantsFlags, changeConstants } from '../../../src/cli/commands/manage/propose-change.ts'
+import { type SettingsFlags, changeSettings } from '../../../src/cli/commands/manage/propose-change.ts'
 import { requireConfig } from '../../../src/config/config.ts'
 import { ConfigError } from '../../../src/config/problem.ts'
 import { formatConfig } from '../../../src/cli/commands/maintain/config.ts'
@@ -49,8 +49,8 @@ describe('the variables for uniswap-v3', () => {
   })
 })
 
-function change(current: NetworkChange, flags: ConstantsFlags, interval = 600_000): NetworkChange {
-  return changeConstants({ network: 'ours', state: 'agreed', current, interval } as Membership, flags).change
+function change(current: NetworkChange, flags: SettingsFlags, interval = 600_000): NetworkChange {
+  return changeSettings({ network: 'ours', state: 'agreed', current, interval } as Membership, flags).change
 }
 
 describe('network change', () => {

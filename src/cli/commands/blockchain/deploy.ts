@@ -28,7 +28,10 @@ Examples:
 /** The options that `deploy` shares with `push`. They are repeated in the `push` command that it prints. */
 const SHARED_OPTIONS = ['rpc', 'chain-id', 'key-file', 'password-file', 'node', 'pin', 'heartbeat'] as const
 
-/** An update takes a while to arrive, so contracts should accept prices that are this much older than the heartbeat. */
+/**
+ * The heartbeat is the longest time between two updates of a feed. An update takes a while to be mined, so contracts that read the
+ * feed should accept a price that is this much older than the heartbeat.
+ */
 const MAX_AGE_MARGIN_MS = 600_000
 
 /** How the user runs this program, keyed by the value that npm puts in `npm_lifecycle_event`. */

@@ -55,7 +55,7 @@ export const FEED_OPTIONS = {
   node: { argument: '<url...>', help: 'nodes to read prices from; several are safer than one', parse: parseNodeUrls },
   pin: {
     argument: '<hash>',
-    help: "the network's fingerprint; if the account owns the feed, the feed's signers follow the network's members",
+    help: "the network's fingerprint; when its members change, push updates the feed's signers if the --key-file account owns the feed",
     parse: parsePin,
   },
   heartbeat: {
@@ -239,7 +239,7 @@ function expandRpcValues(text: string): readonly SecretValue<string>[] {
   })
 }
 
-/** Each of the returned URLs can read the file again, so that an API key can be replaced without a restart. */
+/** Reads one or more RPC URLs from a file. Each URL can be reloaded from the file, so that replacing an API key needs no restart. */
 function readRpcUrlFile(path: string): readonly SecretValue<string>[] {
   const readUrls = (): readonly string[] => expandRpcValues(readTextFile(path).trim()).map((url) => url.reveal())
   return readUrls().map((url, index) => new RpcUrlFromFile(url, path, () => readUrls()[index]))

@@ -37,7 +37,7 @@ Examples:
 }
 
 interface EffectiveValue {
-  /** The value with secrets redacted. It is null if the default is computed, so that it can't be written as a value. */
+  /** The value with secrets redacted. It is null if the variable is unset and has no fixed default. */
   readonly value: string | null
   readonly isDefault: boolean
 }

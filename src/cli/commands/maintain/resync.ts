@@ -64,7 +64,7 @@ async function resyncHistory(flags: ResyncFlags): Promise<void> {
 
   const isDebug = config.logLevel === 'debug'
   const logger = createCommandLogger(isDebug ? 'debug' : 'warn')
-  // This command prints its own message when it is interrupted, so it silences the usual one.
+  // `watchForStop` logs that the process is stopping. Silence that line, because this command prints a more useful message.
   const quietLogger = { ...logger, info: () => undefined }
   const stopRequest = watchForStop({ clock: systemClock, logger: quietLogger }, { deadlineMs: STOP_DEADLINE_MS })
   const display = new ResyncProgress()
@@ -146,7 +146,8 @@ export function listResyncProblems({ peers }: ResyncReport): readonly string[] {
     if (outcome === 'stopped') problems.push(`syncing with peer ${peerId} stopped (${reason}): run the command again`)
   }
 
-  // Peers are likely to send the same statements, so the counts are not added up.
+  // `leftOut` counts the statements (signed prices) that we skipped because they have no quorum. Different peers are likely to
+  // send the same statements, so we report the largest count rather than the sum.
   const skippedCount = Math.max(0, ...Array.from(peers.values(), (peer) => peer.leftOut))
   if (skippedCount > 0) {
     const advice = 'add the signers of earlier rounds to GP_SIGNERS, as ADDRESS@FROM-TO'
@@ -205,6 +206,7 @@ function explainMissingHistory(results: readonly PeerResult[]): string {
   if (outcomes.size === 0) return 'no node could be reached: check GP_BOOTSTRAPADDR, and that another node is running'
   if (outcomes.has('lied') || outcomes.has('stopped')) return 'no node sent its whole history'
   if (outcomes.has('shared')) {
+    // `shared` means that the peer writes to the same database as this node, so it has nothing that we are missing.
     return 'all connected nodes use this same database: running nodes restore lost rows of the last 14 days by themselves, and older rows have to come from a backup'
   }
   return 'no connected node serves its history: check GP_HISTORY on those nodes'

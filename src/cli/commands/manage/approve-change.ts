@@ -86,7 +86,8 @@ export async function approveChange(
   if (confirm && !process.stdin.isTTY) {
     throw new CommandError(`to approve this, run gossip-price members approve ${shortenId(id)}`)
   }
-  // Only the first members can change the member list later, so on a terminal the network's creator always has to confirm it.
+  // Once a network exists, its creator can no longer change the member list alone. A mistake in the first members is therefore
+  // hard to undo, so on a terminal we always ask the creator to confirm them.
   const setsFirstMembers = isCreating && change.members.length >= change.minimum
   const needsConfirmation = confirm || (setsFirstMembers && process.stdin.isTTY && flags.json !== true)
   if (needsConfirmation) {
@@ -113,6 +114,7 @@ export async function approveChange(
  */
 function describeProposal(membership: Membership, change: NetworkChange): readonly string[] {
   const { network, state, electors, own: localSigner, current } = membership
+  // The electors are the members that vote on changes.
   if (!electors.includes(localSigner)) {
     throw new CommandError(`only members of ${network} can change it, and this node (${localSigner}) is not a member`)
   }
@@ -125,7 +127,8 @@ function describeProposal(membership: Membership, change: NetworkChange): readon
     return [`First members of ${network}:`, ...members, '', ...describeSettingChanges(undefined, change)]
   }
 
-  // Adopting the settings of a statically configured network changes none of them, so all of them are listed instead.
+  // `network create --adopt` turns a statically configured network into one with signed versions, without changing any setting.
+  // The list of differences would be empty, so we list all settings instead.
   const isAdoption = state === 'configured' && current !== undefined && getChangeId(current) === getChangeId(change)
   const lines = describeChange(isAdoption ? undefined : current, change)
   if (lines.length === 0) throw new CommandError('this changes nothing')
@@ -159,7 +162,7 @@ async function askForConfirmation(prompt: string): Promise<boolean> {
 }
 
 /**
- * Returns the members that have approved a change. If the change has already been made, that is everyone who could vote.
+ * Returns the members that have approved a change. If the change has already been made, this returns all voting members.
  *
  * @throws {CommandError} if a different change was made instead
  */

@@ -1,3 +1,8 @@
+/**
+ * The text output of `gossip-price members`. A network's members and settings are recorded in signed versions, and each approved
+ * change creates a new version that takes effect a few rounds later. The members that vote on changes are called electors.
+ */
+
 import { formatCount, formatUtcTime, shortenId } from '../../../lib/text.ts'
 import { describeBlockingChange, describeSignatureClaims, formatMemberNames } from '../../../members/blocked-changes.ts'
 import { formatFaultTolerance, formatPlannedFaultTolerance } from '../../../members/fault-tolerance.ts'
@@ -14,7 +19,7 @@ import {
   getRecordSizeWarnings,
 } from '../../../members/network-descriptions.ts'
 import { type Address, toChecksumAddress } from '../../../protocol/address.ts'
-import type { Member } from '../../../protocol/members/network-version.ts'
+import type { Member, NetworkChange } from '../../../protocol/members/network-version.ts'
 import { abbreviateName, formatRoughDuration } from '../../output/abbreviate.ts'
 import { type Cell, type TableColumn, layOutTable } from '../../output/table.ts'
 import type { Layout, Paint } from '../../output/terminal.ts'
@@ -70,25 +75,40 @@ export function formatMembership(membership: MembershipView, layout: Layout, now
   return lines
 }
 
+/**
+ * Returns the members and settings that apply right now. `current` describes the newest version, which may not have taken effect
+ * yet. Until it does, `before` is set and describes the previous version.
+ */
+function getSettingsInEffect({ before, current }: MembershipView): NetworkChange | undefined {
+  return before ?? current
+}
+
+/** Whether this node is creating the network. Until the first version is signed, only the creator's node knows the settings. */
+function isCreator({ state, current }: MembershipView): boolean {
+  return state === 'founding' && current !== undefined
+}
+
 function formatHeadline({ membership, online }: MembersContext): string {
-  const { network, state, current, before, members, needed, own: localSigner, pending } = membership
+  const { network, state, before: previousVersion, members, needed, own: localSigner, pending } = membership
   if (state === 'founding') {
-    const isCreator = current !== undefined
-    const todo = `: ${isCreator ? 'you have' : 'its creator has'} to add the first members`
-    return `${network} has no members yet${pending.length > 0 ? '' : todo}. This node is ${toChecksumAddress(localSigner)}.`
+    const nextStep = `: ${isCreator(membership) ? 'you have' : 'its creator has'} to add the first members`
+    return `${network} has no members yet${pending.length > 0 ? '' : nextStep}. This node is ${toChecksumAddress(localSigner)}.`
   }
 
-  // Until an approved change takes effect, `before` holds the members and quorum that apply. `toRound` is 0 for current members.
-  const activeMembers = before?.members ?? members.filter(({ toRound }) => toRound === 0)
-  const quorum = (before ?? current)?.minimum ?? 0
+  // `members` includes former members. `toRound` is a member's last round, or 0 if the member hasn't been removed.
+  const newestMembers = members.filter(({ toRound }) => toRound === 0)
+  // The previous version is only set while it still applies.
+  const activeMembers = previousVersion?.members ?? newestMembers
+  const quorum = getSettingsInEffect(membership)?.minimum ?? 0
   const onlineCount = activeMembers.filter(({ signer }) => online.has(signer)).length
   const name = state === 'configured' ? `${network}, statically configured` : network
   const rules = `a price needs ${formatCount(quorum, 'signature')}, a change ${formatCount(needed, 'approval')}`
   return `${name}: ${onlineCount} of ${formatCount(activeMembers.length, 'member')} online; ${rules}.`
 }
 
-function describeCurrentFaultTolerance({ state, current, before, pending }: MembershipView): readonly string[] {
-  const active = before ?? current
+function describeCurrentFaultTolerance(membership: MembershipView): readonly string[] {
+  const { state, pending } = membership
+  const active = getSettingsInEffect(membership)
   if (active === undefined) return []
   if (state !== 'founding') return [formatFaultTolerance(active.members.length, active.minimum)]
   // Once the first members are proposed, the fault tolerance is shown with them instead.
@@ -176,7 +196,7 @@ function formatConnection(isConnected: boolean): string {
   return isConnected ? 'connected' : 'not connected'
 }
 
-/** Says when a membership starts or ends. Returns undefined for a current member that isn't leaving. */
+/** Describes when a membership starts or ends. Returns undefined for a current member that isn't leaving. */
 function describeMembershipPeriod(
   { fromRound, toRound }: Member,
   { interval: intervalMs, isBlocked }: MembershipView,
@@ -188,14 +208,14 @@ function describeMembershipPeriod(
 
   const hasEnd = toRound !== 0
   if (hasEnd) {
-    // In a blocked network, the newest version never takes effect, so the member never leaves.
+    // A network is blocked if its newest version starts so far in the future that it never takes effect. The member then stays.
     return isBlocked === true ? undefined : `until ${formatRoundStart(toRound + 1)}`
   }
   const startsInFuture = intervalMs !== undefined && fromRound * intervalMs > nowMs
   return startsInFuture ? `from ${formatRoundStart(fromRound)}` : undefined
 }
 
-/** The members of a network that used to be statically configured have no names at first. */
+/** Suggests a command that names the unnamed members. After `network create --adopt`, no member has a name yet. */
 function suggestNaming({ state, current, electors, own: localSigner }: MembershipView): readonly string[] {
   const canRename = state === 'agreed' && electors.includes(localSigner)
   const unnamed = (current?.members ?? []).filter(({ name }) => name === '')
@@ -219,12 +239,15 @@ function describeUpcomingVersion(membership: MembershipView, nowMs: number): rea
   const changes = [...describeChange(before, current), ...describeFaultTolerance(before, current)]
   // A version without changes is the first version of a network that used to be statically configured.
   if (changes.length === 0) {
-    return ['', `The signed version takes effect at ${time}. After that, the variables are no longer needed.`]
+    return [
+      '',
+      `The signed version takes effect at ${time}. After that, the GP_* variables for its signers and settings are no longer needed.`,
+    ]
   }
   return ['', `Approved, and takes effect at ${time}:`, ...changes.map(indent)]
 }
 
-function describeFirstVersion({ current }: MembershipView, { change }: PendingChange): readonly string[] {
+function describeFirstVersion(membership: MembershipView, { change }: PendingChange): readonly string[] {
   const settings = [...describeSettingChanges(undefined, change), ...describeFaultTolerance(undefined, change)]
   const lines = [
     '',
@@ -232,8 +255,7 @@ function describeFirstVersion({ current }: MembershipView, { change }: PendingCh
     ...settings.map(indent),
   ]
 
-  const isCreator = current !== undefined
-  if (isCreator) {
+  if (isCreator(membership)) {
     lines.push(
       'If a member never signs, use gossip-price members remove or replace. The others then sign again automatically.',
     )

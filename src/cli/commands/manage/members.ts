@@ -158,7 +158,7 @@ function addQuorumFlags(command: Command): Command {
 async function listMembers(flags: ApprovalFlags): Promise<void> {
   // The invitation can contain the key of a private network, so it is left out of the output.
   const { invitation: _invitation, ...membership } = await readMembership(flags)
-  // Until an approved change takes effect, the previous members and quorum apply.
+  // `current` includes an approved change that hasn't taken effect yet. Until it does, `before` holds the settings that apply.
   const active = membership.state === 'founding' ? undefined : (membership.before ?? membership.current)
   const faultTolerance = active && getFaultTolerance(active.members.length, active.minimum)
 
@@ -180,7 +180,7 @@ async function printSigners(flags: DataDirFlags): Promise<void> {
   printLines([toSignerEntries(membership).map(formatSignerEntry).join(',')])
 }
 
-/** Unlike the commands that approve changes, the read-only ones fall back to a node of the local cluster. */
+/** Queries the local node for a read-only command. If there is no data directory, it uses a node of the local cluster instead. */
 async function readMembership(flags: DataDirFlags): Promise<Membership> {
   return createControlClient(await findDataDirectory(flags)).getMembership()
 }

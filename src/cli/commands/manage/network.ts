@@ -14,7 +14,7 @@ import { renderQrCodeIfItFits } from '../../output/qr-code.ts'
 import { printLines } from '../../output/terminal.ts'
 import { type JoinFlags, addJoinFlags, runJoiningNode } from '../run/join.ts'
 import { type ApprovalFlags, addApprovalFlags, approveChange, getLocalControl } from './approve-change.ts'
-import { type ConstantsFlags, adoptConstants, changeConstants } from './propose-change.ts'
+import { type SettingsFlags, adoptStaticSettings, changeSettings } from './propose-change.ts'
 
 export const HELP = `
 One node creates the network and prints an invitation. The others use it with "gossip-price join", and are then added with
@@ -87,8 +87,8 @@ export function register(network: Command): void {
       '--max-deviation <percent>',
       "how far a price may differ from a signer's own price for the signer to co-sign it",
     )
-    .action((flags: ApprovalFlags & ConstantsFlags) =>
-      approveChange(flags, (membership) => changeConstants(membership, flags)),
+    .action((flags: ApprovalFlags & SettingsFlags) =>
+      approveChange(flags, (membership) => changeSettings(membership, flags)),
     )
 
   addSubcommandHelp(network, SUBCOMMAND_HELP)
@@ -96,7 +96,7 @@ export function register(network: Command): void {
 
 async function createNetwork(name: string, flags: JoinFlags & { readonly adopt?: boolean }): Promise<void> {
   if (flags.adopt === true) {
-    await approveChange(flags, (membership) => adoptConstants(membership, name))
+    await approveChange(flags, (membership) => adoptStaticSettings(membership, name))
     return
   }
 

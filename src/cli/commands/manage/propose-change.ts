@@ -25,12 +25,12 @@ const MIN_PREFIX_LENGTH = 6
 
 export interface ChangeProposal {
   readonly change: NetworkChange
-  /** Sentences that the user should read before approving the change. */
+  /** Messages that the user should read before approving the change. */
   readonly notes: readonly string[]
 }
 
 /** The options of `gossip-price network change`. Each value of `addPair` and `removePair` can be a comma-separated list. */
-export interface ConstantsFlags {
+export interface SettingsFlags {
   readonly minimum?: number
   readonly addPair?: readonly string[]
   readonly removePair?: readonly string[]
@@ -40,7 +40,7 @@ export interface ConstantsFlags {
 }
 
 /**
- * @param args - refs of the nodes to add. A name that follows an address is not a ref, but becomes the name of that member.
+ * @param args - refs of the nodes to add. An address may be followed by a name, which is then given to that new member.
  * @param quorum - by default, the current quorum is kept unless it would become unsafe
  */
 export function addMembers(membership: Membership, args: readonly string[], quorum?: number): ChangeProposal {
@@ -110,7 +110,7 @@ export function replaceMember(membership: Membership, oldRef: string, newRef: st
 }
 
 /** Proposes the signers and settings of a statically configured network as its first signed version. */
-export function adoptConstants(membership: Membership, network: string): ChangeProposal {
+export function adoptStaticSettings(membership: Membership, network: string): ChangeProposal {
   if (membership.network !== network) {
     throw new CommandError(`this node belongs to ${membership.network}, not to ${network}`)
   }
@@ -163,7 +163,7 @@ export function selectMember(
  *
  * @throws {ConfigError} if a value is malformed
  */
-export function changeConstants(membership: Membership, flags: ConstantsFlags): ChangeProposal {
+export function changeSettings(membership: Membership, flags: SettingsFlags): ChangeProposal {
   const current = getCurrentSettings(membership)
   const pairs = applyPairFlags(current.pairs, flags, membership.network)
 
@@ -218,7 +218,7 @@ function parseNewMembers(args: readonly string[], membership: Membership): reado
   return members
 }
 
-/** A full address can be any node. Any other ref must match a join request. */
+/** Finds the node to add. A full address is accepted even if that node hasn't asked to join; any other ref must match a request. */
 function resolveNewMember(ref: string, membership: Membership): NamedSigner {
   const { requests } = membership
   const address = parseAddress(ref)
@@ -229,7 +229,10 @@ function resolveNewMember(ref: string, membership: Membership): NamedSigner {
   return { signer: address, name: request?.name ?? '' }
 }
 
-/** Rejects a name that another node uses in its join request, because the user may have meant to add that node as well. */
+/**
+ * Gives a member a name. It rejects a name that appears in another node's join request: with `members add ADDRESS NAME`, the user
+ * may have meant to add two nodes, rather than to name the first one.
+ */
 function assignName(member: NamedSigner, name: string, { requests }: Membership): NamedSigner {
   const { signer } = member
   const namesake = requests.find((request) => request.signer !== signer && isSameName(request.name, name))
@@ -270,8 +273,8 @@ function assertValidMembers(members: readonly NamedSigner[]): void {
 }
 
 /**
- * Sets the quorum that the user requested. Without one, this adjusts the quorum if it exceeds the number of members, or if it is
- * so low that a dishonest signer could get two conflicting prices signed.
+ * Sets the quorum to the value of `--minimum`. Without that option, the quorum is only adjusted if it exceeds the number of
+ * members, or if it is so low that a dishonest signer could get two conflicting prices signed.
  */
 function applyQuorum({ change, notes }: ChangeProposal, requested: number | undefined): ChangeProposal {
   const memberCount = change.members.length
@@ -296,7 +299,7 @@ function applyQuorum({ change, notes }: ChangeProposal, requested: number | unde
 
 function applyPairFlags(
   currentPairs: readonly string[],
-  { addPair, removePair }: ConstantsFlags,
+  { addPair, removePair }: SettingsFlags,
   network: string,
 ): readonly string[] {
   const removed = parseOptionIfSet('--remove-pair', removePair?.join(','), VARIABLES.pairs) ?? []

@@ -76,9 +76,11 @@ async function checkHealth(flags: HealthFlags): Promise<void> {
 
   const warnings = network === undefined ? [] : listWarnings(network)
   const isHealthUnknown = health !== undefined && healthReasons === undefined
-  if (isHealthUnknown && network === undefined && !isUnknownRoute(health)) warnings.push(PRICES_NOT_CHECKED)
+  const isHiddenByProxy = isHealthUnknown && network === undefined && !isUnknownRoute(health)
+  if (isHiddenByProxy) warnings.push(PRICES_NOT_CHECKED)
 
   const healthy = healthReasons === undefined ? undefined : hasPassed
+  // The JSON field for the warnings is called `requests`, after the field of `/v1/network` that most of them come from.
   const json = { ready, healthy, reasons: hasPassed ? [] : lines, requests: warnings, url }
   printResult(flags, json, lines.map(escapeUnprintable))
   if (flags.json !== true) printLines(warnings.map(escapeUnprintable), process.stderr)
@@ -111,6 +113,7 @@ function findHealthReasons(health: Probe, network: NetworkResponse | undefined):
   if (health.result === 'passed') return []
   if (health.result === 'failed') return health.lines
 
+  // `sentences` are the reasons why the node isn't ready, and `problems` are the other reasons why it is unhealthy.
   const { sentences = [], problems } = network?.health ?? {}
   return problems && [...sentences, ...problems.map(({ sentence }) => sentence)]
 }

@@ -14,7 +14,10 @@ interface MissingSigner {
   readonly reason?: string | undefined
 }
 
-/** A statement is "left out" if its price was late or at the edge of its round's prices. That is normal, and not an error. */
+/**
+ * `leftOut` is set if a statement missed its quorum because it arrived late, or because its price was among the highest or
+ * lowest of its round. That is normal, and not an error.
+ */
 interface StatementRow extends Pick<Explanation, 'id' | 'phase' | 'statement' | 'leftOut'> {
   /** The time until the statement is written to the database, if it has a quorum. */
   readonly quietEndsInMs?: PendingStatement['quietEndsInMs']
@@ -59,7 +62,7 @@ export function toPendingStatementRow({ signers, missing, refusals, ...statement
   }
 }
 
-/** Statements that were left out get no color, and neither do phases that a later release may add. */
+/** Returns the color for a statement's state. Left-out statements get none, and neither do phases that a later release adds. */
 export function getStateColor(
   paint: Paint,
   { phase, leftOut }: Pick<StatementRow, 'phase' | 'leftOut'>,

@@ -13,13 +13,13 @@ const CLOCK_WARNING_MS = 1_000
 
 /** Explanations of the less obvious columns, keyed by header. */
 const LEGEND: Readonly<Record<string, string>> = {
-  node: '▸ the node that responds',
-  connection: 'connection: from that node',
+  node: '▸ the queried node',
+  connection: 'connection: to the queried node',
   clock: 'clock: compared with other nodes',
   received: 'received: statements/signatures',
   seen: 'seen: age of its latest status',
   pending: 'pending: rows waiting for its database',
-  root: 'root: history root',
+  root: 'root: hash of its price history',
 }
 
 const NODE_STATES = {
@@ -48,11 +48,12 @@ export function formatNodeTable(network: NetworkResponse, { width, paint }: Layo
   return { lines: [...lines, ...noteLines.map(paint.yellow)], legend: formatLegend(droppedHeaders) }
 }
 
-/** Whether we receive a node's status only indirectly, through other nodes. Its status then says little about its health. */
+/** Whether the queried node receives this node's status messages, but has no connection over which to receive its signatures. */
 export function isUnconnected({ connection, state }: NodeStatus): boolean {
   return connection === 'none' && state !== 'gone'
 }
 
+/** Whether the queried node reports that this signer has stopped signing prices. */
 export function isNotSigning(node: NodeStatus, { health }: NetworkResponse): boolean {
   return health.notSigning?.some(({ signer }) => signer === node.signer) === true
 }
@@ -101,6 +102,7 @@ function createColumns(network: NetworkResponse, paint: Paint, nowMs: number): r
   }
 
   function formatSigning(node: NodeStatus): Cell {
+    // `listed` means that the node's key is on the network's list of signers.
     return node.listed && !isNotSigning(node, network) ? 'yes' : highlight('no')
   }
 

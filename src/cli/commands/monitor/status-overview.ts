@@ -113,6 +113,7 @@ function formatHealth({ network, latest }: Overview, nowMs: number): readonly st
 /** A signer that is online but not signing is counted separately, because it adds nothing to a quorum. */
 function formatSignerCount(network: NetworkResponse, nowMs: number): string {
   const roundSigners = findCurrentSigners(network, nowMs)
+  // `listed` means that a node's key is on the list of signers, which can also contain former and future signers.
   const signerNodes = network.nodes.filter(({ listed, signer }) => listed && (roundSigners?.has(signer) ?? true))
   // `network.nodes` doesn't include signers that have never sent a status.
   const total = roundSigners?.size ?? signerNodes.length

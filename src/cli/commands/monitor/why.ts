@@ -100,7 +100,7 @@ export function formatExplanation(explanation: ApiJson<'Story'>, { paint, width 
   }
 
   for (const sentence of sentences) addWrapped(sentence, '  ')
-  // Nobody is expected to sign a statement that was left out for being late or at the edge of its round's prices.
+  // A statement is left out if it was late, or among the highest or lowest prices of its round. Nobody is expected to sign it.
   if (leftOut === undefined && missing.length > 0) {
     lines.push('  Missing:')
     for (const { sentence } of missing) addWrapped(sentence, '    ')

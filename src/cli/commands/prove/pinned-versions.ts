@@ -34,6 +34,7 @@ export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promi
   if (!isErr(trusted)) return trusted
 
   const origin = flags.url ?? 'the database'
+  // `rivals` is set if the chain forks, which means that the members have signed two conflicting versions.
   if (trusted.rivals !== undefined) throw new CommandError(`in ${origin}, ${trusted.error}`)
 
   let advice = 'Check the hash'
@@ -42,8 +43,8 @@ export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promi
 }
 
 /**
- * Returns a function that resolves the pin for one proof file. Most files embed their network's versions, so a node or database
- * is only used if those aren't enough, or if the user has specified one.
+ * Returns a function that resolves the pin for one proof file. Most files embed their network's versions. The function only reads
+ * versions from a node or database if the embedded ones don't match the pin, or if the user has specified a node or database.
  *
  * The function throws an {@link InvalidDataError} if the file belongs to a network with a different fingerprint.
  */
@@ -74,7 +75,7 @@ export function createPinResolver(
 }
 
 /**
- * Determines whose signatures count in an archive.
+ * Returns the signers to trust when verifying or publishing an archive.
  *
  * @param versionsText - the content of the archive's file of network versions
  * @param flagSettings - the settings from `--signers` and related options, which apply if there is no pin

@@ -79,7 +79,8 @@ async function prove(databaseUrl: string, ref: string, flags: ProveFlags): Promi
   const price = await readSignedPrice(databaseUrl, id)
   if (flags.calldata === true) return encodeSubmitCalldata(price.attestation)
 
-  // A disputed statement is never part of a signed day, so there is nothing more to read.
+  // A row in the equivocations table is disputed: its proposer signed two different prices for one round. Such a row is never
+  // part of a signed day, so there is no proof of its day to read.
   if (price.table !== 'prices') return createProof(price, undefined, flags)
 
   const { network } = price.attestation.statement
@@ -136,6 +137,7 @@ async function createProof(
 /** Writes a receipt to the current directory, and returns the file's name. */
 async function writeReceipt(attestation: Attestation, reader: PriceReader | undefined): Promise<string> {
   const { id, statement } = attestation
+  // A price that isn't in the prices table, or is excluded there, is marked as disputed.
   const html = createReceipt(attestation, {
     disputed: (await reader?.findPrice(id))?.excluded ?? true,
     signedDay: await reader?.findDayProof(attestation),

@@ -17,8 +17,8 @@ const UNTRUSTED_ADVICE =
 const UNCONFIRMED_MEMBERS = 'the member list, which too few of your signers have signed (use --pin to check it)'
 
 /**
- * `gossip-price verify DIRECTORY` checks every file of an archive. The exit code is 1 if a file is invalid, and 2 if the trusted
- * signers can't vouch for some days.
+ * `gossip-price verify DIRECTORY` checks every file of an archive. The exit code is 1 if a file is invalid, and 2 if too few of the
+ * trusted signers have signed some days.
  */
 export async function verifyArchive(directory: string, context: VerifyContext): Promise<void> {
   const archive = new ArchiveDirectory(directory)
@@ -37,7 +37,8 @@ export async function verifyArchive(directory: string, context: VerifyContext): 
     archive.getTimestampSource(index.network),
     index.rules,
   )
-  // A record that anybody could have signed is no evidence that the trusted signers have rewritten a day.
+  // Unrecognized days have too few trusted signatures, so anybody could have forged them. Don't compare their records with other
+  // copies, because a conflict wouldn't prove that the trusted signers have rewritten a day.
   const recognizedRecords = records.filter(({ day }) => !index.unrecognizedDays.includes(day))
   await recordComparison.addRecords(archive.resolvePath(''), recognizedRecords, index.rules)
   await checker.checkTimestampFiles(index, records)

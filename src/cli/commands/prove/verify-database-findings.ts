@@ -21,7 +21,7 @@ interface FindingLayout {
   readonly width: number
 }
 
-/** The oldest signed days of a network, if none of their rows are in the table any more. */
+/** The oldest signed days of a network, if all their rows have been deleted. That may be intended, so they get only one line. */
 interface RemovedDays {
   readonly count: number
   /** When the last of these days ends. */
@@ -37,6 +37,7 @@ export class FindingFormatter {
   readonly counts = { invalidRows: 0, dayProblems: 0, codes: new Set<string>() }
   readonly #layout: FindingLayout
   readonly #removedDaysByNetwork = new Map<string, RemovedDays>()
+  /** The first and last of the day problems that exceed {@link MAX_LISTED_DAY_PROBLEMS}. */
   #firstUnlisted: DayProblem | undefined
   #lastUnlisted: DayProblem | undefined
 

@@ -1,4 +1,7 @@
-/** The summary that `gossip-price verify` prints after it has checked a database, as text or as JSON. */
+/**
+ * The summary that `gossip-price verify` prints after it has checked a database, as text or as JSON. A finding is an invalid row,
+ * or a problem with a signed day: a day whose list of prices the signers have signed, so that missing rows can be detected.
+ */
 
 import { type Result, isErr } from '../../../lib/result.ts'
 import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
@@ -53,7 +56,7 @@ export interface DatabaseReport extends VerifiedTables {
   readonly node: Result<NodeSignedDays> | undefined
   /** Set with `--rpc`. */
   readonly chain: ChainReport | undefined
-  /** Set if the user didn't say whom to trust, and the rows were compared with the signers of a local node instead. */
+  /** Set if the user passed neither `--signers` nor `--pin`, and the rows were compared with a local node's signers instead. */
   readonly local: LocalComparison | undefined
   readonly trusted: TrustSettings
   readonly range: RowRange
@@ -61,13 +64,15 @@ export interface DatabaseReport extends VerifiedTables {
   readonly seconds: number
 }
 
-/** Scripts read these fields, so their names are frozen. */
+/** Formats the summary for `--json`. Scripts read these fields, so they can't be renamed. */
 export function formatSummaryJson(report: DatabaseReport): string {
   const { rows, invalidRows, dayProblems, networks = [], timestamps, chain, range, seconds } = report
   const { signers, minimumSigners, versions } = report.trusted
+  const isValid = invalidRows + dayProblems === 0
   return formatJsonLine({
     kind: 'summary',
-    true: invalidRows + dayProblems === 0,
+    // The verdict really is in a field named "true".
+    true: isValid,
     rows,
     falseRows: invalidRows,
     dayFaults: dayProblems,
@@ -112,7 +117,7 @@ export function formatSummary(report: DatabaseReport, width: number): string {
   return lines.map((line) => wrapLine(line, width)).join('')
 }
 
-/** Says what the signers were checked against, and warns about the checks that the user might wrongly assume were made. */
+/** Describes what the signers were checked against, and warns about checks that were skipped because an option is missing. */
 function describeTrust({ signers, minimumSigners, versions }: TrustSettings): readonly string[] {
   const newest = versions?.at(-1)
   if (newest !== undefined) {
@@ -129,7 +134,7 @@ function describeTrust({ signers, minimumSigners, versions }: TrustSettings): re
   return lines
 }
 
-/** Says for which days missing rows would have been detected, and for which they wouldn't. */
+/** Describes on which days missing rows would have been detected, and on which they wouldn't. */
 function describeSignedDays(report: DatabaseReport): readonly string[] {
   const { networks, node } = report
   if (networks === undefined) {
@@ -154,17 +159,17 @@ function describeNetworkDays(
   }
 
   const lines = [
-    `newest signed day of ${network}: ${formatDay(newestDay, network)}; first of ${signed.length}: ${formatDay(firstDay, network)}`,
+    `${network} has ${formatCount(signed.length, 'signed day')}, from ${formatDay(firstDay, network)} to ${formatDay(newestDay, network)}`,
     'missing rows cannot be detected on other days, such as today',
   ]
   if (unsigned.length > 0) {
     const names = unsigned.slice(0, MAX_LISTED_UNSIGNED_DAYS).map((day) => formatDay(day, network))
     if (unsigned.length > names.length) names.push('…')
-    lines.push(`${formatCount(unsigned.length, 'day')} between them not signed: ${names.join(', ')}`)
+    lines.push(`${formatCount(unsigned.length, 'day')} in that range not signed: ${names.join(', ')}`)
   }
   if (lateRows > 0) {
     lines.push(
-      `${formatCount(lateRows, 'row')} of signed days excluded from prices: disputed, or written after the day was signed`,
+      `${formatCount(lateRows, 'row')} not used for any price: disputed, or written after their day was signed`,
     )
   }
 

@@ -1,4 +1,4 @@
-/** What `gossip-price verify` prints about a proof file. Scripts match the verdicts and read the JSON fields, so both are frozen. */
+/** What `gossip-price verify` prints about a proof file. Scripts rely on the verdict words and the JSON fields, so don't change them. */
 
 import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
@@ -26,7 +26,7 @@ interface PriceSummary {
   readonly json: object
 }
 
-/** Prints one verdict that covers the file and its tables, and raises the exit code accordingly. */
+/** Prints one verdict for a proof file and the spreadsheets that `--table` compared it with, and sets the exit code to match. */
 export function printFileResult(file: string, result: FileResult, options: OutputOptions): void {
   if (result.status === 'invalid') printInvalidFile(file, result, options)
   else printSignedFile(file, result, options)
@@ -40,13 +40,17 @@ function printInvalidFile(file: string, { code, message }: InvalidFile, { flags 
   printResult(flags, { file, valid: false, fault: reason }, [escapeUnprintable(`${file}: INVALID: ${reason}`)])
 }
 
-/** The file's signatures are valid, but it can still fail because of its tables, its page content or unproven days. */
+/**
+ * Prints the verdict for a file whose signatures are valid. The file can still fail: a spreadsheet may not match it, its HTML may
+ * differ from the page that we would generate, or some of its days may have no proof.
+ */
 function printSignedFile(file: string, result: SignedFile, { flags, tables }: OutputOptions): void {
   const { records, difference, nameStatus, info } = result
   const list = result.kind === 'price' ? undefined : result.list
   const isTableWrong = tables?.isRight === false
   const reason = findFailureReason(result, isTableWrong)
 
+  // The signed prices follow the verdict on the same line, which is why a failure ends with "; signed".
   let verdict = 'valid'
   if (isTableWrong) {
     verdict = `INVALID: ${reason}; signed`
@@ -65,7 +69,7 @@ function printSignedFile(file: string, result: SignedFile, { flags, tables }: Ou
     ...unsignedInputs,
   ])
   const lines = [headline, ...formatTableComparison(tables)]
-  // If the page can't be relied on, the reader needs the signed prices to compare it with.
+  // If the HTML page was modified, list the signed prices, so that the user can compare them with what the page displays.
   if (difference !== undefined) {
     for (const { texts } of list?.prices ?? []) lines.push(`  ${texts.join('  ')}`)
   }

@@ -21,7 +21,7 @@ interface CheckedFile {
   readonly result: FileResult
 }
 
-/** The errors that a genuine file can have if the network's signers have changed. */
+/** The error codes that even a genuine file can cause, if the network's signers have changed since it was signed. */
 const UNKNOWN_SIGNER_CODES = new Set(['below-threshold', 'proposer-missing'])
 
 const FORMER_SIGNERS_ADVICE = `Signers may have changed since your list or the file was created. Ask for the current list of signers and for a new file
@@ -41,7 +41,7 @@ export async function verifyFiles(paths: readonly string[], context: VerifyConte
   let files: AsyncIterable<CheckedFile> | readonly CheckedFile[] = checkFiles(paths, context)
   let comparisons: ReadonlyMap<PriceList, ComparedTables> | undefined
   if (tablePaths !== undefined) {
-    // A table can belong to any of the proofs, so no verdict is final before all of them have been read.
+    // A spreadsheet can belong to any of the proofs, so all proofs must be read before the first verdict is printed.
     const allFiles: CheckedFile[] = []
     for await (const file of files) allFiles.push(file)
     comparisons = await catchAndReport('--table', () => compareWithTables(allFiles, tablePaths))

@@ -45,14 +45,14 @@ export class LocalSignerCheck {
     this.#getRules = createPriceRulesLookup(local.trusted)
   }
 
-  /** Returns undefined if the user has said whom to trust, or if no local node with a list of signers writes to the database. */
+  /** Returns undefined if the user has specified the trusted signers, or if no local node that knows them writes to the database. */
   static async open(databaseUrl: string, flags: DatabaseFlags & TrustFlags): Promise<LocalSignerCheck | undefined> {
     const hasTrustFlags = [flags.signers, flags.threshold, flags.interval, flags.pin].some((flag) => flag !== undefined)
     if (hasTrustFlags) return undefined
 
     try {
       const node = await findLocalWriter(flags, databaseUrl)
-      // An open network has no list of signers.
+      // In an open network anybody may sign, so there are no signers to compare with.
       if (node === undefined || node.isOpen === true) return undefined
       if (flags.network !== undefined && flags.network !== node.network) return undefined
 
@@ -83,7 +83,7 @@ export class LocalSignerCheck {
   /**
    * Compares the signed days, and returns the complete result.
    *
-   * @param validRecords - the signed days that are valid if any signer is accepted
+   * @param validRecords - the signed days that passed the main verification, which accepted any signer
    */
   async finish(
     options: Omit<RecordOptions, 'expected'>,

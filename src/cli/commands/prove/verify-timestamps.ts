@@ -34,7 +34,10 @@ export interface TimestampFlags extends JsonFlag {
   readonly stampRoots?: string
 }
 
-/** Each day's record includes the earlier ones, so changing one day causes a conflict on all later days. The first few are enough. */
+/**
+ * Each day's record includes a hash of the earlier records, so changing one day causes a conflict on all later days too. Listing
+ * the first few is enough.
+ */
 const MAX_LISTED_CONFLICTS = 3
 
 /** The different records that were found for one day. */
@@ -60,7 +63,7 @@ export class DayRecordComparison {
   }
 
   /**
-   * Verifies the timestamps that a database or an archive has for some records.
+   * Verifies the RFC 3161 timestamps of the given records. They are read from `source`, which is a database or an archive.
    *
    * @param recordIds - keyed by day
    */
@@ -146,8 +149,8 @@ export class DayRecordComparison {
       printNote(`${directory}: no valid timestamp for ${formatList(names)}: ${problem}`)
     }
 
-    // An archive's index lists the record ids of the other days. Nobody has signed the index, so such an id only counts if the
-    // timestamp of a later record covers it.
+    // An archive's index also lists the record ids of days without a timestamp file. The index is not signed, so we only accept
+    // such an id if a later, timestamped record includes it in its history.
     const indexEntries = Object.entries(await source.readHistory())
     const otherIds = Object.fromEntries(indexEntries.filter(([day]) => !days.includes(Number(day) as DayNumber)))
     const otherRecords = await this.verifyTimestamps(otherIds, source, rules)
@@ -188,7 +191,7 @@ export class DayRecordComparison {
   }
 }
 
-/** Returns phrases that say since when the records are proven to have existed, and what is wrong with their timestamps. */
+/** Returns phrases that report how early the timestamps prove that the records existed, and any problems with the timestamps. */
 export function describeRecordTimestamps(records: readonly DatedRecord[]): readonly string[] {
   const { findings, problems } = describeTimestamps(records, {
     singular: 'the record',

@@ -39,15 +39,18 @@ interface PlannedRow {
 }
 
 interface FillContext {
-  /** Undefined, like `reader`, if there is no database or it has no prices of the pair. */
-  readonly prices: MultiNetworkReader | undefined
-  readonly reader: PriceReader | undefined
+  /** Reads the prices of all networks in the database. Undefined if there is no database, or if it has no prices of the pair. */
+  readonly database: MultiNetworkReader | undefined
+  /** Reads the prices of the one network that signs the pair. Undefined whenever `database` is. */
+  readonly networkReader: PriceReader | undefined
   readonly intervalMs: number
   /** The start of the newest round that has a price, either on the chain or in the database. */
   readonly newestStartMs: number
 }
 
 /**
+ * Prints the requested prices. Those that the network hasn't signed are computed from the blockchain.
+ *
  * @param prices - undefined if there is no database, in which case all prices are computed
  * @throws {CommandError} if some prices can't be computed
  */
@@ -86,15 +89,17 @@ async function createFillContext(
   if (selectedPair !== PAIR)
     throw new CommandError(`--rpc can only compute ${PAIR}, not ${selectedPair}: use --pair ${PAIR}`)
 
-  const reader = latest && prices?.getReader(latest.network)
-  const intervalMs = chooseIntervalMs(flags.interval, reader && (await readNetworkIntervalMs(reader)))
+  const networkReader = latest && prices?.getReader(latest.network)
+  const networkIntervalMs = networkReader && (await readNetworkIntervalMs(networkReader))
+  const intervalMs = chooseIntervalMs(flags.interval, networkIntervalMs)
 
   const newestChainRound = getRoundAt(systemClock.now().wallMs - CHAIN_SETTLE_TIME_MS, intervalMs)
   const newestRound = Math.max(newestChainRound, latest?.round ?? 0)
-  return { prices: hasPrices ? prices : undefined, reader, intervalMs, newestStartMs: newestRound * intervalMs }
+  const database = hasPrices ? prices : undefined
+  return { database, networkReader, intervalMs, newestStartMs: newestRound * intervalMs }
 }
 
-/** The reader doesn't expose the round length, but the default maximum age of a price is always two rounds. */
+/** Returns the round length. The reader doesn't expose it, so we derive it from the default maximum age, which is two rounds. */
 async function readNetworkIntervalMs(reader: PriceReader): Promise<number | undefined> {
   const { maxAgeMs } = await reader.getPriceAt({ pair: PAIR, timeMs: 0 })
   return maxAgeMs === undefined ? undefined : maxAgeMs / 2
@@ -119,13 +124,13 @@ function completeRow({ networkRow, createRow }: PlannedRow, computed: ComputedPr
 
 /** Plans one row for each time in `--at`. */
 async function planTimeRows(
-  { reader, intervalMs }: FillContext,
+  { networkReader, intervalMs }: FillContext,
   flags: PastPricesFlags,
 ): Promise<readonly PlannedRow[]> {
   const rows: PlannedRow[] = []
   for (const timeMs of await readRequestedTimes(flags)) {
     const at = formatApiTime(timeMs)
-    const networkPrice = reader && (await readPriceAt(reader, { ...flags, pair: PAIR, timeMs })).priceJson
+    const networkPrice = networkReader && (await readPriceAt(networkReader, { ...flags, pair: PAIR, timeMs })).priceJson
     const startMs = findComputedRoundStartMs(timeMs, intervalMs)
     rows.push({
       networkRow: networkPrice && { at, ...networkPrice },
@@ -138,16 +143,17 @@ async function planTimeRows(
 
 /** Plans one row for each round that starts in the time range, newest first. */
 async function planRoundRows(
-  { prices, intervalMs, newestStartMs }: FillContext,
+  { database, intervalMs, newestStartMs }: FillContext,
   flags: PastPricesFlags,
 ): Promise<readonly PlannedRow[]> {
   const { from = 0, to = Infinity, limit, json } = flags
-  const lastRound = Math.min(Math.ceil(to / intervalMs) - 1, newestStartMs / intervalMs)
-  const firstRound = Math.max(Math.ceil(from / intervalMs), lastRound + 1 - limit)
+  const lastRound = Math.min(getLastRoundBefore(to, intervalMs), newestStartMs / intervalMs)
+  const firstRoundInRange = Math.ceil(from / intervalMs)
+  const firstRound = Math.max(firstRoundInRange, lastRound + 1 - limit)
 
   const networkRows = new Map<number, JsonObject | undefined>()
   const filter = { pair: PAIR, fromMs: firstRound * intervalMs, toMs: (lastRound + 1) * intervalMs }
-  for await (const price of prices?.streamRounds(filter) ?? []) {
+  for await (const price of database?.streamRounds(filter) ?? []) {
     const row = json === true ? toPriceAtJson({ price, isFinal: price.isFinal }) : toRoundPriceJson(price)
     networkRows.set(price.round, row)
   }
@@ -164,13 +170,22 @@ async function planRoundRows(
   return rows
 }
 
+/** Returns the last round that starts before the given time. */
+function getLastRoundBefore(timeMs: number, intervalMs: number): number {
+  return Math.ceil(timeMs / intervalMs) - 1
+}
+
+/** The row's time is when nodes would have observed this price, which is shortly after the round starts. */
 function createComputedRoundRow(price: string | null, startMs: number, intervalMs: number): JsonObject {
   return { time: formatApiTime(startMs + UNISWAP.delayMs), pair: PAIR, price, round: startMs / intervalMs }
 }
 
-/** Plans one row for each day, newest first. Only a day's close is computed, because the other values need all of its rounds. */
+/**
+ * Plans one row for each day, newest first. Only the close (the day's last price) is computed. The open, high, low and mean stay
+ * empty, because they would require all of the day's rounds.
+ */
 async function planDayRows(
-  { reader, intervalMs, newestStartMs }: FillContext,
+  { networkReader, intervalMs, newestStartMs }: FillContext,
   flags: PastPricesFlags,
 ): Promise<readonly PlannedRow[]> {
   const { timezone = 'UTC', hours, limit, from = 0, to = Infinity } = flags
@@ -182,11 +197,13 @@ async function planDayRows(
   const dayCount = Math.min(limit, (lastDateMs - from) / DAY_MS + 1)
   const days = Array.from({ length: dayCount }, (_, index) => formatLocalDay(lastDateMs - index * DAY_MS, 'UTC'))
   const networkDays =
-    (await reader?.listDailyPrices({ pair: PAIR, timezone, hours, from: days.at(-1), to: range.to })) ?? []
+    (await networkReader?.listDailyPrices({ pair: PAIR, timezone, hours, from: days.at(-1), to: range.to })) ?? []
 
   const rows: PlannedRow[] = []
   for (const day of days) {
-    const closingRoundStartMs = (Math.ceil(getTimeOnDay(day, closingTime, timezone) / intervalMs) - 1) * intervalMs
+    const closingTimeMs = getTimeOnDay(day, closingTime, timezone)
+    const closingRoundStartMs = getLastRoundBefore(closingTimeMs, intervalMs) * intervalMs
+    // If the day hasn't ended yet, its newest round stands in for the closing round.
     const startMs = Math.min(closingRoundStartMs, newestStartMs)
     const hasRound = startMs >= getTimeOnDay(day, openingTime, timezone)
     if (!hasRound) continue

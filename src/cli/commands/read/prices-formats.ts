@@ -45,7 +45,7 @@ export interface FormatFlags extends JsonFlag {
 export interface PriceListFormat<Item> {
   /** The fields for CSV and Excel. */
   readonly columns: readonly string[]
-  /** The fields for the table, in order, each with its {@link TableColumn.dropPriority}. */
+  /** The fields for the terminal table, in order. If it is too wide, the highest numbers are dropped first; 0 is never dropped. */
   readonly terminalColumns: Readonly<Record<string, number>>
   /** Returns an object with a field for each column. */
   readonly toRow: (item: Item) => JsonObject
@@ -90,7 +90,7 @@ export const ROW_FORMAT: PriceListFormat<CommittedRow> = {
 export function createRowFormat(columns: readonly string[]): PriceListFormat<JsonObject> {
   const terminalColumns: Record<string, number> = {}
   for (const [index, name] of columns.entries()) {
-    // `origin` shows that a price is not signed, so it must always be visible.
+    // With `--rpc`, the column `origin` shows which prices are computed rather than signed, so it must always be visible.
     const isEssential = index < KEY_COLUMN_COUNT || name === 'origin'
     terminalColumns[name] = isEssential ? 0 : index
   }

@@ -43,7 +43,7 @@ export async function writeDailyClosesFile(
   return writeOutputFile(`${pair.toLowerCase()}-${rangeName}.html`, page)
 }
 
-/** Selects the days in the requested range that have already ended, and reads their records. */
+/** Selects the days in the requested range that have already ended, and reads their records (signed hashes of a day's prices). */
 async function readRange(reader: PriceReader, pair: string, flags: TimeRangeFlags): Promise<ClosesRange> {
   const { from } = getRangeDays(flags, '--html')
   const today = Math.floor(systemClock.now().wallMs / DAY_MS)
@@ -61,7 +61,7 @@ async function readRange(reader: PriceReader, pair: string, flags: TimeRangeFlag
   const last = endDay - 1
   if (first > last) throw new CommandError('no day in this range has ended yet (days are in UTC)')
 
-  // Records from after the range can prove that a day within it was never signed.
+  // Each record lists the earlier records, with a delay. So later records can prove that a day within the range was never signed.
   const lastRecordDay = last + 2 * HISTORY_DELAY_DAYS
   const records = await reader.listDayRecords({ first, last: lastRecordDay, limit: lastRecordDay - first + 1 })
   const closeIds = new Map(dailyPrices.map(({ day, closeId }) => [toDayNumber(day), closeId]))
@@ -106,7 +106,7 @@ function dropTrailingUnprovenDays(proof: ClosesProof): ClosesProof {
   return { ...proof, days: proof.days.slice(0, keptCount) }
 }
 
-/** `signed` means that the price has signatures, but that no record proves that it was the day's last price. */
+/** Whether a close is unproven. The status `signed` isn't enough: the price is signed, but may not be the day's last one. */
 function isUnproven({ shown }: ListedPrice): boolean {
   return shown === 'unproven' || shown === 'signed'
 }

@@ -130,7 +130,7 @@ export function getRangeDays({ from, to }: TimeRangeFlags, option: string): Date
   return { from: requireDate(from), to: requireDate(to) }
 }
 
-/** Returns undefined if that would be before 1970, as it is for an unlimited number of days. */
+/** Returns the UTC date `dayCount` days ago, or undefined if that is before 1970, for example because `dayCount` is Infinity. */
 function getDateDaysAgo(dayCount: number): string | undefined {
   const timeMs = systemClock.now().wallMs - dayCount * DAY_MS
   return timeMs > 0 ? findDayStartingAt(timeMs - (timeMs % DAY_MS)) : undefined
@@ -161,6 +161,7 @@ function parseRequestedTime(text: string, timezone: string | undefined): number 
   const isDateOnly = isoText.length <= 'YYYY-MM-DD'.length
   if (absoluteMs !== undefined && !isDateOnly) return absoluteMs
 
+  // A local time has no match if daylight saving time skipped it, and two matches if the clocks were set back.
   const [firstMs, secondMs] = parseLocalTime(isoText, timezone)
   if (firstMs === undefined) {
     throw new CommandError(`there is no time "${text}" in ${timezone}: use the format 2026-01-31 14:05`)

@@ -52,7 +52,7 @@ const CONFLICTS: Readonly<Record<string, readonly string[]>> = {
   csv: ['json'],
 }
 
-/** Determining the price of a round requires more than the prices table. */
+/** A round's price excludes disputed rows, so computing it requires access to more than the prices table. */
 const PERMISSION_ADVICE = 'let this role read equivocations, networks and undisputed_prices'
 
 export const HELP = `

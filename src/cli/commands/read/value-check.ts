@@ -17,7 +17,7 @@ import { type JsonFlag, printResult } from '../../output/terminal.ts'
 import { writeSiblingFiles } from '../../output/write-files.ts'
 import { createGroupsJson, formatRowGroups } from './value-row-groups.ts'
 
-/** A rule determines which price applies to a payment. */
+/** The valuation rules, which determine the price that applies to a payment, with their names in the output. */
 const RULE_NAMES: Readonly<Record<ValuationRule, string>> = {
   moment: 'last price before the payment',
   close: 'last price of the day',
@@ -64,7 +64,8 @@ export async function checkLedger(
     file: outputFile,
   }
   const lines = [
-    // The table was opened with the rule `close` only as a placeholder, so its description must not mention that rule.
+    // `--check` opens the table with the rule `close` as a placeholder. Describe it with the rule `moment`, so that the output
+    // doesn't claim that daily closes were used.
     ...describeFile({ ...ledger, tables: [{ ...table, rule: 'moment' }] }),
     `${formatCount(rows.length, 'line')} with ${areValues ? 'values' : 'prices'} in "${column}"    ${outputFile}`,
     ...formatRuleTable(checked),

@@ -39,7 +39,8 @@ export async function withPaymentFiles(
     const source = await findPaymentPriceSource(flags)
     const request = { ...source, answers: flags, mappingFile, rates, nowMs: systemClock.now().wallMs }
 
-    // `--check` compares all rules, so it shouldn't ask for one. The rule `close` also accepts dates without a time.
+    // `--check` compares all valuation rules, so it shouldn't ask the user to choose one. We pass `close` as a placeholder,
+    // because that rule also accepts dates without a time.
     const answers: Answers = flags.check === undefined ? flags : { ...flags, rule: 'close' }
     const opened = await openPayments(files, { ...request, answers })
 
@@ -84,10 +85,11 @@ function describeQuestions({ questions, message }: QuestionError): string {
  * copy our guess without checking it.
  */
 function formatRetryCommand(questions: QuestionError['questions']): string {
-  // A new answer replaces the old one, except for --treat, which is repeated once for each type of row.
+  // A new answer replaces the option's old value. The exception is --treat, which is repeated once for each type of row.
   const openOptions = new Set(questions.map(({ option }) => formatOption(option)))
   const replacedOptions = [...openOptions].filter((option) => option !== '--treat')
   const treatQuestions = questions.filter(({ option }) => option === 'treat')
+  // Questions about the same type of row offer the same answers, and need only one --treat.
   const treatCount = new Set(treatQuestions.map(({ answers }) => answers[0])).size
 
   const args = process.argv.slice(2)

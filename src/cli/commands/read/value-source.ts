@@ -25,6 +25,7 @@ export interface PaymentPriceSource extends Pick<ValueRequest, 'pairs' | 'client
   readonly versions: readonly unknown[]
 }
 
+/** The starting point if no node is running, so that `--rpc` has to compute all prices. */
 const NO_NODE: PaymentPriceSource = { pairs: [UNISWAP.pair], client: { nodes: [], signers: [] }, versions: [] }
 
 /**
@@ -41,7 +42,7 @@ export async function findPaymentPriceSource(flags: PriceSourceFlags): Promise<P
   try {
     source = await findNodeSource(flags)
   } catch (error) {
-    // If the user has specified a node, it has to work.
+    // Only continue without a node if the user didn't specify one with --url.
     if (flags.url !== undefined || !(error instanceof CommandError)) throw error
     process.stderr.write(`${error.message}\nSo all prices are computed, and none is signed.\n`)
   }
@@ -69,7 +70,7 @@ async function findNodeSource(flags: PriceSourceFlags): Promise<PaymentPriceSour
   const firstUrl = urls?.[0]
   const node = await findNode(firstUrl === undefined ? {} : { url: firstUrl })
   const network = await node.get<ApiJson<'Network'>>('/v1/network').catch((error: unknown) => {
-    // An archive doesn't have this route, and we can do without it if the user has said whom to trust.
+    // An archive doesn't serve this route. We don't need the response if the user has specified the trusted signers.
     if (hasTrustFlags) return undefined
     throw error
   })
@@ -88,7 +89,10 @@ async function findNodeSource(flags: PriceSourceFlags): Promise<PaymentPriceSour
   }
 }
 
-/** The other nodes may provide all prices, but the proof could still be missing timestamps that only this node has. */
+/**
+ * Warns about an unreachable node. Even if the other nodes provide all prices, the proof may be missing RFC 3161 timestamps that
+ * only the unreachable node stores.
+ */
 function reportUnreachableNode({ node, code, message }: NodeProblem): void {
   if (code === 'unreachable') printNote(`${node}: ${message}`)
 }

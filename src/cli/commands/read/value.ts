@@ -152,6 +152,7 @@ async function writeOutputFiles(
 
 function printSummary({ files, summary }: ValuedFiles, outputFiles: OutputFiles): void {
   const { source, value, proof, counts, withoutAmount, refused } = summary
+  // The names of the output files are aligned in a column, four spaces to the right of the totals and the proof summary.
   const fileColumn = Math.max(value.length, proof.length) + 4
   const lines = [
     ...source,
@@ -167,7 +168,7 @@ function printSummary({ files, summary }: ValuedFiles, outputFiles: OutputFiles)
   for (const line of refused) printNote(`  ${line}`)
 }
 
-/** Scripts read these fields. `rule`, `timeZone`, `columns` and `file` describe only the first table. */
+/** Converts the result for `--json`. The fields `rule`, `timeZone`, `columns` and `file` describe only the first table. */
 function toResultJson({ files, valued, pair, summary }: ValuedFiles, { tables, proof }: OutputFiles): object {
   const { count: payments, amount, total, converted, proven, computed } = valued
   const [firstTable] = files.flatMap((file) => file.tables)

@@ -66,7 +66,7 @@ export async function runClusterOnScreen(options: ClusterOptions, env: Environme
   await runUntilStopped(logger, start, CLUSTER_STOP_TIMEOUT_MS)
 }
 
-/** The live screen of a cluster, together with the log file that replaces the log on the terminal. */
+/** Shows a cluster's live screen. The screen leaves no room for log lines, so this class writes them to a file. */
 class ClusterView {
   readonly logFile: string
   readonly #options: ClusterOptions

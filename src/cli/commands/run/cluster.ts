@@ -126,6 +126,7 @@ export function createRepeatFilter(): (nodeName: string, line: string) => boolea
   const firstNodeByLine = new Map<string, string>()
   return (nodeName, line) => {
     const record = parseRecord(line)
+    // `part` is the component that logged the line. The lines about the network come from the component `node`.
     if (record?.part !== 'node' || record.level === 'error') return false
 
     const lineWithoutTime = JSON.stringify({ ...record, time: undefined })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
-  changeConstants,
+  changeSettings,
   addMembers,
   selectPendingChange,
   removeMembers,
@@ -108,25 +108,25 @@ describe('a membership change', () => {
 
   it('changes constants, given in the same format as the variables', () => {
     const flags = { addPair: ['BTC-USD,SOL-USD'], removePair: ['ETH-USD'], quietPeriod: '20', maxDeviation: '0.5' }
-    const { change } = changeConstants(membership, flags)
+    const { change } = changeSettings(membership, flags)
     assert.deepEqual(describeChange(current, change), [
       'pairs: ETH-USD → BTC-USD, SOL-USD',
       'quiet period: 30 s → 20 s',
       'deviation: 1% → 0.5%',
     ])
-    const several = changeConstants(membership, { source: 'kraken,coinbase' }).change
+    const several = changeSettings(membership, { source: 'kraken,coinbase' }).change
     assert.deepEqual(describeChange(current, several), ['source: coinbase → median of coinbase, kraken'])
     // Feeds on chains end with their source.
     assert.match(getChangeWarnings(several, current).join(), /feeds .* get no prices/)
     assert.doesNotMatch(getChangeWarnings(change, current).join(), /feeds/)
-    assert.throws(() => changeConstants(membership, { source: 'simulated' }), /real and simulated/)
-    assert.throws(() => changeConstants(membership, { minimum: 5 }), /more than the 4 members/)
-    assert.throws(() => changeConstants(membership, { addPair: ['btc'] }), /--add-pair/)
+    assert.throws(() => changeSettings(membership, { source: 'simulated' }), /real and simulated/)
+    assert.throws(() => changeSettings(membership, { minimum: 5 }), /more than the 4 members/)
+    assert.throws(() => changeSettings(membership, { addPair: ['btc'] }), /--add-pair/)
     const founding = testMembership({
       state: 'founding',
       current: { ...current, members: current.members.slice(0, 1) },
     })
-    assert.equal(changeConstants(founding, { minimum: 2 }).change.minimum, 2)
+    assert.equal(changeSettings(founding, { minimum: 2 }).change.minimum, 2)
   })
 
   it('is selected by its id prefix, or without an id if it is the only one', () => {
