@@ -224,7 +224,8 @@ async function publishTimestamps(
   }
 
   const timestampedDays = await local.listDays()
-  if (timestampedDays.length > 0)
+  if (timestampedDays.length > 0) {
     await archive.write(TIMESTAMP_LIST_PATH, serializeTimestampList(timestampedDays, network))
+  }
   return writtenCount
 }

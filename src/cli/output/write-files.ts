@@ -34,8 +34,9 @@ export async function writeNewFile(file: string, content: Readable, option: stri
     await pipeline(content, createWriteStream(file, { flags: 'wx' }))
   } catch (cause) {
     const advice = `choose another file with ${option} FILE`
-    if (getErrorCode(cause) === 'EEXIST')
+    if (getErrorCode(cause) === 'EEXIST') {
       throw new CommandError(`${file} already exists: delete it, or ${advice}`, { cause })
+    }
 
     await rm(file, { force: true }).catch(() => undefined)
     // The error can also come from the stream that produces the content.

@@ -145,8 +145,9 @@ export class FeedOptionReader {
 
   getRequired<Name extends FeedOptionName>(name: Name): FeedOptionValue<Name> {
     const value = this.getOptional(name)
-    if (value === undefined)
+    if (value === undefined) {
       throw new CommandError(`${this.#errorPrefix}${name} is missing: ${FEED_OPTIONS[name].help}`)
+    }
     return value
   }
 

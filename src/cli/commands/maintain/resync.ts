@@ -141,8 +141,9 @@ function printReport(report: ResyncReport, { json }: ResyncFlags): void {
 export function listResyncProblems({ peers }: ResyncReport): readonly string[] {
   const problems: string[] = []
   for (const [peerId, { outcome, reason }] of peers) {
-    if (outcome === 'lied')
+    if (outcome === 'lied') {
       problems.push(`peer ${peerId} sent an invalid response (${reason}) and was not queried again`)
+    }
     if (outcome === 'stopped') problems.push(`syncing with peer ${peerId} stopped (${reason}): run the command again`)
   }
 

@@ -150,8 +150,9 @@ function printInvitation(encoded: string): void {
   }
 
   let explanation = `Others can join ${invitation.network} with gossip-price join and this invitation.`
-  if (invitation.networkKey !== undefined)
+  if (invitation.networkKey !== undefined) {
     explanation += " It contains the network's key, so don't show it to anyone else."
+  }
   const lines = ['', explanation, '', encoded, '']
 
   // Invitations are case-insensitive, and QR codes encode upper case more compactly.

@@ -222,8 +222,9 @@ function parseNewMembers(args: readonly string[], membership: Membership): reado
 function resolveNewMember(ref: string, membership: Membership): NamedSigner {
   const { requests } = membership
   const address = parseAddress(ref)
-  if (address === undefined)
+  if (address === undefined) {
     return selectMember(ref, requests, (request) => formatMemberWithStatus(request, membership))
+  }
 
   const request = requests.find(({ signer }) => signer === address)
   return { signer: address, name: request?.name ?? '' }
@@ -279,8 +280,9 @@ function assertValidMembers(members: readonly NamedSigner[]): void {
 function applyQuorum({ change, notes }: ChangeProposal, requested: number | undefined): ChangeProposal {
   const memberCount = change.members.length
   if (requested !== undefined) {
-    if (requested > memberCount)
+    if (requested > memberCount) {
       throw new CommandError(`a quorum of ${requested} is more than the ${memberCount} members`)
+    }
     return { change: { ...change, minimum: requested }, notes }
   }
 

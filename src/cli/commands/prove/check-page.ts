@@ -28,8 +28,9 @@ export function register(command: Command): void {
 async function writeCheckPage(file: string, flags: NodeFlags): Promise<void> {
   const node = await findNode(flags)
   const { network, client, stampRoots } = await node.get<ApiJson<'Network'>>('/v1/network')
-  if (client === undefined)
+  if (client === undefined) {
     throw new CommandError(`${node.url} does not report who signs its prices: upgrade that node`)
+  }
 
   const versions = await node.get<readonly unknown[]>(`/${VERSIONS_PATH}`)
   const page = await createCheckPage({ network, client, stampRoots, versions })

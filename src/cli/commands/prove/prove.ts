@@ -102,8 +102,9 @@ async function resolveStatementId(databaseUrl: string, ref: string, flags: Prove
     const ids = await prices.findIdsByPrefix(ref)
     const [id] = ids
     if (id === undefined) throw new CommandError(`no row has an id that begins with ${ref}: see gossip-price prices`)
-    if (ids.length > 1)
+    if (ids.length > 1) {
       throw new CommandError(`several ids begin with ${ref}, give more digits:\n  ${ids.join('\n  ')}`)
+    }
     return id
   })
 }

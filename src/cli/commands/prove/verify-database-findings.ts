@@ -132,8 +132,9 @@ function identifyRow({ id, place: location }: RowLocation): string {
 /** A problem with `content` is about the rows of one round. Any other problem is about the day's record. */
 function describeDayProblem({ network, day, message, content }: DayProblem): string {
   const networkName = escapeUnprintable(network)
-  if (content === undefined)
+  if (content === undefined) {
     return `${networkName}, record of ${formatDay(day, network)}: ${escapeUnprintable(message)}`
+  }
 
   const { pair, round, startMs } = content
   return `${networkName}, ${escapeUnprintable(pair)}, round ${round} at ${formatUtcTime(startMs)}: ${message}`

@@ -101,8 +101,9 @@ export function formatSummary(report: DatabaseReport, width: number): string {
   const verdict = findingCount === 0 ? 'all are valid' : `${formatCount(findingCount, 'finding')} above`
   const lines = [`${checked} verified in ${seconds.toFixed(1)} s: ${verdict}`]
 
-  if (chain !== undefined)
+  if (chain !== undefined) {
     lines.push(chain.failure ?? `${formatCount(chain.comparedCount, 'row')} recomputed from the chain`)
+  }
   if (areConflictsTruncated) lines.push('more rows contradict each other than are listed')
 
   for (const code of codes) {

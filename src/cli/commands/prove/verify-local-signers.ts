@@ -130,8 +130,9 @@ async function readLocalSigners(
   if (state === 'founding' || current === undefined) return undefined
 
   const summary = { dataDir: directory, network, signers: current.members.length, quorum: current.minimum }
-  if (version !== undefined)
+  if (version !== undefined) {
     return { ...summary, trusted: await readPinnedVersions(version.id, { database: databaseUrl }) }
+  }
 
   // A statically configured network has no signed versions.
   return {

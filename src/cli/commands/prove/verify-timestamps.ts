@@ -116,8 +116,9 @@ export class DayRecordComparison {
     for (const conflict of listed) printConflict(conflict, { json })
 
     const unlistedCount = conflicts.length - listed.length
-    if (unlistedCount > 0)
+    if (unlistedCount > 0) {
       printLines([`ANOTHER PAST of ${formatCount(unlistedCount, 'later day')}, too: --json lists them`])
+    }
     return conflicts.length
   }
 

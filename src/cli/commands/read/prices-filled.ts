@@ -86,8 +86,9 @@ async function createFillContext(
   const hasPrices = prices !== undefined && (await prices.getLatestRounds(flags.pair)).length > 0
   const latest = hasPrices ? (await readLatestPrice(prices, flags.pair)).statement : undefined
   const selectedPair = latest?.pair ?? flags.pair ?? PAIR
-  if (selectedPair !== PAIR)
+  if (selectedPair !== PAIR) {
     throw new CommandError(`--rpc can only compute ${PAIR}, not ${selectedPair}: use --pair ${PAIR}`)
+  }
 
   const networkReader = latest && prices?.getReader(latest.network)
   const networkIntervalMs = networkReader && (await readNetworkIntervalMs(networkReader))
@@ -109,8 +110,9 @@ async function planRows(
   context: FillContext,
   flags: PastPricesFlags,
 ): Promise<{ readonly columns: readonly string[]; readonly plannedRows: readonly PlannedRow[] }> {
-  if (flags.at !== undefined)
+  if (flags.at !== undefined) {
     return { columns: ['at', ...ROUND_COLUMNS], plannedRows: await planTimeRows(context, flags) }
+  }
   if (flags.daily === true) return { columns: DAY_COLUMNS, plannedRows: await planDayRows(context, flags) }
   return { columns: ROUND_COLUMNS, plannedRows: await planRoundRows(context, flags) }
 }

@@ -73,8 +73,9 @@ export function formatClusterBanner(cluster: Cluster, options: ClusterOptions, p
   const { constants, dashboardUrl, isSimulated, sourceWarning } = cluster
   const warnings: string[] = []
   if (sourceWarning !== undefined) warnings.push(sourceWarning)
-  if (isSimulated)
+  if (isSimulated) {
     warnings.push('PRICES ARE SIMULATED. They are signed in a separate network: use them only for tests.', '')
+  }
 
   const lines = warnings.map((warning) => ` ${paint.yellow(warning)}`)
   lines.push(` ${paint.bold(constants.network)}: ${options.nodes} signing nodes and a bootstrap node`, '')
