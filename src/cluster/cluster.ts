@@ -80,6 +80,7 @@ async function startServices(
   const { shutdown } = components
   shutdown.add('lock', lockDataDirectory(options.dataDir))
 
+  // Prices are simulated if the user asks for that, or as a fallback if the real price source is unreachable.
   const wantsSimulation = isSimulationRequested(env, options)
   const sourceWarning = wantsSimulation ? undefined : (await checkPriceSource(components, env, options))?.error
   const isSimulated = wantsSimulation || sourceWarning !== undefined
@@ -90,8 +91,10 @@ async function startServices(
 
   let simulatedUrl: string | undefined
   if (isSimulated) {
-    // If the environment selects simulated prices, it may also point to a server. `--simulate` always starts a new one.
-    const existingUrl = wantsSimulation && options.simulate !== true ? env['GP_PRICEURL']?.trim() : undefined
+    // A user who selects simulated prices with GP_SOURCE or GP_NETWORK can point GP_PRICEURL to a running price server. In all
+    // other cases, including `--simulate`, the cluster starts its own server.
+    const isSelectedByEnvironment = wantsSimulation && options.simulate !== true
+    const existingUrl = isSelectedByEnvironment ? env['GP_PRICEURL']?.trim() : undefined
     simulatedUrl = existingUrl || (await serveSimulatedPrices(components))
   }
 
@@ -140,7 +143,7 @@ async function checkPriceSource(
 
   let reason: string | undefined
   if (rpc !== undefined && sources.includes(UNISWAP.source)) {
-    // Only connect, because the chain may not have confirmed the current round's price yet.
+    // Test only the connection, without fetching a price: the chain may not have confirmed the current round's price yet.
     reason = (await openUniswapPool(rpc, clock)).connectionProblem
   } else {
     const priceSource = createExchangeSources({ clock, logger }, { ...settings, sources })
@@ -208,6 +211,7 @@ async function prepareDatabase(
 
 async function startPostgres({ clock, logger, shutdown }: StartupComponents, options: ClusterOptions): Promise<string> {
   const { dataDir, portBase, nodes } = options
+  // With --port-base, Postgres uses the port after those of the bootstrap node and the signing nodes.
   let port = portBase === undefined ? await findFreePortRange(1, FIRST_POSTGRES_PORT) : portBase + nodes + 1
   for (;;) {
     try {
@@ -254,10 +258,14 @@ async function startNodes(
   return dashboardUrl
 }
 
-/** Reads the quiet period that the nodes use. After `gossip-price network change`, it can differ from the configured one. */
+/**
+ * Reads the quiet period (the wait between a price's last signature and its database write) from the first node. After
+ * `gossip-price network change`, it can differ from the configured value.
+ */
 async function readQuietPeriodMs({ logger }: ClusterComponents, dataDir: string): Promise<number | undefined> {
   try {
     const { before, current } = await createControlClient(join(dataDir, 'node1')).getMembership()
+    // `before` is set while an approved change hasn't taken effect yet, and holds the settings that still apply.
     return (before ?? current)?.quietPeriod
   } catch (error) {
     logger.warn('cannot read the quiet period from node1, so the configured value is shown', { error })

@@ -113,6 +113,7 @@ async function showEvidence(file: string, flags: EvidenceFlags & { readonly out?
 }
 
 async function checkEvidence(files: readonly string[], flags: EvidenceFlags): Promise<void> {
+  // In the JSON output, the field named `true` is the verdict: whether the file proves an equivocation. Scripts rely on that name.
   function printInvalid(file: string, reason: string, claimJson?: object): void {
     process.exitCode = EXIT_CODES.failed
     printResult(flags, { file, true: false, ...claimJson, fault: reason }, [`${file}: invalid: ${reason}`])

@@ -50,7 +50,7 @@ export async function verifyDatabase(context: VerifyContext): Promise<void> {
 
   // Query the node first. It may write to this database, and a day that it signs during the check would look like a missing one.
   const node = context.url === undefined ? undefined : await fetchNodeSignedDays(context.url)
-  // With --pin, the node was still useful as a source of network versions.
+  // With --pin, a node without signed days is not an error, because --url also selects where the network versions are read from.
   if (isErr(node) && context.pin === undefined) throw new CommandError(node.error)
 
   const report = await queryDatabase(context, (url) =>
@@ -79,8 +79,9 @@ async function fetchNodeSignedDays(url: string): Promise<Result<NodeSignedDays>>
   }
 
   const parsed = v.safeParse(SignedDaysSchema, await node.get<unknown>(SIGNED_DAYS_PATH))
-  if (!parsed.success)
+  if (!parsed.success) {
     throw new CommandError(`invalid response from ${url}${SIGNED_DAYS_PATH}: expected a list of signed days`)
+  }
   return parsed.output
 }
 
@@ -92,9 +93,9 @@ class DatabaseVerification {
   readonly #range: RowRange
   readonly #findings: FindingFormatter
   readonly #progressBar = createProgressBar(process.stderr)
-  /** The ids of rows whose content was changed. The check of signed days reports those as changed rather than missing. */
+  /** The ids of rows that were tampered with. Without them, the check of signed days would report those rows as missing. */
   readonly #changedRows = new Set<string>()
-  /** The rows to recompute, collected only with `--rpc`. */
+  /** The rows whose prices are recomputed from the blockchain. They are only collected with `--rpc`. */
   readonly #chainRows: ChainRow[] = []
 
   constructor(url: string, reader: RowReader, context: VerifyContext) {
@@ -125,6 +126,7 @@ class DatabaseVerification {
           if (rpc !== undefined) this.#collectChainRows(page)
           const invalidRows = await pool.validate(page)
           localSigners?.checkRows(page, invalidRows)
+          // A row whose only problem is its signers is accepted if its day's signed record includes it.
           return excludeProvenRows(invalidRows, page, records)
         },
         range: this.#range,
@@ -192,7 +194,7 @@ class DatabaseVerification {
     return { comparedCount, failure }
   }
 
-  /** Compares the rows of each network with its signed day records, and those records with the node's. */
+  /** Compares each network's rows with its signed day records (hashes of a day's prices), and the records with those at `--url`. */
   async #verifySignedDays(
     records: readonly SignedRecords[],
     node: NodeSignedDays | undefined,
