@@ -57,7 +57,7 @@ export async function listLargeFiles(): Promise<ReadonlyMap<string, ReadFile>> {
 
 /** Lists a directory's files by URL path, which is the file name without `.gz` and `.html`. */
 async function listFiles(directory: string, headers: StaticFile['headers'] = {}): Promise<[string, ReadFile][]> {
-  // If the node was installed from the package archive, it has neither the browser peer page nor Swagger UI.
+  // The package archive includes neither the browser peer page nor Swagger UI, so the directory may be missing.
   if (!existsSync(directory)) return []
 
   const fileNames = await readdir(directory)

@@ -19,7 +19,7 @@ export interface CheckedProof {
   readonly result: FileResult
   /** For a proof of payments, the result of comparing it with the tables that belong to it. */
   readonly tables?: ComparedTables | undefined
-  /** A signed record from any checked file that conflicts with this file's record for the same day. */
+  /** A day record from any checked file that differs from this file's record of the same day. Both have valid signatures. */
   readonly conflict?: FoundRecord | undefined
 }
 
@@ -47,8 +47,8 @@ const UNMATCHED_TABLE_REASON =
   'this table belongs to none of these proofs, so its values are not proven. It needs the column "Proof code", and the proof that was created with it'
 
 /**
- * Checks files against one set of trusted signers. A session remembers the signed records that it has seen, so that it also
- * detects conflicts with files that are checked later.
+ * Checks files against one set of trusted signers. A session remembers the day records (the signed lists of a day's prices)
+ * that it has seen, so that it also detects conflicts with files that are checked later.
  */
 export class CheckSession {
   readonly trust: PageTrust
@@ -72,7 +72,8 @@ export class CheckSession {
       const options = { resolveTrust: this.trust.resolveTrust, timestampTrust: this.#timestampTrust }
       const results = await Promise.all(documents.map((text) => checkFile(text, options)))
       return results.map((result, index) => {
-        return { name: documents.length === 1 ? name : `${name}, line ${index + 1}`, file, result }
+        if (documents.length === 1) return { name, file, result }
+        return { name: `${name}, line ${index + 1}`, file, result }
       })
     } catch (error) {
       const reason = explainError(error)
@@ -105,7 +106,8 @@ export class CheckSession {
       const isMatchedTable = file.content !== undefined && !unmatched.includes(file.content)
       if (isMatchedTable) continue
       const isUnmatchedTable = file.reason === TABLE_FILE_MESSAGE && paymentLists.length > 0
-      results.push(isUnmatchedTable ? { ...file, reason: UNMATCHED_TABLE_REASON } : file)
+      if (isUnmatchedTable) results.push({ ...file, reason: UNMATCHED_TABLE_REASON })
+      else results.push(file)
     }
     return results
   }
@@ -113,7 +115,9 @@ export class CheckSession {
 
 /** Returns the list of prices in a valid proof of payments, or undefined for any other proof. */
 export function getPaymentsList({ result }: CheckedProof): PriceList | undefined {
-  return result.status !== 'invalid' && result.kind === 'moments' ? result.list : undefined
+  if (result.status === 'invalid') return undefined
+  // The file format calls a proof of payments `moments`, because it lists the price at the time of each payment.
+  return result.kind === 'moments' ? result.list : undefined
 }
 
 function listRecords({ name, result }: CheckedProof): readonly FoundRecord[] {
@@ -124,7 +128,7 @@ function listRecords({ name, result }: CheckedProof): readonly FoundRecord[] {
 /**
  * Finds a record that conflicts with one of `records`.
  *
- * @param conflicts - the records of each day that has more than one version
+ * @param conflicts - one list of records for each day whose records differ from each other
  */
 function findConflictingRecord(
   records: readonly FoundRecord[],

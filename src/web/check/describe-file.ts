@@ -38,6 +38,7 @@ export interface FileDescription extends Verdict {
   readonly notes?: readonly string[]
 }
 
+/** The text in the table's "Proof" column. `no-price` gets a check mark because the absence of a price is proven too. */
 const RESULT_LABELS: Readonly<Record<ListedResult, string>> = {
   proven: '✓',
   'no-price': '✓',
@@ -57,9 +58,10 @@ export function describeFile(file: CheckedFile, trust: PageTrust): FileDescripti
 
   const verdict = findProblem(file, result) ?? findCaveat(result, trust) ?? { state: 'good', title: 'Genuine' }
   const results = result.kind === 'price' ? undefined : result.verdict.results
+  const pricePrefix = verdict.state === 'good' ? '' : 'Signed: '
   return {
     ...verdict,
-    price: describePrices(result, verdict.state === 'good' ? '' : 'Signed: '),
+    price: describePrices(result, pricePrefix),
     rows: listRows(result, results),
     evidence: describeEvidence(result, trust),
     notes: listNotes(result),
@@ -72,11 +74,12 @@ function describeInvalidFile({ code, message, prices }: InvalidFile, trust: Page
     return { state: 'unknown', title: 'No signed price', explanation: 'None of the days in this file has a price.' }
   }
   if (code === 'changed-fact') {
+    const pricePrefix = trust.source === 'none' ? 'Unconfirmed: ' : 'Signed: '
     return {
       state: 'bad',
       title: 'Invalid: this file was changed',
       explanation: `${reason} Don't rely on it, and ask for the original file.`,
-      price: prices && describePrices(prices, trust.source === 'nobody' ? 'Unconfirmed: ' : 'Signed: '),
+      price: prices && describePrices(prices, pricePrefix),
       rows: prices && listRows(prices),
     }
   }
@@ -108,6 +111,7 @@ function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Ve
     return { state: 'bad', title: "Invalid: the table doesn't match its proof", explanation }
   }
 
+  // A `difference` means that the file's HTML is not the page that its signed data would produce.
   const { difference } = result
   if (difference !== undefined) {
     const finding = toSentence(describeDifference(difference))
@@ -126,7 +130,7 @@ function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Ve
 
 /** Finds a reason not to show a valid file in green. */
 function findCaveat(result: SignedFile, trust: PageTrust): Verdict | undefined {
-  if (trust.source === 'nobody') {
+  if (trust.source === 'none') {
     const explanation = "Anyone can sign a price. Paste the network's fingerprint or list of signers below."
     return { state: 'warn', title: 'Unchanged, but the signers are unconfirmed', explanation }
   }
@@ -158,13 +162,15 @@ function describePrices(prices: FilePrices, prefix: string): FileDescription['pr
     return { before: `${subject} was`, amount, after: `${atSource}on ${formatReadableTime(observedAt)}` }
   }
 
+  // The first text of each entry is its day or time.
   const entries = prices.list.prices
   const firstDate = formatDatePart(entries[0]?.texts[0])
   const lastDate = formatDatePart(entries.at(-1)?.texts[0])
   const count = entries.filter((entry) => entry.prices.length > 0).length
+  const noun = prices.kind === 'closes' ? 'closing price' : 'price'
   return {
     before: `${subject} in ${quote}`,
-    amount: formatCount(count, prices.kind === 'closes' ? 'closing price' : 'price'),
+    amount: formatCount(count, noun),
     after: firstDate === lastDate ? `on ${firstDate}` : `from ${firstDate} to ${lastDate}`,
   }
 }
@@ -184,7 +190,8 @@ function listRows(prices: FilePrices, results?: readonly ListedResult[]): FileDe
   const [, quote = ''] = pair.split('-')
   const [timeZone] = about
 
-  const header = prices.kind === 'closes' ? ['Day', quote, 'Time (UTC)'] : [`Time (${timeZone})`, quote, 'Observed']
+  let header = [`Time (${timeZone})`, quote, 'Observed']
+  if (prices.kind === 'closes') header = ['Day', quote, 'Time (UTC)']
   if (results !== undefined) header.push('Proof')
 
   const rows = entries.map(({ texts: [dayOrTime, price, observedTime = ''] }, index) => {
@@ -208,6 +215,7 @@ function describeEvidence(result: SignedFile, trust: PageTrust): string {
     return `Signed by ${describeSigners(signers, result, trust)} ${claim} the network ${network}.`
   }
 
+  // `role` is set only if a signed day record lists the price. In that case, the record's signers vouch for it.
   const { role, signers, recordSigners } = result.verdict
   const relevantSigners = role === undefined ? signers : recordSigners
   const claim = role === 'price' ? 'as the price of' : 'in'
@@ -216,11 +224,11 @@ function describeEvidence(result: SignedFile, trust: PageTrust): string {
 
 /** Lists signers by name if a trusted fingerprint confirms their names, and by address otherwise. */
 function describeSigners(signers: readonly Address[], result: SignedFile, trust: PageTrust): string {
-  if (trust.source === 'nobody') return signers.join(', ')
+  if (trust.source === 'none') return signers.join(', ')
   return formatSignerNames(signers, result.trustedVersions?.at(-1)?.version.members)
 }
 
-/** Lists the fine print, which says what the file does and doesn't prove. */
+/** Lists the fine print, which explains what the file does and doesn't prove. */
 function listNotes(result: SignedFile): readonly string[] {
   const notes: string[] = []
   const namesNote = describeNames(result.nameStatus)

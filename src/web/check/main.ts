@@ -2,7 +2,7 @@
 
 import '../page/early.js'
 import type { CheckPageNetwork } from '../../api/pages/check-page.ts'
-import { isErr } from '../../lib/result.ts'
+import { type Result, isErr } from '../../lib/result.ts'
 import { formatCount } from '../../lib/text.ts'
 import { getTimestampRoots } from '../../protocol/timestamps/authorities.ts'
 import { getElement, setText, showText } from '../dashboard/ui/dom.ts'
@@ -11,7 +11,7 @@ import { initThemeButton } from '../site/header.ts'
 import { CheckSession, type CheckedFile, getPaymentsList, isCheckedProof } from './check-files.ts'
 import { describeFile } from './describe-file.ts'
 import { formatTitle, renderFile, summarizeVerdicts } from './result-view.ts'
-import { createBuiltInTrust, parsePastedTrust } from './trust.ts'
+import { type PageTrust, createBuiltInTrust, parsePastedTrust } from './trust.ts'
 
 /** The node embeds the description of its network in the page. */
 const pageNetwork = JSON.parse(getElement('network').textContent) as CheckPageNetwork
@@ -29,11 +29,16 @@ let paymentProofs: readonly File[] = []
 /** Identifies the latest check, so that an older check that is still running can stop. */
 let latestCheckId = 0
 
-/** Starts a new session that trusts the pasted signers, or the page's own network if nothing has been pasted. */
-function applyTrust(): void {
+/** Returns the pasted signers or fingerprint, or the page's own network if nothing has been pasted. */
+function readTrust(): Result<PageTrust> {
   const text = trustInput.value.trim()
-  const trust =
-    text === '' ? createBuiltInTrust(pageNetwork) : parsePastedTrust(text, minimumInput.valueAsNumber, pageNetwork)
+  if (text === '') return createBuiltInTrust(pageNetwork)
+  return parsePastedTrust(text, minimumInput.valueAsNumber, pageNetwork)
+}
+
+/** Starts a new session with the signers that the user currently trusts, or shows why their input is invalid. */
+function applyTrust(): void {
+  const trust = readTrust()
   if (isErr(trust)) {
     showText('trust-error', trust.error)
     session = undefined
@@ -43,7 +48,11 @@ function applyTrust(): void {
   session = new CheckSession(trust, getTimestampRoots(pageNetwork.stampRoots))
 }
 
-/** `isNewDrop` is false if the files are only being checked again because the trusted signers have changed. */
+/**
+ * Checks the files and displays the results.
+ *
+ * @param options - `isNewDrop` is false if the same files are checked again because the trusted signers have changed
+ */
 async function checkFiles(files: readonly File[], { isNewDrop }: { readonly isNewDrop: boolean }): Promise<void> {
   const checkId = ++latestCheckId
   const activeSession = session
@@ -66,7 +75,8 @@ async function checkFiles(files: readonly File[], { isNewDrop }: { readonly isNe
   }
 
   // If the user has dropped only tables, check them together with the proofs of payments that were already displayed.
-  if (isNewDrop && !checked.some(isCheckedProof) && paymentProofs.length > 0) {
+  const hasOnlyTables = !checked.some(isCheckedProof)
+  if (isNewDrop && hasOnlyTables && paymentProofs.length > 0) {
     const earlierProofs = paymentProofs
     paymentProofs = []
     return checkFiles([...earlierProofs, ...files], { isNewDrop })

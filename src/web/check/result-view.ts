@@ -60,6 +60,7 @@ function renderComparison(tables: ComparedTables | undefined, proofName: string)
     return el('p', {}, 'To compare a table of payments with this proof, drop the table on this page too.')
   }
 
+  // `false` sorts before `true`, so the rows that are right come last.
   const incorrectFirst = tables.rows.toSorted((a, b) => Number(a.state === 'right') - Number(b.state === 'right'))
   const rows = incorrectFirst.map(({ state, place, text }) => {
     // A no-break space keeps the symbol and the word together.

@@ -33,7 +33,7 @@ import { SECOND_MS, formatDateTime } from './ui/time-format.ts'
 const REFRESH_INTERVAL_MS = 30_000
 /** To avoid layout shifts, the page stays hidden until its data has loaded, but no longer than this. */
 const MAX_LOADING_MS = 1_000
-/** To avoid missing events, data is loaded after the event stream has opened, but no later than this. */
+/** Data is loaded once the event stream is open, so that no event is missed. If opening takes longer than this, it is loaded anyway. */
 const MAX_STREAM_WAIT_MS = 300
 
 const store = createStore(parsePageLink(), render)
@@ -93,7 +93,8 @@ function renderPricePage(page: Page): void {
 /** Renders just after each full second, so that countdowns neither skip a second nor show one twice. */
 function renderEverySecond(): void {
   store.update()
-  setTimeout(renderEverySecond, SECOND_MS - (store.getState().nowMs % SECOND_MS))
+  const untilNextSecondMs = SECOND_MS - (store.getState().nowMs % SECOND_MS)
+  setTimeout(renderEverySecond, untilNextSecondMs)
 }
 
 /**
@@ -119,7 +120,7 @@ function applyUrlHash(): void {
 /** Switches between the price page and the network page. */
 function handleHashChange(): void {
   applyUrlHash()
-  // The network page lists more rows than the price page keeps.
+  // The network page needs more rows of the `prices` table than the price page has loaded.
   if (store.getState().isNetworkPage) store.refresh()
   render()
   scrollTo(0, 0)
@@ -137,7 +138,8 @@ function openUsageDialog(): void {
 function setPrintMode(isPrinting: boolean): void {
   document.documentElement.classList.toggle('printing', isPrinting)
   chart.resize()
-  showText('printed', isPrinting ? `${formatDateTime(store.getState().nowMs)}, ${location.href}` : '')
+  const printedLine = isPrinting ? `${formatDateTime(store.getState().nowMs)}, ${location.href}` : ''
+  showText('printed', printedLine)
 }
 
 /** Announces the first price of each new round to screen readers. */

@@ -15,8 +15,8 @@ import {
 
 /**
  * The page sends two kinds of request:
- * - Network versions and a fingerprint. The worker verifies all further rows against them, and responds with the versions
- *   that follow from the fingerprint.
+ * - Network versions (signed lists of members) and a trusted fingerprint. The worker responds with the versions that it could
+ *   verify against the fingerprint, and uses them for all further rows.
  * - A row. The worker responds with a `RowResult`. It uses `constants` only if it has not received any versions.
  */
 export type WorkerRequest = PinnedVersions | { readonly row: RowToVerify; readonly constants: ReportedConstants | null }
@@ -26,7 +26,8 @@ let pinnedRules: Result<PinnedRules> | undefined
 self.addEventListener('message', ({ data: request }: MessageEvent<WorkerRequest>) => {
   if ('pin' in request) {
     pinnedRules = computePinnedRules(request)
-    self.postMessage(isErr(pinnedRules) ? [] : pinnedRules.verifiedVersions)
+    const verifiedVersions = isErr(pinnedRules) ? [] : pinnedRules.verifiedVersions
+    self.postMessage(verifiedVersions)
   } else {
     self.postMessage(verifyWithTrustedRules(request.row, request.constants))
   }

@@ -40,7 +40,7 @@ export function adaptDocument(document: OpenApiDocument, serverUrl: string, exam
  * example, because a filter such as `from` would hide all prices.
  */
 function withExample(parameter: Parameter, examples: ExampleValues): Parameter {
-  // The `anyOf` of a time lists its formats, which Swagger UI would display as the type "string | (string | string)".
+  // Drop the schema's examples, and also `anyOf`: it lists a time's formats, and would display as "string | (string | string)".
   const { examples: _examples, anyOf: _formats, ...schema } = parameter.schema
   const example = parameter.required ? examples[parameter.name] : undefined
   if (example === undefined) return { ...parameter, schema }

@@ -4,7 +4,7 @@ import type { DayNumber } from '../../protocol/days/day-record.ts'
 import { TIMESTAMP_LIST_PATH } from '../../protocol/timestamps/day-timestamps.ts'
 import type { ExampleValues } from './displayed-document.ts'
 
-/** The page waits for the examples before it appears, so a slow database must not delay it for long. */
+/** The page doesn't appear until the examples have loaded, so this limits how long a slow database can delay it. */
 const TIMEOUT_MS = 3_000
 
 /**
@@ -25,9 +25,13 @@ export async function findExampleValues(): Promise<ExampleValues> {
     pair: price?.pair,
     round: price?.round,
     time: price?.time,
-    day: signedDay && `${formatDayName(Number(signedDay) as DayNumber, dayIndex?.network ?? '')}.json`,
+    day: signedDay && formatDayFileName(signedDay, dayIndex?.network ?? ''),
     stamp: timestampedDay && `${timestampedDay}.json`,
   }
+}
+
+function formatDayFileName(dayNumber: string, network: string): string {
+  return `${formatDayName(Number(dayNumber) as DayNumber, network)}.json`
 }
 
 async function fetchOptional<Body>(path: string): Promise<Body | undefined> {

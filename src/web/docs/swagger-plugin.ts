@@ -10,6 +10,7 @@ interface LayoutProps {
   readonly getComponent: (name: string, isContainer?: boolean) => unknown
 }
 
+/** Creates a plugin that fits Swagger UI into the site's layout, and disables "Try it out" for the event stream. */
 export function createSitePlugin({ React }: SwaggerSystem): object {
   /** Replaces the default layout, which has a second `main` landmark and a server selector that a node doesn't need. */
   function BaseLayout({ getComponent }: LayoutProps): unknown {

@@ -18,7 +18,7 @@ import { startPricePeer } from './price-peer.ts'
 import { PriceStore } from './price-store.ts'
 import { type PinnedNetwork, TrustedNetwork } from './trusted-network.ts'
 
-/** The peer keeps and synchronizes this many rounds of history, but no more than this many days. */
+/** The peer keeps and synchronizes the history of the last 1,000 rounds, or of the last 7 days if that is shorter. */
 const MAX_HISTORY_ROUNDS = 1_000
 const MAX_HISTORY_DAYS = 7
 const RENDER_INTERVAL_MS = 1_000
@@ -38,6 +38,7 @@ async function start(): Promise<void> {
   const render = (): void => {
     renderPeerPage({ pinnedNetwork, constants, store, peers }, Date.now())
     if (network.versionConflict === undefined) return
+    // The conflict's message ends with advice on how to resolve it, which is what "until then" refers to.
     showProblem(
       `Some members have signed conflicting versions of this network: ${network.versionConflict}. ` +
         'Until then, this page keeps using the version that it verified first.',
@@ -102,7 +103,8 @@ async function checkForNetworkChanges({ pin }: PinnedNetwork, network: TrustedNe
   try {
     const reported = await fetchPinnedNetwork(null)
     network.update(reported.versions)
-    if (reported.versions.length > 0 || reported.pin === pin) return
+    const hasUnsignedChange = reported.versions.length === 0 && reported.pin !== pin
+    if (!hasUnsignedChange) return
 
     showProblem('This node now reports signers or settings that differ from the ones you trusted.')
     const button = getElement('trust-node')

@@ -101,9 +101,13 @@ function showLatestPrice(latest: Attestation | undefined, state: PeerState, deci
   const amount = formatDisplayPrice(formatPrice(price), decimals)
   const age = formatAge(nowMs - observedAt)
   const isOld = nowMs - observedAt > getMaxPriceAgeMs(constants.at(round))
-  if (!isOld) showPrice('current', { currency, amount, age })
-  else if (peers.length > 0) showPrice('old', { currency, amount, age: `${age}, too old to use` })
-  else showPrice('lost', { currency, amount, age: `Offline. This was the price ${age}` })
+  if (!isOld) {
+    showPrice('current', { currency, amount, age })
+  } else if (peers.length > 0) {
+    showPrice('old', { currency, amount, age: `${age}, too old to use` })
+  } else {
+    showPrice('lost', { currency, amount, age: `Offline. This was the price ${age}` })
+  }
 
   const checkMark = isOld ? '' : '✓ '
   const signedBy = formatSignatureCount(latest.signatures.size, constants.signers.getSizeAt(round))

@@ -1,4 +1,7 @@
-/** Decides which network the browser peer trusts, and remembers that decision across visits. */
+/**
+ * Decides which network the browser peer trusts, and remembers that decision across visits. The network is identified by its
+ * fingerprint (`pin`), which is the hash of its settings or of a network version, a signed list of its members.
+ */
 
 import { isErr } from '../../lib/result.ts'
 import type { Hex } from '../../protocol/hex.ts'
@@ -27,7 +30,7 @@ export async function resolvePinnedNetwork(database: PeerDatabase): Promise<Pinn
     const versionIds: readonly Hex[] = stored.versions.map(({ version }) => getVersionId(version))
     const isSameNetwork = linkFingerprint === stored.pin || versionIds.includes(linkFingerprint)
     if (isSameNetwork) {
-      // Prefer the newer fingerprint, because it settles any conflict between earlier versions.
+      // Prefer the fingerprint of the newer version, because it rules out any versions that conflict with its predecessors.
       const isLinkNewer = versionIds.indexOf(linkFingerprint) > versionIds.indexOf(stored.pin)
       if (stored.from === 'link' && !isLinkNewer) return stored
 
@@ -38,7 +41,7 @@ export async function resolvePinnedNetwork(database: PeerDatabase): Promise<Pinn
     }
   }
 
-  // This network is new. Store only the versions that follow from its fingerprint, and drop the prices of any other network.
+  // This network is new. Store only the versions that match its fingerprint, and drop the prices of any other network.
   const fetched = await fetchPinnedNetwork(linkFingerprint)
   const { versions } = new TrustedNetwork(fetched)
   await database.clear()
@@ -58,7 +61,7 @@ export function savePinnedNetwork(database: PeerDatabase, network: PinnedNetwork
   return database.setValue(STORAGE_KEY, network)
 }
 
-/** Fetches the network's description from the page's node. Without a fingerprint from a link, it uses the node's fingerprint. */
+/** Fetches the network's description from the node that serves the page. The node's fingerprint is used if the link has none. */
 export async function fetchPinnedNetwork(linkFingerprint: Hex | null): Promise<PinnedNetwork> {
   const [network, versions] = await Promise.all([
     fetchJson<Network>('/v1/network'),

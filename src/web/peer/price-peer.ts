@@ -71,6 +71,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
   const { constants } = network
 
   // Create the libp2p host.
+  // The browser doesn't track which peers belong to signers, so it scores all peers alike.
   const scores = new PeerScores(
     {
       ...components,
@@ -163,7 +164,8 @@ function createEngineDriver(engine: Engine, store: PriceStore): (event: EngineEv
 
     const delayMs = engine.getNextTickDelayMs(clock.now())
     cancelTick?.()
-    cancelTick = delayMs === undefined ? undefined : clock.after(delayMs, () => handleEvent({ kind: 'tick' }))
+    cancelTick = undefined
+    if (delayMs !== undefined) cancelTick = clock.after(delayMs, () => handleEvent({ kind: 'tick' }))
   }
 
   async function commit(row: PriceRow): Promise<void> {
@@ -175,8 +177,8 @@ function createEngineDriver(engine: Engine, store: PriceStore): (event: EngineEv
 }
 
 /**
- * Accepts new network versions from nodes. Supporting this protocol also lets the peer use relays, which serve only peers that
- * support one of the network's protocols.
+ * Accepts new network versions (signed lists of members) from nodes. Supporting this protocol also lets the peer use relays,
+ * because a relay serves only peers that support one of the network's protocols.
  */
 function serveMembersProtocol(host: PeerHost, network: TrustedNetwork, onNewVersions: () => void): void {
   const networkName = network.constants.network

@@ -14,17 +14,20 @@ import { selectMedianStatement } from '../../protocol/median-statement.ts'
 import { type Attestation, type StatementId, getSlotKey } from '../../protocol/statement.ts'
 import type { PeerDatabase } from './database.ts'
 
-/** Holds statements that have reached a quorum in memory, and hashes them by day so that peers can compare their histories. */
+/** An in-memory store of the statements (signed prices) that have a quorum. It hashes them by day so that peers can compare histories. */
 export class StatementHistory implements PriceHistory {
   readonly #rows = new Map<StatementId, Attestation>()
-  /** The ids of the statements in each slot, in order of arrival. An honest proposer has only one statement per slot. */
+  /**
+   * The ids of the statements in each slot, in order of arrival. A slot is one proposer's turn for one pair in one round, so an
+   * honest proposer has only one statement in it.
+   */
   readonly #slots = new Map<string, Set<StatementId>>()
 
   get all(): readonly Attestation[] {
     return [...this.#rows.values()]
   }
 
-  /** Whether a statement's slot has more than one statement, in which case none of them counts. */
+  /** Whether the proposer has signed conflicting statements for this slot. If so, all of them are ignored. */
   isDisputed({ statement }: Attestation): boolean {
     return (this.#slots.get(getSlotKey(statement))?.size ?? 0) > 1
   }

@@ -29,7 +29,10 @@ export interface PinnedNetwork {
   readonly versions: readonly SignedVersionJson[]
 }
 
-/** Provides a network's signers, quorum and other settings, using only data that can be verified against a trusted fingerprint. */
+/**
+ * Provides a network's signers, quorum and other settings, using only data that can be verified against a trusted fingerprint.
+ * The settings come from a chain of network versions, in which the members of each version have signed the next one.
+ */
 export class TrustedNetwork {
   readonly constants: ConstantsByRound
   /**
@@ -71,7 +74,7 @@ export class TrustedNetwork {
   }
 
   /**
-   * Accepts the versions that follow from the trusted ones, and ignores all others.
+   * Accepts the versions that extend the trusted chain, and ignores all others.
    *
    * @returns whether any new version was accepted
    */
@@ -82,9 +85,10 @@ export class TrustedNetwork {
   }
 
   #addVersions(versions: readonly SignedVersionJson[]): Err | undefined {
-    // The first attempt gives no versions precedence, so that it detects conflicts.
+    // First build the chain without preferring the known versions, because preferring them would hide a conflict.
     let chain = this.#buildChain(versions, [])
     if (isErr(chain) && chain.rivals !== undefined) {
+      // `rivals` are validly signed versions that contradict each other. Report them, and stay on the known chain.
       this.versionConflict = chain.error
       if (this.#chain.length > 0) chain = this.#buildChain(versions, this.#chain)
     }

@@ -29,7 +29,7 @@ export function initDropZone(zone: HTMLElement, onFiles: (files: readonly File[]
   }
 }
 
-/** Other file inputs on the page handle their own drops. The zone's input is hidden, so nothing is dropped on it. */
+/** Other file inputs on the page handle their own drops. The zone's own input is hidden, so it is never a drop target. */
 function isFileInput(target: EventTarget | null): boolean {
   return target instanceof HTMLInputElement && target.type === 'file'
 }

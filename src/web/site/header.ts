@@ -41,7 +41,8 @@ export function initThemeButton(onTheme?: (isDark: boolean) => void): void {
 
   function isDark(): boolean {
     const chosenTheme = dataset['theme']
-    return chosenTheme === undefined ? systemPrefersDark.matches : chosenTheme === 'dark'
+    if (chosenTheme === undefined) return systemPrefersDark.matches
+    return chosenTheme === 'dark'
   }
 
   function updateButton(): void {

@@ -43,7 +43,7 @@ const networkResponse = fetchJson<NetworkResponse>('/v1/network')
 
 let chosenFiles: readonly File[] = []
 let loadedMapping: MappingFile | undefined
-/** The mappings before and after each of the user's changes in the review, for undo. The last one is in effect. */
+/** The undo stack of the changes in the review. The last mapping is in effect, and undo returns to the one before it. */
 let mappingHistory: readonly MappingFile[] = []
 /** The payments that the review shows. Undefined while there is no review that can be confirmed. */
 let reviewed: OpenedPayments | undefined
@@ -53,6 +53,7 @@ let latestActionId = 0
 /** A function that displays the outcome of a step. */
 type ShowOutcome = () => void
 
+/** `open` means that the page is still working. */
 function showResult(state: 'good' | 'bad' | 'open', ...paragraphs: readonly Content[]): void {
   result.dataset['state'] = state
   result.replaceChildren(...paragraphs.map((content) => el('p', {}, content)))
@@ -152,6 +153,7 @@ function showReview(opened: OpenedPayments, focusedKey: string | null | undefine
   const wasHidden = review.hidden
   reviewed = opened
   getElement('review-tables').replaceChildren(...toNodes(createReview(opened.files, changeMapping)))
+  // The history needs an earlier mapping besides the current one.
   getElement('undo').hidden = mappingHistory.length < 2
   review.hidden = false
   continueButton.hidden = true
@@ -172,8 +174,12 @@ function changeMapping(changedTable: PaymentTable, mapping: Mapping): void {
     ...file,
     tables: file.tables.map((table) => (table === changedTable ? { ...table, mapping } : table)),
   }))
-  // The last entry is replaced with the mapping as it was reviewed, which also includes any answers given since then.
-  mappingHistory = [...mappingHistory.slice(0, -1), createMappingFile(reviewed.files), createMappingFile(changedFiles)]
+  // Undo must restore what the review showed. That can differ from the last history entry, if the user has answered questions
+  // or changed settings since then, so that entry is replaced.
+  const olderMappings = mappingHistory.slice(0, -1)
+  const mappingBeforeChange = createMappingFile(reviewed.files)
+  const mappingAfterChange = createMappingFile(changedFiles)
+  mappingHistory = [...olderMappings, mappingBeforeChange, mappingAfterChange]
 
   // The answers are now part of the mapping. If they stayed in the form, they would override the change.
   clearQuestions()
@@ -208,16 +214,21 @@ async function valueReviewedPayments(opened: OpenedPayments): Promise<ShowOutcom
 
   const refusals = summary.refused.map(createRefusalMessage)
   return () => {
-    const isComplete = refusals.length === 0
-    const warning = isComplete ? [] : ['This total leaves out the following rows, which have no price:', ...refusals]
     const details = [summary.proof, summary.counts, ...valued.notes].map(toSentence).join(' ')
     const total = el('strong', {}, summary.value)
-    showResult(isComplete ? 'good' : 'bad', total, ...warning, details, el('span', { class: 'actions' }, links))
+    const downloads = el('span', { class: 'actions' }, links)
+    if (refusals.length === 0) {
+      showResult('good', total, details, downloads)
+    } else {
+      const warning = 'This total leaves out the following rows, which have no price:'
+      showResult('bad', total, warning, ...refusals, details, downloads)
+    }
     confirmButton.classList.remove('primary')
     result.scrollIntoView({ block: 'nearest' })
   }
 }
 
+/** Creates the message about rows that could not be valued. */
 function createRefusalMessage(message: string): HTMLElement {
   // Remove the advice about command-line options, because the review offers the same remedies.
   const withoutAdvice = message.replace(/\. Use --.*/, '')

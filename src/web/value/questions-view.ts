@@ -1,6 +1,6 @@
 /**
- * Shows questions about an ambiguous file as form fields. Each question is answered by an option of `gossip-price value`, and
- * its field is named after that option.
+ * Shows questions about an ambiguous file as form fields. On the command line, the user would answer each question with an option
+ * of `gossip-price value`, so its field is named after that option.
  */
 
 import { toSentence } from '../../lib/text.ts'
@@ -39,17 +39,18 @@ const OPTION_LABELS: Readonly<Record<string, string>> = {
 
 /** The options that select a column. */
 const COLUMN_OPTIONS = new Set(['time', 'amount', 'out', 'asset'])
-/** The option `treat` is answered once for each type of row, so the names of its fields start with this prefix. */
+/** The option `treat` sets how one type of row is treated. It gets a field for each type, whose name starts with this prefix. */
 const TREAT_FIELD_PREFIX = 'treat '
 
 /** Adapts a message that was written for the command line, by replacing each flag with the label of the matching field. */
 export function replaceFlagsWithLabels(message: string): string {
-  // This hint has no matching field.
+  // The page has no field for `--sent`, so this hint is removed.
   const withoutSentHint = message.replace(' (--sent all changes that)', '')
   return withoutSentHint.replace(/--(?<option>\w+)/g, (flag, option: string) => {
     const fieldLabel = document.getElementById(option)?.closest('label')?.firstChild?.textContent?.trim()
-    const quotedLabel = fieldLabel === undefined ? undefined : `“${fieldLabel}”`
-    return OPTION_LABELS[option] ?? quotedLabel ?? flag
+    const optionLabel = OPTION_LABELS[option]
+    if (optionLabel !== undefined) return optionLabel
+    return fieldLabel === undefined ? flag : `“${fieldLabel}”`
   })
 }
 
@@ -69,7 +70,8 @@ export function showQuestions(questions: readonly Question[]): void {
 
 /** Each unknown type of row needs its own answer. Any other option has a single field that applies to all tables. */
 function getFieldName({ option, answers }: Question): string {
-  return option === 'treat' ? `${TREAT_FIELD_PREFIX}${answers[0]}` : option
+  if (option === 'treat') return `${TREAT_FIELD_PREFIX}${answers[0]}`
+  return option
 }
 
 function createFieldset(name: string, questions: readonly Question[]): HTMLFieldSetElement {
@@ -84,7 +86,8 @@ function createInputs(name: string, questions: readonly Question[]): Content {
   const answers = new Set(questions.flatMap((question) => question.answers))
   if (option === 'sent') answers.add('none')
 
-  // With several tables, each can have a different column. A lone answer is a checkbox too, so that the user can deselect it.
+  // If several tables ask for a column, the user may need to pick a different one for each. A question with only one answer
+  // gets a checkbox too, because a radio button can't be deselected.
   const isColumnPerTable = questions.length > 1 && COLUMN_OPTIONS.has(option)
   const usesCheckboxes = kind === 'several' || isColumnPerTable || answers.size === 1
   const type = usesCheckboxes ? 'checkbox' : 'radio'

@@ -22,6 +22,9 @@ const TREATMENT_LABELS: Readonly<Record<Treatment, string>> = {
   skip: 'Skipped',
 }
 
+/** A mapping's keyword for a row that is treated like the other rows of its type, even if it is hidden or looks like a total. */
+const TREAT_LIKE_OTHER_ROWS = 'count'
+
 /**
  * Creates the review on the payments page. It groups each table's rows by asset and type, shows how each group will be treated
  * (as received, sent or skipped), and lets the user change that.
@@ -73,8 +76,8 @@ function createReason({ reason, rows, treatment }: RowGroup): Content {
 }
 
 /**
- * Creates a group's dropdown. It normally selects the treatment. If the group's asset is not clearly the one that is being
- * priced, the dropdown instead lets the user say whether it is.
+ * Creates a group's dropdown, which normally selects the treatment. If the group's asset may not be the one that is being
+ * priced, the dropdown instead lets the user choose between "same asset" and "another asset".
  */
 function createTreatmentDropdown(group: RowGroup, onChange: MappingListener): HTMLElement {
   const { table, asset, label, rows, treatment } = group
@@ -83,6 +86,7 @@ function createTreatmentDropdown(group: RowGroup, onChange: MappingListener): HT
 
   const assetLabels = { 'other asset': 'Another asset', base: `Same as ${table.base}` }
   const choices = selectsAsset ? Object.entries(assetLabels) : listTreatmentChoices()
+  // `refused` means that the rows can't be interpreted until the user decides.
   if (treatment === 'refused') choices.unshift(['refused', 'Undecided'])
 
   const groupName = [asset, label].filter(Boolean).join(' ')
@@ -120,7 +124,7 @@ function createOverrideForm(table: PaymentTable, onChange: MappingListener): HTM
     value: refused && refused.row + 1,
   })
   const treatmentDropdown = el('select', {}, [
-    el('option', { value: 'count' }, 'According to its type'),
+    el('option', { value: TREAT_LIKE_OTHER_ROWS }, 'According to its type'),
     listTreatmentChoices().map(([value, label]) => el('option', { value }, label)),
   ])
   const amountInput = el('input', { placeholder: 'Unchanged', autocomplete: 'off' })

@@ -17,6 +17,7 @@ const TIME_STEPS_MS = [
   ...[1, 2, 5, 10, 15, 30].map((seconds) => seconds * SECOND_MS),
   ...[1, 2, 5, 10, 15, 30].map((minutes) => minutes * MINUTE_MS),
   ...[1, 2, 4, 6, 8, 12].map((hours) => hours * HOUR_MS),
+  // The longest steps are about a month, a quarter, half a year and a year.
   ...[1, 2, 7, 14, 28, 91, 182, 365].map((days) => days * DAY_MS),
 ]
 
@@ -24,6 +25,7 @@ const TIME_STEPS_MS = [
 export function computePriceTicks(low: number, high: number, maxSteps: number): Ticks {
   const minStep = (high - low) / Math.max(1, maxSteps)
   const powerOfTen = 10 ** Math.floor(Math.log10(minStep))
+  // If no factor is large enough, the step is the next power of ten.
   const factor = PRICE_STEP_FACTORS.find((candidate) => candidate * powerOfTen >= minStep) ?? 10
   const step = factor * powerOfTen
   return { values: listMultiples(step, low, high), step }

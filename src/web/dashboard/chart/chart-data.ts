@@ -14,6 +14,7 @@ export const TIME_RANGES = [
   { id: 'all', label: 'All', name: 'all prices', spanMs: null },
 ] as const
 
+/** The last 24 hours. */
 const DEFAULT_TIME_RANGE = TIME_RANGES[2]
 
 export type RangeId = (typeof TIME_RANGES)[number]['id']
@@ -38,6 +39,7 @@ export interface TimeWindow {
   readonly toMs: number
 }
 
+/** The window spans at least this many rounds, even if the network has fewer prices. */
 const MIN_VISIBLE_ROUNDS = 3
 /** The empty space on each side of the chart, as a fraction of its width. */
 const MARGIN_FRACTION = 0.02
@@ -101,9 +103,9 @@ export interface ChartPoint {
  * Computes the chart's points in chronological order.
  *
  * @param rounds - the rounds of one pair, newest first
- * @param lastEndedRound - the newest round that should have a price. If it has none, the chart ends with a gap.
+ * @param lastPastDueRound - the newest round that should have a price. If it has none, the chart ends with a gap.
  */
-export function computeChartPoints(rounds: readonly RoundJson[], lastEndedRound = 0): readonly ChartPoint[] {
+export function computeChartPoints(rounds: readonly RoundJson[], lastPastDueRound = 0): readonly ChartPoint[] {
   const points: ChartPoint[] = []
   let previous: RoundJson | undefined
   for (const current of rounds.toReversed()) {
@@ -116,10 +118,10 @@ export function computeChartPoints(rounds: readonly RoundJson[], lastEndedRound 
   }
 
   const [newest] = rounds
-  if (newest !== undefined && newest.round < lastEndedRound) {
+  if (newest !== undefined && newest.round < lastPastDueRound) {
     const newestEndMs = Date.parse(newest.endTime)
     const intervalMs = newestEndMs - Date.parse(newest.startTime)
-    points.push(createGapPoint(newest, lastEndedRound, newestEndMs + (lastEndedRound - newest.round) * intervalMs))
+    points.push(createGapPoint(newest, lastPastDueRound, newestEndMs + (lastPastDueRound - newest.round) * intervalMs))
   }
   return points
 }
@@ -150,12 +152,13 @@ export function findNearestPoint(points: readonly ChartPoint[], timeMs: number):
  * @param rounds - newest first
  */
 export function selectRoundsAround(rounds: readonly RoundJson[], { fromMs, toMs }: TimeWindow): readonly RoundJson[] {
-  const firstIndexBeforeEnd = rounds.findIndex(({ startTime }) => Date.parse(startTime) < toMs)
-  if (firstIndexBeforeEnd === -1) return []
+  const newestInsideIndex = rounds.findIndex(({ startTime }) => Date.parse(startTime) < toMs)
+  if (newestInsideIndex === -1) return []
+  const startIndex = Math.max(0, newestInsideIndex - 1)
 
-  const firstIndexBeforeStart = rounds.findIndex(({ startTime }) => Date.parse(startTime) < fromMs)
-  const endIndex = firstIndexBeforeStart === -1 ? rounds.length : firstIndexBeforeStart + 1
-  return rounds.slice(Math.max(0, firstIndexBeforeEnd - 1), endIndex)
+  const olderNeighborIndex = rounds.findIndex(({ startTime }) => Date.parse(startTime) < fromMs)
+  if (olderNeighborIndex === -1) return rounds.slice(startIndex)
+  return rounds.slice(startIndex, olderNeighborIndex + 1)
 }
 
 /** The rounds with the first, last, lowest and highest price in a window, and the number of prices in it. */

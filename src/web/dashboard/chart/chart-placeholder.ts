@@ -29,8 +29,11 @@ function describeNextPrice(state: PageState, { phase, signatureCount, quietLeftM
   }
   if (phase === 'writing') return 'The next price is being written to the database.'
 
-  const expectedMs = getNextRound(state)?.expectedMs ?? 0
-  const remainingMs = phase === 'quiet' ? quietLeftMs : expectedMs - state.nowMs
+  let remainingMs = quietLeftMs
+  if (phase !== 'quiet') {
+    const expectedMs = getNextRound(state)?.expectedMs ?? 0
+    remainingMs = expectedMs - state.nowMs
+  }
   // Round up to match the countdown in the round panel.
   return `The next price is expected in ${formatDurationRoundedUp(remainingMs)}.`
 }

@@ -114,11 +114,12 @@ export function createChartView(initialPage: Page) {
   /** Selects a point and displays its description. If no price is selected, the chart marks the newest price. */
   function select(point: ChartPoint | undefined): void {
     selected = point
-    const selectedLevel = point === undefined || isGap(point.entry) ? undefined : toPriceLevel(page, point.entry)
+    let selectedLevel: PriceLevel | undefined
+    if (point !== undefined && !isGap(point.entry)) selectedLevel = toPriceLevel(page, point.entry)
     const description = point && describePoint(page, point)
 
-    // A gap is described in a tooltip, and so is a price on a touch screen. There, changing the readout above the chart
-    // could move the chart under the user's finger.
+    // A selected price is normally described in the readout, the line of text above the chart. On a touch screen, changing
+    // that line could move the chart under the user's finger, so a tooltip is used instead. A gap always gets a tooltip.
     const usesTooltip = selectedLevel === undefined || matchMedia('(hover: none)').matches
     if (usesTooltip || description === undefined) {
       setText(getElement('readout'), describeExtent(page, extent))
@@ -308,15 +309,17 @@ function describePoint(page: Page, { entry }: ChartPoint): string {
 /** Describes the lowest and highest price in the visible window, preceded by the window itself if the chart is zoomed. */
 function describeExtent(state: PageState, extent: PriceExtent | undefined): string {
   const lowAndHigh = describeLowAndHigh(state, extent)
-  return state.zoom === null ? lowAndHigh : `${formatWindow(state.zoom.window)}: ${lowAndHigh}`
+  if (state.zoom === null) return lowAndHigh
+  return `${formatWindow(state.zoom.window)}: ${lowAndHigh}`
 }
 
 function describeLowAndHigh(state: PageState, extent: PriceExtent | undefined): string {
   const areRoundsMissing = !state.isLoaded || findUnloadedBeforeMs(state) !== undefined
-  if (areRoundsMissing) return state.tableError === null ? 'loading…' : 'low and high unavailable'
+  if (areRoundsMissing) return state.roundsError === null ? 'loading…' : 'low and high unavailable'
   if (extent === undefined) return 'no prices'
 
   const lowAndHigh = `low ${toPriceLevel(state, extent.low).label}, high ${toPriceLevel(state, extent.high).label}`
   const isTruncated = extent.count >= MAX_LOADED_ROUNDS
-  return isTruncated ? `latest ${extent.count.toLocaleString('en')} prices, ${lowAndHigh}` : lowAndHigh
+  if (isTruncated) return `latest ${extent.count.toLocaleString('en')} prices, ${lowAndHigh}`
+  return lowAndHigh
 }

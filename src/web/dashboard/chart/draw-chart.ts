@@ -39,6 +39,19 @@ const PRICE_LABEL_PADDING = 0.7
 const CHARACTER_WIDTH = 0.6
 const MIN_PRICE_TICK_SPACING = 3.5
 const MIN_TIME_TICK_SPACING = 7
+/** The distance between the baseline of the time labels and the bottom of the chart. */
+const TIME_LABEL_BOTTOM_MARGIN = 0.6
+/** A tick's label is omitted if it is closer than this to the label of the newest price. */
+const MIN_PRICE_LABEL_DISTANCE = 1.4
+/** Lowering a label's baseline by this much centers the label on its grid line. */
+const BASELINE_SHIFT = 0.35
+/** How far a time label may extend beyond the plot without touching the time zone. */
+const MAX_TIME_LABEL_OVERHANG = 0.5
+
+/** The empty space above and below the line, as a fraction of the price range. */
+const PRICE_MARGIN_FRACTION = 0.12
+/** The minimum of that space, as a fraction of the price. It keeps a change of one cent from looking like a crash. */
+const MIN_PRICE_MARGIN_FRACTION = 0.0001
 
 /**
  * Draws the prices as a line, with a price axis on the right and a time axis at the bottom.
@@ -76,7 +89,7 @@ export function drawChart(
 
   const axes = svg('g', { fill: 'var(--ink-soft)' }, [
     drawPriceAxis(priceTicks.values, priceLabels, geometry, em),
-    drawTimeAxis(window, geometry, { em, baselineY: clientHeight - 0.6 * em }),
+    drawTimeAxis(window, geometry, { em, baselineY: clientHeight - TIME_LABEL_BOTTOM_MARGIN * em }),
   ])
   // A nested SVG element clips whatever lies outside the window.
   const plot = svg('svg', { width, height: geometry.height }, drawSeries(points, geometry))
@@ -86,9 +99,9 @@ export function drawChart(
 
 /** Adds a margin above and below the prices. */
 function padPriceRange({ low, high }: PriceRange): PriceRange {
-  // The minimum margin keeps a change of one cent from looking like a crash.
-  const minMargin = Math.abs(high) * 0.0001
-  const margin = Math.max((high - low) * 0.12, minMargin) || 1
+  const minMargin = Math.abs(high) * MIN_PRICE_MARGIN_FRACTION
+  // If all prices are zero, a margin of 1 keeps the range from being empty.
+  const margin = Math.max((high - low) * PRICE_MARGIN_FRACTION, minMargin) || 1
   return { low: low - margin, high: high + margin }
 }
 
@@ -101,9 +114,8 @@ function drawPriceAxis(
 ): Content {
   return prices.map((price, index) => {
     const y = priceToY(price)
-    const isCoveredByNewestLabel = Math.abs(y - priceToY(newestLevel.value)) < 1.4 * em
-    // Lowering the baseline centers the label on its grid line.
-    const labelPosition = { x: width + PRICE_LABEL_PADDING * em, y: y + 0.35 * em }
+    const isCoveredByNewestLabel = Math.abs(y - priceToY(newestLevel.value)) < MIN_PRICE_LABEL_DISTANCE * em
+    const labelPosition = { x: width + PRICE_LABEL_PADDING * em, y: y + BASELINE_SHIFT * em }
     return [
       svg('line', { x2: width, y1: y, y2: y, stroke: 'var(--rule)' }),
       svg('text', labelPosition, !isCoveredByNewestLabel && labels[index]),
@@ -123,7 +135,7 @@ function drawTimeAxis(
     const label = formatTimeTick(timeMs, ticks.step)
     // Omit labels that would be cut off on the left, or would overlap the time zone on the right.
     const halfLabelWidth = (CHARACTER_WIDTH / 2) * em * label.length
-    const isTooCloseToEdge = x < halfLabelWidth || x + halfLabelWidth > width + 0.5 * em
+    const isTooCloseToEdge = x < halfLabelWidth || x + halfLabelWidth > width + MAX_TIME_LABEL_OVERHANG * em
     return svg('text', { x, y: baselineY, 'text-anchor': 'middle' }, !isTooCloseToEdge && label)
   })
   const timeZone = svg('text', { x: width + PRICE_LABEL_PADDING * em, y: baselineY }, formatTimeZone(window.toMs))
@@ -137,6 +149,7 @@ function drawSeries(points: readonly ChartPoint[], geometry: ChartGeometry): Con
     svg('stop', { 'stop-color': 'var(--area)' }),
     svg('stop', { 'stop-color': 'var(--area-end)', offset: 1 }),
   ]
+  // These diagonal lines join up when the 6 by 6 pixel tile is repeated.
   const hatching = svg('path', { d: 'M0 6 6 0M-1 1 1-1M5 7 7 5', stroke: 'var(--control)', opacity: 0.6 })
   return [
     svg('linearGradient', { id: 'area', x2: 0, y2: 1 }, gradientStops),
@@ -171,7 +184,7 @@ function computeSeriesPaths(
       paths.line += `M${position}`
       paths.area += `M${x} ${bottom}`
     }
-    // The first price of a segment gets a line to itself, which makes an isolated price visible as a dot.
+    // At the start of a segment, this adds a line of zero length, which makes an isolated price visible as a dot.
     paths.line += `L${position}`
     paths.area += `L${position}`
     if (endsSegment) paths.area += `L${x} ${bottom}Z`

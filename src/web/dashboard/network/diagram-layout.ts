@@ -2,14 +2,14 @@
 
 import type { SeenNode } from '../state/api-types.ts'
 import type { PageState } from '../state/page-state.ts'
-import { type BootstrapState, getBootstrapState, getNodeCondition } from './node-condition.ts'
+import { type BootstrapState, getBootstrapState, getNodeCondition, isUpToDate } from './node-condition.ts'
 
 /** The nodes lie on a circle, which is centered in a square of this size. */
 export const DIAGRAM_SIZE = 370
 export const CIRCLE_RADIUS = 128
 export const DIAGRAM_CENTER = DIAGRAM_SIZE / 2
 
-/** A silent peer is one that sends no status messages. Their number is limited, because a node can report any peer ids. */
+/** A silent peer is one that sends no status messages. Only a few are shown, because a node could report made-up peer ids. */
 const MAX_SILENT_PEERS = 8
 /** In a larger network, only noteworthy nodes get a label. */
 const MAX_NODES_WITH_LABELS = 16
@@ -48,6 +48,7 @@ export function layOutNodes(state: PageState): readonly PlacedNode[] {
   const topIndex = Math.max(0, keys.indexOf(selfKey))
 
   return keys.map((key, index) => {
+    // Angles run clockwise from the right, so subtracting a quarter turn makes them start at the top.
     const angle = (2 * Math.PI * (index - topIndex)) / keys.length - Math.PI / 2
     const cos = Math.cos(angle)
     const sin = Math.sin(angle)
@@ -96,7 +97,7 @@ function rankPeersByReports({ network, selfPeerId }: PageState): readonly string
 
 /** Lists the links between the placed nodes. A link that both ends report is listed once. */
 export function layOutLinks({ network }: PageState, nodes: readonly PlacedNode[]): readonly PlacedLink[] {
-  // Another signer could claim this node's peer id. Adding this node last ensures that it keeps its own links.
+  // Another signer could claim this node's peer id. The last entry of a map wins, so this node goes last to keep its links.
   const selfLast = nodes.toSorted((a, b) => Number(a.isSelf) - Number(b.isSelf))
   const nodesByPeerId = new Map(selfLast.map((placed) => [placed.node?.peerId ?? placed.key, placed]))
 
@@ -124,7 +125,7 @@ export function selectLabeledNodes(nodes: readonly PlacedNode[]): readonly Place
   if (nodes.length <= MAX_NODES_WITH_LABELS) return nodes
 
   const candidates = [
-    ...nodes.filter(({ node }) => node !== undefined && getNodeCondition(node) !== 'here'),
+    ...nodes.filter(({ node }) => node !== undefined && !isUpToDate(getNodeCondition(node))),
     ...nodes.filter(({ isSelf }) => isSelf),
     ...nodes.filter(({ bootstrap }) => bootstrap !== undefined),
   ]

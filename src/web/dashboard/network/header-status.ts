@@ -9,6 +9,7 @@ import {
 } from '../signers/signer-status.ts'
 import type { PageState } from '../state/page-state.ts'
 import { showText } from '../ui/dom.ts'
+import { isUpToDate } from './node-condition.ts'
 
 interface HeaderStatus {
   readonly text: string
@@ -33,7 +34,7 @@ export function getHeaderStatus(state: PageState): HeaderStatus {
 
   const priceProblems = getPriceProblems(state)
   const overduePairs = priceProblems.filter(({ code }) => code === 'overdue').flatMap(({ pairs }) => pairs)
-  // If the node isn't ready because too few signers are online, the number of signers is more informative.
+  // If the node is not ready because too few signers are online, the signer count below is more informative than "overdue".
   if (overduePairs.length > 0 && network.health.ready) {
     const subject = overduePairs.length === 1 ? overduePairs[0] : formatCount(overduePairs.length, 'pair')
     return { text: `${subject} overdue`, isHealthy: false }
@@ -47,7 +48,7 @@ export function getHeaderStatus(state: PageState): HeaderStatus {
   }
 
   const isReadyOrStarting = network.health.ready || isStarting(state)
-  const areAllSignersHealthy = [...conditions.values()].every((condition) => condition === 'here')
+  const areAllSignersHealthy = [...conditions.values()].every(isUpToDate)
   return {
     text: `${onlineCount} of ${formatCount(signers.length, 'signer')} online`,
     isHealthy: isReadyOrStarting && areAllSignersHealthy,

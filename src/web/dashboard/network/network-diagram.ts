@@ -11,7 +11,7 @@ import {
   layOutNodes,
   selectLabeledNodes,
 } from './diagram-layout.ts'
-import { CONDITION_LABELS, getNodeCondition } from './node-condition.ts'
+import { CONDITION_LABELS, getNodeCondition, isUpToDate } from './node-condition.ts'
 
 // All lengths are in units of the SVG view box.
 
@@ -24,7 +24,13 @@ const LINK_CURVATURE = 0.35
 const MAX_NODE_RADIUS = 9
 /** In a large network, a node's radius is limited to this fraction of the distance to its neighbor, so that they don't touch. */
 const NODE_RADIUS_TO_SPACING = 0.34
+/** The distance between a node and the ring that marks it as the node that serves the page. */
+const SELF_RING_GAP = 4.5
+/** The size of a peer that sends no status messages, relative to other nodes. */
+const SILENT_PEER_SCALE = 0.55
 const LINE_HEIGHT = 15
+/** The distance from the top of a line to its baseline. */
+const BASELINE_OFFSET = 0.8 * LINE_HEIGHT
 /** The distance between the center of a node and its label. */
 const LABEL_GAP = 18
 /** Longer names wouldn't fit next to the diagram. */
@@ -113,7 +119,7 @@ function getNodeClasses({ node, bootstrap, isSelf }: PlacedNode): readonly strin
   if (node !== undefined) {
     const condition = getNodeCondition(node)
     classes.push(condition)
-    if (condition === 'here' && node.connection === 'indirect') classes.push('indirect')
+    if (isUpToDate(condition) && node.connection === 'indirect') classes.push('indirect')
   } else if (bootstrap !== undefined) {
     classes.push('bootstrap', bootstrap)
   } else {
@@ -130,15 +136,17 @@ function drawNodeShapes({ node, bootstrap, x, y, isSelf }: PlacedNode, radius: n
   const shapes = [svg('circle', { ...center, r: 2 * radius, fill: 'transparent' })]
 
   if (isSelf) {
-    shapes.push(svg('circle', { ...center, r: radius + 4.5, fill: 'none', stroke: 'var(--good)', 'stroke-width': 1.2 }))
+    const ringRadius = radius + SELF_RING_GAP
+    shapes.push(svg('circle', { ...center, r: ringRadius, fill: 'none', stroke: 'var(--good)', 'stroke-width': 1.2 }))
   }
 
   if (bootstrap !== undefined) {
     const diamond = `M${x} ${y - radius}l${radius} ${radius}l${-radius} ${radius}l${-radius} ${-radius}z`
     shapes.push(svg('path', { class: 'body', d: diamond }))
+  } else if (node === undefined) {
+    shapes.push(svg('circle', { class: 'body', ...center, r: SILENT_PEER_SCALE * radius }))
   } else {
-    // A peer that sends no status messages is drawn as a small dot.
-    shapes.push(svg('circle', { class: 'body', ...center, r: node === undefined ? 0.55 * radius : radius }))
+    shapes.push(svg('circle', { class: 'body', ...center, r: radius }))
   }
 
   const condition = node && getNodeCondition(node)
@@ -166,7 +174,7 @@ function drawLabel(placed: PlacedNode, names: SignerNames = {}): SVGElement {
   const labelX = x + LABEL_GAP * cos
   // Near the top and the bottom of the circle, the label moves further out so that it doesn't cover its node.
   const labelMiddleY = y + (LABEL_GAP + halfHeight * Math.abs(sin)) * sin
-  const firstBaselineY = labelMiddleY - halfHeight + 0.8 * LINE_HEIGHT
+  const firstBaselineY = labelMiddleY - halfHeight + BASELINE_OFFSET
 
   return svg('text', { x: labelX, y: firstBaselineY, 'text-anchor': getTextAnchor(cos) }, [
     svg('tspan', { class: signerName === undefined && 'hex' }, name),
@@ -175,6 +183,7 @@ function drawLabel(placed: PlacedNode, names: SignerNames = {}): SVGElement {
 }
 
 function getTextAnchor(cos: number): 'start' | 'middle' | 'end' {
+  // This is within about 7 degrees of the vertical.
   const isAtTopOrBottom = Math.abs(cos) < 0.12
   if (isAtTopOrBottom) return 'middle'
   return cos > 0 ? 'start' : 'end'
@@ -188,7 +197,7 @@ function formatLabelDetail({ node, bootstrap, isSelf }: PlacedNode): string {
 
   if (node !== undefined) {
     const condition = getNodeCondition(node)
-    if (condition !== 'here') details.push(CONDITION_LABELS[condition])
+    if (!isUpToDate(condition)) details.push(CONDITION_LABELS[condition])
   } else if (bootstrap !== undefined) {
     details.push('bootstrap')
     if (bootstrap === 'gone') details.push(CONDITION_LABELS.gone)

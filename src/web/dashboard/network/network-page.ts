@@ -55,7 +55,8 @@ function highlightNode(state: PageState, key: string | undefined): void {
   const peerId = key && (state.nodes.get(key)?.node.peerId ?? key)
   highlightedKey = key
   highlightLinks(getElement('diagram'), key)
-  setText(getElement('network-hint'), peerId ? preventLineBreaks(summarizePeer(peerId, state)) : DEFAULT_HINT)
+  const hint = peerId ? preventLineBreaks(summarizePeer(peerId, state)) : DEFAULT_HINT
+  setText(getElement('network-hint'), hint)
 }
 
 /** Renders the page for operators: this node's health, the network's settings, all nodes, and the recent rounds. */
@@ -100,10 +101,11 @@ interface HealthReport {
 function renderHealth(state: PageState, network: Network): void {
   const { headline, problems, warnings } = getHealthReport(state, network)
   const hasProblems = problems.length > 0
+  const verdict = hasProblems ? createParagraph(headline, 'bad strong') : drawHealthyMessage(network)
   setAttributes(getElement('health'), { class: hasProblems && 'verdict' })
   patchChildren(
     getElement('health'),
-    hasProblems ? createParagraph(headline, 'bad strong') : drawHealthyMessage(network),
+    verdict,
     createList(problems),
     warnings.map((warning) => createParagraph(warning, 'warn strong')),
     createList(network.requests),
@@ -132,8 +134,9 @@ function getHealthReport(state: PageState, { health, self }: Network): HealthRep
 }
 
 function drawHealthyMessage({ role }: Network): HTMLElement {
-  if (role === 'observer')
+  if (role === 'observer') {
     return createParagraph('This node is healthy. It is an observer, so it does not sign prices.')
+  }
   return createParagraph('This node is healthy.', 'healthy')
 }
 
@@ -152,7 +155,7 @@ function drawSettings(state: PageState, { constants }: Network): Content {
   })
 }
 
-/** An open network has no `signerCount`. */
+/** `signerCount` is undefined in an open network, where anyone may sign. */
 function formatQuorum(minimumSigners: number, signerCount: number | undefined): string {
   if (!signerCount) return formatCount(minimumSigners, 'signature')
   return `${minimumSigners} of ${formatCount(signerCount, 'signer')}`
@@ -166,8 +169,8 @@ function drawFooter(network: Network, { selfPeerId }: PageState): HTMLElement {
 }
 
 /**
- * Draws a link to this page with the network's fingerprint in its URL. When it is opened with that link, the page verifies
- * prices against the members of this network version and its successors.
+ * Draws a link to this page with the network's fingerprint in its `pin` parameter. Opened with that link, the page verifies
+ * prices against the network version with this fingerprint and its successors, instead of trusting the node's list of signers.
  */
 function drawPinLink({ version }: Network): Content {
   if (version === null) return null

@@ -6,8 +6,9 @@ import type { PageState } from '../state/page-state.ts'
 import { formatSigner, shortenPeerId } from '../ui/format.ts'
 
 /**
- * The API reports a node as `here`, `behind` or `gone`. The page adds two conditions: `unconnected` for a running node from
- * which only status messages arrive, and `unknown` for a signer that has not been seen yet.
+ * The API reports a node as `here` (online and up to date), `behind` (online but lagging) or `gone` (offline). The page adds
+ * two conditions: `unconnected` for a running node from which only status messages arrive, and `unknown` for a signer that has
+ * not been seen yet.
  */
 export type NodeCondition = SeenNode['state'] | 'unconnected' | 'unknown'
 
@@ -25,10 +26,16 @@ export const CONDITION_LABELS: Readonly<Record<NodeCondition, string>> = {
 export const NOT_SIGNING_LABEL = 'not signing'
 
 export function getNodeCondition({ state, connection }: Pick<SeenNode, 'state' | 'connection'>): NodeCondition {
-  return connection === 'none' && state !== 'gone' ? 'unconnected' : state
+  if (connection === 'none' && state !== 'gone') return 'unconnected'
+  return state
 }
 
-/** A lagging node still counts as online. */
+/** Whether a node is online and not lagging. */
+export function isUpToDate(condition: NodeCondition): boolean {
+  return condition === 'here'
+}
+
+/** Whether a node is online, even if it is lagging. */
 export function isOnline(condition: NodeCondition): boolean {
   return condition === 'here' || condition === 'behind'
 }
@@ -50,7 +57,7 @@ export function summarizeNetwork(
   signerConditions: ReadonlyMap<string, NodeCondition>,
 ): string {
   const onlineObservers = nodes.filter(
-    (node) => !signerConditions.has(node.signer) && getNodeCondition(node) === 'here',
+    (node) => !signerConditions.has(node.signer) && isUpToDate(getNodeCondition(node)),
   )
   const conditions = [...signerConditions.values(), ...onlineObservers.map(getNodeCondition)]
   if (conditions.length === 0) return 'No nodes yet'
@@ -60,7 +67,9 @@ export function summarizeNetwork(
     const count = conditions.filter((condition) => condition === problem).length
     if (count === 0) continue
     const label = CONDITION_LABELS[problem]
-    phrases.push(isOnline(problem) ? `${count} of them ${label}` : `${count} ${label}`)
+    // Lagging nodes are included in the number of online nodes, hence "of them".
+    if (isOnline(problem)) phrases.push(`${count} of them ${label}`)
+    else phrases.push(`${count} ${label}`)
   }
   return phrases.join(', ')
 }

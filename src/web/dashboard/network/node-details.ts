@@ -43,11 +43,13 @@ export function getNodeFacts({ node, receivedAtMs }: NodeSnapshot, state: PageSt
   const isSelf = signer === network?.self
   const elapsedMs = nowMs - receivedAtMs
   const condition = describeCondition(node)
+  // `listed` is true if the node's address is on the network's list of signers.
+  const signerLabel = node.listed ? signer : `${signer} (an observer, not one of the signers)`
   return {
     Status: isSelf ? `${condition}, this node` : condition,
     Connection: connection ? CONNECTION_LABELS[connection] : null,
     Name: network?.names[signer] ?? null,
-    Signer: node.listed ? signer : `${signer} (an observer, not one of the signers)`,
+    Signer: signerLabel,
     'Peer id': node.peerId,
     Software: node.agent,
     'Last seen': isSelf ? null : formatAge(node.heardAgoMs + elapsedMs),

@@ -10,6 +10,7 @@ import {
   NOT_SIGNING_LABEL,
   describeCondition,
   getNodeCondition,
+  isUpToDate,
   listConnectedPeers,
 } from './node-condition.ts'
 
@@ -46,24 +47,27 @@ export function drawNodeTable(state: PageState, network: Network, openNode: Open
 function toNodeRow(snapshot: NodeSnapshot, state: PageState, openNode: OpenNode): TableRow {
   const { node } = snapshot
   const name = createSignerCell(node.signer, state.network?.names)
-  const role = node.listed ? 'signer' : 'observer'
   const condition = getNodeCondition(node)
-  const isOnlineButNotSigning = condition === 'here' && isNotSigning(state, node.signer)
   const isConnected = condition !== 'unconnected' && condition !== 'gone'
 
-  const cells = [
-    name,
-    node.signer === state.network?.self ? 'this node' : role,
-    isOnlineButNotSigning ? NOT_SIGNING_LABEL : CONDITION_LABELS[condition],
-    isConnected && node.connection,
-    ...formatNodeCells(snapshot, state),
-  ]
-  const detailedStatus = isOnlineButNotSigning ? NOT_SIGNING_LABEL : describeCondition(node)
+  let role = node.listed ? 'signer' : 'observer'
+  if (node.signer === state.network?.self) role = 'this node'
+
+  let status = CONDITION_LABELS[condition]
+  let detailedStatus = describeCondition(node)
+  let rowState = condition
+  if (isUpToDate(condition) && isNotSigning(state, node.signer)) {
+    status = NOT_SIGNING_LABEL
+    detailedStatus = NOT_SIGNING_LABEL
+    // This gives the row the same warning color as a lagging node.
+    rowState = 'behind'
+  }
+
   return {
     key: node.signer,
-    cells,
+    cells: [name, role, status, isConnected && node.connection, ...formatNodeCells(snapshot, state)],
     button: { label: `${name.textContent}, ${detailedStatus}. Show details`, open: () => openNode(node.signer) },
-    state: isOnlineButNotSigning ? 'behind' : condition,
+    state: rowState,
   }
 }
 

@@ -1,3 +1,5 @@
+/** The "Recent rounds" list on the network page. A statement is one signer's proposed price for one pair and round. */
+
 import { formatCount } from '../../../lib/text.ts'
 import { getStatementDialog } from '../price/price-dialog.ts'
 import { CHECK_LABELS } from '../price/price-tables.ts'
@@ -16,7 +18,7 @@ import { createParagraph } from '../ui/elements.ts'
 import { chooseDecimals, formatDisplayPrice, isDecimal } from '../ui/price-format.ts'
 import { type TableRow, createSection, createSignerCell, createTable } from '../ui/table.ts'
 import { formatCountdown, formatRoundTime, formatTableTime, formatTimeZone } from '../ui/time-format.ts'
-import { getCheckState, priceToRow } from '../verification/row-checker.ts'
+import { type CheckState, getCheckState, priceToRow } from '../verification/row-checker.ts'
 
 /** The newest round starts out expanded, unless its statements would push the other rounds off the screen. */
 const MAX_AUTO_EXPANDED_STATEMENTS = 8
@@ -52,10 +54,14 @@ export function groupStatements(state: PageState): readonly StatementGroup[] {
     const pending = pendingByRound.get(round) ?? []
     const isIncomplete = isListFull && round <= oldestWrittenRound
     // Hide an incomplete round, unless it is still being signed or is the only round with rows.
-    if (isIncomplete && pending.length === 0 && writtenByRound.size !== 1) continue
+    const isBeingSigned = pending.length > 0
+    const isOnlyWrittenRound = writtenByRound.size === 1
+    const isHidden = isIncomplete && !(isBeingSigned || isOnlyWrittenRound)
+    if (isHidden) continue
 
+    // The list has room for the live round plus `LISTED_ROUNDS` earlier ones.
     const isRecent = groups.length <= LISTED_ROUNDS
-    if (isRecent || pending.length > 0) {
+    if (isRecent || isBeingSigned) {
       groups.push({ round, pending, written: writtenByRound.get(round) ?? [], isIncomplete })
     }
   }
@@ -106,7 +112,8 @@ function drawGroup(page: Page, group: StatementGroup, isNewest: boolean): HTMLEl
 
 function getWrittenEntry(page: Page, price: PriceJson, isExpanded: boolean): StatementEntry {
   const shouldVerify = isExpanded || page.prices.indexOf(price) < ALWAYS_VERIFIED_ROWS
-  const checkState = shouldVerify ? getCheckState(page.checker.check(priceToRow(price))) : 'waiting'
+  let checkState: CheckState = 'waiting'
+  if (shouldVerify) checkState = getCheckState(page.checker.check(priceToRow(price)))
   const status = price.disputed ? `${CHECK_LABELS[checkState]}, disputed` : CHECK_LABELS[checkState]
 
   if (checkState === 'invalid') return { statement: price, state: checkState, status, category: 'invalid' }
@@ -120,6 +127,7 @@ function getPendingEntry(state: PageState, statement: PendingStatement, roundHas
     const status = leftOut === 'late' ? 'left out: too late' : 'left out: outlier'
     return { statement, state: phase, status, category: 'left out' }
   }
+  // The node parks a statement that the database has rejected, and tries to write it again later.
   if (phase === 'parked') {
     return { statement, state: 'failed', status: 'rejected by the database', category: 'rejected' }
   }
@@ -137,7 +145,7 @@ function getPendingEntry(state: PageState, statement: PendingStatement, roundHas
   return { statement, state: phase, status, category: 'collecting signatures' }
 }
 
-/** Returns the range of a round's prices, or the number of pairs if the round has several. */
+/** Formats a round's lowest and highest price. If the round covers several pairs, it formats the number of pairs instead. */
 function summarizePrices({ pending, written }: StatementGroup): string {
   const pairs = new Set([...pending, ...written].map(({ pair }) => pair))
   if (pairs.size > 1) return formatCount(pairs.size, 'pair')

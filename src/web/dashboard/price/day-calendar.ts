@@ -102,8 +102,11 @@ async function fetchMonths(
   const oldest = days.at(-1)
   const mayHaveEarlierDays = oldest?.day === from
   if (oldest === undefined || mayHaveEarlierDays) return { loadedDays: days, mayHaveEarlierDays }
-  // The oldest day is the network's first day. The rounds before its first price don't count as missing.
-  return { loadedDays: [...days.slice(0, -1), { ...oldest, missing: 0 }], mayHaveEarlierDays }
+
+  // The response starts later than requested, so its oldest day is the network's first day. The rounds before the first
+  // price are not missing.
+  const firstDay = { ...oldest, missing: 0 }
+  return { loadedDays: [...days.slice(0, -1), firstDay], mayHaveEarlierDays }
 }
 
 /** Returns the first day of the oldest month that `fetchMonths` requests. */
@@ -138,11 +141,15 @@ export function getDayState({ day, signed, final }: Day, state: PageState): DayS
   const isOpenNetwork = state.network?.signers === null
   if (isOpenNetwork) return 'unsigned'
 
-  // The day should have been signed if it ends no later than the newest signed day, or than the overdue day.
   const dayEndMs = getDayWindow(day).toMs
-  const dueDays = [state.signedDays[0], state.overdueDay]
-  const wasDue = dueDays.some((dueDay) => dayEndMs <= Date.parse(dueDay?.endTime ?? ''))
-  return wasDue ? 'unsigned' : 'waiting'
+  const endsBy = (time: string | undefined): boolean => time !== undefined && dayEndMs <= Date.parse(time)
+
+  // If the signers have already signed a later day, they have skipped this one.
+  const [newestSignedDay] = state.signedDays
+  if (endsBy(newestSignedDay?.endTime)) return 'unsigned'
+  // The node reports a day as overdue if its record is late. The records of all earlier days are then late too.
+  if (endsBy(state.overdueDay?.endTime)) return 'unsigned'
+  return 'waiting'
 }
 
 function createLegend(): HTMLElement {

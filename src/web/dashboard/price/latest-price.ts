@@ -27,7 +27,8 @@ export function renderPrice(page: Page): void {
   const [latest] = page.rounds
   const freshness = getFreshness(page)
   showPairs(getConstants(page).pairs, page.pair ?? '')
-  showText('change', freshness === 'lost' ? '' : describePriceChange(page))
+  const priceChange = freshness === 'lost' ? '' : describePriceChange(page)
+  showText('change', priceChange)
   if (latest === undefined) renderPlaceholder(page, freshness)
   else renderLatestRound(page, latest, freshness)
 }
@@ -41,8 +42,8 @@ function renderPlaceholder(state: PageState, freshness: Freshness): void {
   document.title = formatTabTitle(state, placeholder, freshness)
 }
 
-function getPlaceholder({ tableError, isLoaded }: PageState): string {
-  if (tableError !== null) return 'Unavailable'
+function getPlaceholder({ roundsError, isLoaded }: PageState): string {
+  if (roundsError !== null) return 'Unavailable'
   return isLoaded ? 'No price yet' : 'Loading…'
 }
 
@@ -53,7 +54,8 @@ function renderLatestRound(page: Page, round: RoundJson, freshness: Freshness): 
   const currency = getCurrencySymbol(round.pair)
   const amount = formatDisplayPrice(round.price, decimals)
   const age = formatPriceAge(round, freshness, page.nowMs)
-  showPrice(checkState === 'invalid' ? 'invalid' : freshness, { currency, amount, age })
+  const priceState = checkState === 'invalid' ? 'invalid' : freshness
+  showPrice(priceState, { currency, amount, age })
 
   const signerCount = getSignersAt(page, Date.parse(round.startTime))?.length
   const isStored = round.unstored === undefined
@@ -95,7 +97,8 @@ export function getFreshness({ connection, rounds, network, nowMs }: PageState):
   if (connection === 'lost') return 'lost'
   if (latest === undefined) return 'none'
   const ageMs = nowMs - Date.parse(latest.time)
-  return ageMs > getMaxPriceAgeMs(network?.constants ?? undefined) ? 'old' : 'current'
+  const maxAgeMs = getMaxPriceAgeMs(network?.constants ?? undefined)
+  return ageMs > maxAgeMs ? 'old' : 'current'
 }
 
 function formatTabTitle({ pair, network }: PageState, price: string, freshness: Freshness): string {
@@ -153,7 +156,8 @@ export function describeSpread({ prices }: RoundJson, decimals: number | undefin
 
   const low = formatDisplayPrice(ascending[0] ?? '', decimals)
   const high = formatDisplayPrice(ascending.at(-1) ?? '', decimals)
-  return low === high ? `All ${ascending.length} proposals match` : `Proposals from ${low} to ${high}`
+  if (low === high) return `All ${ascending.length} proposals match`
+  return `Proposals from ${low} to ${high}`
 }
 
 /** Describes the price change over 24 hours, or since the oldest price if there is less history. */

@@ -11,9 +11,10 @@ export type IntroFragment = string | { readonly emphasis: string }
 
 /** Renders the introduction below the latest price. */
 export function renderIntro(state: PageState): void {
-  const content = describeNetwork(state).map((fragment) =>
-    typeof fragment === 'string' ? fragment : el('strong', {}, fragment.emphasis),
-  )
+  const content = describeNetwork(state).map((fragment) => {
+    if (typeof fragment === 'string') return fragment
+    return el('strong', {}, fragment.emphasis)
+  })
   patchChildren(getElement('intro'), content)
 }
 
@@ -62,5 +63,6 @@ function describeSources(names: readonly string[], isSimulated: boolean): string
 /** Capitalizes the name of a built-in exchange. The name of a custom source is shown as its operator wrote it. */
 function formatSourceName(name: string): string {
   if (name === UNISWAP.source) return 'Uniswap v3'
-  return isExchange(name) ? name.charAt(0).toUpperCase() + name.slice(1) : name
+  if (!isExchange(name)) return name
+  return name.charAt(0).toUpperCase() + name.slice(1)
 }

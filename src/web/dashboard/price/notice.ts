@@ -19,11 +19,12 @@ export function getNotice(page: Page, round: LiveRound): string {
 }
 
 function describeMissingPrice(page: Page, { phase }: LiveRound): string {
-  // This relies on the round's phase instead of the node's health, because signatures arrive before the node notices that
-  // their signers are back online.
+  // The round is blocked if too few signers are online. The node's health report is not used for this, because it lags
+  // behind: signatures arrive before the node notices that their signers are back online.
   if (phase === 'blocked') {
     // If there is no chart yet, its placeholder already shows this message.
-    return hasTooFewPricesForChart(page) ? '' : describeMissingQuorum(page)
+    if (hasTooFewPricesForChart(page)) return ''
+    return describeMissingQuorum(page)
   }
 
   const failedRound = findFailedRound(page)
@@ -33,8 +34,9 @@ function describeMissingPrice(page: Page, { phase }: LiveRound): string {
     return `No new price since ${since}: ${localizeMessage(reason)}.`
   }
 
-  // The node can report an overdue price even if the round has not ended yet, or if the pair has never had a price.
+  // The node can report an overdue price before the page shows the round as missing, and also if the pair has never had a price.
   const pair = page.pair ?? ''
   const overdue = getPriceProblems(page).find(({ code, pairs }) => code === 'overdue' && pairs.includes(pair))
-  return overdue === undefined ? '' : localizeMessage(overdue.sentence, page.nowMs)
+  if (overdue === undefined) return ''
+  return localizeMessage(overdue.sentence, page.nowMs)
 }

@@ -8,7 +8,7 @@ import { describeOverdueDay } from './signed-days.ts'
 
 /** Opens the dialog for finding a past price, either by entering a time or by picking a day in the calendar. */
 export function openPastPrices(page: Page): void {
-  // The dialog's content is computed at every render, so the form is created here to keep what the user has typed.
+  // The dialog's content is recomputed on every render. The form is created only once, so that it keeps what the user has typed.
   const input = createTimeInput(page)
   const form = createForm(page, input)
   const setDate = (date: string): void => {
@@ -36,6 +36,7 @@ function createTimeInput(page: Page): HTMLInputElement {
   return el('input', {
     type: 'datetime-local',
     id: 'at',
+    // Without a maximum, browsers let the user type a year of six digits.
     max: '9999-12-31T23:59',
     step: hasSeconds ? 1 : 60,
     value: hasSeconds ? now : now.slice(0, -':00'.length),
@@ -59,7 +60,7 @@ function createForm({ navigate, nowMs }: Page, input: HTMLInputElement): HTMLEle
 }
 
 function explainSignedDays({ network }: Page): Content {
-  // Open networks don't sign days.
+  // An open network has no list of signers, and doesn't sign day records.
   if (network === null || network.signers === null) return null
   const period = network.simulated ? 'every 60 rounds' : 'each day (UTC)'
   const rule = `After ${period}, the signers sign a record of all prices in that period. From then on, nobody can add, remove or change a price.`

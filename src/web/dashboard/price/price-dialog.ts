@@ -27,7 +27,7 @@ import { drawPriceDetails, drawVerificationResult } from './proof-details.ts'
 
 /** The user is waiting for the response, so retry only once. */
 const MAX_ATTEMPTS = 2
-/** This is more than a round can have, even in the largest networks. */
+/** The limit for requesting a round's proposals. It is more than even the largest networks produce. */
 const MAX_PROPOSALS = 500
 const FEWER_PROPOSALS_NOTE =
   'A round has fewer proposals than signers if a signer is offline, or if a proposal is left out. That is normal for late proposals, and for the highest and the lowest if they are more than 0.1% from the others. It keeps any single signer from choosing the price.'
@@ -90,7 +90,11 @@ function formatDialogTitle(price: PairPrice, observedTime: string, decimals?: nu
   return `${price.pair}: ${formatPriceWithSymbol(price, decimals)}\n${formatDateTime(Date.parse(observedTime))}`
 }
 
-/** `requestedMs` is the time that the user looked up, which is usually later than the time when the price was observed. */
+/**
+ * Returns the dialog for a round's price.
+ *
+ * @param requestedMs - the time that the user looked up, which is usually later than the time when the price was observed
+ */
 function getPriceDialog(page: Page, round: RoundPrice, requestedMs = Date.parse(round.time)): DialogContent {
   const shareUrl = buildPageUrl({
     pair: round.pair,
@@ -136,6 +140,7 @@ async function loadRoundDetails(page: Page, round: RoundPrice, shareUrl: string)
 
 /** Loads the proposals that reached a quorum in a round, sorted by price. */
 async function loadProposals(page: Page, { pair, round, unstored }: RoundPrice): Promise<readonly PriceJson[]> {
+  // During a database outage, the round already contains its proposals.
   let proposals: readonly PriceJson[] | undefined = unstored
   if (proposals === undefined) {
     const { intervalMs } = getConstants(page)
@@ -168,7 +173,9 @@ async function verifyAndDrawProposal(
   const isPriceOfRound = proposal.id === round.id
 
   const verdict = isValid ? `✓ ${formatCount(signers.length, 'signature')}` : '✕ not verified'
-  const remark = proposal.disputed ? 'disputed' : isPriceOfRound && 'price of the round'
+  let remark = ''
+  if (proposal.disputed) remark = 'disputed'
+  else if (isPriceOfRound) remark = 'price of the round'
   const summary = el('summary', {}, [
     el('strong', {}, formatDisplayPrice(proposal.price, decimals)),
     createSignerCell(proposal.proposer, page.network?.names),

@@ -16,6 +16,7 @@ import { openPastPrices } from './past-prices.ts'
 import { openPriceDialog, openRoundByNumber } from './price-dialog.ts'
 import { findSignedDayStatus } from './signed-days.ts'
 
+/** The status that tables show for each verification result. `unstored` is a valid price that is not in the database yet. */
 export const CHECK_LABELS = {
   valid: '✓ verified',
   unstored: 'not written',
@@ -56,7 +57,7 @@ export function drawRecentPrices(page: Page): HTMLElement {
   ])
 }
 
-/** Draws the status of the signed days. It opens the calendar, or the invalid price if one was found. */
+/** Draws a button that shows up to when prices are final. It opens the calendar, or the invalid price if one was found. */
 function drawSignedDaysButton(page: Page): Content {
   const status = findSignedDayStatus(page)
   if (status === undefined) return null
@@ -86,8 +87,13 @@ export function listTableEntries(state: PageState): readonly (RoundJson | Gap)[]
   for (const { entry } of points.slice(-maxEntries).toReversed()) {
     const lastRound = isGap(entry) ? entry.last : entry.round
     if (lastRound < firstRoundInWindow) continue
-    // A gap can start before the window does.
-    entries.push(isGap(entry) ? { ...entry, first: Math.max(firstRoundInWindow, entry.first) } : entry)
+
+    if (isGap(entry)) {
+      // Cut off the part of the gap that lies before the window.
+      entries.push({ ...entry, first: Math.max(firstRoundInWindow, entry.first) })
+    } else {
+      entries.push(entry)
+    }
   }
   return entries
 }
@@ -136,7 +142,8 @@ function formatGapCells(state: PageState, gap: Gap): readonly string[] {
 function toPriceRow(page: Page, round: RoundJson): TableRow {
   const check = page.checker.check(roundToRow(round))
   const checkState = getCheckState(check)
-  const state = checkState === 'valid' && round.unstored !== undefined ? 'unstored' : checkState
+  const isValidButUnstored = checkState === 'valid' && round.unstored !== undefined
+  const state = isValidButUnstored ? 'unstored' : checkState
   const status = CHECK_LABELS[state]
 
   const price = formatDisplayPrice(round.price, chooseDecimalsForRounds(page.rounds))
@@ -170,7 +177,9 @@ export function drawSourceTable({ network, pair, rounds, nowMs }: PageState, not
     if (problem !== null && !notice.includes(problem)) return { key: name, state: 'missing', cells: [name, problem] }
     const formattedPrice = price === null ? '–' : formatDisplayPrice(price, chooseDecimalsForRounds(rounds))
     const age = time && formatAge(nowMs - Date.parse(time))
-    return { key: name, state: problem === null ? 'received' : 'behind', cells: [name, formattedPrice, age] }
+    // The state `behind` gives the row a warning color.
+    const state = problem === null ? 'received' : 'behind'
+    return { key: name, state, cells: [name, formattedPrice, age] }
   })
   const columns = { Name: '', Price: 'number', Fetched: 'state' }
   return createSection('sources', 'Sources', createTable('sources', columns, rows))

@@ -25,6 +25,7 @@ export function drawVerificationResult(page: Page, check: CompletedCheck): Conte
   return [createParagraph(verdict, 'verification good'), remarks.map((remark) => remark && createParagraph(remark))]
 }
 
+/** Explains why the page accepts a price's signers. `needsRecord` is true if only the signed record of its day vouches for it. */
 function describeSignerTrust({ network, checker }: Page, needsRecord: boolean): string {
   if (needsRecord) {
     return 'Some of the signers have left the network. The price still counts, because the current signers have signed the record of its day.'

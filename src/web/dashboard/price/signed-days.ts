@@ -1,4 +1,7 @@
-/** Tells the user whether prices can still change. They can't once the signers have signed a record of all prices of their day. */
+/**
+ * Tells the user whether prices can still change. After each day, the signers sign a record of all its prices. That makes it a
+ * signed day, whose prices are final.
+ */
 
 import { getDayOfRound, getDayStartMs } from '../../../protocol/days/day-record.ts'
 import { isSimulatedNetwork } from '../../../protocol/network.ts'
@@ -41,6 +44,7 @@ export function findSignedDayStatus(page: Page): SignedDayStatus | undefined {
   if (overdueDay !== null) {
     return { text: `Prices since ${formatDayBoundary(overdueDay.startTime, page)} can still change`, isHealthy: false }
   }
+  // The role is `price` only if the proof contains a trusted record that lists this price.
   if (result?.role !== 'price') return undefined
   return { text: `✓ Prices before ${formatDayBoundary(newestDay.endTime, page)} cannot change`, isHealthy: true }
 }
@@ -50,9 +54,13 @@ function formatDayBoundary(time: string, { nowMs }: PageState): string {
   return formatRoundTime(Date.parse(time), MINUTE_MS, nowMs)
 }
 
-/** No day counts as overdue in a network that has never signed one, because its nodes may run a release that can't sign days. */
+/**
+ * Returns the day whose record is late, or null. It is always null in a network that has never signed a day, because its nodes
+ * may run a release that can't sign days.
+ */
 function findOverdueDay({ overdueDay, signedDays }: PageState): SignedDaysJson['overdue'] {
-  return signedDays.length === 0 ? null : overdueDay
+  if (signedDays.length === 0) return null
+  return overdueDay
 }
 
 /** Explains whether a verified price can still change. Returns an empty string in a network that doesn't sign days. */
@@ -61,6 +69,7 @@ export function describeFinality({ row, result }: Extract<RowCheck, { kind: 'che
   if (state.network?.signers === null) return ''
 
   const day = isSimulatedNetwork(row.network) ? 'this simulated day (60 rounds)' : 'this day'
+  // `role` is set if the row's proof contains the signed record of its day.
   if (result.role !== undefined) {
     const finality = `The signers have signed a record of all prices of ${day}, so nobody can add, remove or change a price.`
     if (result.role === 'price') return finality
@@ -71,7 +80,8 @@ export function describeFinality({ row, result }: Extract<RowCheck, { kind: 'che
   const intervalMs = state.network?.constants?.intervalMs
   if (newestSignedDay === undefined || intervalMs === undefined) return ''
   const constants = { network: row.network, intervalMs }
-  const dayEndMs = getDayStartMs(getDayOfRound(row.round as Round, constants) + 1, constants)
+  const dayNumber = getDayOfRound(row.round as Round, constants)
+  const dayEndMs = getDayStartMs(dayNumber + 1, constants)
 
   const overdueDay = findOverdueDay(state)
   if (overdueDay !== null && dayEndMs === Date.parse(overdueDay.endTime)) {

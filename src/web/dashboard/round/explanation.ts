@@ -26,7 +26,7 @@ export async function loadExplanation(path: string): Promise<Content> {
 function describeMissingSignatures(explanation: Explanation): readonly string[] {
   const messageBySigner = new Map<string, string>()
   for (const { missing = [], leftOut } of [explanation, ...(explanation.statements ?? [])]) {
-    // Nobody is expected to sign a statement that was left out.
+    // Nobody is expected to sign a statement that was left out for being late or an outlier.
     if (leftOut) continue
     for (const { signer, sentence } of missing) messageBySigner.set(signer, localizeMessage(sentence))
   }

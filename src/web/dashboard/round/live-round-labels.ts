@@ -24,7 +24,7 @@ const STATUS_LABELS: Readonly<Record<Exclude<SignerStatus, 'offline'>, string>> 
 
 const NORMAL_STATUSES: ReadonlySet<SignerStatus> = new Set(['waiting', 'proposed', 'quorum', 'written', 'co-signed'])
 
-/** Whether a signer is offline, or has no proposal that counts in this round. */
+/** Whether a signer has a problem in this round: it is offline, or its proposal is missing or has failed. */
 export function needsAttention({ status }: SignerInRound): boolean {
   return !NORMAL_STATUSES.has(status)
 }
@@ -42,7 +42,8 @@ export function formatProposedPrice({ price }: SignerInRound, { rounds }: PageSt
 /** Summarizes a signer's part in the round, for example as `proposed 3,021.46, quorum reached`, or just `offline`. */
 export function summarizeSigner(signer: SignerInRound, state: PageState): string {
   const price = formatProposedPrice(signer, state)
-  return price === undefined ? getStatusLabel(signer) : `proposed ${price}, ${getStatusLabel(signer)}`
+  if (price === undefined) return getStatusLabel(signer)
+  return `proposed ${price}, ${getStatusLabel(signer)}`
 }
 
 export interface RoundStep {
@@ -51,7 +52,7 @@ export interface RoundStep {
   readonly state: 'done' | 'current' | 'upcoming'
 }
 
-/** The index of the step that is in progress during each phase. All earlier steps are done. */
+/** For each phase, the index of the step in `listSteps` that is in progress. All earlier steps are done. */
 const CURRENT_STEPS: Readonly<Record<Exclude<RoundPhase, 'blocked'>, number>> = {
   waiting: 0,
   proposed: 1,
@@ -73,9 +74,14 @@ export function listSteps(round: LiveRound, state: PageState): readonly RoundSte
     { name: 'Quiet period', value: quietPeriod },
     { name: 'Written', value: formatWriteTime(round, state) },
   ]
-  // A blocked round is stuck at the first step, or at the second if it has a proposal.
-  const currentStep = phase === 'blocked' ? Math.min(proposalCount, 1) : CURRENT_STEPS[phase]
+  const currentStep = getCurrentStep(round)
   return steps.map(({ name, value }, index) => ({ name, value, state: getStepState(index, currentStep) }))
+}
+
+function getCurrentStep({ phase, proposalCount }: LiveRound): number {
+  if (phase !== 'blocked') return CURRENT_STEPS[phase]
+  // A blocked round is stuck waiting for its first proposal, or for signatures if it has one.
+  return proposalCount === 0 ? CURRENT_STEPS.waiting : CURRENT_STEPS.signing
 }
 
 function getStepState(index: number, currentStep: number): RoundStep['state'] {

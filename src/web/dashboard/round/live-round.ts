@@ -1,3 +1,8 @@
+/**
+ * Derives the progress of the current round for the round panel. In a round, each signer proposes a price (a statement), and the
+ * others co-sign it. Once a proposal has a quorum, the node waits for late signatures (the quiet period), and then writes it.
+ */
+
 import { getRoundAt } from '../../../protocol/statement.ts'
 import { type NodeCondition, isOnline } from '../network/node-condition.ts'
 import { getPriceProblems, getSignerAvailability, isNotSigning, isStarting } from '../signers/signer-status.ts'
@@ -17,8 +22,9 @@ import { type PageState, getConstants, getQuietLeftMs } from '../state/page-stat
 export type RoundPhase = 'waiting' | 'blocked' | 'proposed' | 'signing' | 'quiet' | 'writing' | 'written'
 
 /**
- * The state of a signer's proposal. `unsigned` means that it failed to reach a quorum, whereas `left-out` is normal in a fast
- * market. `rejected` means that the database refused the row.
+ * The state of a signer's proposal. `unsigned` means that it failed to reach a quorum. `left-out` means that it was late or an
+ * outlier, which is normal in a fast market. `disputed` means that the signer also signed a different price for the round, and
+ * `rejected` that the database refused the row.
  */
 type ProposalStatus = 'proposed' | 'quorum' | 'written' | 'left-out' | 'unsigned' | 'disputed' | 'rejected'
 
@@ -59,6 +65,7 @@ export interface LiveRound {
  */
 const GRACE_MS = 12_000
 
+/** The phases that the API reports for a statement that has reached a quorum. */
 const QUORUM_PHASES: ReadonlySet<string> = new Set(['quorum', 'closed', 'committed'])
 
 /** If a signer has made several proposals in one round, the page shows the one whose status comes first in this list. */
@@ -86,7 +93,8 @@ export function getLiveRound(state: PageState): LiveRound | null {
 
   // Work out how far it has progressed.
   const statements = knownStatements.filter(({ round }) => round === number)
-  const result = state.rounds[0]?.round === number ? state.rounds[0] : undefined
+  const [latestPricedRound] = state.rounds
+  const result = latestPricedRound?.round === number ? latestPricedRound : undefined
   const leading = findLeadingStatement(state, statements)
   const coSigners = new Set([...statements.flatMap(listSigners), ...(result?.signers ?? [])])
   const proposers = new Set([...statements.map(({ proposer }) => proposer), ...(result?.proposers ?? [])])
@@ -113,6 +121,10 @@ export function getLiveRound(state: PageState): LiveRound | null {
   // After a written round, the page waits for the round that follows it, even if that round has already started.
   const currentRound = getRoundAt(state.nowMs - sourceDelayMs, intervalMs)
   const awaitedRound = phase === 'written' ? number + 1 : currentRound + 1
+
+  let quietLeftMs = 0
+  if (phase === 'quiet' && leading !== undefined) quietLeftMs = getQuietLeftMs(state, leading)
+
   return {
     number,
     phase,
@@ -121,7 +133,7 @@ export function getLiveRound(state: PageState): LiveRound | null {
     signatureCount: result?.signers.length ?? leading?.signers.length ?? 0,
     leading,
     result,
-    quietLeftMs: phase === 'quiet' && leading !== undefined ? getQuietLeftMs(state, leading) : 0,
+    quietLeftMs,
     nextRoundInMs: awaitedRound * intervalMs + sourceDelayMs - state.nowMs,
   }
 }
@@ -152,17 +164,23 @@ function chooseRound(
   const lastPricedRound = state.rounds[0]?.round ?? -1
   const unwritten = statements.filter(({ round }) => round > lastPricedRound)
   // Rounds overlap if the quiet period is longer than a round. Follow the round that yields the next price.
-  const inQuietPeriod = unwritten.filter((statement) => hasQuorum(statement) && getWaitMs(state, statement) > 0)
+  const inQuietPeriod = unwritten.filter(
+    (statement) => hasQuorum(statement) && getTimeUntilWriteMs(state, statement) > 0,
+  )
   if (inQuietPeriod.length > 0) return Math.min(...inQuietPeriod.map(({ round }) => round))
 
+  // Otherwise, show the newest round that is due, has a statement or has a price.
+  const newestActiveRound = Math.max(dueRound, lastPricedRound, ...unwritten.map(({ round }) => round))
   // A blocked network shows the round that it is stuck in, instead of the last round that succeeded.
-  const oldestToShow = isBlocked ? lastPricedRound + 1 : lastPricedRound
-  return Math.max(dueRound, oldestToShow, ...unwritten.map(({ round }) => round))
+  if (isBlocked && newestActiveRound === lastPricedRound) return lastPricedRound + 1
+  return newestActiveRound
 }
 
 /** Finds the statement that will be written first. If none has a quorum, it is the one with the most signatures. */
 function findLeadingStatement(state: PageState, statements: readonly PendingStatement[]): PendingStatement | undefined {
-  const [nextToBeWritten] = statements.filter(hasQuorum).toSorted((a, b) => getWaitMs(state, a) - getWaitMs(state, b))
+  const [nextToBeWritten] = statements
+    .filter(hasQuorum)
+    .toSorted((a, b) => getTimeUntilWriteMs(state, a) - getTimeUntilWriteMs(state, b))
   if (nextToBeWritten !== undefined) return nextToBeWritten
 
   const candidates = statements.filter(({ leftOut, phase }) => leftOut === undefined && phase !== 'disputed')
@@ -176,7 +194,7 @@ function getPhase(
   if (result !== undefined) return result.unstored === undefined ? 'written' : 'writing'
   // A parked statement is one that the database has rejected, and that the node will try to write again.
   if (leading?.phase === 'parked') return 'writing'
-  if (leading !== undefined && hasQuorum(leading)) return getWaitMs(state, leading) > 0 ? 'quiet' : 'writing'
+  if (leading !== undefined && hasQuorum(leading)) return getTimeUntilWriteMs(state, leading) > 0 ? 'quiet' : 'writing'
   if (!canReachQuorum) return 'blocked'
   if (leading === undefined) return 'waiting'
   return leading.signers.length > 1 ? 'signing' : 'proposed'
@@ -187,6 +205,7 @@ function expectsPrices(state: PageState): boolean {
   return !isStarting(state) && (state.rounds.length > 0 || getPriceProblems(state).length > 0)
 }
 
+/** What is known about the live round. It is needed to determine each signer's status. */
 interface RoundFacts extends Pick<LiveRound, 'result'> {
   readonly statements: readonly PendingStatement[]
   /** Everyone who has signed a statement of the round. */
@@ -205,6 +224,7 @@ function toSignerInRound(
 ): SignerInRound {
   const proposal = findProposal(address, facts)
   const signer = { address, condition, price: proposal?.price, statement: proposal?.statement }
+  // Right after this node has started, a signer that it has not seen yet is not necessarily offline.
   if (condition === 'unknown' && isStarting(state)) return { ...signer, status: proposal?.status ?? 'waiting' }
   if (!isOnline(condition)) return { ...signer, status: 'offline' }
   if (proposal !== undefined) return { ...signer, status: proposal.status }
@@ -257,8 +277,9 @@ export function hasQuorum({ phase }: PendingStatement): boolean {
 }
 
 /** Returns the time until a statement with a quorum is due to be written. */
-function getWaitMs(state: PageState, statement: PendingStatement): number {
-  return statement.phase === 'committed' ? 0 : getQuietLeftMs(state, statement)
+function getTimeUntilWriteMs(state: PageState, statement: PendingStatement): number {
+  if (statement.phase === 'committed') return 0
+  return getQuietLeftMs(state, statement)
 }
 
 function listSigners({ signers }: PendingStatement): readonly string[] {

@@ -13,6 +13,9 @@ const TOP_ANGLE = -90
 const MAX_SIGNERS_WITH_DETAILS = 8
 /** With more signers than this, even those labels would overlap, so only signers with a problem get a label. */
 const MAX_SIGNERS_WITH_LABELS = 48
+/** In a large mesh, a node's radius is limited to this fraction of the distance to its neighbor, so that they don't touch. */
+const NODE_RADIUS_TO_SPACING = 0.37
+const MAX_NODE_RADIUS_IN_LARGE_MESH = 12
 
 export interface MeshPoint {
   readonly x: number
@@ -36,13 +39,15 @@ export function layOutMesh(count: number): MeshLayout {
   if (count > MAX_SIGNERS_WITH_DETAILS) return layOutLargeMesh(count)
   // A single signer is in the center, with its label below it.
   if (count === 1) {
-    return { viewBox: formatViewBox(-50, 130), labels: 'detailed', nodeRadius: 24, points: [{ x: 0, y: 0, angle: 90 }] }
+    const viewBox = formatViewBox({ top: -50, height: 130 })
+    return { viewBox, labels: 'detailed', nodeRadius: 24, points: [{ x: 0, y: 0, angle: 90 }] }
   }
 
   // An even number of signers is rotated by half a step. Then no signer is at the very top or bottom, and all labels fit
   // on the sides.
   const isEven = count % 2 === 0
-  const firstAngle = isEven ? TOP_ANGLE - 180 / count : TOP_ANGLE
+  const halfStepDegrees = 180 / count
+  const firstAngle = isEven ? TOP_ANGLE - halfStepDegrees : TOP_ANGLE
   // Four signers form a square, which is narrower than its circle and can therefore be larger.
   const radius = count === 4 ? 108 : 88
   const points = placeOnCircle(count, radius, firstAngle)
@@ -53,19 +58,21 @@ export function layOutMesh(count: number): MeshLayout {
   const yValues = points.map(({ y }) => y)
   const top = Math.min(0, ...yValues) - topMargin
   const bottom = Math.max(0, ...yValues) + bottomMargin
+  // Seven or eight signers need smaller nodes to leave room for their labels.
   const nodeRadius = count <= 6 ? 20 : 16
-  return { viewBox: formatViewBox(top, bottom - top), labels: 'detailed', nodeRadius, points }
+  return { viewBox: formatViewBox({ top, height: bottom - top }), labels: 'detailed', nodeRadius, points }
 }
 
 function layOutLargeMesh(count: number): MeshLayout {
+  // More signers get a larger circle.
   const radius = count <= 16 ? 96 : 116
   const labelSpace = 66
+  const outerRadius = radius + labelSpace
   const spacing = (2 * Math.PI * radius) / count
   return {
-    viewBox: formatViewBox(-radius - labelSpace, 2 * (radius + labelSpace)),
+    viewBox: formatViewBox({ top: -outerRadius, height: 2 * outerRadius }),
     labels: count <= MAX_SIGNERS_WITH_LABELS ? 'radial' : 'problems-only',
-    // Nodes shrink as their number grows, so that neighbors never touch.
-    nodeRadius: Math.min(12, 0.37 * spacing),
+    nodeRadius: Math.min(MAX_NODE_RADIUS_IN_LARGE_MESH, NODE_RADIUS_TO_SPACING * spacing),
     points: placeOnCircle(count, radius, TOP_ANGLE),
   }
 }
@@ -78,18 +85,19 @@ function placeOnCircle(count: number, radius: number, firstAngle: number): reado
   })
 }
 
+/** Rounds to one decimal, which keeps the SVG attributes short. */
 function roundLength(length: number): number {
   return Math.round(length * 10) / 10
 }
 
-function formatViewBox(top: number, height: number): string {
+function formatViewBox({ top, height }: { readonly top: number; readonly height: number }): string {
   return `${-VIEW_BOX_WIDTH / 2} ${roundLength(top)} ${VIEW_BOX_WIDTH} ${roundLength(height)}`
 }
 
 /**
  * Lists the connections between signers. Each is listed once, even if both ends report it.
  *
- * @param addresses - the signers in the order of the mesh. An offline signer is undefined, because its connections are outdated.
+ * @param addresses - the signers in the order of the mesh. Pass undefined for an offline signer, whose connections are outdated.
  */
 export function listConnections(
   { network, nodes }: PageState,

@@ -10,7 +10,10 @@ const CHECK = 'M-4.2 0.3L-1.3 3.2L4.3-3'
 const CROSS = 'M-3.4-3.4L3.4 3.4M3.4-3.4L-3.4 3.4'
 const EXCLAMATION_MARK = 'M0-4.5V1M0 4.4v0.1'
 
-/** The SVG path inside each node, so that statuses differ in shape as well as color. The paths fit a radius of 10. */
+/** A node's shapes are drawn at this radius, and then scaled to the layout's size. */
+const BASE_RADIUS = 10
+
+/** The SVG path inside each node, so that statuses differ in shape as well as color. The paths fit `BASE_RADIUS`. */
 const SYMBOLS: Readonly<Record<SignerStatus, string>> = {
   waiting: '',
   proposed: '',
@@ -29,6 +32,9 @@ const SYMBOLS: Readonly<Record<SignerStatus, string>> = {
 /** The space between a node and its label. */
 const LABEL_GAP = 9
 const LINE_HEIGHT = 17
+/** These offsets move a label's baseline so that it lines up beside its node, or clears the node when it is below it. */
+const SIDE_LABEL_OFFSET_Y = -3
+const BOTTOM_LABEL_OFFSET_Y = 12
 /** How many characters of a name fit next to the mesh, for each style of label. */
 const MAX_NAME_LENGTHS = { detailed: 11, radial: 8, 'problems-only': 8 } as const
 /** How many characters fit on a label's second line at the normal font size. */
@@ -119,8 +125,9 @@ function drawConnections(connections: readonly MeshConnection[], { points, label
     const controlY = (bend * (from.y + to.y)) / 2
     return `M${from.x} ${from.y}Q${controlX.toFixed(1)} ${controlY.toFixed(1)} ${to.x} ${to.y}`
   })
-  // The more connections there are, the thinner they are drawn.
-  const width = Math.max(0.25, Math.min(1.2, 4.5 / Math.sqrt(connections.length)))
+  // The more connections there are, the thinner they are drawn, within limits that keep them visible but unobtrusive.
+  const idealWidth = 4.5 / Math.sqrt(connections.length)
+  const width = Math.max(0.25, Math.min(1.2, idealWidth))
   return svg('path', { class: 'connections', d: segments.join(''), 'stroke-width': width.toFixed(2) })
 }
 
@@ -144,10 +151,10 @@ function drawSigner(node: MeshNode, point: MeshPoint, { layout, round, open }: S
     onclick: open,
   }
   // Using the round as the key makes `patchChildren` replace the shapes in each round, which restarts the ring's animation.
-  const shapes = svg('g', { 'data-key': round, transform: `scale(${(nodeRadius / 10).toFixed(2)})` }, [
+  const shapes = svg('g', { 'data-key': round, transform: `scale(${(nodeRadius / BASE_RADIUS).toFixed(2)})` }, [
     svg('circle', { class: 'halo', r: 13.5 }),
-    svg('circle', { class: 'disc', r: 10 }),
-    svg('circle', { class: 'progress', r: 10, pathLength: 1, '--progress': node.progress.toFixed(2) }),
+    svg('circle', { class: 'disc', r: BASE_RADIUS }),
+    svg('circle', { class: 'progress', r: BASE_RADIUS, pathLength: 1, '--progress': node.progress.toFixed(2) }),
     svg('path', { class: 'symbol', d: SYMBOLS[node.status] }),
   ])
   const label = labels === 'detailed' ? drawDetailedLabel(node, point, layout) : drawRadialLabel(node, point, layout)
@@ -168,25 +175,24 @@ function drawDetailedLabel(node: MeshNode, point: MeshPoint, { nodeRadius }: Mes
 
 /** Returns the position of a label's first line relative to its node, on the side that faces away from the center. */
 function getLabelPosition({ x, angle }: MeshPoint, distance: number) {
-  if (x > 0) return { x: distance, y: -3, 'text-anchor': 'start' }
-  if (x < 0) return { x: -distance, y: -3, 'text-anchor': 'end' }
+  if (x > 0) return { x: distance, y: SIDE_LABEL_OFFSET_Y, 'text-anchor': 'start' }
+  if (x < 0) return { x: -distance, y: SIDE_LABEL_OFFSET_Y, 'text-anchor': 'end' }
   const isAtTop = angle < 0
-  return { x: 0, y: isAtTop ? -distance - LINE_HEIGHT : distance + 12, 'text-anchor': 'middle' }
+  if (isAtTop) return { x: 0, y: -distance - LINE_HEIGHT, 'text-anchor': 'middle' }
+  return { x: 0, y: distance + BOTTOM_LABEL_OFFSET_Y, 'text-anchor': 'middle' }
 }
 
 /** Draws only the signer's name, rotated so that it points away from the center. */
 function drawRadialLabel(node: MeshNode, { x, angle }: MeshPoint, { nodeRadius, labels }: MeshLayout): Content {
   if (labels === 'problems-only' && !node.needsAttention) return null
-  const name = node.name === undefined ? node.address.slice(0, 6) : truncateName(node.name, MAX_NAME_LENGTHS[labels])
-  // Labels on the left are flipped, so that none is upside down.
-  const isFlipped = x < 0
+  const addressPrefix = node.address.slice(0, '0x1234'.length)
+  const name = node.name === undefined ? addressPrefix : truncateName(node.name, MAX_NAME_LENGTHS[labels])
+
   const distance = nodeRadius + LABEL_GAP / 2
-  const attributes = {
-    class: ['name', node.name === undefined && 'unnamed'],
-    transform: `rotate(${(isFlipped ? angle + 180 : angle).toFixed(1)})`,
-    x: isFlipped ? -distance : distance,
-    dy: '0.35em',
-    'text-anchor': isFlipped ? 'end' : 'start',
-  }
-  return svg('text', attributes, name)
+  let placement = { transform: `rotate(${angle.toFixed(1)})`, x: distance, 'text-anchor': 'start' }
+  // Labels on the left are flipped, so that none is upside down.
+  if (x < 0) placement = { transform: `rotate(${(angle + 180).toFixed(1)})`, x: -distance, 'text-anchor': 'end' }
+
+  // `dy` centers the text vertically on the node.
+  return svg('text', { class: ['name', node.name === undefined && 'unnamed'], ...placement, dy: '0.35em' }, name)
 }

@@ -31,8 +31,13 @@ export function renderRoundPanel(page: Page, round: LiveRound): void {
   })
   setText(getElement('round-name'), round.phase === 'written' ? 'Latest round' : 'Live round')
   setText(getElement('round-time'), `at ${formatRoundTime(startMs, intervalMs, page.nowMs)}`)
-  setText(getElement('round-next'), isLost ? 'No connection' : describeCountdown(round))
-  setText(getElement('round-caption'), isLost ? CONNECTION_LOST_MESSAGE : describePhase(round, page))
+  if (isLost) {
+    setText(getElement('round-next'), 'No connection')
+    setText(getElement('round-caption'), CONNECTION_LOST_MESSAGE)
+  } else {
+    setText(getElement('round-next'), describeCountdown(round))
+    setText(getElement('round-caption'), describePhase(round, page))
+  }
   renderMesh(page, round)
   patchChildren(getElement('round-steps'), listSteps(round, page).map(drawStep))
 }
@@ -40,13 +45,15 @@ export function renderRoundPanel(page: Page, round: LiveRound): void {
 /** Whether the round will not produce a price unless something changes. */
 function isStalled({ phase, signers }: LiveRound): boolean {
   if (phase === 'waiting') return signers.some(({ status }) => status === 'no-proposal')
+  // Only a proposal with the status `proposed` is still collecting signatures.
   if (phase === 'proposed' || phase === 'signing') return signers.every(({ status }) => status !== 'proposed')
   return phase === 'blocked'
 }
 
 function describeCountdown({ phase, quietLeftMs, nextRoundInMs }: LiveRound): string {
   if (phase === 'quiet') return `New price in ${formatCountdown(quietLeftMs)}`
-  return nextRoundInMs > 0 ? `Next round in ${formatCountdown(nextRoundInMs)}` : 'Next round starting'
+  if (nextRoundInMs > 0) return `Next round in ${formatCountdown(nextRoundInMs)}`
+  return 'Next round starting'
 }
 
 function drawStep({ name, value, state }: RoundStep): HTMLElement {

@@ -53,6 +53,7 @@ function getSignerDialog(page: Page, address: string): DialogContent | undefined
       createParagraph(`It ${describeHistory(history)}.`),
     ],
     load,
+    // The reasons are loaded again whenever the round, its refusals or the missed rounds change.
     version: JSON.stringify([failedThisRound && [round.number, signer.statement?.refusals.length], missedRuns]),
   }
 }
@@ -69,7 +70,7 @@ function drawReasons(title: string, reasons: readonly string[]): Content {
   return [el('h3', {}, title), createList(reasons.map((reason) => localizeMessage(reason)))]
 }
 
-/** Returns a sentence about the signer's status in the live round, followed by the reasons that need no further request. */
+/** Returns a sentence about the signer's status in the live round, followed by any reasons that the page already knows. */
 function explainStatus(signer: SignerInRound, state: PageState): readonly string[] {
   const { address, statement } = signer
   const proposed = `It proposed ${formatProposedPrice(signer, state)}`
@@ -141,8 +142,8 @@ function explainNotSigning(address: string, { network, nowMs }: PageState): read
 }
 
 /**
- * Loads the reasons that only the node knows. If the signer made a proposal, they explain who ignored it. Otherwise, they
- * explain why the signer didn't sign the other proposals.
+ * Loads the node's explanations for missing signatures. If the signer made a proposal, they explain why other signers didn't
+ * sign it. Otherwise, they explain why this signer didn't sign the other proposals.
  */
 async function loadMissingSignatures({ address, statement }: SignerInRound, round: number): Promise<string[]> {
   if (statement === undefined) {

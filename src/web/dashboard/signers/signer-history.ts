@@ -4,7 +4,7 @@ import { groupIntoRanges } from '../../../lib/ranges.ts'
 import { formatCount } from '../../../lib/text.ts'
 import { fetchJson } from '../state/api-client.ts'
 import type { Explanation } from '../state/api-types.ts'
-import { fetchFailureReason, getLastEndedRound } from '../state/missing-rounds.ts'
+import { fetchFailureReason, getLastPastDueRound } from '../state/missing-rounds.ts'
 import { type PageState, getConstants } from '../state/page-state.ts'
 import { svg } from '../ui/dom.ts'
 import { formatRoundTime } from '../ui/time-format.ts'
@@ -19,6 +19,7 @@ import { getSignersAt } from './signer-status.ts'
  */
 type RoundState = 'signed' | 'missed' | 'no-price' | 'not-counted'
 
+/** How many rounds a signer's history covers. */
 export const HISTORY_LENGTH = 48
 
 interface SignerHistory {
@@ -30,7 +31,7 @@ interface SignerHistory {
 export function computeSignerHistory(state: PageState, signer: string): SignerHistory {
   const { rounds } = state
   const { intervalMs } = getConstants(state)
-  const lastRound = Math.max(getLastEndedRound(state), rounds[0]?.round ?? 0)
+  const lastRound = Math.max(getLastPastDueRound(state), rounds[0]?.round ?? 0)
   const firstRound = lastRound - HISTORY_LENGTH + 1
   const oldestLoadedRound = rounds.at(-1)?.round ?? Infinity
   const roundsByNumber = new Map(rounds.slice(0, HISTORY_LENGTH).map((round) => [round.round, round]))
@@ -99,7 +100,7 @@ interface MissedRun {
   readonly last: number
 }
 
-/** Only the newest runs are explained, because each one takes a request. */
+/** Only the newest runs are explained, because each one requires a request to the node. */
 const MAX_EXPLAINED_RUNS = 8
 
 /** Groups the rounds that a signer didn't sign into runs, newest first. */
@@ -130,7 +131,7 @@ export async function explainMissedRounds(
   return Promise.all(runs.map(explainRun))
 }
 
-/** Fetches the reason for the last round of a run, which stands for the whole run. */
+/** Fetches the reason why a signer didn't sign the last round of a run. The page assumes that it applies to the whole run. */
 async function fetchRunReason(run: MissedRun, signer: string, { pair, rounds }: PageState): Promise<string> {
   if (run.state === 'no-price') return `no price: ${await fetchFailureReason(pair, run.last)}.`
 

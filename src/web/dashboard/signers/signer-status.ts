@@ -42,6 +42,7 @@ export function getSignerAvailability(state: PageState): SignerAvailability {
   for (const signer of signers) {
     const node = state.nodes.get(signer)?.node
     let condition = node === undefined ? 'unknown' : getNodeCondition(node)
+    // A recent signature proves that the signer is online, whatever its last status was. `here` is the API's word for online.
     if (!isOnline(condition) && recentSigners.has(signer)) condition = 'here'
     conditions.set(signer, condition)
     if (!isOnline(condition)) offline.push(signer)
@@ -68,11 +69,12 @@ const STARTUP_PERIOD_MS = 60_000
 export function isStarting({ network, nodes, nowMs }: PageState): boolean {
   const snapshot = nodes.get(network?.self ?? '')
   if (snapshot === undefined) return false
-  const uptimeMs = (snapshot.node.uptimeMs ?? Infinity) + nowMs - snapshot.receivedAtMs
+  const elapsedMs = nowMs - snapshot.receivedAtMs
+  const uptimeMs = (snapshot.node.uptimeMs ?? Infinity) + elapsedMs
   return uptimeMs < STARTUP_PERIOD_MS
 }
 
-/** The codes of the readiness problems that can also be caused by other nodes being offline or not discovered yet. */
+/** These readiness problems are not necessarily this node's: other nodes may be offline, or not discovered yet. */
 const PEER_PROBLEM_CODES: ReadonlySet<string> = new Set(['signers', 'peers', 'mesh'])
 
 interface ReadinessProblems {

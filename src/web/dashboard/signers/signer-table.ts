@@ -1,4 +1,4 @@
-import { CONDITION_LABELS, NOT_SIGNING_LABEL, type NodeCondition } from '../network/node-condition.ts'
+import { CONDITION_LABELS, NOT_SIGNING_LABEL, type NodeCondition, isUpToDate } from '../network/node-condition.ts'
 import { DEFAULT_TABLE_ROWS, type Page, type PageState } from '../state/page-state.ts'
 import { el } from '../ui/dom.ts'
 import { type TableRow, createSection, createSignerCell, createTable } from '../ui/table.ts'
@@ -20,7 +20,7 @@ export function drawSignerTable(page: Page): HTMLElement {
 
   // If the table can't show all signers, those with problems come first.
   const isTruncated = signers.length > DEFAULT_TABLE_ROWS
-  if (isTruncated) signers.sort((a, b) => Number(a.condition === 'here') - Number(b.condition === 'here'))
+  if (isTruncated) signers.sort((a, b) => Number(isUpToDate(a.condition)) - Number(isUpToDate(b.condition)))
 
   const rows = signers.slice(0, DEFAULT_TABLE_ROWS).map((signer) => toSignerRow(page, signer))
   const columns = { Name: 'who', [`Last ${HISTORY_LENGTH} rounds`]: 'rounds', Status: 'state' }
@@ -31,7 +31,7 @@ export function drawSignerTable(page: Page): HTMLElement {
 
 function toSignerSummary(state: PageState, address: string, condition: NodeCondition): SignerSummary {
   // A signer that is online but not signing gets the same warning color as a lagging signer.
-  if (condition === 'here' && isNotSigning(state, address)) {
+  if (isUpToDate(condition) && isNotSigning(state, address)) {
     return { address, condition: 'behind', status: NOT_SIGNING_LABEL }
   }
   return { address, condition, status: CONDITION_LABELS[condition] }

@@ -7,7 +7,7 @@ const MAX_RETRY_DELAY_SECONDS = 30
  * Fetches JSON from the node that serves this page, and retries if the node is overloaded.
  *
  * @param path - for example `/v1/network`. It is resolved relative to the page, which a proxy may serve under a path prefix.
- * @param maxAttempts - callers that display the error and retry on their own pass 1
+ * @param maxAttempts - pass 1 if the caller displays the error and retries by itself
  * @throws {Error} if the node doesn't respond or returns an error. If the response is a problem document (RFC 9457), its
  * `detail` becomes the error's message, and the whole document becomes the error's `cause`.
  */
@@ -39,7 +39,8 @@ async function readError(response: Response): Promise<Error> {
 function getRetryDelayMs(response: Response): number {
   // `Retry-After` may also be a date, which gets the minimum delay.
   const requestedSeconds = Number(response.headers.get('retry-after') ?? 1) || 0
-  return Math.min(Math.max(requestedSeconds, MIN_RETRY_DELAY_SECONDS), MAX_RETRY_DELAY_SECONDS) * 1_000
+  const delaySeconds = Math.min(Math.max(requestedSeconds, MIN_RETRY_DELAY_SECONDS), MAX_RETRY_DELAY_SECONDS)
+  return delaySeconds * 1_000
 }
 
 /** Appends a query string to a path. Parameters that are null or undefined are omitted. */

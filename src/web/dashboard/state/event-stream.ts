@@ -26,7 +26,10 @@ export function watchEvents(listener: StreamListener): void {
     return
   }
 
-  const onMessage = ({ data }: MessageEvent<WorkerMessage>): void => listener(data.kind === 'event' ? data.event : data)
+  const onMessage = ({ data }: MessageEvent<WorkerMessage>): void => {
+    if (data.kind === 'event') listener(data.event)
+    else listener(data)
+  }
   const channel = createStreamChannel()
   channel.addEventListener('message', onMessage)
 
@@ -86,6 +89,7 @@ export function openEventStream(listener: StreamListener): void {
     retryDelayMs = Math.min(retryDelayMs * 2, MAX_RETRY_DELAY_MS)
   }
 
+  /** If the stream has been silent for too long, checks whether the node still responds, and reconnects if it doesn't. */
   function reconnectIfHung(): void {
     if (Date.now() - lastActivityMs < MAX_SILENCE_MS) return
     const probeStartMs = Date.now()

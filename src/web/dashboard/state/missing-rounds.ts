@@ -13,8 +13,8 @@ export interface NextRound {
 }
 
 /**
- * Returns the round that yields the next price, or null on a bootstrap node. The node reported this round when the page
- * last loaded `/v1/network`. Rounds that have become overdue or received a price since then are skipped.
+ * Returns the round that yields the next price, or null on a bootstrap node. It starts from the round that the node reported in
+ * `/v1/network`, and skips the rounds that have become overdue or received a price since then.
  */
 export function getNextRound({ network, rounds, nowMs }: PageState): NextRound | null {
   if (!network?.nextPrice || !network.constants) return null
@@ -22,39 +22,47 @@ export function getNextRound({ network, rounds, nowMs }: PageState): NextRound |
   const reportedRound = network.nextPrice.round
   const reportedMs = Date.parse(network.nextPrice.time)
 
-  const overdueRounds = Math.floor((nowMs - reportedMs) / intervalMs) + 1
-  const pricedRounds = (rounds[0]?.round ?? 0) + 1 - reportedRound
-  const skippedRounds = Math.max(0, overdueRounds, pricedRounds)
+  const overdueRoundCount = Math.floor((nowMs - reportedMs) / intervalMs) + 1
+  const newestPricedRound = rounds[0]?.round ?? 0
+  const pricedRoundCount = newestPricedRound - reportedRound + 1
+  const skippedRounds = Math.max(0, overdueRoundCount, pricedRoundCount)
   return { round: reportedRound + skippedRounds, expectedMs: reportedMs + skippedRounds * intervalMs }
 }
 
-/**
- * Returns the newest round that counts as missing if it has no price, or 0 on a bootstrap node. A round gets one extra
- * interval: it has ended only when the price of the following round is due as well.
- */
-export function getLastEndedRound(state: PageState): number {
+/** The page waits this many extra rounds for a late price before it shows the price as missing. */
+const GRACE_ROUNDS = 1
+
+/** Returns the newest round whose price is past due, even allowing for a delay. Returns 0 on a bootstrap node. */
+export function getLastPastDueRound(state: PageState): number {
   const next = getNextRound(state)
-  return next === null ? 0 : next.round - 2
+  if (next === null) return 0
+  const lastDueRound = next.round - 1
+  return lastDueRound - GRACE_ROUNDS
 }
 
-/** Like {@link getLastEndedRound}, but limited to the time window that the chart is zoomed to. */
+/** Like {@link getLastPastDueRound}, but limited to the time window that the chart is zoomed to. */
 export function getLastVisibleRound(state: PageState): number {
   const windowEndMs = state.zoom?.window.toMs ?? Infinity
   const lastRoundInWindow = Math.ceil(windowEndMs / getConstants(state).intervalMs) - 1
-  return Math.min(lastRoundInWindow, getLastEndedRound(state))
+  return Math.min(lastRoundInWindow, getLastPastDueRound(state))
 }
 
-/** Returns the last round that has ended if it has no price. Returns undefined if the pair has never had a price. */
+/**
+ * If prices have stopped, returns the newest round whose price is past due. Returns undefined if prices are up to date, or if
+ * the pair has never had a price.
+ */
 export function findFailedRound(state: PageState): number | undefined {
   const [newest] = state.rounds
-  const lastEndedRound = getLastEndedRound(state)
-  return newest !== undefined && newest.round < lastEndedRound ? lastEndedRound : undefined
+  const lastPastDueRound = getLastPastDueRound(state)
+  if (newest !== undefined && newest.round < lastPastDueRound) return lastPastDueRound
+  return undefined
 }
 
 /** Describes consecutive rounds without a price. The reason is omitted if it is empty. */
 export function describeGap({ first, last }: Gap, reason: string): string {
   const summary = first === last ? 'no price' : `no price in ${last - first + 1} rounds`
-  return reason === '' ? summary : `${summary}: ${localizeMessage(reason)}`
+  if (reason === '') return summary
+  return `${summary}: ${localizeMessage(reason)}`
 }
 
 /** Fetches the reason why a pair has no price in a round. */

@@ -2,6 +2,7 @@ import { type Err, type Result, isErr } from '../../../lib/result.ts'
 import { TIME_FORMAT_HINT, parseTime } from '../../../lib/time.ts'
 import { type Hex, isHash } from '../../../protocol/hex.ts'
 import { type RangeId, type TimeWindow, getTimeRange } from '../chart/chart-data.ts'
+import { SECOND_MS } from '../ui/time-format.ts'
 
 /** The part of the page's state that is kept in the URL, so that a reload or a shared link shows the same view. */
 export interface PageLink {
@@ -71,8 +72,8 @@ export function formatLinkTime(timeMs: number): string {
 export function toZoomChanges(window?: TimeWindow): LinkChanges {
   if (window === undefined) return { from: null, to: null }
   // Widen the window to whole seconds, which keeps the URL short.
-  const fromMs = Math.floor(window.fromMs / 1_000) * 1_000
-  const toMs = Math.ceil(window.toMs / 1_000) * 1_000
+  const fromMs = Math.floor(window.fromMs / SECOND_MS) * SECOND_MS
+  const toMs = Math.ceil(window.toMs / SECOND_MS) * SECOND_MS
   return { from: formatLinkTime(fromMs), to: formatLinkTime(toMs) }
 }
 

@@ -26,16 +26,16 @@ export interface PageState {
   /** The bootstrap nodes, by peer id. */
   readonly bootstraps: ReadonlyMap<string, BootstrapNode>
 
-  /** The statements that have not been committed yet. */
+  /** The statements (proposed prices) that have not been written to the database yet. */
   readonly statements: readonly PendingStatement[]
   /** When `statements` was loaded. Their countdowns are relative to this time. */
   readonly statementsLoadedAtMs: number
   /**
    * The selected pair's most recently committed, disputed or expired statements, as described by their last event. The node
-   * stops listing a statement shortly before it reports the row, and this list bridges that gap.
+   * removes a statement from `statements` shortly before it reports the new row. Without this list, it would briefly vanish.
    */
   readonly settledStatements: readonly PendingStatement[]
-  /** The newest rows of all pairs, newest first. */
+  /** The newest rows of the `prices` table, for all pairs, newest first. */
   readonly prices: readonly PriceJson[]
 
   /** The most recent signed days, newest first. Empty in a network that doesn't sign days. */
@@ -52,7 +52,7 @@ export interface PageState {
   /** Whether `rounds` reaches back to the pair's first round, so that there is nothing older to load. */
   readonly hasOldestRound: boolean
   /** Why the last request for rounds and prices failed. */
-  readonly tableError: string | null
+  readonly roundsError: string | null
 
   /** The chart's selected time range. */
   readonly range: RangeId
@@ -126,7 +126,7 @@ export const EMPTY_STATE: PageState = {
   overdueDay: null,
   pair: null,
   ...NO_ROUNDS,
-  tableError: null,
+  roundsError: null,
   range: '24h',
   zoom: null,
   isNetworkPage: false,
@@ -158,12 +158,13 @@ export function hasTooFewPricesForChart({ isLoaded, rounds }: PageState): boolea
 
 /** How many past rounds the network page lists. */
 export const LISTED_ROUNDS = 5
+/** The bounds of `getPricesLimit`. */
 const MIN_PRICES = 20
 const MAX_PRICES = 250
 
 /**
- * Returns how many rows to keep in `prices`. The network page lists whole rounds, and one extra row shows that the oldest
- * of those rounds is complete.
+ * Returns how many rows to keep in `prices`. The network page lists whole rounds. It loads one extra row, because only a row of
+ * an earlier round proves that the oldest listed round is complete.
  */
 export function getPricesLimit({ isNetworkPage, network, nodes }: PageState): number {
   if (!isNetworkPage) return MIN_PRICES
@@ -173,12 +174,15 @@ export function getPricesLimit({ isNetworkPage, network, nodes }: PageState): nu
 
 /**
  * Finds out whether older rounds still have to be loaded. The zoomed window is filled first. After that, the page needs the
- * selected range, and at least 24 hours so that it can show the daily change.
+ * selected range, or 24 hours if the range is shorter, so that it can show the daily change.
  *
  * @returns the time before which the next page of rounds should be loaded, or undefined if nothing is missing
  */
 export function findUnloadedBeforeMs({ zoom, range, rounds, hasOldestRound, nowMs }: PageState): number | undefined {
-  if (zoom !== null && !zoom.isLoaded) return getOldestStartMs(zoom.rounds) || zoom.window.toMs
+  if (zoom !== null && !zoom.isLoaded) {
+    // If the window has no rounds yet, loading starts at its end.
+    return getOldestStartMs(zoom.rounds) || zoom.window.toMs
+  }
   if (hasOldestRound || rounds.length >= MAX_LOADED_ROUNDS) return undefined
 
   const oldestStartMs = getOldestStartMs(rounds)

@@ -13,6 +13,7 @@ import {
   getPricesLimit,
 } from './page-state.ts'
 
+/** A statement in one of these phases has reached its outcome. See `settledStatements` in `PageState`. */
 const SETTLED_PHASES: ReadonlySet<string> = new Set(['committed', 'disputed', 'expired'])
 /** This is enough for two rounds of a large network. */
 const MAX_SETTLED_STATEMENTS = 128
@@ -103,7 +104,7 @@ export function withNewestRounds(state: PageState, { rounds, next }: RoundPage):
   return { ...withRounds({ ...state, rounds: [] }, rounds), hasOldestRound: false }
 }
 
-/** Adds the page of older rounds that `findUnloadedBeforeMs` called for. */
+/** Adds a page of older rounds. They go to the zoomed window while it is still loading, and to the main list otherwise. */
 export function withOlderRounds(state: PageState, { rounds, next }: RoundPage): PageState {
   const { zoom } = state
   const validRounds = rounds.filter(hasValidPrice)
@@ -121,7 +122,7 @@ export function withRounds(state: PageState, rounds: RoundPage['rounds']): PageS
   const nextState = { ...state, rounds: mergeRounds(validRounds, state.rounds) }
   if (zoom === null) return nextState
 
-  // The rounds between the window and a later round may not be loaded, and the chart would draw them as a gap.
+  // A round after the window is left out. The rounds in between may not be loaded, and the chart would draw them as a gap.
   const roundsForZoom = validRounds.filter(({ startTime }) => Date.parse(startTime) < zoom.window.toMs)
   if (roundsForZoom.length === 0) return nextState
   return withZoomedRounds(nextState, roundsForZoom, zoom.isLoaded)

@@ -43,9 +43,9 @@ export function createStore(link: PageLink, render: () => void) {
   const requestedReasons = new Set<string>()
 
   /** Loads everything, and retries until that succeeds. It is needed at startup, and whenever events were missed. */
-  const loadAll = coalesceLoads(0, () => loadState(ROUNDS_PER_PAGE), RETRY_DELAY_MS)
-  const reloadNetwork = coalesceLoads(NETWORK_RELOAD_DELAY_MS, loadNetwork)
-  const reloadStatements = coalesceLoads(STATEMENTS_RELOAD_DELAY_MS, loadStatements)
+  const loadAll = coalesceLoads(() => loadState(ROUNDS_PER_PAGE), { delayMs: 0, retryDelayMs: RETRY_DELAY_MS })
+  const reloadNetwork = coalesceLoads(loadNetwork, { delayMs: NETWORK_RELOAD_DELAY_MS })
+  const reloadStatements = coalesceLoads(loadStatements, { delayMs: STATEMENTS_RELOAD_DELAY_MS })
 
   function getState(): PageState {
     return { ...state, nowMs: getNetworkTimeMs() }
@@ -75,9 +75,10 @@ export function createStore(link: PageLink, render: () => void) {
     if (kind === 'peer' || hasNodeStateChanged || isLocalProposal) reloadNetwork()
   }
 
-  /** Reloads the data that no event reports: measurements, and rows that someone has modified in the database. */
+  /** Reloads the data that no event reports, such as the nodes' measurements and rows that were modified in the database. */
   function refresh(): void {
-    void didSucceed(loadState(state.isLoaded ? state.tableRowCount : ROUNDS_PER_PAGE))
+    const roundCount = state.isLoaded ? state.tableRowCount : ROUNDS_PER_PAGE
+    void didSucceed(loadState(roundCount))
   }
 
   /** Switches to the pair, range and zoom of a link, and loads the rounds that they need. */
@@ -155,32 +156,35 @@ export function createStore(link: PageLink, render: () => void) {
       ])
       // The user may have selected another pair in the meantime.
       if (state.pair !== pair) return
-      update({ ...withNewestRounds(state, roundPage), prices, isLoaded: true, tableError: null })
+      update({ ...withNewestRounds(state, roundPage), prices, isLoaded: true, roundsError: null })
     } catch (error) {
-      update({ tableError: formatError(error) })
+      update({ roundsError: formatError(error) })
       throw error
     }
   }
 
   /** Loads older rounds one page at a time, until the chart has all that it needs or the user selects another pair. */
   async function loadOlderRounds(pair: string): Promise<void> {
-    const findNextPageEndMs = (): number | undefined =>
-      state.pair === pair ? findUnloadedBeforeMs(getState()) : undefined
+    function findNextPageEndMs(): number | undefined {
+      if (state.pair !== pair) return undefined
+      return findUnloadedBeforeMs(getState())
+    }
 
     let toMs = findNextPageEndMs()
     while (toMs !== undefined) {
       const query = { pair, to: new Date(toMs).toISOString(), limit: ROUNDS_PER_PAGE }
       const roundPage = await fetchJson<RoundPage>(buildPath('/v1/rounds', query))
+      // The user may have changed the pair, range or zoom while the request was in flight.
       const isStillNeeded = findNextPageEndMs() === toMs
       if (isStillNeeded) update(withOlderRounds(state, roundPage))
       toMs = findNextPageEndMs()
     }
   }
 
-  /** Loads the recent signed days, unless yesterday is already known to be signed. */
+  /** Loads the recent days whose price records the signers have signed, unless yesterday is already known to be signed. */
   async function loadSignedDays(): Promise<void> {
     const { network, signedDays } = state
-    // Open networks don't sign days.
+    // An open network has no list of signers, and doesn't sign day records.
     if (network === null || network.signers === null) return
     const constants = { ...getConstants(state), network: network.network }
     const today = getDayOfRound(getRoundAt(getNetworkTimeMs(), constants.intervalMs), constants)
@@ -197,13 +201,15 @@ export function createStore(link: PageLink, render: () => void) {
   return { checker, getState, update, handleMessage, loadAll, refresh, applyLink, getFailureReason }
 }
 
-/**
- * Returns a function that schedules `load`. All calls within `delayMs` share a single load, and a call during that load
- * schedules another one.
- *
- * @param retryDelayMs - how long to wait before retrying a failed load. Without it, failed loads are not retried.
- */
-function coalesceLoads(delayMs: number, load: () => Promise<void>, retryDelayMs?: number): () => void {
+interface CoalesceOptions {
+  /** All calls within this time share a single load. */
+  readonly delayMs: number
+  /** How long to wait before retrying a failed load. If it is omitted, failed loads are not retried. */
+  readonly retryDelayMs?: number
+}
+
+/** Returns a function that schedules `load`. Calling it while a load is running schedules another load afterwards. */
+function coalesceLoads(load: () => Promise<void>, { delayMs, retryDelayMs }: CoalesceOptions): () => void {
   let isRequested = false
   let isRunning = false
 

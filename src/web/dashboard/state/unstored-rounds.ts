@@ -12,7 +12,7 @@ import type { PriceJson, ProvedPrice, RoundJson } from './api-types.ts'
 import { type PageState, getConstants } from './page-state.ts'
 
 /** Explains a database outage, or why rounds could not be loaded. Returns an empty string if the database works. */
-export function describeDatabaseOutage({ network, tableError, isLoaded, nowMs }: PageState): string {
+export function describeDatabaseOutage({ network, roundsError, isLoaded, nowMs }: PageState): string {
   const messages: string[] = []
   if (network?.outage) {
     const { since, waitingRows } = network.outage
@@ -21,10 +21,10 @@ export function describeDatabaseOutage({ network, tableError, isLoaded, nowMs }:
       `This node has been unable to write to its database since ${formatTimeToMinute(Date.parse(since), nowMs)}.`,
       `Nothing is lost: ${formatCount(waitingRows, 'signed price')} ${verb} waiting on the node's disk.`,
     )
-  } else if (tableError !== null) {
-    messages.push(toSentence(tableError))
+  } else if (roundsError !== null) {
+    messages.push(toSentence(roundsError))
   }
-  if (!isLoaded && tableError !== null) messages.push('Older prices cannot be loaded right now.')
+  if (!isLoaded && roundsError !== null) messages.push('Older prices cannot be loaded right now.')
   return messages.join(' ')
 }
 
@@ -38,12 +38,12 @@ interface MergeCache {
 let cache: MergeCache | undefined
 
 /**
- * Adds the unstored rounds to the rounds from the database. While nothing changes, the result contains the same array of
- * rounds, so that the chart is not redrawn.
+ * Adds the unstored rounds to the rounds from the database. The merged array is cached, because the chart is redrawn whenever
+ * it receives a different array.
  */
 export function withUnstoredRounds(state: PageState): PageState {
-  const { isLoaded, tableError, network, rounds: storedRounds } = state
-  const isDatabaseAvailable = isLoaded && tableError === null && !network?.outage
+  const { isLoaded, roundsError, network, rounds: storedRounds } = state
+  const isDatabaseAvailable = isLoaded && roundsError === null && !network?.outage
   if (isDatabaseAvailable) return state
   const prices = listUnstoredPrices(state)
   if (prices.length === 0) return state

@@ -8,6 +8,7 @@ export interface DialogContent {
   readonly body?: Content
   /** Loads the content that follows `body`. It is called when the dialog opens, and whenever `version` changes. */
   readonly load?: () => Promise<Content>
+  /** Any string that changes whenever the loaded content becomes outdated. */
   readonly version?: string
 }
 

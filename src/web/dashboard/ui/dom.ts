@@ -97,8 +97,8 @@ function patchNode(existing: Node, desired: Node): void {
   if (!isElement(existing) || !isElement(desired)) return
 
   Object.assign(existing, { onclick: desired.onclick })
-  // Most table cells don't change. This shortcut can't be taken if there are child elements, because `isEqualNode`
-  // ignores their click handlers.
+  // Skip an element that has not changed, like most table cells. This is safe only without child elements, because
+  // `isEqualNode` ignores their click handlers.
   if (desired.childElementCount === 0 && existing.isEqualNode(desired)) return
 
   for (const name of [...existing.getAttributeNames(), ...desired.getAttributeNames()]) {
@@ -110,7 +110,7 @@ function patchNode(existing: Node, desired: Node): void {
   patchChildren(existing, Array.from(desired.childNodes))
 }
 
-/** Sets an element's text only if it differs, because screen readers announce every assignment. */
+/** Sets an element's text only if it differs, because screen readers announce every assignment to a live region. */
 export function setText(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text
 }

@@ -7,12 +7,15 @@ export type SignerNames = Readonly<Record<string, string>>
 
 /** Shortens an address or a hash, for example to `0x1d44…f489`. Any other long string is shortened in the same way. */
 export function shortenHex(hex: string): string {
-  return hex.length > 14 ? `${hex.slice(0, 6)}…${hex.slice(-4)}` : hex
+  // A short string would gain too little from being shortened.
+  if (hex.length <= 14) return hex
+  return `${hex.slice(0, 6)}…${hex.slice(-4)}`
 }
 
 /** Shortens a peer id to its last characters, because all peer ids start with the same prefix. */
 export function shortenPeerId(peerId: string): string {
-  return peerId.length > 8 ? `…${peerId.slice(-6)}` : peerId
+  if (peerId.length <= 8) return peerId
+  return `…${peerId.slice(-6)}`
 }
 
 /** Returns a signer's name, or its shortened address if it has no name. */

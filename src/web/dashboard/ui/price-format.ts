@@ -10,6 +10,7 @@ const SIGNIFICANT_DIGITS = 5
 const MIN_DECIMALS = 2
 /** This many of the newest rounds determine the number of decimals for all prices of a pair. */
 const RECENT_ROUNDS = 100
+/** A malformed price is truncated to this length for display. */
 const MAX_INVALID_PRICE_LENGTH = 40
 
 export function isDecimal(text: string): boolean {
@@ -17,8 +18,8 @@ export function isDecimal(text: string): boolean {
 }
 
 /**
- * Chooses one number of decimals for displaying several prices together. It is enough to show the significant digits of
- * the smallest price, but doesn't pad all prices with zeros beyond the second decimal. Integers get no decimals.
+ * Chooses one number of decimals for displaying several prices together. It is enough to show `SIGNIFICANT_DIGITS` of the
+ * smallest price, but no more than the prices actually have. It is at least 2, or 0 if all prices are integers.
  */
 export function chooseDecimals(prices: readonly string[]): number {
   let availableDecimals = 0
@@ -32,7 +33,7 @@ export function chooseDecimals(prices: readonly string[]): number {
   return Math.max(MIN_DECIMALS, Math.min(availableDecimals, neededDecimals))
 }
 
-/** Counts the decimals that it takes to show a price's significant digits. */
+/** Counts the decimals that are needed to show `SIGNIFICANT_DIGITS` of a price. */
 function countNeededDecimals(integer: string, fraction: string): number {
   const integerDigits = integer.replace(/^0+/, '').length
   if (integerDigits > 0) return SIGNIFICANT_DIGITS - integerDigits
@@ -88,7 +89,7 @@ export function formatPercent(fraction: number): string {
 
 /** Formats the labels on the chart's price axis. They get as many decimals as `step` has, so that none is rounded. */
 export function formatPriceTicks(ticks: readonly number[], step: number): string[] {
-  // Rounding the step to three digits removes floating-point noise, as in 0.1 + 0.2.
+  // For example, a step of 0.025 is `2.50e-2`, and needs 1 + 2 decimals. Rounding to three digits removes floating-point noise.
   const [mantissa = '', exponent = '0'] = step.toExponential(2).split('e')
   const [, mantissaFraction = ''] = mantissa.replace(/0+$/, '').split('.')
   const decimals = Math.max(0, mantissaFraction.length - Number(exponent))
@@ -101,5 +102,6 @@ const numberFormats: Intl.NumberFormat[] = []
 
 function getNumberFormat(decimals: number): Intl.NumberFormat {
   const options = { minimumFractionDigits: decimals, maximumFractionDigits: decimals }
-  return (numberFormats[decimals] ??= new Intl.NumberFormat('en-US', options))
+  numberFormats[decimals] ??= new Intl.NumberFormat('en-US', options)
+  return numberFormats[decimals]
 }

@@ -68,7 +68,8 @@ function createRow({ key, cells, state, button, signatures }: TableRow, columnCl
   if (button !== undefined) setAttributes(row, { onclick: (event) => handleRowClick(event, button.open) })
   if (signatures !== undefined) {
     const { count, signerCount } = signatures
-    setAttributes(row, { '--signed': count, '--signers': signerCount > MAX_SIGNER_DOTS ? 0 : signerCount })
+    const dotCount = signerCount > MAX_SIGNER_DOTS ? 0 : signerCount
+    setAttributes(row, { '--signed': count, '--signers': dotCount })
   }
   return row
 }

@@ -45,12 +45,14 @@ const INTERVAL_UNITS = [
 /** Formats an interval without rounding, to follow the word "every": `10 seconds`, `90 seconds` or `hour`. */
 export function formatInterval(intervalMs: number): string {
   const unit = INTERVAL_UNITS.find(({ ms }) => intervalMs % ms === 0) ?? { name: 'second', ms: SECOND_MS }
-  return intervalMs === unit.ms ? unit.name : `${intervalMs / unit.ms} ${unit.name}s`
+  if (intervalMs === unit.ms) return unit.name
+  return `${intervalMs / unit.ms} ${unit.name}s`
 }
 
-/** Formats an age, for example as `9 min ago`. Clocks can differ by a few seconds, so a negative age is `just now`. */
+/** Formats an age, for example as `9 min ago`. An age below 5 s is `just now`, as is a negative age caused by clock skew. */
 export function formatAge(ageMs: number): string {
-  return ageMs < 5 * SECOND_MS ? 'just now' : `${formatDuration(ageMs)} ago`
+  if (ageMs < 5 * SECOND_MS) return 'just now'
+  return `${formatDuration(ageMs)} ago`
 }
 
 /** Formats the remaining time, rounded up, for example as `4:07` or `1:02:00`. */
@@ -59,7 +61,8 @@ export function formatCountdown(remainingMs: number): string {
   const hours = Math.floor(totalSeconds / 3_600)
   const minutes = Math.floor(totalSeconds / 60) % 60
   const seconds = padTwoDigits(totalSeconds % 60)
-  return hours > 0 ? `${hours}:${padTwoDigits(minutes)}:${seconds}` : `${minutes}:${seconds}`
+  if (hours > 0) return `${hours}:${padTwoDigits(minutes)}:${seconds}`
+  return `${minutes}:${seconds}`
 }
 
 function padTwoDigits(value: number): string {
@@ -77,7 +80,8 @@ export function formatTimeZone(timeMs: number): string {
   const sign = offsetMinutes < 0 ? '-' : '+'
   const hours = Math.floor(Math.abs(offsetMinutes) / 60)
   const minutes = Math.abs(offsetMinutes) % 60
-  return minutes === 0 ? `UTC${sign}${hours}` : `UTC${sign}${hours}:${padTwoDigits(minutes)}`
+  if (minutes === 0) return `UTC${sign}${hours}`
+  return `UTC${sign}${hours}:${padTwoDigits(minutes)}`
 }
 
 /** Formats a time with its time zone, for example as `12:40:00 UTC+1`. The date is included unless it is today. */
@@ -97,7 +101,8 @@ export function formatTimeToMinute(timeMs: number, nowMs: number): string {
  */
 export function formatTableTime(timeMs: number, nowMs: number): string {
   const isInCurrentZone = Number.isFinite(timeMs) && formatTimeZone(timeMs) === formatTimeZone(nowMs)
-  return isInCurrentZone ? formatTimeWithoutZone(timeMs, nowMs) : formatTime(timeMs, nowMs)
+  if (isInCurrentZone) return formatTimeWithoutZone(timeMs, nowMs)
+  return formatTime(timeMs, nowMs)
 }
 
 /** Like {@link formatTableTime}, but without seconds if the round interval is a whole number of minutes. */

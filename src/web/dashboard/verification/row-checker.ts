@@ -49,7 +49,10 @@ export function createRowChecker(pin: string | null, getNetwork: () => Network |
   const cache = new RecentMap<string, CacheEntry>({ limit: MAX_CACHED_CHECKS })
   const runSerially = createSerialQueue()
   let queue: CacheEntry[] = []
-  /** The node's newest version at the time when the worker last received the versions. Undefined if it needs them again. */
+  /**
+   * The id of the node's newest network version (its signed list of members) when the versions were last sent to the worker.
+   * Undefined if they have to be sent again.
+   */
   let loadedVersionId: string | null | undefined
 
   /** Returns the current state of a row's check, and starts the check if the row is new. */
@@ -65,8 +68,8 @@ export function createRowChecker(pin: string | null, getNetwork: () => Network |
   }
 
   /**
-   * Drops the results for rows before `beforeMs` that were verified without the record of their day. It is called when
-   * another day has been signed, so that those rows are verified again with the record.
+   * Drops the results for rows before `beforeMs` whose proofs contained no signed day record. The store calls this when another
+   * day has been signed, so that those rows are verified again with the new record.
    */
   function forgetChecksWithoutRecord(beforeMs: number): void {
     for (const [key, entry] of cache) {
@@ -75,7 +78,7 @@ export function createRowChecker(pin: string | null, getNetwork: () => Network |
     }
   }
 
-  /** Drops failed checks so that they are retried. The next check also reloads the versions, in case there are new ones. */
+  /** Drops failed checks so that they are retried. The next check also reloads the network versions, which may have changed. */
   function forgetFailures(): void {
     loadedVersionId = undefined
     for (const [key, entry] of cache) {
@@ -145,7 +148,10 @@ function getReportedConstants(network: Network | null): ReportedConstants | null
   return { ...network.constants, network: network.network, signers: network.signers }
 }
 
-/** Adds the proof to a row. The displayed fields override the fetched ones, so that the page verifies what the user sees. */
+/**
+ * Fetches a row's proof, and returns the row that will be verified. Where the displayed row and the fetched row differ, the
+ * displayed values win. Otherwise, a node could show one price and supply a valid proof for another.
+ */
 async function loadProof(row: DisplayedRow): Promise<RowToVerify> {
   if (hasProof(row)) return row
   const fetched = await fetchJson<ProvedPrice>(`/v1/prices/${encodeURIComponent(row.id)}`)
@@ -163,7 +169,7 @@ export function roundToRow({ id, pair, price, round, time, unstored }: RoundPric
   return { ...unstoredRow, id, pair, price, round, observedTime: time, isPriceOfRound: true }
 }
 
-/** Returns the fields of a price that lists display. The signers are omitted, since they can change until the round is final. */
+/** Returns the fields of a price that the page's lists display. The signers are omitted, since more can sign until the round is final. */
 export function priceToRow(row: PriceJson | ProvedPrice): DisplayedRow {
   if (hasProof(row)) return row
   const { id, pair, price, round, observedTime, proposer } = row

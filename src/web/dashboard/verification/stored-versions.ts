@@ -1,6 +1,6 @@
 /**
- * Remembers the network versions that this browser has verified against a pinned fingerprint. If a node later reports versions
- * that conflict with them, the remembered versions win.
+ * Remembers the network versions (signed lists of members) that this browser has verified against the fingerprint in the page's
+ * URL. If a node later reports conflicting versions, the remembered ones win.
  */
 
 const STORAGE_KEY = 'gossip-price-versions'

@@ -35,14 +35,14 @@ export interface RowToVerify extends ProvedPrice {
 export interface RowResult {
   /** A message that explains why the row is invalid. Undefined if the row is valid. */
   readonly invalidReason?: string | undefined
-  /** The signers whose signatures count. Empty if the row is invalid. */
+  /** The signers whose signatures were accepted. Empty if the row is invalid. */
   readonly signers: readonly Address[]
   /**
    * Whether the signed record of the row's day lists it as the price of its round or as a proposal. Undefined if the proof
    * contains no trusted record.
    */
   readonly role?: PriceRole | undefined
-  /** True if some of the row's signers are not trusted, so that the row is valid only because of that record. */
+  /** True if some of the row's signers are not trusted, so that only the signed record of its day vouches for them. */
   readonly needsRecord?: boolean
   /** A caveat to display with a valid row. */
   readonly note?: string | undefined
@@ -76,14 +76,16 @@ export function verifyRow(row: RowToVerify, getRules: RulesLookup = () => ({})):
     }
 
     const needsRecord = role !== undefined && trustedSigners.length < price.signers.length
-    return { signers: needsRecord ? price.signers : trustedSigners, role, needsRecord, note: note && toSentence(note) }
+    const signers = needsRecord ? price.signers : trustedSigners
+    return { signers, role, needsRecord, note: note && toSentence(note) }
   } catch (error) {
-    return createInvalidResult(toSentence(isInvalidData(error) ? error.message : 'its proof is malformed'))
+    const reason = isInvalidData(error) ? error.message : 'its proof is malformed'
+    return createInvalidResult(toSentence(reason))
   }
 }
 
 export interface PinnedVersions {
-  /** The fingerprint of the network version that the user trusts. */
+  /** The fingerprint (hash) of the network version that the user trusts. A version is a signed list of members and settings. */
   readonly pin: string
   /** The network versions that the node reports. They are untrusted. */
   readonly versions: readonly unknown[]
@@ -93,11 +95,11 @@ export interface PinnedVersions {
 
 export interface PinnedRules {
   readonly getRules: RulesLookup
-  /** The versions that follow from the pinned version. */
+  /** The versions that could be verified against the pinned fingerprint. */
   readonly verifiedVersions: readonly SignedVersionJson[]
 }
 
-/** Derives the rules of each round from the network versions that follow from a pinned fingerprint. */
+/** Verifies the network versions against a pinned fingerprint, and derives the rules of each round from them. */
 export function computePinnedRules({ pin, versions, knownVersions }: PinnedVersions): Result<PinnedRules> {
   const parsedChain = parseVersionChain(nobleSecp256k1, knownVersions)
   const knownChain = isErr(parsedChain) ? [] : parsedChain
@@ -127,7 +129,7 @@ export type ReportedConstants = Pick<Network, 'network' | 'signers'> &
 export function toReportedRules({ network, signers, minimumSigners, intervalMs }: ReportedConstants): RowRules {
   if (signers === null) return { network, minimumSigners, intervalMs, signers: undefined }
 
-  // A list without any valid entries parses as an open network. It has to allow nobody instead of everybody.
+  // A list without any valid entries would parse as an open network, which allows everybody. Override that to allow nobody.
   const signerSet = parseReportedSigners(signers)
   const allows = (signer: Address, round: Round): boolean => signerSet.getSignersAt(round).includes(signer)
   return { network, minimumSigners, intervalMs, signers: { ...signerSet, open: false, allows } }

@@ -128,13 +128,13 @@ describe('the page during a database outage', () => {
   })
 
   it('says that older prices cannot be loaded, unless it has already loaded them', () => {
-    const tableError = 'the database does not answer'
+    const roundsError = 'the database does not answer'
     assert.match(
-      describeDatabaseOutage(atTime({ ...state, tableError, isLoaded: false }, Date.now())),
+      describeDatabaseOutage(atTime({ ...state, roundsError, isLoaded: false }, Date.now())),
       / waiting .* Older prices cannot be loaded right now\.$/,
     )
-    assert.doesNotMatch(describeDatabaseOutage(atTime({ ...state, tableError }, Date.now())), /lder/)
-    const unknown = { ...state, tableError, isLoaded: false, network: { ...own.describe(), outage: null } }
+    assert.doesNotMatch(describeDatabaseOutage(atTime({ ...state, roundsError }, Date.now())), /lder/)
+    const unknown = { ...state, roundsError, isLoaded: false, network: { ...own.describe(), outage: null } }
     assert.match(describeDatabaseOutage(atTime(unknown, Date.now())), /does not answer\. Older/)
   })
 
