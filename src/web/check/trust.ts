@@ -1,6 +1,8 @@
 /**
  * Decides whose signatures the check page accepts: those of the page's own network, or those of the signers that the user has
- * pasted. A file is never trusted to name its own signers.
+ * pasted. The signers that a file itself lists are never trusted.
+ *
+ * A network version is a signed list of a network's members and settings, and a fingerprint (`pin`) is the hash of one version.
  */
 
 import type { CheckPageNetwork } from '../../api/pages/check-page.ts'
@@ -15,8 +17,11 @@ import { type SignerEntry, createSignerSet, parseSignerEntry } from '../../proto
 import type { CheckOptions, Trust } from '../../receipts/check-file.ts'
 
 export interface PageTrust {
-  /** Where the trusted signers come from. `nobody` means that any signature is accepted, so no file can be called genuine. */
-  readonly source: 'page' | 'pasted' | 'nobody'
+  /**
+   * Where the list of trusted signers comes from. With `none`, there is no list: the page can confirm that a file is unchanged,
+   * but not that the right people signed it.
+   */
+  readonly source: 'page' | 'pasted' | 'none'
   readonly resolveTrust: CheckOptions['resolveTrust']
 }
 
@@ -27,19 +32,19 @@ export function isMissingVersionsError(error: unknown): error is CodedError<'mis
 
 /** Trusts the network that the node embedded in the page, which is identified by a fingerprint or by a list of signers. */
 export function createBuiltInTrust({ network, client, versions }: CheckPageNetwork): PageTrust {
-  if (client === null) return { source: 'nobody', resolveTrust: () => trustSigners({}, network) }
+  if (client === null) return { source: 'none', resolveTrust: () => trustSigners({}, network) }
 
   const { pin, signers = [], minimum = 1, intervalMs } = client
   if (pin === undefined) {
     const entries = signers.map(parseSignerEntry).filter((entry): entry is SignerEntry => !isErr(entry))
     const trust = trustSigners({ signers: createSignerSet(entries), minimumSigners: minimum, intervalMs }, network)
-    return { source: entries.length === 0 ? 'nobody' : 'page', resolveTrust: () => trust }
+    return { source: entries.length === 0 ? 'none' : 'page', resolveTrust: () => trust }
   }
 
   return {
     source: 'page',
     resolveTrust(fileVersions) {
-      // Accepting newer versions from a file keeps an old page usable. They are ignored if they conflict with the page's versions.
+      // The file's versions let an old copy of the page verify newer files. If they conflict with the page's, they are ignored.
       const chain = findChain([...versions, ...fileVersions], pin) ?? findChain(versions, pin)
       if (chain === undefined) throw new Error("the page doesn't include the versions of its network")
       return trustChain(chain)
@@ -101,7 +106,14 @@ function findChain(versions: readonly unknown[], fingerprint: string): VersionCh
 function trustChain(versions: VersionChain): Trust {
   const { network } = (versions[0] as SignedVersion).version
   const getRules = createRulesByRound(versions)
-  return { network, versions, getRules: (price) => (price.network === network ? getRules(price.round) : undefined) }
+  return {
+    network,
+    versions,
+    getRules(price) {
+      if (price.network !== network) return undefined
+      return getRules(price.round)
+    },
+  }
 }
 
 /** Applies the same rules to all rounds. If `network` is undefined, prices from any network are accepted. */

@@ -58,7 +58,7 @@ export function layOutMesh(count: number): MeshLayout {
   const yValues = points.map(({ y }) => y)
   const top = Math.min(0, ...yValues) - topMargin
   const bottom = Math.max(0, ...yValues) + bottomMargin
-  // Seven or eight signers need smaller nodes to leave room for their labels.
+  // Seven or eight signers are closer together, so their nodes are smaller.
   const nodeRadius = count <= 6 ? 20 : 16
   return { viewBox: formatViewBox({ top, height: bottom - top }), labels: 'detailed', nodeRadius, points }
 }
