@@ -17,7 +17,10 @@ const MAX_MESSAGE_LENGTH = 200
 const MAX_ATTEMPTS = 3
 const RETRY_DELAY_MS = 1_000
 
-/** We pace requests by what they cost at Infura, so that we stay below its free plan's limit of 500 credits per second. */
+/**
+ * RPC providers charge credits for each request. We pace our requests by Infura's prices, so that we stay below its free plan's limit
+ * of 500 credits per second.
+ */
 const REQUEST_CREDITS = 80
 const ESTIMATE_GAS_CREDITS = 300
 const CREDIT_BUDGET = { capacity: 100, refillPerSecond: 400 }
@@ -48,11 +51,11 @@ interface HttpResponse {
 }
 
 interface ChainClientOptions {
-  /** What errors call the endpoint. Set this if its host is secret too. */
+  /** The endpoint's name in error messages. It defaults to the URL's host, so set it if the host is secret too. */
   readonly name?: string
   /** Replaces the global `fetch`. */
   readonly send?: Fetch
-  /** Long-running processes pass a logger. A URL that came from a file is then reloaded for each request. */
+  /** If a logger is given and the URL came from a file, the file is reloaded for each request. Long-running processes use this. */
   readonly logger?: Logger | undefined
 }
 
@@ -93,7 +96,7 @@ export class ChainClient {
   readonly #isHostSecret: boolean
   readonly #clock: Clock
   readonly #send: Fetch | undefined
-  readonly #credits: TokenBucket
+  readonly #creditBudget: TokenBucket
   #lastRequestId = 0
   /** The factor by which the request rate is currently reduced. */
   #slowdown = 1
@@ -108,7 +111,7 @@ export class ChainClient {
     this.#isHostSecret = name !== undefined
     this.#getUrl = isFromFile(url) && logger !== undefined ? url.follow(logger) : () => url.reveal()
     this.#clock = clock
-    this.#credits = new TokenBucket(CREDIT_BUDGET, clock.now().monoMs)
+    this.#creditBudget = new TokenBucket(CREDIT_BUDGET, clock.now().monoMs)
   }
 
   /**
@@ -155,15 +158,15 @@ export class ChainClient {
     }
 
     const credits = method === 'eth_estimateGas' ? ESTIMATE_GAS_CREDITS : REQUEST_CREDITS
-    this.#credits.charge(credits * this.#slowdown, nowMs)
-    const waitMs = Math.max(pauseMs, this.#credits.getDebtMs(nowMs))
+    this.#creditBudget.charge(credits * this.#slowdown, nowMs)
+    const waitMs = Math.max(pauseMs, this.#creditBudget.getDebtMs(nowMs))
     if (waitMs > 0) await this.#clock.sleep(waitMs)
   }
 
   /** Reacts to a rate-limit error by pausing, and by lowering the request rate. */
   #slowDown(retryAfter: string | null): void {
     const { monoMs, wallMs } = this.#clock.now()
-    // Requests that were already in flight fail for the same reason, so they don't lower the rate again.
+    // Requests that were already in flight when the pause began hit the same limit, so their errors don't lower the rate again.
     const isPaused = monoMs < this.#pausedUntilMs
     if (!isPaused) this.#slowdown = Math.min(2 * this.#slowdown, MAX_SLOWDOWN)
     this.#slowdownChangedAtMs = monoMs

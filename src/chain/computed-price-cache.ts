@@ -7,7 +7,7 @@ import type { SecretValue } from '../lib/secret-value.ts'
 import type { Price } from '../protocol/price.ts'
 import type { ComputedPrice } from './pool-reader.ts'
 
-/** One line of the file. The price is empty if the pool had none. The semicolon shows that the line was written completely. */
+/** One line of the file. The price is empty if the pool had no price. The semicolon shows that the line was written completely. */
 const CACHE_LINE = /^(?<startMs>\d+) (?<block>\d+) (?<price>\d*);$/gm
 
 /**
@@ -18,9 +18,9 @@ export class ComputedPriceCache {
   readonly #path: string
   #writeErrorCode: string | undefined
 
-  /** A job is identified by its RPC endpoint and the start of its oldest round. */
+  /** Each run of a command (a job) has its own file, whose name is a hash of the RPC endpoint and the start of the oldest round. */
   constructor(rpcUrl: SecretValue<string>, oldestStartMs: number) {
-    // The prefix keeps us from resuming a job of release 0.5, which saved wrong prices from some pruned RPC endpoints.
+    // The prefix "checked" keeps us from reusing files from release 0.5, which saved wrong prices from some pruned RPC endpoints.
     const name = createHash('sha256').update(`checked ${rpcUrl.reveal()} ${oldestStartMs}`).digest('hex')
     const cacheHome = process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache')
     this.#path = join(cacheHome, 'gossip-price', name)

@@ -24,7 +24,7 @@ export function decodeTickCumulatives(result: unknown, count: number): readonly 
 
 /** Returns the index of the newest observation from the result of `slot0()`. */
 export function decodeObservationIndex(result: unknown): number | undefined {
-  // It is the third of seven fields, and a uint16.
+  // The index is the third of the seven fields in the result, and is a uint16.
   const observationIndex = decodeWords(result, 7)?.[2]
   return observationIndex === undefined ? undefined : Number(BigInt.asUintN(16, observationIndex))
 }
@@ -36,7 +36,7 @@ export function encodeObservations(index: number): string {
 
 /** Returns when an observation was written, from the result of `observations`. */
 export function decodeObservationTimeMs(result: unknown): number | undefined {
-  // It is the first of four fields.
+  // The block timestamp is the first of the four fields in the result.
   const blockTimestamp = decodeWords(result, 4)?.[0]
   return blockTimestamp === undefined ? undefined : 1_000 * Number(blockTimestamp)
 }

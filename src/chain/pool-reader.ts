@@ -14,11 +14,14 @@ import {
 
 /** Ethereum produces at most one block per slot. */
 export const ETHEREUM_SLOT_MS = 12_000
-/** How far back we can get prices from a single block. The pool keeps an observation for each of the last 723 blocks with a swap. */
+/**
+ * How far back we can get prices from a single block. The pool keeps an observation for each of the last 723 blocks with a swap, which
+ * covers at least 8,664 s. This limit leaves room for the window over which a price is averaged.
+ */
 const MAX_LOOKBACK_MS = 8_100_000
-/** Uniswap's limit for the absolute value of a tick. */
+/** Uniswap's limit for the absolute value of a tick. Ticks and observations are explained in pool-abi.ts. */
 const MAX_TICK = 887_272
-/** The revert reason `OLD` in hexadecimal. */
+/** The revert reason `OLD` in hexadecimal. See {@link isOldRevert}. */
 const OLD_REASON_HEX = '4f4c44'
 
 const NOT_AN_ARCHIVE_NODE = 'it is not an archive node, which is required for prices older than about two hours'
@@ -45,7 +48,7 @@ export interface ComputedPrice {
   readonly block: number
 }
 
-/** The prices for the requested rounds, or the reason why a block has none. */
+/** The prices for the requested rounds, or the reason why they can't be read from a block. */
 type ObserveResult =
   | readonly (Price | undefined)[]
   /** The pool no longer had an observation that is old enough. */
@@ -72,7 +75,7 @@ export class PoolReader {
 
   /**
    * Returns the newest block. The first call also checks that the endpoint serves Ethereum mainnet, because a fork of Ethereum has the
-   * same pool with different prices. If it doesn't, the error has the code `wrong-chain`.
+   * same pool with different prices. For any other chain, it throws an error with the code `wrong-chain`.
    */
   async getNewestBlock(): Promise<Block> {
     if (!this.#hasCheckedChain) {
@@ -90,7 +93,7 @@ export class PoolReader {
    * Yields the prices of rounds in batches. Each batch contains as many rounds as can be read from one block. Rounds that are more than
    * about two hours old require an archive node.
    *
-   * @param roundStarts - Unix timestamps in whole seconds but expressed in milliseconds, newest first, and none after `newestBlock`
+   * @param roundStarts - Unix timestamps in milliseconds, newest first. Each must be a whole second, and not after `newestBlock`.
    */
   async *computePrices(
     roundStarts: readonly number[],
@@ -112,11 +115,11 @@ export class PoolReader {
       const isNewestBlock = block.number === newestBlock.number
       const result = await this.#readPrices(roundStarts.slice(batchStart, batchEnd), block, isNewestBlock)
       if (result === 'overwritten' && lookbackMs > 0) {
-        // The pool kept fewer observations during its first months, so we try again with a shorter lookback.
+        // The pool kept fewer observations during its first months, so we retry with half the lookback, and finally with none.
         lookbackMs = lookbackMs > 4 * ETHEREUM_SLOT_MS ? lookbackMs / 2 : 0
         continue
       }
-      // If the pool didn't exist for these rounds, it didn't for any older ones either.
+      // If the pool didn't exist yet in these rounds, then none of the older rounds has a price either.
       if (result === 'no-pool') batchEnd = roundStarts.length
 
       const prices = typeof result === 'string' ? [] : result
@@ -128,8 +131,8 @@ export class PoolReader {
   }
 
   /**
-   * Finds a block at or after `timeMs`, and at most `toleranceMs` later. If there is none that close, it returns the first block after
-   * that time. This is an interpolation search that goes backwards from `laterBlock`.
+   * Finds a block at or after `timeMs`, and at most `toleranceMs` later. If no block is that close, it returns the first block after
+   * `timeMs`. This is an interpolation search that goes backwards from `laterBlock`.
    */
   async #findBlockAfter(
     timeMs: number,
@@ -139,19 +142,19 @@ export class PoolReader {
     const targetMs = timeMs + toleranceMs / 16
     let upper = laterBlock
     let lower: Block | undefined
-    let minNumber = 0
-    while (upper.timeMs > timeMs + toleranceMs && upper.number > minNumber) {
+    let minBlockNumber = 0
+    while (upper.timeMs > timeMs + toleranceMs && upper.number > minBlockNumber) {
       // The first guess assumes one block per slot, so missed slots make it too early. Later guesses use the measured block time.
       let blockTimeMs = ETHEREUM_SLOT_MS
       if (lower !== undefined) blockTimeMs = (upper.timeMs - lower.timeMs) / (upper.number - lower.number)
-      const guess = Math.max(minNumber, upper.number - Math.ceil((upper.timeMs - targetMs) / blockTimeMs))
+      const guess = Math.max(minBlockNumber, upper.number - Math.ceil((upper.timeMs - targetMs) / blockTimeMs))
 
       const block = await this.#fetchBlock(`0x${guess.toString(16)}`)
       if (block.timeMs >= timeMs) {
         upper = block
       } else {
         lower = block
-        minNumber = guess + 1
+        minBlockNumber = guess + 1
       }
     }
     return upper
@@ -201,7 +204,7 @@ export class PoolReader {
     }
 
     if (result === '0x') {
-      // Calling an address without code returns nothing, but so does Erigon when it has pruned the state.
+      // An empty result normally means that the contract doesn't exist, but the client Erigon also returns it for pruned state.
       if (windowEdges.every((timeMs) => timeMs < UNISWAP.createdMs + UNISWAP.windowMs)) return 'no-pool'
       throw this.#createResultError('nothing', block, 'missing-state')
     }
@@ -219,8 +222,8 @@ export class PoolReader {
   }
 
   /**
-   * Detects a server that ignores the requested block and runs every call on its newest one. Its results look plausible, unlike
-   * those that {@link isPossibleCumulative} rejects. The check costs two requests, so it is made only for the first past block.
+   * Detects a server that ignores the requested block and runs every call on its newest block. Such a server's results look plausible,
+   * so {@link isPossibleCumulative} accepts them. This check costs two requests, so it is made only for the first past block.
    */
   async #checkNewestObservation(block: Block): Promise<void> {
     const index = decodeObservationIndex(await this.#callPool(SLOT0_CALL, block))
@@ -236,10 +239,10 @@ export class PoolReader {
     return this.#client.call('eth_call', { to: UNISWAP.pool, data }, { blockHash: block.hash })
   }
 
-  /** @param returned - describes what the endpoint returned instead of a usable result */
-  #createResultError(returned: string, block: Block, code: 'missing-state' | 'other' = 'other'): ChainError {
+  /** @param resultDescription - what the endpoint returned instead of a usable result */
+  #createResultError(resultDescription: string, block: Block, code: 'missing-state' | 'other' = 'other'): ChainError {
     const time = formatUtcTime(block.timeMs)
-    const message = `${this.#client.host} returned ${returned} for the pool at block ${block.number} (${time})`
+    const message = `${this.#client.host} returned ${resultDescription} for the pool at block ${block.number} (${time})`
     return new ChainError(message, { code })
   }
 }
@@ -252,8 +255,10 @@ function isOldRevert(error: unknown): boolean {
 }
 
 /**
+ * Whether the pool could have accumulated this value by the time of the block.
+ *
  * Some Erigon versions run a call with the requested block's header but with a later state. The pool's newest observation is then
- * in the future, and its 32-bit clock wraps around: it adds 136 years at the current tick, which is far more than its age allows.
+ * in the future, so the pool's 32-bit clock wraps around and adds 136 years' worth of ticks. The result is impossibly large.
  */
 function isPossibleCumulative(tickCumulative: bigint, block: Block): boolean {
   const poolAgeSeconds = (block.timeMs - UNISWAP.createdMs) / 1_000

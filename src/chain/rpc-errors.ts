@@ -19,7 +19,7 @@ export interface RpcError {
   readonly message: string | undefined
   /** What the contract returned when it reverted. */
   readonly data: Hex | undefined
-  /** What the user can do, written to follow a colon. */
+  /** What the user can do about the error. It is appended to a message after a colon. */
   readonly advice: string | undefined
 }
 
@@ -34,7 +34,7 @@ interface Rule {
 }
 
 /**
- * The first rule that applies wins. Most servers use the code -32000 for everything, so their messages have to be matched.
+ * The first rule that applies wins. Most servers use the code -32000 for every error, so we also have to match their messages.
  * Match whole phrases, because single words also occur in unrelated messages. test/unit/chain/rpc-errors.test.ts has real examples.
  */
 const RULES: readonly Rule[] = [
@@ -60,7 +60,7 @@ const RULES: readonly Rule[] = [
     advice: 'its rate limit was exceeded, so try again later or use a plan with a higher limit',
   },
   {
-    // Behind a load balancer, the next server may have the state. The same errors occur while a new block is being executed.
+    // Behind a load balancer, a retry may reach a server that has the state. These errors also occur while a new block is executed.
     kind: 'missing-state',
     isTemporary: true,
     // This is the code for blocks that have expired under EIP-4444.
@@ -144,7 +144,7 @@ function parseErrorField(error: unknown): ErrorField {
   return { code, message: fullMessage, data: parseRevertData(data) }
 }
 
-/** Hardhat wraps the bytes in an object, and Nethermind puts a word in front of them. */
+/** Extracts the revert data. Hardhat wraps the bytes in an object, and Nethermind puts a word in front of them. */
 function parseRevertData(data: unknown): Hex | undefined {
   const unwrapped = v.is(WrappedDataSchema, data) ? data.data : data
   if (typeof unwrapped !== 'string') return undefined

@@ -12,7 +12,7 @@ export class RpcUrlFromFile extends SecretValue<string> {
   readonly #path: string
   readonly #readAgain: () => string | undefined
 
-  /** @param readAgain - returns the URL that the file contains now, or undefined if it has no valid one */
+  /** @param readAgain - returns the URL that the file contains now, or undefined if it contains no valid URL */
   constructor(url: string, path: string, readAgain: () => string | undefined) {
     super(url)
     this.#path = path
@@ -26,7 +26,7 @@ export class RpcUrlFromFile extends SecretValue<string> {
     const read = (): string => {
       const url = this.#readAgain()
       if (url === undefined || !URL.canParse(url)) throw new Error('it contains no valid URL')
-      // We only check at startup which chain an endpoint serves, so the server must stay the same.
+      // We check only once that an endpoint serves the right chain, so the URL must keep pointing to the same server.
       if (new URL(url).origin !== origin) throw new Error('it specifies another server, which requires a restart')
       return url
     }

@@ -32,7 +32,7 @@ export type KeySource = SigningKeySource | RemoteSignerSource
 export interface Config extends Omit<VariableValues, keyof NetworkConstants | Exclude<KeyVariable, 'dataDir'>> {
   readonly constants: NetworkConstants
   readonly keySource: KeySource
-  /** The names in GP_SOURCE. `constants.source` has them in the combined form that is signed. */
+  /** The names listed in GP_SOURCE. `constants.source` contains the same names, joined into the single string that is signed. */
   readonly sources: readonly string[]
 }
 
@@ -58,7 +58,7 @@ export function requireConfig(env: Environment, files?: FileReader): Config {
     ...nodeSettings
   } = values
 
-  // The bootstrap node of a simulated network doesn't have to set GP_SOURCE.
+  // A simulated network always uses the simulated source, even on a bootstrap node that leaves GP_SOURCE at its default.
   const source = isSimulatedNetwork(network) ? SIMULATED_SOURCE : toSignedSource(sources)
   const constants = {
     network,
@@ -72,7 +72,7 @@ export function requireConfig(env: Environment, files?: FileReader): Config {
     signers,
   }
 
-  // These are removed so that `keySource` is the only way to get at the key.
+  // The key variables are removed, so that `keySource` is the only way to access the key.
   for (const key of KEY_VARIABLES) Reflect.deleteProperty(nodeSettings, key)
   return { ...nodeSettings, dataDir, sources, constants, keySource: getKeySource(values) }
 }
@@ -92,7 +92,7 @@ export function getKeySource(values: Pick<VariableValues, KeyVariable>): KeySour
 }
 
 /**
- * Reads and validates only some variables, so that a command isn't stopped by an invalid value that it doesn't use.
+ * Reads and validates only the given variables, so that a command doesn't fail on an invalid variable that it doesn't use.
  *
  * @throws {ConfigError} with all problems at once: invalid values, conflicting values, and unknown variables
  */

@@ -68,7 +68,7 @@ function findSourceConflicts(values: ParsedValues, isSet: IsSet): Conflict[] {
   const { source: sources, priceUrl, dataDir } = values
   if (sources === undefined) return []
   const source = toSignedSource(sources)
-  // A member gets the network's name and source from the network itself, so GP_NETWORK and GP_SOURCE don't apply.
+  // In a network with members, the name and the source come from its signed settings, so GP_NETWORK and GP_SOURCE don't apply.
   const isMember = isSet('join') || (dataDir !== undefined && existsSync(getNetworkFilePath(dataDir)))
 
   const conflicts = isMember ? [] : findSimulationConflicts(source, values, isSet)
@@ -88,7 +88,7 @@ function findSourceConflicts(values: ParsedValues, isSet: IsSet): Conflict[] {
   return conflicts
 }
 
-/** Simulated prices may only be signed in a network whose name says so, and such a network may sign nothing else. */
+/** The simulated source and a network name that marks it as simulated must be used together: neither is allowed without the other. */
 function findSimulationConflicts(source: string, { network, bootstrap }: ParsedValues, isSet: IsSet): Conflict[] {
   if (network === undefined) return []
   const isNetworkSimulated = isSimulatedNetwork(network)
@@ -98,7 +98,7 @@ function findSimulationConflicts(source: string, { network, bootstrap }: ParsedV
     const expected = `a name that ends in ${SIMULATED_SUFFIX}, since GP_SOURCE is ${SIMULATED_SOURCE}`
     return [{ key: 'network', expected, suggestion: `${network}${SIMULATED_SUFFIX}` }]
   }
-  // A bootstrap node doesn't need to know the source, so its default doesn't count.
+  // A bootstrap node doesn't fetch prices, so it may leave GP_SOURCE at its default.
   const isSourceIrrelevant = bootstrap === true && !isSet('source')
   if (isNetworkSimulated && !isSourceSimulated && !isSourceIrrelevant) {
     return [{ key: 'source', expected: `${SIMULATED_SOURCE}, since GP_NETWORK ends in ${SIMULATED_SUFFIX}` }]
@@ -107,7 +107,7 @@ function findSimulationConflicts(source: string, { network, bootstrap }: ParsedV
 }
 
 function findUniswapConflicts(values: ParsedValues, isSet: IsSet): Conflict[] {
-  // With only GP_PRICEURL, the node doesn't read the chain, and `uniswap-v3` is just a name like any other.
+  // With GP_PRICEURL and without GP_RPC, the node doesn't read the chain, and treats `uniswap-v3` like any custom source name.
   if (isSet('priceUrl') && !isSet('rpc')) return []
 
   const conflicts: Conflict[] = []
@@ -123,7 +123,7 @@ function findUniswapConflicts(values: ParsedValues, isSet: IsSet): Conflict[] {
 
 function createUnknownSourceConflict(source: string): Conflict {
   const expected = `one or more of ${EXCHANGE_NAMES.join(', ')}, or ${UNISWAP.source}, unless GP_PRICEURL is set`
-  // The user may have copied the signed form of the source, which separates the names with dots.
+  // The user may have copied the source from a signed price, where the names are separated by dots instead of commas.
   if (source.includes('.')) return { key: 'source', expected, suggestion: source.replaceAll('.', ',') }
   return { key: 'source', expected, suggestion: findClosestName(source, [...EXCHANGE_NAMES, UNISWAP.source]) }
 }

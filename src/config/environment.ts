@@ -12,7 +12,7 @@ import { type Environment, VARIABLES, VARIABLE_NAMES, type Variable } from './va
 /** Matches a line that sets one of our variables, or the password for GP_DATABASEURL. */
 const ASSIGNMENT = /^[ \t]*(?:export +)?(?<name>GP_\w*|PGPASSWORD)[ \t]*=(?<rawValue>.*)$/
 
-/** Matches a line that was probably meant as such an assignment, but uses another program's syntax or a wrong spelling. */
+/** Matches a line that was probably meant as an {@link ASSIGNMENT}, but uses another program's syntax or a wrong spelling. */
 const MALFORMED_ASSIGNMENT = new RegExp(
   [
     // Leading punctuation that doesn't start a comment.
@@ -137,7 +137,7 @@ function findMalformedAssignment(line: string, place: string): ConfigProblem | u
 }
 
 function findIntendedVariable(writtenName: string): string | undefined {
-  // PGPASSWORD must match exactly, because in lower case it belongs to another program.
+  // PGPASSWORD must match exactly, because a lower-case `pgpassword` is probably meant for another program.
   if (writtenName === 'PGPASSWORD') return writtenName
   const closestName = findClosestName(writtenName, VARIABLE_NAMES)
   if (closestName !== undefined) return closestName

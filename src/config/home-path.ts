@@ -14,7 +14,7 @@ export type Warn = (message: string) => void
 
 const printedWarnings = new Set<string>()
 
-/** Prints a warning to standard error, unless it was printed before. Commands read the environment more than once. */
+/** Prints a warning to standard error. Each message is printed only once, because commands read the environment several times. */
 export function warnOnce(message: string): void {
   if (printedWarnings.has(message)) return
   printedWarnings.add(message)

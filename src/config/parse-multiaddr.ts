@@ -20,7 +20,7 @@ const TLS_NOT_SUPPORTED =
 const MAX_ADDRESS_LENGTH = 1_000
 const DEFAULT_PORT = '8000'
 
-/** What we could make of an invalid address. */
+/** The host and port that the user probably meant by an invalid address. */
 interface GuessedAddress {
   readonly host: string
   readonly port: string
@@ -61,7 +61,7 @@ export const parsePeerIds: Parser<readonly string[]> = createListParser((text) =
   return rejectValue('a peer id, which is the part after /p2p/ in an address', suggestion)
 })
 
-/** @param validate - its error describes what was expected */
+/** @param validate - returns an error that describes the expected format, or undefined if the address is valid */
 function createMultiaddrListParser(
   validate: (text: string) => Err | undefined,
   suggest: (guess: GuessedAddress) => string,

@@ -10,7 +10,7 @@ import { type Parser, allowFromFile, createIntegerParser, createListParser, reje
 
 const EXPECTED_HTTP_URL = 'a URL that begins with http:// or https://'
 
-/** Where the HTTP API listens. With `first-free`, it uses the first free port from `port` upwards. */
+/** Where the HTTP API listens. With `exact`, the port must be free. With `first-free`, the first free port from `port` upwards is used. */
 export type HttpAddress =
   | { readonly kind: 'off' }
   | { readonly kind: 'exact' | 'first-free'; readonly host: string; readonly port: number }
@@ -30,7 +30,7 @@ export const parseHttpAddress: Parser<HttpAddress> = (text) => {
   return rejectValue('HOST:PORT, for example 127.0.0.1:8080, or an empty value to turn HTTP off', suggestion)
 }
 
-/** Returns the host from an address that has either an IPv6 address in brackets or a name. Returns undefined if it is invalid. */
+/** Returns the host to listen on, given either the IPv6 address or the name from `HOST:PORT`. Returns undefined if it is invalid. */
 function toListenHost(ipv6: string | undefined, name: string | undefined): string | undefined {
   if (ipv6 !== undefined) return isIP(ipv6) === 6 ? ipv6 : undefined
   if (name === '') return '::'
@@ -77,7 +77,7 @@ export const parseSecretUrl: Parser<SecretValue<URL>> = (text) => {
   return isErr(parsed) ? parsed : { value: new SecretValue(parsed.value) }
 }
 
-/** Parses the URL of an RPC endpoint, all of which is secret. If it is given as `@FILE`, the result can reload that file later. */
+/** Parses the URL of an RPC endpoint, and treats the whole URL as secret. With `@FILE`, the result can reload that file later. */
 export const parseRpcUrl: Parser<SecretValue<string>> = (text, files) => {
   const parsed = parseRpcUrlOnce(text, files)
   if (isErr(parsed) || !text.startsWith('@')) return parsed

@@ -27,7 +27,7 @@ export interface ParseProblem {
 
 interface UnreadableFile {
   readonly reason: string
-  /** If only the encoding is wrong: the file's text, with U+FFFD in place of invalid bytes. */
+  /** The file's text with invalid bytes replaced by U+FFFD. It is only set if the file was readable but wrongly encoded. */
   readonly partialText?: string | undefined
 }
 
@@ -54,8 +54,8 @@ const MAX_SECONDS = 7 * 24 * 3600
 const MAX_HISTORY_DAYS = 36_500
 
 /**
- * Matches a path that contains shell syntax: a variable, a comment, quotes, or a leading `~`. The match extends to the end of the last
- * path segment with such syntax.
+ * Matches a path that contains shell syntax: a variable, a comment, quotes, or a leading `~`. The match is the start of the path, up to
+ * and including the last segment that contains such syntax.
  */
 const UNEXPANDED_SHELL_SYNTAX = /^(?:.*(?:\$\w|\$\{|%\w+%|\s#\s|["'“”]$)|[~"'“”„])[^\\/]*/s
 
@@ -111,7 +111,7 @@ export function createListParser<T>(parseItem: (item: string) => ParseResult<T>)
  * Extends a parser so that it also accepts `@FILE`, and then parses that file's contents. Comments that start with `#` are removed
  * first, so they may be in any encoding. If the user gives a valid file but forgets the `@`, the error suggests it.
  *
- * @param parse - receives the text to parse and, if that came from a file, `@FILE` for use in messages
+ * @param parse - receives the text to parse. If the text came from a file, it also receives `@FILE` as a label for messages.
  */
 export function allowFromFile<T>(parse: (content: string, fileLabel: string | undefined) => ParseResult<T>): Parser<T> {
   function parseFile(path: string, files: FileReader): ParseResult<T> {
@@ -171,6 +171,7 @@ export const parseWholeSeconds: Parser<number> = (text) => {
 export const parsePercent: Parser<bigint> = (text) => {
   const { whole, decimals = '' } = /^(?<whole>\d{1,3})(?:\.(?<decimals>\d{1,7}))?$/.exec(text)?.groups ?? {}
   if (whole !== undefined) {
+    // The result is in parts per billion, which is the percentage with its decimal point moved seven places to the right.
     const value = BigInt(whole + decimals.padEnd(7, '0'))
     if (value <= DEVIATION_SCALE) return { value }
   }
@@ -221,8 +222,8 @@ export const parsePairs: Parser<readonly string[]> = (text) => {
 }
 
 /**
- * Parses the path of a directory that doesn't have to exist yet. Shell syntax that nothing has expanded is rejected, because we would
- * create a directory with that literal name. It is accepted if such a directory already exists.
+ * Parses the path of a directory that doesn't have to exist yet. A path with unexpanded shell syntax, such as `$VAR`, is rejected,
+ * because we would create a directory with that literal name. The exception is when such a directory already exists.
  */
 export const parseDirectoryPath: Parser<string> = (text, files = systemFileReader) => {
   const suspiciousPrefix = UNEXPANDED_SHELL_SYNTAX.exec(text)?.[0]

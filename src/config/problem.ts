@@ -25,11 +25,11 @@ export interface ConfigProblem {
   readonly expected: string
   /** What the user probably meant. */
   readonly suggestion?: string | undefined
-  /** How to redact `value`. The other fields may quote the value, so anything in them that looks secret is always redacted. */
+  /** How to redact `value`. In `expected` and `suggestion`, which may quote the value, anything that looks secret is always redacted. */
   readonly secrecy?: Secrecy | undefined
 }
 
-/** The configuration is invalid. The message has one line per problem, and secrets are redacted in both it and `problems`. */
+/** The configuration is invalid. The message has one line per problem. Secrets are redacted from the message and from `problems`. */
 export class ConfigError extends CodedError<'bad-configuration'> {
   override readonly name = 'ConfigError'
   readonly problems: readonly ConfigProblem[]
@@ -41,7 +41,7 @@ export class ConfigError extends CodedError<'bad-configuration'> {
   }
 }
 
-/** Returns one line per problem. If a variable has too many problems, the rest are replaced with their total. */
+/** Returns one line per problem. If a variable has too many problems, only the first few are listed, followed by the total count. */
 export function formatProblems(problems: readonly ConfigProblem[]): readonly string[] {
   const lines: string[] = []
   for (const [variable, variableProblems] of Map.groupBy(problems, (problem) => problem.variable)) {
@@ -81,7 +81,7 @@ function redactProblem({ value, expected, suggestion, secrecy, ...rest }: Config
   }
 }
 
-/** Removes the secrets from a value. Keys and passwords in URLs are always removed, because people put them in the wrong variable. */
+/** Removes the secrets from a value. Keys and URL passwords are removed from every value, in case they are in the wrong variable. */
 export function redact(text: string, secrecy?: Secrecy): string {
   if (text === '') return ''
   if (secrecy === 'whole') return REDACTED

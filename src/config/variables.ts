@@ -49,9 +49,9 @@ export type Section = 'network' | 'connections' | 'storage' | 'source' | 'key' |
 export interface Variable<T> {
   readonly name: `GP_${string}`
   readonly section: Section
-  /** The default as a user would write it. If it can't be written as a string, this is a description together with the parsed value. */
+  /** The default, as a user would write it. A default that can't be written that way has a `text` for the docs and a parsed `value`. */
   readonly default: string | { readonly text: string; readonly value: T }
-  /** What an empty string means. Without this, an empty variable is treated as unset. */
+  /** The value to use if the variable is set to an empty string. By default, an empty variable is treated as unset. */
   readonly empty?: T
   readonly description: string
   readonly parse: Parser<T>

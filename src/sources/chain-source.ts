@@ -6,7 +6,7 @@ import { type PriceSource, type SourceResponse, SourceError } from '../core/pric
 import { getRoundAt } from '../protocol/statement.ts'
 import { type SourceComponents, measureRequest } from './http-source.ts'
 
-/** A block reaches RPC endpoints within this time after its slot starts. If it hasn't by then, the slot was probably missed. */
+/** Ethereum has a slot for one block every 12 s. If no block has arrived this long after a slot starts, it was probably missed. */
 const BLOCK_PROPAGATION_MS = 4_000
 /** How often to poll for a block that is late. */
 const POLL_INTERVAL_MS = 3_000
@@ -16,8 +16,8 @@ const MAX_BLOCK_AGE_MS = 3 * ETHEREUM_SLOT_MS + BLOCK_PROPAGATION_MS
 /**
  * Creates the source `uniswap-v3`, which reads prices from Uniswap's pool on Ethereum.
  *
- * A round's price is only used once a block from sufficiently long after the round's start has confirmed it. `fetch` waits for that
- * block, and doesn't treat the wait as a failure.
+ * A round's price is only used once it is confirmed, which means that there is a block at least `confirmationMs` after the round's start.
+ * `fetch` waits for that block, and doesn't treat the wait as a failure.
  */
 export function createChainSource(
   components: SourceComponents,

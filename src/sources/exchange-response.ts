@@ -12,7 +12,7 @@ import {
 
 /** An exchange that serves an older price than this is considered broken. */
 const MAX_PRICE_AGE_MS = 5 * 60_000
-/** Unix times below this value must be in seconds, because in milliseconds it would be a date in 1973. */
+/** We treat Unix times below this value as seconds. As milliseconds, they would be dates in 1973 or earlier. */
 export const MIN_MILLISECOND_TIMESTAMP = 1e11
 /** How many characters of a response are quoted in a message. */
 const MAX_QUOTED_LENGTH = 60
@@ -108,7 +108,7 @@ function createUnexpectedResponseError(body: string, json: unknown, context: Res
   )
 }
 
-/** Throws if the response says that it is for a different base currency than we requested. */
+/** Throws if the response is for a different base currency than we requested. */
 function checkBaseCurrency(json: unknown, { exchange, serverName, pairs }: ResponseContext): void {
   if (exchange.basePath === undefined) return
   const [requested] = pairs.map(getBaseCurrency)
@@ -118,7 +118,7 @@ function checkBaseCurrency(json: unknown, { exchange, serverName, pairs }: Respo
   throw new SourceError('unexpected-shape', message)
 }
 
-/** Returns the price of one pair. An error is worded to follow the server's name. */
+/** Returns the price of one pair. An error message starts with a verb, because the caller puts the server's name in front of it. */
 function extractPrice(json: unknown, pair: string, context: ResponseContext): Result<Price> {
   const { exchange } = context
   const quote = pair.slice(getBaseCurrency(pair).length + 1)

@@ -14,7 +14,7 @@ import { isLoopback } from '../lib/loopback.ts'
 import { DAY_MS } from '../lib/time.ts'
 import { type ResponseTimes, findErrorMessage } from './exchange-response.ts'
 
-/** A longer `Retry-After` must be a mistake. Timers also can't wait for more than 24.8 days. */
+/** We cap `Retry-After` at a day, because a longer delay must be a mistake. Timers also can't wait for more than 24.8 days. */
 const MAX_RETRY_AFTER_MS = DAY_MS
 const HTTP_DATE = /^[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} GMT$/
 
@@ -132,7 +132,7 @@ function findEnvironmentProxy(url: URL): Proxy | undefined {
   if (variable === undefined) return undefined
 
   const value = process.env[variable] ?? ''
-  // If the value has no scheme, axios uses the request's.
+  // If the value has no scheme, axios uses the scheme of the requested URL.
   const proxyUrl = URL.parse(value.includes('://') ? value : `${url.protocol}//${value}`)
   return {
     variable,
@@ -184,7 +184,7 @@ function explainFailedRequest(
   const { serverName, proxy } = route
   if (proxy?.isHttp === false) {
     const advice = `${proxy.variable} must be the URL of an HTTP proxy, such as http://HOST:PORT`
-    // This error has no cause, because that could reveal a password in the variable.
+    // We don't attach the original error as the cause, because it could reveal a password in the variable.
     return new SourceError('unreachable', `Cannot connect to ${serverName}: ${advice}`)
   }
   if (hasTimedOut) {
@@ -259,7 +259,7 @@ export function parseRetryAfter(
 
 /** @see https://www.rfc-editor.org/rfc/rfc9111#name-age */
 function parseResponseTimes({ headers }: AxiosResponse<string>): ResponseTimes {
-  // If the header is a list, its first value counts. An invalid value is ignored.
+  // If the header is a list, only its first value is used. An invalid value is ignored.
   const ageSeconds = /^(?<seconds>\d+)\s*(?:,|$)/.exec(String(headers['age']))?.groups?.['seconds']
   return {
     cacheAgeMs: ageSeconds === undefined ? undefined : Number(ageSeconds) * 1_000,

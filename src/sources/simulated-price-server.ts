@@ -17,7 +17,7 @@ const WRONG_PRICE_FACTOR = 1.1
 /** Splits a request's path into an optional exchange name and the path on that exchange. */
 const REQUEST_PATH = new RegExp(`^(?:/(?<name>${EXCHANGE_NAMES.join('|')})(?=/))?(?<path>.*)$`)
 
-/** The endpoints that nodes of release 0.2 request instead of the current ones. */
+/** The endpoints that release 0.2 used. We still serve them, so that nodes of that release can use this server. */
 const LEGACY_ENDPOINTS: Partial<Record<ExchangeName, Exchange>> = {
   bitstamp: {
     url: 'https://www.bitstamp.net/api/v2/ticker/{base}{quote}/',

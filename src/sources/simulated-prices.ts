@@ -2,8 +2,9 @@
 const STEP_MS = 1_000
 
 /**
- * A currency's value is its mean value times (1 + noise), where the noise is a sum of octaves of value noise. Octave k interpolates
- * between random values from −1 to 1 that are BASE_PERIOD_STEPS × 4^k steps apart, and is scaled by BASE_AMPLITUDE × 2^k.
+ * A currency's value is its mean value times (1 + noise). The noise is a sum of several layers (octaves) of smooth random curves, a
+ * technique known as value noise. Octave k interpolates between random values from −1 to 1 that are BASE_PERIOD_STEPS × 4^k steps
+ * apart, and is scaled by BASE_AMPLITUDE × 2^k.
  *
  * The result looks like a random walk, but the value at any time can be computed directly. It changes by less than 0.02% per step, and
  * stays within BASE_AMPLITUDE × (1 + 2 + … + 64) = 5.1% of the mean.

@@ -42,7 +42,7 @@ interface CombinedSource extends PriceSource {
 }
 
 interface NetworkSource extends CombinedSource {
-  /** Explains why this node's configuration can't provide prices for these network settings, or returns undefined if it can. */
+  /** Explains why this node's configuration can't provide prices for these network settings. Returns undefined if there is no problem. */
   readonly getSourceProblem: (constants: NetworkConstants) => string | undefined
 }
 
@@ -126,7 +126,7 @@ export function combineSources(
       const responses = await Promise.all(requests)
       signal.throwIfAborted()
 
-      // This step also runs for a single exchange, because it records the latest prices.
+      // We combine the results even for a single exchange, because `combineResults` also records the latest prices.
       const combinedResults: PairResult[] = []
       for (const pair of pairs) {
         const resultsByExchange = new Map(responses.map(({ name, response }) => [name, getPairResult(response, pair)]))
@@ -227,7 +227,7 @@ export function createNetworkSource(
     async fetch(pairs, signal, round) {
       const source = getSource(constantsByRound.at(round ?? getCurrentRound()))
       const response = await source.fetch(pairs, signal, round)
-      // Only the chain has prices for a specific round. An HTTP server just returns the current price.
+      // Only the blockchain can provide the price of a past round. An HTTP server always returns the current price.
       const isForRequestedRound = round === undefined || pool !== undefined || round === getCurrentRound()
       if (isForRequestedRound) return response
       throw new SourceError('unknown-source', 'without GP_RPC, this node can only get the price of the current round')

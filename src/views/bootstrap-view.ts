@@ -28,7 +28,7 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
   const getKey = isOpenNetwork ? ({ status }: SignedStatus) => status.peerId : undefined
   const seen = new SeenNodes({ directory, peerList, clock, getKey })
 
-  /** Unlike the directory's own `findSigner`, this also finds signers that aren't listed. */
+  /** Returns a peer's signer. Unlike the directory's `findSigner`, this also finds keys that aren't in the network's list of signers. */
   function findAnySigner(peerId: string): Address | undefined {
     return directory.getNodes().find(({ status }) => status.peerId === peerId)?.signer
   }

@@ -11,13 +11,13 @@ import { MAX_REPORTED_SIGNERS } from '../protocol/status.ts'
 
 // This file contains the English text that `gossip-price why` and the dashboard show about statements and rounds.
 
-/** The API's explanation of one statement: its phase, its signers, and why any signatures are missing. */
+/** The API's explanation of one statement (`Story` in its schema): the phase, the signers, and why any signatures are missing. */
 export type Story = ApiJson<'Story'>
 
 /** What we know about a statement apart from its own fields. */
 interface StatementContext {
   readonly row: RowLookupResult
-  /** The time until the quiet period ends and the row is due. */
+  /** The time until the row is due. A row is written once its statement has had no new signature for a while (the quiet period). */
   readonly quietEndsInMs?: number | undefined
   /** Complete sentences about connection problems that may explain missing signatures. */
   readonly causes?: readonly string[] | undefined
@@ -25,7 +25,7 @@ interface StatementContext {
   readonly databaseProblem?: string | undefined
 }
 
-/** Why a proposal was left out of a round that has a price. Each text follows the words "was left out because". */
+/** Why a proposal got no quorum although others in its round did. Each text follows the words "was left out because". */
 const LEFT_OUT_CAUSES: Readonly<Record<LeftOutReason, string>> = {
   edge: "its price is at the edge of the round's proposals, and no single signer may pull the price up or down",
   late: 'it was observed after the other signers had already agreed on a price',
@@ -155,7 +155,7 @@ interface AbsenceExplanation {
   readonly text: string
 }
 
-/** Explains why a signature is missing, if the signer hasn't sent a refusal that says why. */
+/** Explains why a signature is missing, for a signer that hasn't sent a refusal (a message with its reason for not signing). */
 export function describeAbsence(signer: AbsentSigner): AbsenceExplanation {
   const { node, isLocal, lateAtMs, hasIncompatiblePeers } = signer
   if (lateAtMs !== undefined) {
@@ -210,7 +210,7 @@ function describeAbsentNode(
 /** Whether the node's last status message shows for certain that it had received nothing from the proposer. */
 function hasReceivedNothingFrom({ signer, received }: ApiJson<'Node'>, proposer: Address): boolean {
   if (signer === proposer || received === null) return false
-  // A status only has room for a limited number of signers, so a full list may be incomplete.
+  // A status message only has room for a limited number of signers, so a list of that length may be incomplete.
   if (received.length >= MAX_REPORTED_SIGNERS) return false
   return !received.some((entry) => entry.signer === proposer)
 }
@@ -242,7 +242,7 @@ interface RoundFailureContext {
 }
 
 /**
- * Explains why a pair has no price in a round. The result is written to follow a colon.
+ * Explains why a pair has no price in a round. The result starts in lower case, because it is appended to a message after a colon.
  *
  * @param statements - all known statements for that pair and round
  */

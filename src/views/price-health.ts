@@ -23,12 +23,12 @@ import { describeRoundFailure } from './explanation-text.ts'
 import type { RoundExplainer } from './round-explainer.ts'
 import type { StatementExplainer } from './statement-explainer.ts'
 
-/** A health check waits this long for the database, which is well within the timeouts of monitoring tools. */
+/** A health check waits at most this long for the database, which is well within the timeouts of monitoring tools. */
 const CHECK_TIMEOUT_MS = 2_000
 /** How many characters of a signer's address are shown when a log line lists several signers. */
 const SHORT_ADDRESS_LENGTH = 10
 
-/** The part of a node's health that goes beyond readiness. */
+/** The problems that make a node unhealthy even though it is ready, and the signers that have stopped signing. */
 export type PriceProblems = Pick<ApiJson<'Health'>, 'problems' | 'notSigning'>
 
 type Problem = PriceProblems['problems'][number]
@@ -79,6 +79,7 @@ export class PriceHealth {
       for (const { attestation } of activity.event.rows) this.#recordRow(attestation)
     } else if (activity.kind === 'engine') {
       for (const effect of activity.effects) {
+        // A statement is `closed` once it has a quorum and accepts no more signatures, so its list of signers is complete.
         if (effect.kind === 'moved' && effect.to === 'closed') this.#signerActivity.recordQuorum(effect.held)
       }
     }
@@ -116,7 +117,7 @@ export class PriceHealth {
       problems.push({ code: 'unreadable', pairs: [], sentence })
     }
 
-    // Another signer's inactivity doesn't make this node unhealthy, but its own does.
+    // This node is unhealthy if it has stopped signing itself, but not if another signer has.
     const local = notSigning.find(({ signer }) => signer === this.#options.localSigner)
     if (local !== undefined) problems.push({ code: 'not-signing', pairs: local.pairs, sentence: local.sentence })
     return { problems, notSigning }
@@ -142,7 +143,7 @@ export class PriceHealth {
     return this.#options.writer.getProblem() !== undefined
   }
 
-  /** Concurrent callers share one query. */
+  /** Updates the overdue prices. Concurrent callers share one query. */
   #refresh(options: RefreshOptions): Promise<void> {
     this.#refreshing ??= this.#updateOverdueProblems(options).finally(() => {
       this.#refreshing = undefined
@@ -214,11 +215,11 @@ export class PriceHealth {
 
     const { missing } = statements.explain(lastStatement, 'no table')
     const absence = missing.find((entry) => entry.signer === signer)
-    // The previous sentence has already named the signer.
+    // The previous sentence already identifies the signer, so its label is replaced with a pronoun.
     return absence?.sentence.replace(formatSignerLabel(constants, signer), 'It')
   }
 
-  /** Nothing else logs this condition, because every round still has a price. */
+  /** Warns about signers that have stopped signing. Nothing else would log this, because every round still has a price. */
   #logNewlyInactiveSigners(): void {
     const { constants, logger } = this.#options
     const { notSigning } = this.getProblems()

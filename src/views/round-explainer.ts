@@ -23,7 +23,7 @@ interface RoundRecord {
   /** The largest number of peers that were connected at once, or undefined if that was never checked. */
   maxPeerCount?: number
   /** Why too few signers were reachable for a quorum, if that was the case during the whole round. */
-  reachProblem?: string | undefined
+  reachabilityProblem?: string | undefined
 }
 
 interface RoundExplainerOptions extends Pick<StatementExplainerOptions, 'clock' | 'constants' | 'localSigner'> {
@@ -59,12 +59,12 @@ export class RoundExplainer {
   }
 
   /** Records a sample of this node's connections. Call it periodically. */
-  recordConnections(round: Round, peerCount: number, reachProblem: string | undefined): void {
+  recordConnections(round: Round, peerCount: number, reachabilityProblem: string | undefined): void {
     const record = this.#getOrCreateRecord(round)
     const isFirstSample = record.maxPeerCount === undefined
     record.maxPeerCount = Math.max(record.maxPeerCount ?? 0, peerCount)
     // If enough signers were reachable even once, then reachability doesn't explain the round's failure.
-    if (isFirstSample || record.reachProblem !== undefined) record.reachProblem = reachProblem
+    if (isFirstSample || record.reachabilityProblem !== undefined) record.reachabilityProblem = reachabilityProblem
   }
 
   /** @param page - the round's rows from the table, or undefined if the database isn't responding */
@@ -79,6 +79,7 @@ export class RoundExplainer {
     const rememberedIds = statementExplainer.listIdsInRound(round)
     const rowsById = new Map(page?.prices.map((row) => [row.attestation.id, row]))
     const hasAllRows = page !== undefined && page.next === undefined
+    // A statement is only known to have no row if we have seen all rows. Otherwise we make no claim about the table.
     const resultIfNoRow = hasAllRows ? 'no row' : 'no table'
     const ids = new Set([...rememberedIds, ...rowsById.keys()])
     const statements = Array.from(ids, (id) => statementExplainer.explain(id, rowsById.get(id) ?? resultIfNoRow))
@@ -133,7 +134,7 @@ export class RoundExplainer {
   /** Describes the statements that arrived, this node's own proposals, and its connections. */
   #describeActivity(round: Round, record: RoundRecord, statements: readonly Story[]): readonly string[] {
     const { clock, constants, localSigner } = this.#options
-    const { statementCount, proposalFailures, maxPeerCount, reachProblem } = record
+    const { statementCount, proposalFailures, maxPeerCount, reachabilityProblem } = record
     const { pairs, source } = constants.at(round)
     const sentences: string[] = []
 
@@ -144,7 +145,7 @@ export class RoundExplainer {
       if (isWaitingForChain) sentences.push('The chain has not confirmed its price yet.')
       else sentences.push('No statements arrived for this round: no reachable node proposed a price.')
       // If there are statements, their own explanations already mention this.
-      if (reachProblem !== undefined) sentences.push(toSentence(reachProblem))
+      if (reachabilityProblem !== undefined) sentences.push(toSentence(reachabilityProblem))
     }
 
     if (constants.signers.allows(localSigner, round)) {
@@ -173,7 +174,7 @@ export class RoundExplainer {
     return sentences
   }
 
-  /** Gives a reason for each pair that has no price in the round. */
+  /** Returns a reason for each pair that has no price in the round. */
   #listFailures(
     round: Round,
     statements: readonly Story[],
@@ -184,7 +185,7 @@ export class RoundExplainer {
     const formatSigner = (signer: Address): string => formatSignerLabel(constants, signer)
     const isDatabaseDown = node.writer.getProblem() !== undefined
     const hasMissedStart = round * constants.intervalMs < this.#startedAtMs
-    // Statements are forgotten sooner than rounds.
+    // The node keeps a round's record for longer than the round's statements, so some of them may no longer be in memory.
     const hasForgottenStatements = record !== undefined && statements.length < record.statementCount
 
     function explainFailure(pair: string, pairStatements: readonly Story[]): string {
@@ -209,7 +210,7 @@ export class RoundExplainer {
   }
 }
 
-/** Says how many statements arrived, broken down by their phase. */
+/** Describes how many statements arrived, broken down by their phase. */
 function describeStatementCounts(total: number, rememberedStatements: readonly Story[]): string {
   const byState = Map.groupBy(rememberedStatements, ({ phase, leftOut }) =>
     leftOut === undefined ? phase : 'left out',
@@ -221,8 +222,9 @@ function describeStatementCounts(total: number, rememberedStatements: readonly S
 }
 
 function describeTable(page: PricePage | undefined, rowCount: number): string {
-  if (page === undefined)
+  if (page === undefined) {
     return 'The database is not responding, so this node cannot tell whether the round has prices.'
+  }
   const qualifier = page.next === undefined ? '' : 'at least '
   const prices = rowCount === 0 ? 'no prices' : formatCount(rowCount, 'price')
   return `The table has ${qualifier}${prices} for this round.`

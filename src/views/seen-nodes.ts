@@ -19,9 +19,9 @@ interface NodeWithStatus extends Pick<KnownNode, 'signer' | 'listed' | 'received
 const MAX_REMEMBERED_NODES = 256
 /** How long an offline node is still listed as recent. */
 const MAX_OFFLINE_MS = 24 * 3_600_000
-/** A status message counts as missed after this many status intervals. */
+/** A status message is considered missed after this many status intervals. */
 const MISSED_STATUS_INTERVALS = 1.5
-/** A row is written at most this many quiet periods after its statement reaches a quorum. */
+/** A row is written at most this many quiet periods (GP_QUIETPERIOD) after its statement reaches a quorum. */
 const MAX_QUIET_PERIODS = 3
 
 export interface SeenNodesOptions {
@@ -37,8 +37,8 @@ export interface SeenNodesOptions {
 }
 
 /**
- * Lists the network's nodes for the API, based on the status messages that every node sends regularly. Each node is `here`, `behind`
- * or `gone`. Unlike the node directory, this class also remembers nodes that have gone offline.
+ * Lists the network's nodes for the API, based on the status messages that every node sends regularly. Each node is `here` (online),
+ * `behind` (online but lagging) or `gone` (offline). Unlike `NodeDirectory`, this class also remembers nodes that have gone offline.
  */
 export class SeenNodes {
   readonly #options: SeenNodesOptions
@@ -97,24 +97,24 @@ export class SeenNodes {
   }
 
   /**
-   * Returns the time of the newest row that at least half of the nodes have. Nodes without any row count towards the total. Because
+   * Returns the time of the newest row that at least half of the nodes have. Nodes without any row are included in the total. Because
    * this is a median, a few false reports or a clock that is ahead can't make everybody else look behind.
    */
   #findMajorityRowTimeMs(localNode: NodeWithStatus | undefined): number | undefined {
     const otherNodes = this.#listOtherOnlineNodes(localNode)
-    let voters: readonly NodeWithStatus[] = otherNodes.filter(({ listed }) => listed)
-    // Anybody can create unlisted nodes, so they only count if we know of no others.
-    if (localNode !== undefined) voters = [...voters, localNode]
-    else if (voters.length === 0) voters = otherNodes
+    let comparedNodes: readonly NodeWithStatus[] = otherNodes.filter(({ listed }) => listed)
+    // Anybody can create nodes that aren't in the signer set, so we only consider those if we know of no other nodes.
+    if (localNode !== undefined) comparedNodes = [...comparedNodes, localNode]
+    else if (comparedNodes.length === 0) comparedNodes = otherNodes
 
     const maxPlausibleMs = this.#options.clock.now().wallMs + MAX_CO_SIGN_AHEAD_MS
     const rowTimes: number[] = []
-    for (const { status } of voters) {
+    for (const { status } of comparedNodes) {
       const { lastCommittedAtMs } = status.report
       if (lastCommittedAtMs !== undefined && lastCommittedAtMs <= maxPlausibleMs) rowTimes.push(lastCommittedAtMs)
     }
     rowTimes.sort((a, b) => b - a)
-    return rowTimes[Math.ceil(voters.length / 2) - 1]
+    return rowTimes[Math.ceil(comparedNodes.length / 2) - 1]
   }
 
   #toSeenNodes(nodes: readonly NodeWithStatus[], localNode: NodeWithStatus | undefined): readonly SeenNode[] {
@@ -169,7 +169,7 @@ export class SeenNodes {
     return MISSED_STATUS_INTERVALS * this.#options.directory.getStatusIntervalMs()
   }
 
-  /** A node is behind if its status is late, or if its newest row is older than that of the others. Otherwise, returns undefined. */
+  /** Explains why a node is behind: its status is late, or its newest row is too old. Returns undefined if it is up to date. */
   #explainWhyBehind(
     { status }: NodeWithStatus,
     heardAgoMs: number,

@@ -17,7 +17,7 @@ import type { SignedRefusal } from '../protocol/refusal.ts'
 import type { Attestation, PriceStatement, Round, StatementId } from '../protocol/statement.ts'
 import { type Story, describeAbsence, formatWholeSeconds, describeStatement } from './explanation-text.ts'
 
-/** How many finished statements can still be explained. Each takes at most a few kilobytes. */
+/** How many finished statements can still be explained. Each needs at most a few kilobytes of memory. */
 const MAX_FINISHED_STATEMENTS = 1_024
 /** How many missing signers are listed for one statement. */
 const MAX_LISTED_MISSING = 64
@@ -25,12 +25,15 @@ const MAX_LISTED_MISSING = 64
 const OPEN_NETWORK_ACTIVITY_MS = 3_600_000
 
 const FINAL_PHASES: ReadonlySet<Phase> = new Set(['committed', 'disputed', 'parked', 'expired'])
-/** The reason codes for signers from which we received neither a signature nor a refusal. */
+/** The reason codes for signers from which we received neither a signature nor a refusal (a signed reason for not signing). */
 const NO_RESPONSE_REASONS: ReadonlySet<string> = new Set(['silent', 'not-connected', 'never-heard'])
 
 /** What this node knew about a statement at one point in time. */
-interface StatementAnalysis extends Pick<Story, 'phase' | 'missing' | 'wouldPass'> {
+interface StatementAnalysis extends Pick<Story, 'phase' | 'missing'> {
+  /** A sentence about what the statement still needs for a quorum, or null if that doesn't apply. The API calls it `wouldPass`. */
+  readonly whatIsNeeded: Story['wouldPass']
   readonly statement: NonNullable<Story['statement']>
+  /** Why the proposal got no quorum although others in its round did, or undefined if that didn't happen. */
   readonly leftOut: Story['leftOut']
   readonly quietEndsInMs: number | undefined
   /** Complete sentences about connection problems that may explain missing signatures. */
@@ -68,7 +71,8 @@ export class StatementExplainer {
     if (activity.kind !== 'engine') return
     for (const effect of activity.effects) {
       if (effect.kind === 'moved' && FINAL_PHASES.has(effect.to)) {
-        this.#finished.set(effect.held.id, this.#analyze(effect.held))
+        const { held: snapshot } = effect
+        this.#finished.set(snapshot.id, this.#analyze(snapshot))
       }
       if (effect.kind === 'refused') this.#updateIfFinished(effect.id)
     }
@@ -101,7 +105,7 @@ export class StatementExplainer {
     return { ...fields, sentences }
   }
 
-  /** Refusals and late signatures can still arrive after a statement has reached a final phase. */
+  /** Updates a saved analysis, because refusals and late signatures can still arrive after a statement has reached a final phase. */
   #updateIfFinished(id: StatementId): void {
     if (!this.#finished.has(id)) return
     const analysis = this.#analyzeFromPool(id)
@@ -121,10 +125,10 @@ export class StatementExplainer {
     const missing = this.#listMissingSigners(snapshot, incompatiblePeerMessages.length > 0)
 
     const causes: string[] = []
-    // It is normal for a proposal that was left out to have no quorum.
+    // A proposal is left out if its price is at the edge of its round, or if it is late. That is normal and needs no further cause.
     const needsQuorum = (phase === 'collecting' || phase === 'expired') && leftOut === undefined
-    const reachProblem = needsQuorum ? node.findReachProblem() : undefined
-    if (reachProblem !== undefined) causes.push(toSentence(reachProblem.reason))
+    const reachabilityProblem = needsQuorum ? node.findReachProblem() : undefined
+    if (reachabilityProblem !== undefined) causes.push(toSentence(reachabilityProblem.reason))
     const hasSilentPeer = missing.some(
       ({ signer, reason }) => signer !== localSigner && NO_RESPONSE_REASONS.has(reason),
     )
@@ -132,12 +136,12 @@ export class StatementExplainer {
     const unlistedCount = missing.length - MAX_LISTED_MISSING
     if (unlistedCount > 0) causes.push(`${formatCount(unlistedCount, 'more signer')} did not sign.`)
 
-    const canStillPass = phase === 'collecting' && leftOut === undefined
+    const canReachQuorum = phase === 'collecting' && leftOut === undefined
     return {
       phase,
       statement: { ...toProposalJson(snapshot), minimum: constants.at(statement.round).minimumSigners },
       missing: missing.slice(0, MAX_LISTED_MISSING),
-      wouldPass: canStillPass ? this.#describeWhatIsNeeded(snapshot, missing.length) : null,
+      whatIsNeeded: canReachQuorum ? this.#describeWhatIsNeeded(snapshot, missing.length) : null,
       leftOut,
       quietEndsInMs,
       causes,
@@ -187,7 +191,7 @@ export class StatementExplainer {
     return activeNodes.map(({ signer }) => signer as Address)
   }
 
-  /** Describes what the statement still needs to reach a quorum, and whether it can get that. */
+  /** Describes how many signatures the statement still needs for a quorum, and whether it can still get them. */
   #describeWhatIsNeeded({ statement, signatures, refusals }: StatementSnapshot, missingCount: number): string {
     const { clock, constants } = this.#options
     const isOpenNetwork = constants.signers.open
@@ -215,8 +219,8 @@ type StoryFields = Omit<Story, 'sentences'>
 
 function toFieldsWithoutRow(id: StatementId, analysis: StatementAnalysis | undefined): StoryFields {
   if (analysis === undefined) return { id, phase: 'unknown', missing: [], wouldPass: null }
-  const { phase, missing, wouldPass, statement, leftOut } = analysis
-  const fields = { id, phase, missing, wouldPass, statement }
+  const { phase, missing, whatIsNeeded, statement, leftOut } = analysis
+  const fields = { id, phase, missing, wouldPass: whatIsNeeded, statement }
   return leftOut === undefined ? fields : { ...fields, leftOut }
 }
 

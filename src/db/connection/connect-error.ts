@@ -6,13 +6,13 @@ type ConnectErrorCode =
   /** The file in `sslrootcert`, `sslcert` or `sslkey` is missing or invalid. */
   | 'invalid-tls-file'
   | 'tls-not-supported'
-  /** The error's cause is the one that Node reported. */
+  /** The error's `cause` is Node's original TLS error. */
   | 'tls-handshake-failed'
   | 'no-channel-binding'
 
 /**
- * A failure to connect to Postgres that this client detected, as opposed to one that the server reported. It doesn't leave this
- * folder: `toUnavailableError` turns it into a message for the operator.
+ * A failure to connect to Postgres that this client detected, as opposed to one that the server reported. Code outside this folder
+ * never sees this error, because `toUnavailableError` converts it into a message for the operator.
  */
 export class ConnectError extends CodedError<ConnectErrorCode> {
   override readonly name = 'ConnectError'

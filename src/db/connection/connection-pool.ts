@@ -13,8 +13,8 @@ const IDLE_TIMEOUT_MS = 30_000
 const DEFAULT_STATEMENT_TIMEOUT_MS = 30_000
 const DEFAULT_QUEUE_TIMEOUT_MS = 10_000
 /**
- * The client's query timeout, as a multiple of the server's statement timeout. It only matters when the host has disappeared.
- * Otherwise the server should time out first, because its error is more informative.
+ * The client's query timeout, as a multiple of the server's statement timeout. The server should time out first, because its error is
+ * more informative. The client's timeout is a fallback for when the server doesn't respond at all.
  */
 const CLIENT_TIMEOUT_FACTOR = 1.25
 
@@ -229,12 +229,12 @@ export class ConnectionPool {
     return client
   }
 
-  /** Finds the connection that blocked one of our queries. Other readers can't have, so their locks are ignored. */
+  /** Finds the connection that blocked one of our queries. Read locks are ignored, because they never block reads or inserts. */
   #findLockHolder(): Promise<string | undefined> {
     return findLockHolder((text, values) => this.#execute<{ holder: string }>(text, values), 'AccessShareLock')
   }
 
-  /** Returns whether the connection was idle. */
+  /** Removes a connection from the idle ones and cancels its timer. Returns false if the connection wasn't idle. */
   #removeIdle(client: Client): boolean {
     clearTimeout(this.#idle.get(client))
     return this.#idle.delete(client)

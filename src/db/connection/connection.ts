@@ -9,7 +9,7 @@ import { type ConnectContext, type ConnectOptions, connectToServer } from './ser
 import { SQL_STATE, isAuthorizationFailure } from './sql-state.ts'
 
 const CLOSE_TIMEOUT_MS = 300
-/** Once one primary has responded, this is how long the other servers have to show that they are a newer primary. */
+/** Once one primary has responded, we wait this long for the other servers, in case one of them is a newer primary. */
 const OTHER_PRIMARIES_TIMEOUT_MS = 1_000
 
 const READ_SERVER_STATE = `
@@ -18,7 +18,7 @@ SELECT pg_postmaster_start_time()::text AS "startedAt", ARRAY[
   CASE current_setting('transaction_read_only') WHEN 'on' THEN 'read-only' ELSE 'read-write' END
 ] AS attributes`
 
-/** The first eight hexadecimal digits in the name of a WAL file are the timeline. */
+/** Reads the timeline, a number that increases whenever a standby is promoted. It is the first eight digits of a WAL file's name. */
 const READ_TIMELINE = 'SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8) AS timeline'
 
 interface ServerState {
@@ -83,15 +83,15 @@ async function connectToSuitableServer(context: ConnectContext): Promise<Client>
   // `prefer-standby` makes a second pass, in which any server will do.
   const passes = sessionAttrs === 'prefer-standby' ? ['standby', 'any'] : [sessionAttrs]
   let failure: unknown
-  for (const required of passes) {
+  for (const requiredAttribute of passes) {
     for (const server of target.servers) {
       try {
         const client = await connectToServer(context, server)
-        if (required === 'any') return client
+        if (requiredAttribute === 'any') return client
         const { attributes } = await readServerState(client)
-        if (attributes.includes(required)) return client
+        if (attributes.includes(requiredAttribute)) return client
         await closeClient(client)
-        failure = createNoSuitableServerError(required)
+        failure = createNoSuitableServerError(requiredAttribute)
       } catch (error) {
         signal?.throwIfAborted()
         if (wouldFailOnAllServers(error)) throw error
@@ -102,7 +102,7 @@ async function connectToSuitableServer(context: ConnectContext): Promise<Client>
   throw failure
 }
 
-/** All servers are copies of one database, so they have the same roles and database names. */
+/** Whether the error is a rejected login or an unknown database. All servers are replicas, so trying another one wouldn't help. */
 function wouldFailOnAllServers(error: unknown): boolean {
   if (!(error instanceof DatabaseError)) return false
   return isAuthorizationFailure(error.code ?? '') || error.code === SQL_STATE.unknownDatabase
@@ -111,10 +111,10 @@ function wouldFailOnAllServers(error: unknown): boolean {
 /**
  * Connects to all servers in parallel, and returns the connection to the primary.
  *
- * Taking the first server that accepts writes isn't safe: after a failover, the former primary may come back at its old address
+ * Using the first server that accepts writes isn't safe: after a failover, the former primary may come back at its old address
  * and accept writes again. The real primary is the one that was promoted last, so it has the highest timeline.
  */
-async function connectToNewestPrimary(context: ConnectContext, required: string): Promise<Client> {
+async function connectToNewestPrimary(context: ConnectContext, requiredAttribute: string): Promise<Client> {
   const primaries: Primary[] = []
   const failures: unknown[] = []
   const searchEnded = new AbortController()
@@ -126,7 +126,7 @@ async function connectToNewestPrimary(context: ConnectContext, required: string)
     try {
       const client = await connectToServer({ ...context, signal }, server)
       const { startedAt, attributes } = await readServerState(client)
-      const timeline = attributes.includes(required) ? await readTimeline(client) : undefined
+      const timeline = attributes.includes(requiredAttribute) ? await readTimeline(client) : undefined
       if (timeline === undefined || signal.aborted) {
         await closeClient(client)
         return
@@ -142,7 +142,7 @@ async function connectToNewestPrimary(context: ConnectContext, required: string)
 
   primaries.sort((a, b) => a.timeline - b.timeline)
   const newest = primaries.at(-1)
-  if (newest === undefined) throw failures[0] ?? createNoSuitableServerError(required)
+  if (newest === undefined) throw failures[0] ?? createNoSuitableServerError(requiredAttribute)
   for (const { client } of primaries.slice(0, -1)) void closeClient(client)
   logCompetingPrimaries(context.logger, primaries, newest)
   return newest.client
@@ -161,12 +161,12 @@ function logCompetingPrimaries(logger: Logger, primaries: readonly Primary[], ch
   )
 }
 
-function createNoSuitableServerError(required: string): TableUnavailableError {
-  const message = `No Postgres server in the connection string satisfies target_session_attrs=${required}.`
+function createNoSuitableServerError(requiredAttribute: string): TableUnavailableError {
+  const message = `No Postgres server in the connection string satisfies target_session_attrs=${requiredAttribute}.`
   return new TableUnavailableError('other', message)
 }
 
-/** Closes the connection if the query fails. */
+/** Reads the server's role and start time. If the query fails, this closes the connection and rethrows. */
 async function readServerState(client: Client): Promise<ServerState> {
   try {
     const { rows } = await client.query<ServerState>(READ_SERVER_STATE)

@@ -20,7 +20,7 @@ import { getOrInsert } from '../../lib/memoize.ts'
 import { ConnectError } from './connect-error.ts'
 import type { DatabaseServer, DatabaseTarget } from './database-target.ts'
 
-/** The permission bits for the group and for other users. libpq ignores a password file that has any of them. */
+/** The permission bits for the group and for other users. libpq, the official Postgres client, ignores a password file with any set. */
 const GROUP_AND_WORLD_ACCESS = 0o077
 
 /** A field in a line of the password file. A backslash escapes a colon or another backslash. */
@@ -46,11 +46,11 @@ export async function findPasswordInFile(
   if (file === undefined) return undefined
 
   const isUnixSocket = host.startsWith('/')
-  const wanted = [isUnixSocket ? 'localhost' : host, String(port), database, user]
+  const expectedFields = [isUnixSocket ? 'localhost' : host, String(port), database, user]
   for (const line of await readPasswordFile(logger, file)) {
     const fields = splitPasswordLine(line)
-    const isMatch = wanted.every((value, index) => fields[index] === '*' || fields[index] === value)
-    if (isMatch) return fields[wanted.length]
+    const isMatch = expectedFields.every((value, index) => fields[index] === '*' || fields[index] === value)
+    if (isMatch) return fields[expectedFields.length]
   }
   return undefined
 }
@@ -92,7 +92,7 @@ function findPathInHome(...segments: readonly string[]): string | undefined {
  * Translates libpq's `sslmode`, `sslrootcert`, `sslcert` and `sslkey` into Node's TLS options.
  *
  * As in libpq, `sslmode=require` accepts any certificate if there is no root certificate file, and acts like `verify-ca` if there
- * is one. Unlike libpq, `verify-ca` and `verify-full` also work without that file: they then accept a certificate from a public
+ * is one. Unlike in libpq, `verify-ca` and `verify-full` also work without that file: they then accept a certificate from a public
  * authority, provided that it matches the host name.
  *
  * @throws {ConnectError} if one of the files is missing or invalid
@@ -131,7 +131,7 @@ function loadClientCertificate(logger: Logger, settings: ConnectionSettings): Se
   } catch (error) {
     const isConfigured = settings['sslcert'] !== undefined || settings['sslkey'] !== undefined
     if (isConfigured || !(error instanceof ConnectError)) throw error
-    // A broken default certificate shouldn't prevent connecting. Few servers require one, and those report it clearly.
+    // A broken default certificate shouldn't prevent connecting. Few servers require a certificate, and those return a clear error.
     warnOnce(logger, `ignoring the client certificate in ~/.postgresql: ${error.message}`)
     return {}
   }
@@ -168,7 +168,7 @@ function readTlsFile(
   try {
     return readTextFileLeniently(path)
   } catch (cause) {
-    // This includes a home directory that we may not enter because it belongs to another user, for example after `su`.
+    // A missing default file is normal. It also seems missing if we may not enter the home directory, for example after `su`.
     if (configuredPath === undefined && !existsSync(path)) return undefined
     if (getErrorCode(cause) === 'ENOENT') {
       warnOnce(logger, `ignoring ${parameter}: the file ${path} does not exist`)
@@ -192,7 +192,7 @@ function getSystemContext(clientCertificate: SecureContextOptions): SecureContex
   })
 }
 
-/** The files are read again for every connection, which would otherwise repeat each warning. */
+/** Logs each warning only once, because the files are read again for every connection. */
 function warnOnce(logger: Logger, message: string): void {
   if (loggedWarnings.has(message)) return
   loggedWarnings.add(message)

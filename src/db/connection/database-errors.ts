@@ -79,7 +79,7 @@ function getReason(error: unknown): string {
   return error.message
 }
 
-/** The order matters, here and in the functions below: more specific explanations come first. */
+/** Returns the first explanation that applies. Here and in the functions below, the more specific checks must come first. */
 function explainFailure(failure: Failure, lockHolder: string | undefined): Explanation {
   const { error, database, reason } = failure
   if (lockHolder !== undefined) {
@@ -153,8 +153,8 @@ function describeHandshakeFailure(tlsCode: string, { database, reason, target }:
 }
 
 /**
- * Whether the code is too general to identify the cause, so that the message has to be matched instead. Postgres shares some codes
- * between several kinds of rejection, and poolers use a single code for all of theirs.
+ * Whether the SQLSTATE is too general to identify the cause, so that the message has to be matched instead. Postgres uses some codes
+ * for several kinds of rejection, and connection poolers use a single code for all of their errors.
  */
 function isAmbiguousState(sqlState: string): boolean {
   return (
@@ -242,7 +242,7 @@ function explainServerState({ reason, sqlState, database }: Failure): Explanatio
   if (MISSING_SCHEMA_STATES.has(sqlState)) return { code: 'not-migrated', message: describeMissingMigration(database) }
 
   if (sqlState === SQL_STATE.duplicateTable) {
-    // `networks` is the first table that the migrations create. They don't start if it belongs to another program, so it is ours.
+    // The migrations create `networks` first, and don't start at all if another program owns that table. So a duplicate is our own.
     const isOurTable = /\bnetworks\b/.test(reason)
     if (!isOurTable) return { code: 'foreign-table', message: describeTableConflict(database, reason) }
     return {

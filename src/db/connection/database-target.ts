@@ -51,7 +51,7 @@ const DEFAULT_PORT = 5432
 const SOCKET_DIRECTORIES = ['/var/run/postgresql', '/tmp']
 
 /**
- * Works out where a connection string leads, in the same way as `psql`.
+ * Determines the servers, user and database for a connection string, in the same way as `psql` and its client library, libpq.
  *
  * @throws {ConnectionStringError}
  */
@@ -69,12 +69,12 @@ export function resolveDatabaseTarget(url: string): DatabaseTarget {
   }
 }
 
-/** Merges this process's PG* variables into a connection string, so that it also works in a process without them. */
+/** Merges this process's PG* variables into a connection string, so that another process can use it without those variables. */
 export function inlinePgVariables(url: string): string {
   const settings = addPgVariables(parseConnectionString(url))
   const assignments: string[] = []
   for (const [name, value] of Object.entries(settings)) {
-    // A URL can contain parameter names that the keyword format can't express.
+    // The result uses the `name='value'` format, which can't express every parameter name that a URL can contain.
     if (!/^\w+$/.test(name)) continue
     const escapedValue = value.replace(/['\\]/g, '\\$&')
     assignments.push(`${name}='${escapedValue}'`)

@@ -19,7 +19,7 @@ const INDEXES = [
 
 type Index = (typeof INDEXES)[number]
 
-/** An index-only scan still has to visit the table for rows that were inserted since the last VACUUM. */
+/** Makes autovacuum run more often, because an index-only scan still has to visit the table for rows inserted since the last VACUUM. */
 const VACUUM_OFTEN = 'ALTER TABLE public.prices SET (autovacuum_vacuum_insert_scale_factor = 0.01)'
 
 /** Creates all indexes immediately, inside the current transaction. Use it only while the table is empty. */
@@ -48,7 +48,9 @@ BEGIN ISOLATION LEVEL READ COMMITTED;
 SET LOCAL idle_in_transaction_session_timeout = 0`
 
 /**
- * Tries to take the build lock. Blocking on it would deadlock, because CREATE INDEX CONCURRENTLY waits for all running statements.
+ * Tries to acquire the build lock, whose id is an arbitrary number. Waiting for the lock would deadlock, because CREATE INDEX
+ * CONCURRENTLY waits for all running statements.
+ *
  * This also checks for a build in progress, because the server keeps building after the process that held the lock is killed.
  */
 const TRY_BUILD_LOCK = `
@@ -94,7 +96,7 @@ async function findMissingIndexes(client: Client): Promise<readonly Index[]> {
   return INDEXES.filter(({ name }) => rows.some((row) => row.name === name))
 }
 
-/** Uses a second connection, because CREATE INDEX CONCURRENTLY can't run inside the transaction that holds the lock. */
+/** Builds one index. It uses a second connection, because CREATE INDEX CONCURRENTLY can't run in the transaction that holds the lock. */
 async function buildIndex(logger: Logger, { name, on }: Index, { url, signal }: BuildOptions): Promise<void> {
   logger.info(`building the index ${name}: some queries are slow until it is complete`)
   await using client = await connectDatabase({ logger }, url, { pipeline: true, signal })

@@ -1,8 +1,8 @@
 /**
  * Finds the oldest transaction that holds a lock on one of our tables and isn't itself waiting. $1 is a lock mode to ignore.
  *
- * The start time is only visible to administrators and to the transaction's own role. Sessions without a role are skipped: that is
- * autovacuum, which releases its locks when somebody waits for them.
+ * The start time is only visible to administrators and to the transaction's own role. Sessions without a role are skipped, because
+ * they belong to autovacuum, which releases its locks when somebody waits for them.
  */
 const FIND_LOCK_HOLDER = `
 SELECT format('connection %s (%srole %s%s)', pid, nullif(application_name, '') || ', ', usename,
@@ -21,7 +21,7 @@ LIMIT 1`
  * Describes the connection that is most likely blocking a query, for example `connection 123 (psql, role alice)`. Returns
  * undefined if there is none, or if the lookup fails too.
  *
- * @param ignoredLockMode - pass `AccessShareLock` unless the blocked query alters a table, since readers block nothing else
+ * @param ignoredLockMode - pass `AccessShareLock` to ignore read locks. They only block statements that alter a table.
  */
 export async function findLockHolder(
   query: (text: string, values: string[]) => Promise<readonly { readonly holder: string }[]>,

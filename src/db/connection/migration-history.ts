@@ -49,6 +49,7 @@ export interface MigrationHistory {
   readonly known: readonly string[]
   /** The known migrations that are in neither table. */
   readonly pending: readonly string[]
+  /** Whether the table `gossip_price_migrations` exists. */
   readonly hasHistoryTable: boolean
   /** The entries of the legacy table, or undefined if it doesn't exist. */
   readonly legacyEntries: readonly string[] | undefined
@@ -112,6 +113,7 @@ async function updateLegacyTable(logger: Logger, client: Client, history: Migrat
     return
   }
 
+  // The table also contains another program's entries, so we stop using it.
   await client.query(DELETE_FROM_LEGACY_TABLE, [known])
   logger.warn(
     'removed the gossip-price entries from pgmigrations, because another program uses that table too. Upgrade all nodes ' +

@@ -42,15 +42,15 @@ SET LOCAL search_path = public;
 SET LOCAL statement_timeout = 0;
 SET LOCAL lock_timeout = 1000`
 
-/** How long to keep trying while other sessions use the tables. Including the lock timeout, this is about a minute. */
+/** Limits the retries while other sessions use the tables. With the lock timeout, all attempts together take about a minute. */
 const MAX_BUSY_ATTEMPTS = 20
 const BUSY_RETRY_MS = 2_000
 
 /**
- * Tries to take the migration lock. Its id is the one from node-pg-migrate, which release 0.1 uses.
+ * Tries to acquire the migration lock. It has the same id as the lock of node-pg-migrate, the library that release 0.1 uses.
  *
  * The lock is transaction-level, because a session-level lock would stay on a connection that a pooler hands to another client.
- * Blocking on it could deadlock, because CREATE INDEX CONCURRENTLY waits for all running statements.
+ * Waiting for the lock could deadlock, because CREATE INDEX CONCURRENTLY waits for all running statements.
  */
 const TRY_MIGRATION_LOCK = `SELECT pg_try_advisory_xact_lock(7241865325823964) AS acquired`
 
@@ -58,7 +58,7 @@ const TRY_MIGRATION_LOCK = `SELECT pg_try_advisory_xact_lock(7241865325823964) A
 const MAX_LOCK_ATTEMPTS = 300
 const LOCK_RETRY_MS = 200
 
-/** The timeout for the queries that check whether a migration is needed. The migrations themselves have none. */
+/** The timeout for the queries that check whether a migration is needed. The migrations themselves have no timeout. */
 const CHECK_TIMEOUT_MS = 30_000
 
 /**
@@ -101,7 +101,7 @@ async function shouldMigrate(logger: Logger, url: string): Promise<boolean> {
   return canMigrate
 }
 
-/** Throws if our tables were dropped or belong to another program. Neither is repaired, because only a person can decide how. */
+/** Throws if our tables were dropped or belong to another program. We don't repair either problem, because the operator must decide how. */
 async function checkTables(
   client: Client,
   url: string,

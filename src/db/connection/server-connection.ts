@@ -125,8 +125,8 @@ async function openConnection(client: Client, context: ConnectContext): Promise<
 }
 
 /**
- * Like `setTimeout`, but time during which the event loop was blocked hardly counts. A plain timer would fire right after such a
- * stall, even though the response may have arrived in the meantime. This one counts ten shorter ticks instead.
+ * Like `setTimeout`, but mostly ignores time during which the event loop was blocked. A plain timer would fire right after such a
+ * stall, even though the response may have arrived in the meantime. This timer waits for ten shorter ticks, and a stall uses up only one.
  *
  * @returns a function that cancels the timeout
  */
@@ -141,7 +141,7 @@ function setStallTolerantTimeout(callback: () => unknown, timeoutMs: number): ()
   return () => clearInterval(timer)
 }
 
-/** Uses the default if `connect_timeout` is unset, too large, or 0 (which libpq takes to mean no limit). */
+/** Converts `connect_timeout` to milliseconds. Returns the default if it is unset, too large, or 0 (which means no limit in libpq). */
 function getConnectTimeoutMs({ connect_timeout: seconds }: ConnectionSettings): number {
   const timeoutMs = 1_000 * Number(seconds)
   const isUsable = timeoutMs > 0 && timeoutMs <= MAX_CONNECT_TIMEOUT_MS
@@ -187,15 +187,16 @@ function createTlsOptionsForServer({ logger, target }: ConnectContext, { host, a
 }
 
 /**
- * Closes the connection if the server tries to authenticate us without channel binding, which is its proof that the TLS
- * connection ends at the server itself. `pg` only offers channel binding, and has no option to require it.
+ * Closes the connection if the server tries to authenticate us without channel binding. Channel binding proves that the TLS connection
+ * ends at the server itself, and not at a man in the middle. `pg` supports it, but has no option to require it.
  */
 function enforceChannelBinding({ connection }: Client): void {
-  let isOffered = false
+  let isChannelBindingOffered = false
   connection.on('message', ({ name, mechanisms }: { name: string; mechanisms?: readonly string[] }) => {
     if (!name.startsWith('authentication')) return
-    if (mechanisms !== undefined) isOffered = mechanisms.some((mechanism) => mechanism.endsWith('-PLUS'))
-    if (isOffered) return
+    // The SASL mechanisms with channel binding have names that end in -PLUS.
+    if (mechanisms !== undefined) isChannelBindingOffered = mechanisms.some((mechanism) => mechanism.endsWith('-PLUS'))
+    if (isChannelBindingOffered) return
     connection.stream.destroy(new ConnectError('no-channel-binding', 'the server does not support channel binding'))
   })
 }

@@ -14,15 +14,17 @@ import { parseStatement } from '../../protocol/price-rules.ts'
 import { isStatementId } from '../../protocol/statement.ts'
 import { type PriceTypedData, messageToStatementFields, toPriceTypedData } from '../../protocol/typed-data.ts'
 
+// An equivocation is one key signing two conflicting statements. A node saves each equivocation that it sees as an evidence file.
+
 const FORMAT_KIND = 'equivocation'
 const FORMAT_VERSION = 1
 /** The length of `0x` followed by 65 bytes in hexadecimal. */
 const SIGNATURE_HEX_LENGTH = 132
 
-/** Limits the evidence on a node's disk to about 5 MB. In an open network, anybody can create more. */
+/** Limits the evidence on a node's disk to about 5 MB. In a network without a list of signers, anybody can create unlimited evidence. */
 export const MAX_EVIDENCE_FILES = 1_000
 
-/** The fields that an equivocation is rebuilt from. {@link parseEvidence} checks the rest by formatting it again. */
+/** The fields that are needed to rebuild an equivocation. {@link parseEvidence} checks the other fields by formatting the result again. */
 const EvidenceSchema = v.object({
   network: v.string(),
   signer: v.string(),
@@ -72,7 +74,7 @@ export function formatEvidence({ signer, slot, statements }: Equivocation): stri
 }
 
 /**
- * Parses an evidence file. This doesn't check whether its claim is true: use `validateEquivocation` for that.
+ * Parses an evidence file. This doesn't check that the file really proves an equivocation: use `validateEquivocation` for that.
  *
  * @throws {InvalidDataError} if the file is corrupt, has another format version, or isn't evidence at all
  */

@@ -17,7 +17,10 @@ import type { SqliteDatabase } from './sqlite.ts'
 
 const FILE_NAME = 'node.sqlite'
 
-/** Records when a signer's history starts. An existing entry is only updated if its key isn't new and hasn't signed anything. */
+/**
+ * Records the time from which a signer's history is complete, in the table `memory` (the signer "remembers" everything since then).
+ * An existing entry is replaced, unless the key was generated here (its time is 0) or has already signed something here.
+ */
 const START_SIGNING_HISTORY = `
 INSERT INTO memory (signer, complete_from_ms) VALUES (?, ?)
 ON CONFLICT (signer) DO UPDATE SET complete_from_ms = excluded.complete_from_ms
@@ -66,7 +69,7 @@ export class NodeDisk {
    * Opens the record of what a signer has signed.
    *
    * The history of a key that was just generated (`isNew`) is complete. An existing key may have signed on another machine, so its
-   * history is only complete from now on. That also holds after each restart, until the key first signs something here.
+   * history is only complete from now on. Each restart moves that time forward again, until the key first signs something here.
    */
   openSigningHistory(signer: Address, { isNew }: { readonly isNew: boolean }): SigningHistory {
     const completeFromMs = isNew ? 0 : Math.ceil(this.#clock.now().wallMs) + MAX_CLOCK_SKEW_MS
@@ -79,7 +82,7 @@ export class NodeDisk {
     return createCompleteDayStore(this.#database, network)
   }
 
-  /** Opens the record of which day records a signer has signed. */
+  /** Opens the history of the daily records that a signer has signed. */
   openSignedDays(key: { readonly signer: Address; readonly network: string }): DaySigningHistory {
     return createSignedDayStore(this.#database, key)
   }
@@ -118,7 +121,7 @@ function createPeerStore(database: SqliteDatabase): SavedPeers {
  */
 function resetHistoryIfCopied(database: SqliteDatabase, file: string): boolean {
   const inode = String(statSync(file, { bigint: true }).ino)
-  // This table is created without a new schema version, so that earlier releases can still open the file.
+  // The table `place` stores the file's inode. It is created without a new schema version, so earlier releases can still open the file.
   database.exec('CREATE TABLE IF NOT EXISTS place (inode TEXT NOT NULL) STRICT')
   const savedInode = database.getValue('SELECT inode FROM place')
   if (savedInode === inode) return false

@@ -7,6 +7,9 @@ import { type Hex, fromHex, toHex } from '../../protocol/hex.ts'
 import type { Price } from '../../protocol/price.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 
+// This file stores two things in the node's SQLite file: rows on their way to Postgres, and the statements that the node has signed.
+// The tables are described at `SCHEMA_UPGRADES` in sqlite-file.ts.
+
 const COLUMNS = 'network, pair, proposer, round, id, price, observed_at, source, signatures'
 
 /** An attestation (a statement with its signatures) as it is stored in the tables `signed`, `outbox` and `written`. */
@@ -68,7 +71,7 @@ INSERT INTO outbox (${COLUMNS}, last_signed_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, 
 ON CONFLICT (id) DO UPDATE SET signatures = excluded.signatures, last_signed_at = excluded.last_signed_at`
 const INSERT_WRITTEN = `
 INSERT INTO written (${COLUMNS}, last_signed_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`
-/** Deletes a row from `written`. Its primary key is looked up in `outbox`, because the id alone has no index. */
+/** Deletes a row from `written`. That table has no index on the id alone, so the full primary key is looked up in `outbox`. */
 const DELETE_WRITTEN = `
 DELETE FROM written WHERE (observed_at, network, id) = (SELECT observed_at, network, id FROM outbox WHERE id = ?)`
 const DELETE_EXPIRED = 'DELETE FROM written WHERE observed_at < (SELECT max(observed_at) FROM written) - ?'
@@ -83,12 +86,13 @@ SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_
  * Selects the rows in `outbox` that should still be written. The others are parked: they can never be written, and the column
  * `parked` says why.
  *
- * Releases up to 0.5 also parked rows that a user's trigger or constraint had rejected. Only their reasons end with the SQLSTATE,
- * so those rows are tried again. If such a row really is invalid, it is parked again with a reason in the current format.
+ * Releases up to 0.5 also parked rows that a user's trigger or constraint had rejected, although the operator can fix that. We therefore
+ * retry every row whose reason is in the old format, which ends with the SQLSTATE. If such a row really is invalid, it is parked again
+ * with a reason in the current format, which starts with the SQLSTATE.
  */
 const IS_WAITING = `(parked IS NULL OR parked GLOB '* (SQLSTATE 2[23]???)')`
 
-/** While the file is at least this large, every write also deletes the oldest hour of written rows. */
+/** While the file is at least this large, every write also deletes the oldest hour of rows from the table `written`. */
 const MAX_FILE_BYTES = 1_000_000_000
 const EVICTED_SPAN_MS = 3_600_000
 
@@ -132,16 +136,16 @@ export function createPendingRowStore(database: SqliteDatabase): PendingRowStore
       return Number(database.getValue(`SELECT count(*) FROM outbox WHERE NOT ${IS_WAITING}`))
     },
 
-    write({ keep, release, park }) {
+    write({ keep: waitingRows, release: writtenRows, park: parkReasons }) {
       database.transaction(() => {
-        for (const { attestation, lastSignedAtMs } of keep) {
+        for (const { attestation, lastSignedAtMs } of waitingRows) {
           database.run(INSERT_WAITING, ...toColumnValues(attestation), Math.floor(lastSignedAtMs))
         }
-        for (const { attestation, lastSignedAtMs } of release) {
+        for (const { attestation, lastSignedAtMs } of writtenRows) {
           database.run(INSERT_WRITTEN, ...toColumnValues(attestation), Math.floor(lastSignedAtMs))
           database.run('DELETE FROM outbox WHERE id = ?', attestation.id)
         }
-        for (const [id, reason] of park) {
+        for (const [id, reason] of parkReasons) {
           database.run('UPDATE outbox SET parked = ? WHERE id = ?', reason, id)
           database.run(DELETE_WRITTEN, id)
         }
@@ -154,13 +158,16 @@ export function createPendingRowStore(database: SqliteDatabase): PendingRowStore
   }
 }
 
+/** Despite its name, `memory` is an ordinary table. It stores the time from which each signer's history is complete. */
+const SELECT_HISTORY_START = 'SELECT complete_from_ms FROM memory WHERE signer = ?'
+
 /**
- * Stores the statements that a signer has signed, so that it never signs two for the same slot, even after a restart. The signer
- * must already have an entry in the table `memory`, which `NodeDisk.openSigningHistory` creates.
+ * Stores the statements that a signer has signed, so that it never signs two for the same slot (network, pair, round and proposer),
+ * even after a restart. The start of the signer's history must already be recorded, which `NodeDisk.openSigningHistory` does.
  */
 export function createSigningHistory(database: SqliteDatabase, signer: Address): SigningHistory {
   return {
-    completeFromMs: database.getValue('SELECT complete_from_ms FROM memory WHERE signer = ?', signer) as number,
+    completeFromMs: database.getValue(SELECT_HISTORY_START, signer) as number,
 
     findSignedInSlot({ network, pair, proposer, round }) {
       const select =
@@ -193,6 +200,7 @@ export function createSigningHistory(database: SqliteDatabase, signer: Address):
     },
 
     forgetBefore(network, round) {
+      // A low-water mark is the newest round that was deleted from the history. The signer can no longer tell what it signed up to then.
       const raiseLowWaterMarks = `
       INSERT INTO low_water (signer, network, pair, proposer, round)
       SELECT signer, network, pair, proposer, max(round) FROM signed WHERE signer = ? AND network = ? AND round < ?

@@ -17,9 +17,11 @@ const APPLICATION_ID = 0x47506e64
  * The SQL that upgrades each schema version to the next, starting from an empty file. Never change an entry that has been released.
  *
  * - `memory`: for each signer, the time from which its signing history is complete
- * - `signed`: the signing history, with one statement per slot
+ * - `signed`: the signing history, with one statement per slot (network, pair, round and proposer)
  * - `low_water`: the newest round that has been deleted from the signing history
  * - `outbox`: rows that have a quorum but aren't in Postgres yet
+ * - `peers`: the addresses of known peers
+ * - `quorums`: the quorums that the node has been configured with over time
  */
 const SCHEMA_UPGRADES: readonly string[] = [
   `
@@ -139,7 +141,7 @@ function openDatabase(file: string): SqliteDatabase {
 
     database = new SqliteDatabase(file)
     database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL;')
-    // SQLite only takes the lock in the first transaction, so this is where we find out whether another process holds it.
+    // SQLite only acquires the lock in the first transaction, so this is where we find out whether another process holds it.
     database.exec('BEGIN EXCLUSIVE')
     upgradeSchema(database, file)
     database.exec('COMMIT')

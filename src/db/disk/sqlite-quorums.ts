@@ -1,6 +1,6 @@
 import type { SqliteDatabase } from './sqlite.ts'
 
-/** The quorum that applies from a certain time on. */
+/** A quorum (the number of signatures that a price needs), and the time from which it applies. */
 export interface QuorumChange {
   /** A Unix timestamp. */
   readonly fromMs: number
@@ -16,7 +16,7 @@ const TRANSITION_ROUNDS = 2
 /**
  * Adds the currently configured quorum to the history. The first quorum also applies to all earlier rows.
  *
- * Around a change, the lower quorum is enough: an increase takes effect two rounds after now, and a decrease two rounds before now.
+ * Around a change, the lower quorum is enough: an increase takes effect two rounds after now, and a decrease is backdated by two rounds.
  *
  * @param history - in ascending order of `fromMs`
  */
@@ -31,7 +31,7 @@ export function addQuorumChange(
   const transitionMs = TRANSITION_ROUNDS * intervalMs
   const isIncrease = minimumSigners > last.minimumSigners
   const fromMs = isIncrease ? nowMs + transitionMs : nowMs - transitionMs
-  // Changes that would only take effect after this one are superseded.
+  // The new change replaces any recorded changes that would take effect at the same time or later.
   const earlierChanges = history.filter((change) => change.fromMs < fromMs)
   if (earlierChanges.at(-1)?.minimumSigners === minimumSigners) return earlierChanges
   return [...earlierChanges, { fromMs, minimumSigners }]

@@ -4,6 +4,8 @@ import type { Address } from '../../protocol/address.ts'
 import type { DayNumber, UnsignedDay } from '../../protocol/days/day-record.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 
+// After each day, the signers sign a record that contains a hash of all of that day's prices. This file stores those records locally.
+
 /** This table is created without a new schema version, so that release 0.2 can still open the file. */
 const CREATE_SIGNED_DAYS = `
 CREATE TABLE IF NOT EXISTS signed_days (
@@ -42,7 +44,7 @@ CREATE TABLE IF NOT EXISTS complete_days (
   PRIMARY KEY (network, day)
 ) STRICT, WITHOUT ROWID`
 
-/** How many of the newest days are kept. With 16 signers and three pairs, each day takes about a megabyte. */
+/** How many of the newest days are kept. With 16 signers and three pairs, each day needs about a megabyte. */
 const MAX_COMPLETE_DAYS = 14
 
 /** Stores a network's newest complete days (records with enough signatures), in case Postgres loses them. */

@@ -150,8 +150,8 @@ export class SqliteDatabase extends DatabaseSync {
 }
 
 /**
- * Takes an exclusive lock on a file, which is created if necessary and stays empty. SQLite is only used here to get at the operating
- * system's file locks. Those are released however the process ends, so there are never stale locks to clean up.
+ * Acquires an exclusive lock on a file, which is created if necessary and stays empty. SQLite is only used here to access the operating
+ * system's file locks. Those locks are released even if the process is killed, so there are never stale locks to clean up.
  *
  * @param options - `waitMs` is how long to block while another process holds the lock
  * @returns a function that releases the lock, or undefined if another process holds it

@@ -49,7 +49,7 @@ export function getPlatformPackage(): string {
  * Locates the Postgres binaries in their npm package, and makes sure that they can run.
  *
  * @param fallbackDirectory - where to copy the binaries if the package needs a repair but is read-only
- * @param module - the package's name, or the path of its main file
+ * @param module - the package's name, or the path of its main file. The default is the package for this platform.
  * @throws {EmbeddedPostgresError} with the code `no-binaries`
  */
 export async function findBinaries(fallbackDirectory: string, module = getPlatformPackage()): Promise<Binaries> {

@@ -68,7 +68,8 @@ export async function readPassword(paths: ServerPaths): Promise<string> {
 export async function ensureDataDirectory(paths: ServerPaths, binaries: Binaries, user: ServerUser): Promise<void> {
   if (existsSync(paths.data)) return
 
-  // `initdb` works in a staging directory, so that the data directory is never half finished. A killed process leaves it behind.
+  // `initdb` works in a staging directory, so that the data directory is never half finished. We first remove any staging directory
+  // that a killed process has left behind.
   const stagingDirectory = `${paths.data}.making`
   for (const name of await readdir(paths.directory)) {
     if (name.startsWith('data.making')) await rm(join(paths.directory, name), { recursive: true })
@@ -107,7 +108,7 @@ export async function ensureDataDirectory(paths: ServerPaths, binaries: Binaries
 }
 
 /**
- * Throws if the data directory exists but belongs to another user, unless we are root.
+ * Throws if the data directory exists but belongs to another user. Root is exempt from this check.
  *
  * @throws {EmbeddedPostgresError} with the code `cannot-run`
  */

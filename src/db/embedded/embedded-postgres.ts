@@ -29,7 +29,7 @@ import { exportRowsForUpgrade, importRowsAfterUpgrade } from './major-upgrade.ts
 import { type Postmaster, findPostmaster, removeStalePidFile } from './postmaster.ts'
 import { type ServerUser, findServerUser } from './server-user.ts'
 
-/** This is generous because a server may have to replay its log, or first finish shutting down because its last user just left. */
+/** This is generous, because a server may have to replay its write-ahead log, or a previous server may still be shutting down. */
 const START_TIMEOUT_MS = 90_000
 const READY_TIMEOUT_MS = 60_000
 const CONNECT_TIMEOUT_MS = 5_000
@@ -39,8 +39,8 @@ const FORCED_STOP_TIMEOUT_MS = 5_000
 const MIN_RESTART_DELAY_MS = 1_000
 const MAX_RESTART_DELAY_MS = 30_000
 /**
- * A server without a lease watcher is either shutting down or was started manually. If `postmaster.pid` shows no sign of a shutdown
- * after this long, it was started manually.
+ * A watcher process stops the server once nobody uses it (see {@link Lease}). A server without a watcher is either shutting down or was
+ * started manually. If `postmaster.pid` shows no sign of a shutdown after this long, the server was started manually.
  */
 const UNWATCHED_TIMEOUT_MS = 2_000
 /** How many characters from the end of the server's log are included in an error. */
@@ -92,7 +92,7 @@ interface RunningServer {
  * Starts the embedded Postgres, or joins the one that is already running in the same directory.
  *
  * Every process that uses the server holds a {@link Lease}. The server stops by itself when the last of those processes is gone,
- * even if that process was killed. If the server stops earlier, the process that started it restarts it on the same port.
+ * even if that process was killed. If the server exits while it is in use, the process that started it restarts it on the same port.
  *
  * @throws {EmbeddedPostgresError}
  */
@@ -193,7 +193,7 @@ async function supervise(context: Context, server: RunningServer, signal: AbortS
 }
 
 /**
- * Starts a server under the start lock, and waits until it accepts connections.
+ * Starts a server, and waits until it accepts connections. A lock file ensures that only one process does this at a time.
  *
  * @returns undefined if the caller should try again, because another process is starting a server or has taken the port
  * @throws {EmbeddedPostgresError}
@@ -220,7 +220,7 @@ async function tryLaunch(context: Context): Promise<RunningServer | undefined> {
     lease.release()
     // The negative process id kills the whole process group.
     if (outcome === 'timed-out' && shell.pid !== undefined) process.kill(-shell.pid, 'SIGKILL')
-    // Since we checked, somebody else may have started a server or taken the port.
+    // Another process may have started a server or taken the port since we checked above.
     const hasLostRace = (await findPostmaster(paths.data)) !== undefined || (await findFreePort(port)) === undefined
     if (hasLostRace) return undefined
     throw await createStartFailedError(paths, logOffset)

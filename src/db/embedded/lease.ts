@@ -11,7 +11,7 @@ const { O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY } = constants
  * A process's claim on the embedded Postgres. The server keeps running as long as any process holds a lease.
  *
  * A lease is an open write end of a named pipe that nobody ever writes to. This lets the operating system do the reference counting,
- * because it closes a process's files however the process ends. A watcher process reads from the pipe, gets end-of-file when the last
+ * because it closes a process's files even after a crash. A watcher process reads from the pipe, gets end-of-file when the last
  * lease is gone, and then stops the server.
  */
 export class Lease {
@@ -23,7 +23,7 @@ export class Lease {
     this.#writeEnd = writeEnd
   }
 
-  /** Takes a lease on a running server. Returns undefined if no watcher is reading the pipe. */
+  /** Acquires a lease on a running server. Returns undefined if no watcher is reading the pipe. */
   static join(pipePath: string): Lease | undefined {
     const writeEnd = openWriteEnd(pipePath)
     return writeEnd === undefined ? undefined : new Lease(pipePath, writeEnd)
@@ -95,7 +95,7 @@ const SERVER_SETTINGS = {
   // Unix sockets are off because their paths are limited to 107 bytes, and the data directory's path may be longer.
   unix_socket_directories: '',
   password_encryption: 'scram-sha-256',
-  // This is enough for a cluster of 64 nodes with two connections each, with some to spare for people.
+  // This is enough for a cluster of 64 nodes with two connections each, plus some for interactive clients such as psql.
   max_connections: '160',
   shared_buffers: '32MB',
   // By default this memory is in /dev/shm, where systemd's RemoveIPC deletes a user's files when the user logs out.
@@ -111,8 +111,8 @@ const SERVER_SETTINGS = {
 } as const
 
 /**
- * Starts the server in its own session. Ctrl-C in a terminal therefore only reaches the processes that use the server, and it stays
- * available until they have shut down.
+ * Starts the server in its own process session. Ctrl-C in a terminal therefore only reaches the processes that use the server, and the
+ * server stays available until they have shut down.
  *
  * @returns the first lease, and the shell, which exits after the server does. If spawning failed, the shell has no process id.
  */

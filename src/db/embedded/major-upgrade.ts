@@ -14,12 +14,13 @@ const TABLES = ['networks', 'network_versions', 'prices', 'equivocations', 'sign
 
 /**
  * The first half of an upgrade between major versions of Postgres, which can't read each other's data directories. It does nothing
- * if the versions match.
+ * if the data is already from the current version.
  *
- * This exports all rows to files with the old version's binary, and then moves the old data directory aside. The caller creates a new
- * one and calls {@link importRowsAfterUpgrade}. An interrupted export simply starts over. The caller must hold the start lock.
+ * This exports all rows to files with the old version's binary, and then moves the old data directory aside. The caller then creates a
+ * new data directory and calls {@link importRowsAfterUpgrade}. An interrupted export simply starts over. The caller must hold the start
+ * lock (`paths.lock`).
  *
- * @throws {EmbeddedPostgresError} with the command that installs the old version, if it is missing
+ * @throws {EmbeddedPostgresError} if the old version's binaries are missing. The message includes the command that installs them.
  */
 export async function exportRowsForUpgrade(logger: Logger, paths: ServerPaths, { postgres }: Binaries): Promise<void> {
   const { directory, data } = paths
@@ -31,7 +32,8 @@ export async function exportRowsForUpgrade(logger: Logger, paths: ServerPaths, {
   const packageName = getPlatformPackage()
   const oldModule = join(installDirectory, 'node_modules', packageName, 'dist', 'index.js')
   if (!existsSync(oldModule)) {
-    // The package only has pre-release versions. A range matches those only if they share its lower bound's version number.
+    // The package only publishes pre-release versions. npm only matches those if the range starts at a pre-release of the same
+    // version number, hence the `.0.0-0`.
     const command = `npm install --prefix ${quoteForShell(installDirectory)} '${packageName}@~${oldVersion}.0.0-0'`
     throw new EmbeddedPostgresError(
       'other-version',

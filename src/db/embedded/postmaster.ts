@@ -65,7 +65,7 @@ export function isProcessRunning(pid: number): boolean {
   }
 }
 
-/** Whether the process is the Postgres server for this directory. When in doubt we assume so, since two servers would corrupt it. */
+/** Whether the process is the Postgres server for this directory. If in doubt, returns true: two servers would corrupt the data. */
 async function isServerForData(dataDirectory: string, pid: number): Promise<boolean> {
   const commandLine = await readCommandLine(pid)
   if (commandLine === undefined) return true

@@ -12,7 +12,7 @@ interface Owner {
   readonly gid: number
 }
 
-/** The system user that runs the embedded Postgres. This differs from our own user if we are root, because Postgres refuses root. */
+/** The system user that runs the embedded Postgres. If we are root, it is a different user, because Postgres refuses to run as root. */
 export interface ServerUser {
   /** The user's ids, or undefined if it is the user of this process. */
   readonly owner: Owner | undefined
@@ -40,7 +40,7 @@ export async function findServerUser(
   const owner = (await findNonRootOwner(data)) ?? (await findNonRootOwner(directory)) ?? (await getNobodyUser())
   const plainUser: ServerUser = { owner, wrapCommand: (file, args) => [file, [...args], { ...owner, env }] }
 
-  // Use the first variant that can enter the directory and run Postgres.
+  // Prefer the user without the extra capability, if it can enter the directory and run Postgres.
   const probeArgs = ['-c', 'cd "$1" && "$2" --version', 'sh', directory, postgres]
   let lastError: unknown
   for (const user of [plainUser, createUserWithFileAccess(owner, env)]) {
@@ -81,11 +81,11 @@ function createUserWithFileAccess(owner: Owner, env: NodeJS.ProcessEnv): ServerU
  */
 export function toStartError(summary: string, cause: unknown): EmbeddedPostgresError {
   const output = getFailureOutput(cause)
-  const namelessUid = /effective user ID (?<uid>\d+)/.exec(output)?.groups?.['uid']
-  if (namelessUid === undefined) return new EmbeddedPostgresError('start-failed', `${summary}: ${output}`, { cause })
+  const uidWithoutName = /effective user ID (?<uid>\d+)/.exec(output)?.groups?.['uid']
+  if (uidWithoutName === undefined) return new EmbeddedPostgresError('start-failed', `${summary}: ${output}`, { cause })
 
   const message =
-    `${summary}: user id ${namelessUid} has no name on this system. Run gossip-price as a user that is listed in ` +
+    `${summary}: user id ${uidWithoutName} has no name on this system. Run gossip-price as a user that is listed in ` +
     `/etc/passwd, or ${USE_EXTERNAL_POSTGRES}.`
   return new EmbeddedPostgresError('cannot-run', message, { cause })
 }

@@ -8,10 +8,10 @@ import { type Attestation, type StatementId, listSignatures } from '../../protoc
 import { findTimestamps, toTimestampsField } from '../../protocol/timestamps/day-timestamps.ts'
 import type { PriceReader } from './price-reader.ts'
 
-/** The number of signatures that readers of a proof require by default. */
+/** The number of signatures that a verifier requires by default. */
 const DEFAULT_QUORUM = 3
 
-/** The days to prove, from `first` to `last` inclusive, and what the database has about them. */
+/** The days to prove, from `first` to `last` inclusive, and what the database contains about them. */
 export interface ClosesRange extends Range {
   /** The signed records of these days. Later records may be included, because they can prove that a day was never signed. */
   readonly records: readonly DayProof[]
@@ -19,7 +19,7 @@ export interface ClosesRange extends Range {
   readonly closeIds?: ReadonlyMap<number, StatementId | null>
 }
 
-/** What the database can show about one day. */
+/** The evidence for one day. A signed day has a record, which contains a hash of the day's prices and is signed by the signers. */
 interface DayEvidence {
   readonly day: DayNumber
   /** Undefined if the day is not signed. */
@@ -46,7 +46,7 @@ export async function createDailyClosesProof(
   for (let day = range.first; day <= range.last; day++) days.push(findDayEvidence(day as DayNumber, range))
   const pricesById = await readCloses(reader, days)
 
-  // Several records can be proven by the same signed record. The proof lists each signed record once, and refers to it by index.
+  // The signatures of one record can prove several days. The proof lists each signed record only once, and days refer to it by index.
   const usedRecords = days.flatMap(({ record, absenceProof }) => (record === undefined ? absenceProof : [record]))
   const signedRecords = [...new Set(usedRecords.map(({ signed }) => signed))]
   const toListedProof = ({ record, historyPath, signed }: DayProof): ListedDayProof => {
@@ -57,9 +57,9 @@ export async function createDailyClosesProof(
     const closes = closeIds.flatMap((id) => pricesById.get(id) ?? [])
     if (record !== undefined) return proveSignedDay(toListedProof(record), closes, pair)
 
-    const absence = absenceProof.length === 0 ? undefined : absenceProof.map(toListedProof)
+    const listedAbsenceProof = absenceProof.length === 0 ? undefined : absenceProof.map(toListedProof)
     const close = closes.find(({ statement }) => statement.pair === pair)
-    return proveUnsignedDay({ day, absence, close }, latestPrice)
+    return proveUnsignedDay({ day, absenceProof: listedAbsenceProof, close }, latestPrice)
   })
 
   const recordDays = usedRecords.map(({ record }) => record.day)
@@ -71,10 +71,11 @@ function findDayEvidence(day: DayNumber, { records, closeIds }: ClosesRange): Da
   const record = records.find((proof) => proof.record.day === day)
   if (record !== undefined) return { day, record, absenceProof: [], closeIds: record.record.closes }
 
-  const { exists, around } = findSurroundingRecords(day, records)
-  const isAbsenceProven = exists === false && around.length === 2
+  const { exists: recordExists, around: surroundingRecords } = findSurroundingRecords(day, records)
+  const isAbsenceProven = recordExists === false && surroundingRecords.length === 2
+  const absenceProof = isAbsenceProven ? surroundingRecords : []
   const closeId = closeIds?.get(day)
-  return { day, record: undefined, absenceProof: isAbsenceProven ? around : [], closeIds: closeId ? [closeId] : [] }
+  return { day, record: undefined, absenceProof, closeIds: closeId ? [closeId] : [] }
 }
 
 async function readCloses(
@@ -103,22 +104,27 @@ function proveSignedDay(proof: ListedDayProof, closes: readonly Attestation[], p
 
 interface UnsignedDay {
   readonly day: DayNumber
-  readonly absence: readonly ListedDayProof[] | undefined
+  /** Two other records which prove that the day will never be signed, or undefined if that can't be proven. */
+  readonly absenceProof: readonly ListedDayProof[] | undefined
   readonly close: Attestation | undefined
 }
 
-/** Without a record, a close can only be proven by its own signatures. */
-function proveUnsignedDay({ day, absence, close }: UnsignedDay, latestPrice: Attestation): CloseProof {
-  if (close === undefined) return { day, close: null, unsigned: absence }
+/**
+ * Builds the proof for a day without a record. Its close can only be proven by the signatures on the price itself.
+ *
+ * In the file format, the field `unsigned` holds the absence proof. It is omitted if there is no such proof.
+ */
+function proveUnsignedDay({ day, absenceProof, close }: UnsignedDay, latestPrice: Attestation): CloseProof {
+  if (close === undefined) return { day, close: null, unsigned: absenceProof }
 
-  // Only the current signers count, because nobody can tell whether a former signer signed before or after it left.
+  // Only signatures of current signers are used, because nobody can tell whether a former signer signed before or after it left.
   const currentSigners = latestPrice.signatures
   const signatures = listSignatures(close.signatures).filter(({ signer }) => currentSigners.has(signer))
   const hasQuorum = signatures.length >= Math.min(DEFAULT_QUORUM, close.signatures.size)
   if (!hasQuorum || !currentSigners.has(close.statement.proposer)) {
-    return { day, unsigned: absence, close: null, isUnproven: true }
+    return { day, unsigned: absenceProof, close: null, isUnproven: true }
   }
-  return { day, unsigned: absence, close: toPriceFields(close), signatures }
+  return { day, unsigned: absenceProof, close: toPriceFields(close), signatures }
 }
 
 function toPriceFields({ statement }: Attestation): PriceFields {

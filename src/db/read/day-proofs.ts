@@ -16,14 +16,17 @@ import { type Hex, toHex } from '../../protocol/hex.ts'
 import { computeMerklePath } from '../../protocol/days/merkle-tree.ts'
 import { type Attestation, listSignatures } from '../../protocol/statement.ts'
 
+// After each day, the signers sign a record with a Merkle root of that day's prices. This file builds the Merkle proofs that lead from a
+// price to its pair, from the pair to its day's record, and from that record to a set of signatures.
+
 /**
- * A signed day that is used to prove days. Its signatures prove its own record. That record also contains a Merkle root of earlier
+ * A signed day whose signatures are used in proofs. They prove the day's own record. That record also contains a Merkle root of earlier
  * records (its history), so the same signatures prove those days too.
  */
 export interface ProvingDay {
   readonly id: DayRecordId
   readonly signed: SignedRecord
-  /** The ids of the earlier records that it covers, in any order. */
+  /** The ids of the earlier records in its history, in any order. */
   readonly history: readonly DayRecordId[]
 }
 
@@ -34,7 +37,7 @@ export function createProvingDay({ id, record, signatures }: SignedDay, history:
 /**
  * Builds the proof that links a day's record to the signatures of `provingDay`.
  *
- * @throws {InvalidDataError} unless `provingDay` is that same day or has it in its history
+ * @throws {InvalidDataError} unless the record belongs to `provingDay` itself or is in its history
  */
 export function proveDay(record: DayRecord, provingDay: ProvingDay): DayProof {
   const { signed, history } = provingDay

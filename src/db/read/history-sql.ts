@@ -8,7 +8,8 @@ const IS_IN_TIME_RANGE = `
 
 /**
  * Selects the leaves of the history's hash tree, which nodes compare to find rows that they are missing. A leaf is a statement's id
- * plus whether its slot is disputed. No other columns are read, so that an index-only scan is enough.
+ * plus whether it is disputed, which means that a conflicting statement also reached a quorum. No other columns are read, so that an
+ * index-only scan is enough.
  *
  * - $1: the network
  * - $2, $3: the range of observation times in Unix milliseconds, excluding the end

@@ -37,7 +37,7 @@ interface MultiNetworkContext extends Omit<ReaderContext, 'network'> {
 type NetworkDailyPrices = DailyPrices & { readonly network: string }
 
 /**
- * Reads the prices of all networks in a database, for the commands that query Postgres directly. It has one {@link PriceReader} per
+ * Reads the prices of all networks in a database, for the commands that query Postgres directly. It uses one {@link PriceReader} per
  * network and merges their results. Long lists are streamed page by page, so they can have any length.
  */
 export class MultiNetworkReader {
@@ -72,8 +72,8 @@ export class MultiNetworkReader {
       await pool.requireAllRows()
       const networkRows = await pool.query<{ network: string }>(LIST_NETWORKS)
       const networks = networkRows.map((row) => row.network)
-      const { allowed } = await pool.queryOne<{ allowed: boolean }>(CAN_READ_ALL_TABLES)
-      return new MultiNetworkReader({ logger, pool, network, canReadAllTables: allowed }, networks)
+      const permissions = await pool.queryOne<{ allowed: boolean }>(CAN_READ_ALL_TABLES)
+      return new MultiNetworkReader({ logger, pool, network, canReadAllTables: permissions.allowed }, networks)
     } catch (error) {
       await pool.close()
       throw error
@@ -168,7 +168,7 @@ async function* streamNetworkRounds(reader: PriceReader, filter: StreamFilter): 
     const { prices } = await reader.listPrices({ pair, toMs, limit: 1 })
     const [newest] = prices
     if (newest === undefined) return
-    // The empty string sorts before every pair, so the first page includes all pairs of that round.
+    // Pages start after this position. The empty string sorts before every pair, so the first page includes the whole round.
     after = { round: newest.attestation.statement.round, pair: '' }
   }
 

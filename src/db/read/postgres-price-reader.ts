@@ -31,7 +31,7 @@ import { type ReaderContext, SignedDayReader } from './signed-day-reader.ts'
 /** Readers have their own pool, so that they can't delay writes. */
 const POOL_OPTIONS = { size: 2, maxQueueLength: 96, connectTimeoutMs: 3_000, statementTimeoutMs: 4_000 }
 
-/** By default, a price applies for this many round lengths after it was observed. */
+/** By default, `getPriceAt` ignores a price that was observed more than this many round lengths before the requested time. */
 const DEFAULT_MAX_AGE_ROUNDS = 2
 
 // These are the result rows of the queries in price-reader-sql.ts. `pg` returns bigint and numeric values as strings.
@@ -40,7 +40,7 @@ interface PriceRecord extends RowColumns {
   readonly excluded: boolean
 }
 
-/** `median` and `proposals` are null if all of the round's rows are disputed. */
+/** `median` and `proposals` are null if all of the round's rows are disputed (they conflict with other statements). */
 interface RoundRecord {
   readonly pair: string
   readonly round: string
@@ -140,8 +140,8 @@ export class PostgresPriceReader extends SignedDayReader implements PriceReader 
     const nearbyRounds = await this.getRounds(positions)
     const previous = nearbyRounds.findLast(({ price }) => getObservedAt(price) <= timeMs)
     const next = nearbyRounds.find(({ price }) => getObservedAt(price) > timeMs)
-    const beforeMs = previous && getObservedAt(previous.price)
-    const afterMs = next && getObservedAt(next.price)
+    const beforeMs = previous === undefined ? undefined : getObservedAt(previous.price)
+    const afterMs = next === undefined ? undefined : getObservedAt(next.price)
 
     const isRecentEnough = beforeMs !== undefined && timeMs - beforeMs <= maxAgeMs
     const price = isRecentEnough && !isFuture ? previous : undefined
@@ -202,7 +202,7 @@ export class PostgresPriceReader extends SignedDayReader implements PriceReader 
   async #loadMedianRows(records: readonly RoundRecord[]): Promise<readonly CommittedRound[]> {
     const ids = records.map(findMedianId).filter((id) => id !== undefined)
     if (ids.length === 0) return []
-    // A median is chosen from undisputed rows, so there is no need to check for exclusions.
+    // The median is chosen among rows that aren't excluded, so the query doesn't need to check for exclusions.
     const medianRecords = await this.query<PriceRecord>(sql.buildPricesByIdsQuery(false), [ids])
     return toCommittedRounds(records, this.#parseRows(medianRecords))
   }
@@ -226,8 +226,8 @@ function describeInvalidRow({ id }: PriceRecord): string {
 }
 
 /**
- * Returns the id of the round's median statement, or undefined if it has no valid proposals. The view `price_rounds` has this id too,
- * but not in databases from earlier releases, and not every role may read that view.
+ * Returns the id of the round's median statement, or undefined if the round has no valid proposals. We don't read this id from the view
+ * `price_rounds`, because the view doesn't include it in databases from earlier releases, and not every role may read the view.
  */
 function findMedianId({ proposals }: RoundRecord): StatementId | undefined {
   const candidates = []

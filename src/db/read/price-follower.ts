@@ -18,13 +18,13 @@ export const POLL_INTERVAL_MS = { command: 1_000, node: 15_000 } as const
 
 /** The shortest pause between two polls, which lets rows that are written together share one poll. */
 const MIN_PAUSE_MS = 50
-/** Scheduled polls are at least this many times as far apart as a poll takes, so that a table without indexes isn't overloaded. */
+/** The pause between scheduled polls is at least this multiple of a poll's duration, so that slow polls don't overload the database. */
 const PAUSE_TO_POLL_RATIO = 10
 /** The rows of a round usually arrive within this time. We wait that long, so that the round's price is read only once. */
 const ROUND_DEBOUNCE_MS = 500
 const RETRY_DELAY_MS = 2_000
 const READ_BATCH_SIZE = 500
-/** Reported rows are remembered because nodes write rows again after the database has lost them, and those aren't new. */
+/** We remember reported rows so that we don't report them twice if the database loses them and the nodes write them again. */
 const MAX_REMEMBERED_ROWS = 16_384
 const MAX_REMEMBERED_ROUNDS = 1_000
 
@@ -40,7 +40,7 @@ interface PriceFollowerOptions extends Pick<Components, 'clock' | 'logger'> {
   readonly onRounds?: (rounds: readonly CommittedRound[]) => void | Promise<void>
   /** If one poll finds more new rows than this, for example after a restore, `onReset` is called instead of reporting them. */
   readonly maxRowsPerPoll?: number
-  /** Called when earlier reports are outdated in a way that later reports won't correct, so the consumer should reload. */
+  /** Called when the consumer should reload everything, because rows went unreported or a reported price was withdrawn. */
   readonly onReset: (reason: string) => void
   /** Called before each poll. If it returns false, the follower pauses until it is started again. */
   readonly isNeeded?: () => boolean
@@ -126,7 +126,7 @@ export class PriceFollower {
 
       try {
         await this.#poll()
-        await this.#reportSettledRounds()
+        await this.#reportDebouncedRounds()
         isDatabaseDown = false
       } catch (error) {
         if (signal.aborted) return
@@ -165,10 +165,10 @@ export class PriceFollower {
     const startMs = clock.now().monoMs
     const lastPoll = this.#lastPoll
     const since = lastPoll && { nowMs: lastPoll.nowMs, agoMs: startMs - lastPoll.atMs }
-    const changes = await this.#throwIfStoppedAfter(prices.readChanges(since))
+    const changes = await this.#awaitUnlessStopped(prices.readChanges(since))
     this.#lastPollDurationMs = clock.now().monoMs - startMs
 
-    // Polls overlap, so each is compared with the previous one. The first is compared with itself, and only sets the baseline.
+    // Consecutive polls overlap, so a row is new only if the previous poll didn't return it. The first poll only sets the baseline.
     const baseline = lastPoll ?? changes
     const newRows = this.#findNewRows(changes.written, baseline.written).filter(({ id }) => !this.#reportedRows.has(id))
     if (newRows.length > maxRowsPerPoll) this.#reset()
@@ -194,7 +194,7 @@ export class PriceFollower {
     for (const batch of splitIntoChunks(rows, READ_BATCH_SIZE)) {
       let fullRows: readonly CommittedRow[] = []
       if (onRows !== undefined) {
-        fullRows = await this.#throwIfStoppedAfter(prices.getPricesByIds(batch.map(({ id }) => id)))
+        fullRows = await this.#awaitUnlessStopped(prices.getPricesByIds(batch.map(({ id }) => id)))
       }
       for (const row of batch) {
         this.#reportedRows.set(row.id, true)
@@ -211,10 +211,10 @@ export class PriceFollower {
   }
 
   /** Reports the changed rounds whose debounce time has passed. */
-  async #reportSettledRounds(): Promise<void> {
+  async #reportDebouncedRounds(): Promise<void> {
     const cutoffMs = this.#options.clock.now().monoMs - ROUND_DEBOUNCE_MS
-    const settled = [...this.#changedRounds.values()].filter(({ noticedAtMs }) => noticedAtMs <= cutoffMs)
-    const rounds = settled.map(({ round }) => round)
+    const dueRounds = [...this.#changedRounds.values()].filter(({ noticedAtMs }) => noticedAtMs <= cutoffMs)
+    const rounds = dueRounds.map(({ round }) => round)
     await this.#reportRounds(rounds)
     for (const round of rounds) this.#changedRounds.delete(getRoundKey(round))
   }
@@ -223,7 +223,7 @@ export class PriceFollower {
   async #reportRounds(rounds: readonly NetworkRound[]): Promise<void> {
     const { prices, onRounds, onReset } = this.#options
     for (const batch of splitIntoChunks(rounds, READ_BATCH_SIZE)) {
-      const pricedRounds = await this.#throwIfStoppedAfter(prices.getRounds(batch))
+      const pricedRounds = await this.#awaitUnlessStopped(prices.getRounds(batch))
       const currentPrices = new Map<string, StatementId>()
       const changed: CommittedRound[] = []
       for (const pricedRound of pricedRounds) {
@@ -245,7 +245,7 @@ export class PriceFollower {
   }
 
   /** Waits for a query, and throws if the follower was stopped in the meantime, so that nothing is reported after {@link stop}. */
-  async #throwIfStoppedAfter<T>(query: Promise<T>): Promise<T> {
+  async #awaitUnlessStopped<T>(query: Promise<T>): Promise<T> {
     const result = await query
     this.#stopping.signal.throwIfAborted()
     return result

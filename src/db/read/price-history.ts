@@ -28,9 +28,9 @@ import { RECENT_ROUNDS } from '../../core/table-writer.ts'
 /** How often the whole cache is reloaded, because other nodes may have written rows for old rounds without our noticing. */
 const RELOAD_INTERVAL_MS = 6 * 3_600_000
 const MAX_CACHED_RANGES = 16
-/** With a single connection, a peer that sends many requests only queues up behind itself. */
+/** A single connection limits the load that a peer can put on the database by sending many requests. */
 const POOL_SIZE = 1
-/** A year of five proposers is 263,000 rows, which took 600 ms to read when we measured it. */
+/** With five proposers, a year has 263,000 rows, which take about 600 ms to read. */
 const DAYS_PER_QUERY = 365
 /** The last day that a `Date` can represent. It serves as the end of open-ended ranges. */
 const MAX_DAY = getUtcDay(MAX_DATE_MS)
@@ -58,8 +58,8 @@ interface DayRange {
  * The hash tree of all statements in Postgres, which nodes compare to find out whether they are missing rows. Each statement is a
  * leaf, and each UTC day has a hash of its leaves.
  *
- * The tree is loaded on first use and then cached. For older days we only keep the hash. From yesterday on we keep the individual
- * leaves, so that a new row can be added without a query. If a table event doesn't say exactly what changed, the affected days are
+ * The tree is loaded on first use and then cached. From yesterday on we keep the individual leaves, so that a new row can be added
+ * without a query. For older days we only keep the hash. If a table event doesn't specify exactly what changed, the affected days are
  * marked as stale and reloaded on the next request.
  */
 export class PostgresPriceHistory implements PriceHistory {
@@ -119,7 +119,7 @@ export class PostgresPriceHistory implements PriceHistory {
       } else if (event.kind === 'committed') {
         this.#addLeaf(attestation.id, attestation.statement.observedAt)
       } else {
-        // Every statement in this row's slot may now be disputed, and they all belong to the same round.
+        // The row conflicts with other statements of its round, which may now be disputed too.
         this.#markRoundStale(attestation.statement.round)
       }
     }
@@ -226,7 +226,7 @@ export class PostgresPriceHistory implements PriceHistory {
         if (newestMs !== null) this.newestObservedMs = Math.max(this.newestObservedMs ?? 0, Number(newestMs))
       }
 
-      // The next chunk ends with the newest row before this chunk.
+      // Continue at the day of the newest row before this chunk, which skips any empty years.
       const previousMs = rows[0]?.previous_ms ?? null
       if (previousMs === null) break
       chunkLastDay = getUtcDay(Number(previousMs))
@@ -287,7 +287,7 @@ export class PostgresPriceHistory implements PriceHistory {
     this.#expiresAtMs = Number.NEGATIVE_INFINITY
   }
 
-  /** Handles a row that another node wrote and that we only know by id. Only recent rounds are reported without an attestation. */
+  /** Handles a row that another node wrote. We only know its id and not its day, but such rows are only reported for recent rounds. */
   #markRecentDaysStale(): void {
     const fromMs = this.#clock.now().wallMs - DAY_MS - RECENT_ROUNDS * this.#options.intervalMs
     this.#markStale({ from: getUtcDay(Math.max(0, fromMs)), until: MAX_DAY })

@@ -48,8 +48,8 @@ const MAX_STARTED_ROUND = `(
 )`
 
 /**
- * The first round that is not final. A database that has not been migrated to release 1.0 has no view `price_finality` and
- * doesn't know the quiet period, so the default is assumed.
+ * Selects the first round that is not final, which means that new rows can still change its price. A database that has not been migrated
+ * to release 1.0 has no view `price_finality` and doesn't store the quiet period, so the default quiet period is assumed.
  */
 function selectFirstOpenRound(hasFinalityView: boolean): string {
   if (hasFinalityView) return '(SELECT first_open_round FROM public.price_finality WHERE price_finality.network = $1)'
@@ -109,7 +109,7 @@ SELECT bool_and(has_table_privilege('public.' || name, 'SELECT')) AS allowed
 FROM unnest('{equivocations,networks,undisputed_prices}'::text[]) AS name`
 
 /**
- * Reads a page of rows, newest first. It takes the newest rows of each feed in index order, and then the newest of all those.
+ * Reads a page of rows, newest first. It selects the newest rows of each pair and source in index order, and then merges those lists.
  *
  * - $2: the pair
  * - $3, $4: the range of observation times, excluding the end
@@ -146,7 +146,7 @@ FROM (
 ORDER BY observed_time DESC, id`
 }
 
-/** Finds up to three ids that start with $2. $3 and $4 are the bounds from {@link getPrefixBounds}, which let it use the index. */
+/** Finds up to three ids that start with $2. $3 and $4 are the bounds from {@link getPrefixBounds}, which let Postgres use the index. */
 export const FIND_IDS = `-- name: find_ids
 SELECT id
 FROM public.prices
@@ -181,7 +181,7 @@ ORDER BY observed_time, id`
  *
  * - $1: the network, or null for all networks
  * - $2: the database's time at the previous poll, or null for the first poll
- * - $3: the milliseconds since that poll. This covers a failover to a server with a different clock.
+ * - $3: the milliseconds since that poll by the local clock. Without it, a failover to a server with a different clock could skip rows.
  */
 export function buildChangesQuery(canReadAllTables: boolean): string {
   const disputed = canReadAllTables ? selectRecentRows('equivocations') : `'[]'::json`
@@ -208,7 +208,7 @@ function selectRecentRows(table: string): string {
 }
 
 /**
- * Returns the undisputed proposals and their median for each round in the CTE `selected_rounds`. Both are null for a round without any.
+ * Returns the undisputed proposals and their median for each round in the CTE `selected_rounds`. Both are null if there are none.
  * The median multiplies by 0.5 instead of dividing by 2, because numeric division rounds its result.
  */
 function selectRoundDetails(hasFinalityView: boolean): string {
@@ -267,8 +267,8 @@ ORDER BY selected.round DESC, selected.pair`
 }
 
 /**
- * Finds the rounds with a price for the pair $2 around the time $3. It returns the first round after that time, and the last two up to
- * it. Two are needed because the price of the round that contains the time may have been observed after it.
+ * Finds the rounds with a price for the pair $2 around the time $3: the last two rounds that start at or before that time, and the
+ * first round after it. Two earlier rounds are needed, because the price of the later one may have been observed after $3.
  */
 export function buildRoundsAtTimeQuery(hasFinalityView: boolean): string {
   return `-- name: find_rounds_at

@@ -34,8 +34,8 @@ export interface PriceReader extends Pick<SignedDayReader, keyof SignedDayReader
 /** A row of the table `prices`. */
 export interface CommittedRow extends StoredRow {
   /**
-   * Whether the row is ignored for the price of its round. Either another statement for its slot also reached a quorum, or the row
-   * arrived after its day was signed.
+   * Whether the row is ignored for the price of its round. Either the row is disputed (another statement with the same pair, round and
+   * proposer also reached a quorum), or it arrived after its day was signed.
    */
   readonly excluded: boolean
 }
@@ -70,7 +70,7 @@ export interface TableChanges {
   readonly nowMs: number
   /** The new rows in `prices`. */
   readonly written: readonly WrittenRow[]
-  /** The new rows in `equivocations`, whose slots were already taken by other statements. */
+  /** The new rows in `equivocations`. Each conflicts with a row in `prices` that has the same pair, round and proposer. */
   readonly disputed: readonly WrittenRow[]
 }
 
@@ -110,8 +110,8 @@ export interface RoundPrice extends RoundPosition {
   /** The arithmetic median. With an even number of rows it is the mean of the middle two, so it can differ from `price`. */
   readonly median: string
   /**
-   * The price of the round, which is its median row. It can change until the round is final, and afterwards only if a slot becomes
-   * disputed.
+   * The price of the round, which is its median row. It can change until the round is final, and afterwards only if one of the
+   * round's rows becomes disputed.
    */
   readonly price: CommittedRow
   /** Whether the time for signing and writing the round's rows has passed. */
@@ -175,7 +175,7 @@ export interface DayQuery {
   readonly to?: string | undefined
 }
 
-/** A summary of the rounds that start on one day, in the form that the API returns. The prices are null if the day has none. */
+/** A summary of the rounds that start on one day, in the form that the API returns. The prices are null if no round has a price. */
 export type DailyPrices = {
   readonly pair: string
   /** For example `2026-01-31`. */

@@ -37,11 +37,11 @@ import {
 import type { ConnectionPool } from '../connection/connection-pool.ts'
 import * as sql from '../write/day-sql.ts'
 
-/** This is enough for the newest record and those of the last eight days. */
+/** The cache needs room for the newest record, and for those of the last eight days, which are not in its history yet. */
 const MAX_CACHED_PROVING_DAYS = 16
-/** The pair roots are cached for two years of days. */
+/** The Merkle roots of each day's pairs are cached for up to two years' worth of days. */
 const MAX_CACHED_PAIR_ROOTS = 732
-/** To find a day's pairs, Postgres has to scan all of its ids. A year has a million of them, so days are read in batches. */
+/** To find a day's pairs, Postgres has to scan all of the day's statement ids. A year has a million ids, so days are read in batches. */
 const DAYS_PER_PAIRS_QUERY = 100
 /** How many different warnings about invalid data are logged. */
 const MAX_WARNINGS = 100
@@ -72,7 +72,7 @@ interface DayRecordsQuery {
   readonly limit: number
 }
 
-/** The prices of signed days, as the API returns them. After checking the signatures in `signed`, a client only has to hash. */
+/** The prices of signed days, as the API returns them. A client checks the signatures in `signed`, and verifies the rest by hashing. */
 export interface SignedRoundsPage {
   /** Newest first. Days whose rows don't match what was signed are skipped. */
   readonly days: readonly SignedRoundsOfDay[]
@@ -219,7 +219,7 @@ export class SignedDayReader {
     this.context.logger.warn(message)
   }
 
-  /** Whether the table exists and this role may read it. A negative result isn't cached, because a node migrates after it starts. */
+  /** Whether the table exists and this role may read it. A negative result isn't cached, because a migration may still create the table. */
   protected async canRead(table: sql.OptionalTable): Promise<boolean> {
     if (this.#readableTables.has(table)) return true
     const isReadable = await sql.canReadTable(this.context.pool, table)
@@ -266,7 +266,10 @@ export class SignedDayReader {
     return { days, signed, next: hasNext ? lastRow?.firstRound : undefined }
   }
 
-  /** Shortens a page to limit the number of rounds to hash. If a day's pair roots aren't cached, all of its pairs count. */
+  /**
+   * Shortens a page to limit the number of rounds that must be hashed. If a day's pair roots are cached, only the requested pair's rounds
+   * are hashed. Otherwise, the rounds of all pairs are.
+   */
   #limitHashingWork(rows: readonly PairDayRow[]): readonly PairDayRow[] {
     const pageRows: PairDayRow[] = []
     let roundsToHash = 0
@@ -369,7 +372,7 @@ export class SignedDayReader {
     return { round, ids, price: { price: row.price, observedAt, source, proposer } }
   }
 
-  /** Runs a step of a proof. If it fails on the stored data, this logs a warning and returns undefined. Outages are rethrown. */
+  /** Runs a step of a proof. If the stored data is invalid, this logs a warning and returns undefined. Database outages are rethrown. */
   async #skipIfInvalid<T>(day: DayNumber, step: () => T | Promise<T>): Promise<T | undefined> {
     try {
       return await step()

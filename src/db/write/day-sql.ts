@@ -1,8 +1,9 @@
 import type { ConnectionPool } from '../connection/connection-pool.ts'
 import { sqlEpochMs } from './price-sql.ts'
 
-// This file contains the SQL that reads signed days, their timestamps and the network's versions. A signed day is a record with a
-// Merkle root of that day's prices, and another of earlier records (its history). In every statement, $1 is the network.
+// This file contains the SQL that reads signed days, their timestamps and the network's versions. In every statement, $1 is the network.
+//
+// A signed day has a record with two Merkle roots: one of that day's prices, and one of earlier records (the record's history).
 
 /** Tables and views that may be unavailable: databases from earlier releases don't have them, and not every role may read them. */
 export type OptionalTable = 'signed_days' | 'day_stamps' | 'network_versions' | 'price_finality'
@@ -35,14 +36,14 @@ const NEWEST_RECORD = `(
 )`
 
 /**
- * Chooses the record whose signatures prove a day: the newest record if its history includes the day, and otherwise the day's own.
+ * Chooses the record whose signatures prove a day: the newest record if its history includes the day, and otherwise the day's own record.
  * This way, one set of signatures usually proves a whole page of days.
  */
 const PROVING_RECORD = `
   CASE WHEN newest.history_days @> to_jsonb(day) THEN newest_id ELSE id END AS "provingId",
   CASE WHEN newest.history_days @> to_jsonb(day) THEN newest_day ELSE day END AS "provingDay"`
 
-/** A page ends after the day with which it reaches this many rounds, so it always has at least one day. */
+/** Days are added to a page until it contains at least this many rounds. A day is never split, so a page can exceed this limit. */
 export const MAX_ROUNDS_PER_PAGE = 5_000
 
 /**
@@ -123,7 +124,7 @@ SELECT
 FROM public.prices
 WHERE network = $1 AND id = ANY (string_to_array($2, ','))`
 
-/** Lists the days that have a timestamp. */
+/** Lists the days that an RFC 3161 timestamp authority has confirmed. */
 export const READ_TIMESTAMPED_DAYS = `-- name: read_stamped_days
 SELECT day, ${sqlEpochMs('stamped_time')}::float8 AS "timeMs"
 FROM public.day_stamps

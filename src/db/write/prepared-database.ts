@@ -13,7 +13,10 @@ export interface NetworkDatabaseOptions {
   readonly network: string
   /** The network's round length. */
   readonly intervalMs: number
-  /** Set by nodes that write new rows, so that the views can tell when a round is final. */
+  /**
+   * How long this node waits for further signatures before it writes a row. Nodes that write new rows set it, so that the SQL views can
+   * compute when a round is final.
+   */
   readonly quietPeriod?: SignerQuietPeriod | undefined
 }
 
@@ -24,7 +27,7 @@ export interface SignerQuietPeriod {
 
 /** This allows one write and one read at the same time. */
 const POOL_SIZE = 2
-/** Probes only take milliseconds, so short timeouts let them tell us quickly that the server is gone. */
+/** Queries on the probe connection only take milliseconds, so short timeouts can detect quickly that the server is gone. */
 const PROBE_POOL_OPTIONS = { size: 1, connectTimeoutMs: 3_000, statementTimeoutMs: 10_000 }
 /** While a query is slow, this is how often we check whether the server is waiting for a standby. */
 const STANDBY_CHECK_INTERVAL_MS = 2_000
@@ -40,14 +43,14 @@ WHERE networks.interval_seconds <> EXCLUDED.interval_seconds`
 const READ_INTERVAL = `-- name: find_interval
 SELECT interval_seconds * 1000 AS interval_ms FROM public.networks WHERE network = $1`
 
-/** An unprivileged role only sees the wait events of its own sessions, which are the ones that matter here. */
+/** An unprivileged role can only see the wait events of its own sessions. That is enough, because we are looking for our own writes. */
 const FIND_SESSIONS_WAITING_FOR_STANDBY = `
 SELECT FROM pg_stat_activity
 WHERE wait_event = 'SyncRep' AND query_start < clock_timestamp() - interval '1 second'`
 
 /**
- * A new value applies from the first round that is not final yet, so that a longer quiet period doesn't reopen final rounds.
- * The first registration of a network applies to all rounds, because until then the views could only assume the default.
+ * Stores a signer's quiet period. A new value applies from the first round that is not final yet, so that a longer quiet period doesn't
+ * reopen final rounds. A network's first registration applies to all rounds, because until then the views could only assume the default.
  */
 const REGISTER_QUIET_PERIOD = `-- name: register_quiet_period
 INSERT INTO public.signer_quiet_periods AS registered (network, signer, seconds, since_time)
@@ -73,7 +76,7 @@ WHERE registered.seconds <> EXCLUDED.seconds`
 export class PreparedDatabase {
   protected readonly options: NetworkDatabaseOptions
   protected readonly pool: ConnectionPool
-  /** A separate connection for quick queries. It stays open, so that we notice when the server goes away. */
+  /** A separate connection for quick checks (probes). It stays open, so that we notice when the server goes away. */
   protected readonly probePool: ConnectionPool
   /** An id that the server shares only with its physical copies, such as standbys. It is undefined if the server hides it. */
   protected systemIdentifier: string | undefined
@@ -183,7 +186,10 @@ export class PreparedDatabase {
     }
   }
 
-  /** A server that waits for a synchronous standby never confirms a write. Without this check, it would just seem unreachable. */
+  /**
+   * Rejects once a write is stuck because the server is waiting for a synchronous standby. Such a server never confirms the write, so
+   * without this check it would just seem unreachable.
+   */
   async #rejectIfWaitingForStandby(signal: AbortSignal): Promise<never> {
     for (;;) {
       await sleep(STANDBY_CHECK_INTERVAL_MS, undefined, { signal })

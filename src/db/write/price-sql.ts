@@ -1,4 +1,6 @@
 // This file contains the SQL that writes prices, and the fragments that writers and readers share. $1 is always the network.
+//
+// A slot is a combination of network, pair, round and proposer. The table `prices` has at most one row per slot.
 
 /** Converts an SQL expression in Unix milliseconds to a timestamp. This is exact, unlike `to_timestamp` with fractional seconds. */
 export function sqlTimestamp(epochMs: string): string {
@@ -63,7 +65,7 @@ function sqlShortHash(...expressions: readonly string[]): string {
 
 const SERVER_START_TIME = 'extract(epoch FROM pg_postmaster_start_time())'
 
-/** Identifies the database together with its physical copies. Without a system identifier ($4), the start time has to do. */
+/** Identifies the database together with its physical copies. If the system identifier ($4) is unknown, the start time is used instead. */
 const DATABASE_HASH = sqlShortHash(`coalesce($4, ${SERVER_START_TIME}::text)`, 'current_database()')
 
 /** Changes after a restart or a failover, and when a restore recreates the tables. */
@@ -76,7 +78,8 @@ const INSTANCE_HASH = sqlShortHash(
 
 /**
  * Reads the fields of `TableContents`: the ids in a range of rounds, and values that reveal whether the database may have lost rows.
- * Those come from statistics that Postgres keeps anyway. TRUNCATE isn't counted there, but it gives the table a new file node.
+ * Those values come from statistics that Postgres keeps anyway. The statistics miss TRUNCATE, so we also read each table's file node,
+ * which TRUNCATE changes.
  *
  * - $2, $3: the range of rounds, excluding the end
  * - $4: the server's system identifier, or null
@@ -107,8 +110,8 @@ ON CONFLICT DO NOTHING`
 /**
  * Finds the row that occupies the slot of each given statement. $2 to $5 are parallel arrays of ids, pairs, rounds and proposers.
  *
- * This can't be part of the insert. The insert waits for a concurrent transaction that writes the same slot, but its snapshot doesn't
- * include the row that this transaction commits.
+ * This must be a separate statement from the insert. The insert waits for a concurrent transaction that writes the same slot, but can't
+ * see that transaction's row afterwards, because its snapshot is older.
  */
 export const FIND_SLOT_HOLDERS = `-- name: find_holders
 SELECT given.id, prices.id AS holder

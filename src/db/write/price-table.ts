@@ -22,7 +22,7 @@ import { FIND_SLOT_HOLDERS, FIND_STATEMENTS, INSERT_EQUIVOCATIONS, INSERT_PRICES
 import { classifyRowError, deferDiscardedRow, isRowError } from './row-errors.ts'
 import { toRowParameters } from './stored-row.ts'
 
-/** An insert is repeated if another node has just registered a different round length, which it can while there are no prices. */
+/** An insert is retried if another node has just registered a different round length. That is possible until the first price is written. */
 const MAX_INSERT_ATTEMPTS = 3
 
 type WriteResults = Map<StatementId, WriteResult>
@@ -35,6 +35,8 @@ interface ContentsRow extends Omit<TableContents, 'committed' | 'disputed'> {
 /**
  * Writes one network's prices, versions, signed days and timestamps to Postgres, and reads what the writing components need. Every
  * method throws a `TableUnavailableError` if the database is unavailable.
+ *
+ * The table `prices` has at most one row per slot, which is a combination of network, pair, round and proposer.
  */
 export class PostgresPriceTable extends PreparedDatabase implements PriceTable, DayTable, RoundsTable, TimestampTable {
   async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>> {
@@ -46,12 +48,12 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
       if (statement.network === network) networkRows.push(row)
       else results.set(id, { kind: 'refused', reason: `it belongs to network ${statement.network}, not ${network}` })
     }
-    // An empty batch still goes on to prepare the database.
+    // If all rows were refused, there is nothing to write. An empty batch doesn't return here, because it must prepare the database.
     if (rows.length > 0 && networkRows.length === 0) return results
 
     return this.whenPrepared(async () => {
       const missingRows = await this.#writeBatch(sortForLocking(networkRows), results)
-      // Rows can go missing if there is a failover between two of our statements, so they get a second chance.
+      // A failover between two of our statements can lose rows, so missing rows are written once more.
       const skippedRows = await this.#writeBatch(missingRows, results)
       await this.#classifySkippedRows(skippedRows, results)
       return results
@@ -240,7 +242,7 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
 
   /**
    * Records the results of rows that the insert skipped without an error, although their slots are free. Either their id is already
-   * used by another row, or something that the user added to the table discarded them.
+   * used by another row, or a trigger or unique index that the user added to the table discarded them.
    */
   async #classifySkippedRows(rows: readonly PriceRow[], results: WriteResults): Promise<void> {
     if (rows.length === 0) return

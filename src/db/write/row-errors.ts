@@ -20,7 +20,7 @@ const ROW_TABLES: ReadonlySet<string> = new Set(['prices', 'equivocations'])
 
 /** The SQLSTATE classes for data exceptions (22) and integrity constraint violations (23). */
 const DATA_ERROR = /^2[23]/
-/** The SQLSTATEs for problems with the connection, the transaction or the server, with which no other row would succeed either. */
+/** The SQLSTATEs for problems with the connection, the transaction or the server. They affect all rows, not just one. */
 const SERVER_ERROR = /^(?:08|25|40|53|55P03|57|58)/
 
 /** Whether an insert may have failed because of one of its rows, in which case the other rows can still be written. */
@@ -37,8 +37,8 @@ export function isRowError(error: unknown): error is DatabaseError {
  * Decides what happens to a row that caused an error. If it violates one of our constraints, it is refused permanently. Otherwise it
  * is deferred until the operator has fixed the database.
  *
- * The SQLSTATE isn't enough to tell these apart, because users' constraints and missing partitions raise the same one as our
- * constraints. A user's copy of `prices` can even have the same constraint names.
+ * The SQLSTATE isn't enough to tell these cases apart, because users' constraints and missing partitions raise the same code as our
+ * constraints. The constraint's name isn't enough either, because a user's copy of `prices` can have the same names.
  *
  * @param database - the name of the database, for the message
  */
@@ -47,7 +47,7 @@ export function classifyRowError(error: DatabaseError, database: string): WriteR
   const isOurConstraint = schema === 'public' && ROW_TABLES.has(table) && ROW_CONSTRAINTS.has(constraint)
   if (isOurConstraint) return { kind: 'refused', reason: `SQLSTATE ${code}: ${message}` }
 
-  // The last line of the context is the outermost function, which is the trigger.
+  // The last line of the call stack is the outermost function, which is the trigger.
   const context = where === undefined ? '' : `, in ${where.split('\n').at(-1)}`
   const reason =
     `${database} rejects rows: ${message} (SQLSTATE ${code}${context}). Fix or remove the trigger or constraint that ` +

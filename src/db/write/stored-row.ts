@@ -5,7 +5,7 @@ import { fromHex } from '../../protocol/hex.ts'
 import { formatPrice, isPriceParseError, parsePrice } from '../../protocol/price.ts'
 import { type ListedSignature, type Round, type StatementId, listSignatures } from '../../protocol/statement.ts'
 
-/** A row of the table `prices`. It contains the whole attestation, so it can be verified without trusting the database. */
+/** A row of the table `prices`. It contains the statement and its signatures, so it can be verified without trusting the database. */
 export interface StoredRow extends PriceRow {
   /** When the row was written, as a Unix timestamp on the database's clock. */
   readonly createdAtMs: number
