@@ -68,7 +68,7 @@ export const parseInvitationValue: Parser<SecretValue<Invitation>> = allowFromFi
 /** One item in a list of signers. */
 interface ListItem {
   readonly text: string
-  /** How a problem refers to the item. */
+  /** How error messages refer to the item: by its text, or by its file and line number. */
   readonly label: string
 }
 
@@ -93,7 +93,7 @@ export const parseSigners: Parser<SignerSet> = allowFromFile((content, fileLabel
   }
   if (problems.length > 0) return { error: problems }
 
-  // An empty file must not open a network that was meant to be closed.
+  // An empty list would let anybody sign, and an accidentally empty file must not have that effect.
   if (entries.length === 0) return rejectValue('at least one address, or an empty GP_SIGNERS for an open network')
   return { value: createSignerSet(entries) }
 })
