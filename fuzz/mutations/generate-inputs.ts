@@ -18,8 +18,8 @@ const IGNORE_FORMAT_PROBABILITY = 0.4
 const VALID_JSON_PROBABILITY = 0.9
 
 /**
- * Generates inputs for a target. Most are one of its seeds with a few mutations, and some are random bytes. When an input fails,
- * fast-check shrinks it by removing mutations.
+ * Generates inputs for a target. Twelve in thirteen are one of its valid seeds with a few mutations, and the rest are random bytes.
+ * When an input fails, fast-check shrinks it by removing mutations.
  */
 export function generateInputs(target: Target): fc.Arbitrary<Uint8Array> {
   const [firstSeed = new Uint8Array(), ...otherSeeds] = target.seeds()
@@ -27,6 +27,7 @@ export function generateInputs(target: Target): fc.Arbitrary<Uint8Array> {
   const percentages = fc.noShrink(fc.integer({ min: 1, max: 100 }))
   const mutationSteps = fc.record({
     randomSeed: fc.noShrink(fc.integer({ min: 0, max: 2 ** 32 - 1 })),
+    // A second valid input, from which the mutation may copy parts.
     other: validInputs,
   })
   const plans = fc.record({

@@ -5,7 +5,7 @@ const EDGE_CASE_VALUES = [null, true, 0, -1, 1.5, 2 ** 53, 1e300, '', [], {}, [[
 
 /** The probability of replacing an object or array as a whole, as if it were a scalar. */
 const REPLACE_PROBABILITY = 0.15
-/** The probability of mutating one of its values, rather than its keys or its length. */
+/** The probability of mutating a value inside an object or array, rather than changing its keys or its length. */
 const DESCEND_PROBABILITY = 0.7
 
 type Entry = readonly [key: string, value: unknown]

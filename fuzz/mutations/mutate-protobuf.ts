@@ -6,7 +6,7 @@ interface Field {
   readonly wireType: number
   /** The content of a length-delimited field, or the encoded value of any other. */
   readonly content: Uint8Array
-  /** A false length to encode instead of the content's real length. */
+  /** A wrong length to encode instead of the content's real length. */
   readonly claimedLength?: bigint
 }
 
@@ -89,6 +89,7 @@ const MUTATIONS: readonly [Mutation, ...Mutation[]] = [
   appendCopies,
   moveField,
   spliceOtherField,
+  // Field numbers that the messages use, then unusual field numbers, then any of the 8 wire types.
   overrideField((random) => ({ number: 1 + random.below(12) })),
   overrideField((random) => ({ number: random.pick([0, 15, 2047, 2 ** 28]) })),
   overrideField((random) => ({ wireType: random.below(8) })),
@@ -155,6 +156,7 @@ function parseFields(input: Uint8Array): readonly Field[] | undefined {
     const tag = readVarint(input, offset)
     if (tag === undefined) return undefined
 
+    // The lowest 3 bits of a tag are the wire type, and the other bits are the field number.
     const wireType = Number(tag.value & 7n)
     const range = findContent(input, tag.end, wireType)
     if (range === undefined || range.end > input.length) return undefined

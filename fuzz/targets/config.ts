@@ -97,7 +97,7 @@ function checkProblem(problem: ConfigProblem, env: Environment, keys: readonly s
   for (const key of keys) assertRule(!message.includes(key), 'no problem contains a key')
 }
 
-/** Finds values that look like keys. Those that also occur in a variable's name are left out, because names are printed. */
+/** Finds strings that look like secret keys. A string that also occurs in a variable's name is skipped, because names are printed. */
 function findKeys(values: readonly (string | undefined)[], names: readonly string[]): readonly string[] {
   const candidates = values.flatMap((value) => value?.match(/[0-9a-fA-F]{64,}/g) ?? [])
   return candidates.filter((key) => !names.some((name) => name.includes(key)))

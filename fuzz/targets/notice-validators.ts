@@ -10,7 +10,7 @@ const { network } = statement()
 /** The directory may contain the 8 allowed signers, and up to 64 directly connected nodes that are not signers. */
 const MAX_KNOWN_NODES = 8 + 64
 
-/** Status and refusal messages, processed by a node's real inboxes. Every input goes to both. */
+/** Status and refusal messages. Every input goes to a node's real inboxes for both topics, which validate incoming gossip. */
 export const noticeValidators: Target = {
   name: 'notice-validators',
   description: 'status and refusal messages: validation by the complete inboxes',

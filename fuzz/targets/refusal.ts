@@ -50,7 +50,7 @@ export const refusal: Target = {
   },
 }
 
-/** The signature is well-formed, but it signs something else. */
+/** Creates a refusal whose signature is well-formed but invalid. That is enough, because this target doesn't verify signatures. */
 function createRefusal(reason: Refusal['reason']): SignedRefusal {
   const refused = attest(statement({ proposer: bob.address }), bob)
   const content: Refusal = {

@@ -13,7 +13,7 @@ import { decodeAndCheck } from './encodings.ts'
 import { type Target, assertRule } from '../target.ts'
 
 const SIGNER = testSigner(1)
-/** The limit on each of the two lists in a status. */
+/** The maximum length of `peers` and of `received` in a status. */
 const MAX_LIST_LENGTH = 32
 
 const OPEN_NETWORK: NetworkConstants = {
@@ -101,7 +101,7 @@ function checkStrings(nodeStatus: NodeStatus): void {
   assertRule(!/[^ -~]/.test(strings.join('')), 'strings contain only printable ASCII')
 }
 
-/** The signature is well-formed, but it signs something else. */
+/** Creates a status whose signature is well-formed but invalid. That is enough, because this target doesn't verify signatures. */
 function createStatus(overrides: Partial<NodeStatus>, constants: NetworkConstants): SignedStatus {
   const content: NodeStatus = {
     peerId: PEER_ID,

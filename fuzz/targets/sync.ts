@@ -19,11 +19,11 @@ const FIRST_ID = `0x${'11'.repeat(32)}` as StatementId
 const SECOND_ID = `0x${'22'.repeat(32)}` as StatementId
 const THIRD_ID = `0x${'33'.repeat(32)}` as StatementId
 const IDS = [FIRST_ID, SECOND_ID, THIRD_ID]
-const MARK = `0x${'a5'.repeat(16)}` as const
+const DATABASE_SERVER_ID = `0x${'a5'.repeat(16)}` as const
 
 /** One valid request of each kind. */
 const REQUESTS: readonly SyncRequest[] = [
-  { kind: 'summary', range: RANGE, mark: MARK },
+  { kind: 'summary', range: RANGE, mark: DATABASE_SERVER_ID },
   { kind: 'pending', after: FIRST_ID },
   { kind: 'content', ids: IDS },
   { kind: 'days', range: RANGE },
@@ -37,7 +37,7 @@ function createResponses(): readonly SyncResponse[] {
   const addresses = signers.map(({ address }) => address)
   return [
     { kind: 'refused', code: 'flood' },
-    { kind: 'summary', pending: FIRST_ID, shared: true, mark: MARK, range: undefined, root: undefined },
+    { kind: 'summary', pending: FIRST_ID, shared: true, mark: DATABASE_SERVER_ID, range: undefined, root: undefined },
     { kind: 'summary', pending: SECOND_ID, shared: false, mark: undefined, range: RANGE, root: THIRD_ID },
     {
       kind: 'pending',

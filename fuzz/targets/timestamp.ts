@@ -53,7 +53,7 @@ export const timestamp: Target = {
   },
 }
 
-/** Removes names and object identifiers, which would make every mutation a new outcome. */
+/** Removes certificate names and object identifiers from an error message. Otherwise, every mutation would count as a new outcome. */
 function removeDetails(message: string): string {
   return message.replace(/^.* is not a trusted/, 'it is not a trusted').replace(/: .*| \d+\.[\d.]+/, '')
 }

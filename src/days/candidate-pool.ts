@@ -10,13 +10,16 @@ const MAX_SIGNATURES_PER_DAY = 4
 
 /** One possible record of a day, with the announcements and signatures that it has received so far. */
 export interface Candidate {
-  /** Undefined while only the id is known, because announcements don't contain the record itself. */
-  day: UnsignedDay | undefined
+  /** The record itself. Undefined while only its id is known, because announcements contain only the id. */
+  unsignedDay: UnsignedDay | undefined
   readonly announcements: Map<Address, Signature>
   readonly signatures: Map<Address, Signature>
 }
 
-/** The competing records of the days that are not complete yet. `DayAgreement` decides which of them to sign. */
+/**
+ * Holds the competing records of each day that has no complete record yet. A day record summarizes the prices of one day. Signers
+ * first announce the record that they have computed, and then sign one. `DayAgreement` decides which.
+ */
 export class CandidatePool {
   readonly #byDay = new Map<DayNumber, Map<DayRecordId, Candidate>>()
 
@@ -34,7 +37,11 @@ export class CandidatePool {
 
   getOrCreate(day: DayNumber, id: DayRecordId): Candidate {
     const candidates = getOrInsert(this.#byDay, day, () => new Map())
-    return getOrInsert(candidates, id, () => ({ day: undefined, announcements: new Map(), signatures: new Map() }))
+    return getOrInsert(candidates, id, () => ({
+      unsignedDay: undefined,
+      announcements: new Map(),
+      signatures: new Map(),
+    }))
   }
 
   /** Returns the candidates of a day with their ids, in the order in which they were first seen. */

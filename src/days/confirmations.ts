@@ -22,8 +22,8 @@ export interface CurrentSigners {
  * Collects confirmations of day records whose signers have since left the network.
  *
  * Former signers keep their keys, so they could sign a forged record of a past day at any time. Confirmations from current
- * signers distinguish a genuine record from such a forgery. They are only needed until a later record includes the record in
- * its `history`.
+ * signers distinguish a genuine record from such a forgery. A record needs confirmations only until its day is *decided*, which
+ * happens when the `history` hash of a later record covers that day.
  */
 export class Confirmations {
   readonly #currentSigners: CurrentSigners
@@ -50,14 +50,14 @@ export class Confirmations {
   }
 
   /** Whether enough current signers have signed or confirmed a record. */
-  isConfirmed(day: SignedDay): boolean {
-    return this.#currentSigners.areEnoughCurrentSigners(this.#getSupporters(day))
+  isConfirmed(signedDay: SignedDay): boolean {
+    return this.#currentSigners.areEnoughCurrentSigners(this.#getSupporters(signedDay))
   }
 
   /** Whether a signer still has to confirm a record, so that nodes that don't have the record yet will accept it. */
-  isNeededFrom(day: SignedDay, signer: Address): boolean {
+  isNeededFrom(signedDay: SignedDay, signer: Address): boolean {
     if (!this.#currentSigners.isCurrentSigner(signer)) return false
-    return !this.isConfirmed(day) && !this.#getSupporters(day).includes(signer)
+    return !this.isConfirmed(signedDay) && !this.#getSupporters(signedDay).includes(signer)
   }
 
   /** Removes the confirmations of decided days, which no longer need any. */

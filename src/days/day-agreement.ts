@@ -16,7 +16,10 @@ import { type Confirmation, Confirmations, type CurrentSigners } from './confirm
 
 /** A day can be signed for this many days after it ends. */
 const OPEN_DAYS = HISTORY_DELAY_DAYS - 1
-/** The number of lost records that are signed again at a time. Every message carries the signatures of all of them. */
+/**
+ * A record is *lost* if a later record proves it, but this node is missing its signatures. At most this many lost records are
+ * signed again at a time, because every message carries the signatures of all of them.
+ */
 export const MAX_LOST_DAYS = 32
 
 /** A signer's signed claim that it has computed a certain record for a day. It doesn't commit the signer to that record. */
@@ -57,8 +60,8 @@ interface MissingSigners {
 }
 
 /**
- * The logic by which signers agree on the record of each day. It does no I/O and uses no clock, and the caller must have
- * verified all signatures.
+ * The logic by which signers agree on the record of each day, which summarizes that day's prices. It does no I/O and uses no
+ * clock, and the caller must have verified all signatures.
  *
  * The signers' tables can differ when a day ends, but each signer may only ever sign one record per day. So there are two phases:
  *
@@ -71,7 +74,7 @@ interface MissingSigners {
  * signatures. That day then has no record, which doesn't affect any other day.
  *
  * Each record has a `history`, a hash of the records that are at least {@link HISTORY_DELAY_DAYS} days older. Those days are
- * *decided*: the record in the history is the only one that counts, and a day that isn't in the history never gets a record.
+ * *decided*: only the record in the history is valid, and a day that isn't in the history never gets a record.
  */
 export class DayAgreement {
   readonly #options: DayAgreementOptions
@@ -83,7 +86,7 @@ export class DayAgreement {
   readonly #awaitingHistory = new Map<DayNumber, SignedDay>()
   readonly #candidates = new CandidatePool()
   readonly #confirmations: Confirmations
-  /** Days for which a peer has sent a record with enough signatures that too few current signers have signed or confirmed. */
+  /** Days whose record is fully signed, but could be a forgery by former signers until more current signers confirm it. */
   readonly #awaitingConfirmation = new Set<DayNumber>()
   readonly #signedLocally: Map<DayNumber, UnsignedDay>
 
@@ -119,8 +122,9 @@ export class DayAgreement {
   /**
    * Whether the complete record of a day may be written to the table, from which it can never be removed.
    *
-   * Once the signers are working on the first record whose history could include the day, a record that arrives may have reached
-   * only this node, and the others would leave it out. It has to wait until a history includes it, or for about another week.
+   * A recent record is safe to write, because it still has time to reach the other signers before they compute a history that
+   * covers its day. An older record may have reached only this node, in which case the others leave it out of that history. So an
+   * older record waits until a history includes it, or until another {@link HISTORY_DELAY_DAYS} days have passed.
    */
   isFinal(day: DayNumber, today: DayNumber): boolean {
     if (this.#decided.has(day)) return true
@@ -138,20 +142,20 @@ export class DayAgreement {
     const records = new Map(table.map(({ record }) => [record.day, record]))
     const newestFirst = table.toSorted((a, b) => b.record.day - a.record.day)
 
-    for (const day of newestFirst) {
-      const dayNumber = day.record.day
-      if (this.get(dayNumber) !== undefined || this.#isRuledOut(day)) continue
+    for (const signedDay of newestFirst) {
+      const dayNumber = signedDay.record.day
+      if (this.get(dayNumber) !== undefined || this.#isRuledOut(signedDay)) continue
 
       // The newest record already proves this one. Verifying every record's history would take seconds for a year of records.
       if (this.#isDecided(dayNumber)) {
-        this.#complete.set(dayNumber, day)
+        this.#complete.set(dayNumber, signedDay)
         continue
       }
 
-      const history = this.#resolveHistory(day, records)
+      const history = this.#resolveHistory(signedDay, records)
       if (history !== undefined) {
-        this.#markComplete(day, history)
-      } else if (this.#isAfterNewest(day)) {
+        this.#markComplete(signedDay, history)
+      } else if (this.#isAfterNewest(signedDay)) {
         for (const stored of table) this.#awaitingHistory.set(stored.record.day, stored)
         return false
       }
@@ -181,7 +185,7 @@ export class DayAgreement {
   /**
    * Returns the earlier records that a peer needs in order to verify the history of `days`.
    *
-   * @param peerDays - the days whose records the peer has. It already knows the history of the newest of them
+   * @param peerDays - the days whose records the peer has. The peer already knows the history of the newest of those records
    */
   getHistoryForPeer(days: readonly DayNumber[], peerDays: readonly DayNumber[]): readonly DayRecord[] {
     const getHistoryDays = (day: DayNumber): readonly DayNumber[] => this.get(day)?.historyDays ?? []
@@ -204,8 +208,8 @@ export class DayAgreement {
   }
 
   /**
-   * Returns the days before `today` for which this node accepts signatures from peers. They go further back than the open days,
-   * because a database can lose complete records.
+   * Returns the days before `today` for which this node accepts signatures from peers. This list goes further back than
+   * {@link getOpenDays}, because a database can lose complete records.
    */
   getWantedDays(today: DayNumber): readonly DayNumber[] {
     return [...this.#getDaysWithoutRecord(today, 2 * HISTORY_DELAY_DAYS), ...this.#getLostDays()]
@@ -217,7 +221,7 @@ export class DayAgreement {
    */
   getDaysToConfirm(): readonly UnsignedDay[] {
     const { localSigner } = this.#options
-    return this.#getUndecidedRecords().filter((day) => this.#confirmations.isNeededFrom(day, localSigner))
+    return this.#getUndecidedRecords().filter((signedDay) => this.#confirmations.isNeededFrom(signedDay, localSigner))
   }
 
   /** Returns the days that belong in the history of `day`, but whose record too few current signers are known to support. */
@@ -233,8 +237,8 @@ export class DayAgreement {
     for (const day of this.getWantedDays(today)) {
       for (const [id, candidate] of this.#candidates.getEntries(day)) {
         for (const [signer, signature] of candidate.announcements) announcements.push({ day, id, signer, signature })
-        if (candidate.day !== undefined && candidate.signatures.size > 0) {
-          days.push({ ...candidate.day, signatures: candidate.signatures })
+        if (candidate.unsignedDay !== undefined && candidate.signatures.size > 0) {
+          days.push({ ...candidate.unsignedDay, signatures: candidate.signatures })
         }
       }
     }
@@ -282,8 +286,8 @@ export class DayAgreement {
   }
 
   /** Records that the local key signs this record. The caller must have saved that to disk first. */
-  recordSigned(day: UnsignedDay): void {
-    this.#signedLocally.set(day.record.day, withoutRounds(day))
+  recordSigned(unsignedDay: UnsignedDay): void {
+    this.#signedLocally.set(unsignedDay.record.day, withoutRounds(unsignedDay))
   }
 
   /** @returns whether the confirmation was added */
@@ -311,24 +315,27 @@ export class DayAgreement {
    * @returns whether anything was new
    */
   addSignatures(received: SignedDay, earlier: EarlierRecords = new Map()): boolean {
-    const day = withoutRounds(received)
-    const dayNumber = day.record.day
-    if (this.#conflictsWithKnownRecords(day)) return false
+    const unsignedDay = withoutRounds(received)
+    const dayNumber = unsignedDay.record.day
+    if (this.#conflictsWithKnownRecords(unsignedDay)) return false
 
     const { isSigner, requiredSignatures } = this.#options.getSigners(dayNumber)
-    const known = this.get(dayNumber) ?? this.#candidates.find(dayNumber, day.id)
+    const known = this.get(dayNumber) ?? this.#candidates.find(dayNumber, unsignedDay.id)
     const knownSignatures: SignatureSet = known?.signatures ?? new Map()
     const newSignatures = new Map(
       [...received.signatures].filter(([signer]) => isSigner(signer) && !knownSignatures.has(signer)),
     )
     if (newSignatures.size === 0) return false
 
-    const merged = { ...(this.get(dayNumber) ?? day), signatures: new Map([...knownSignatures, ...newSignatures]) }
+    const merged = {
+      ...(this.get(dayNumber) ?? unsignedDay),
+      signatures: new Map([...knownSignatures, ...newSignatures]),
+    }
     const history = this.#resolveHistory(merged, earlier)
     if (merged.signatures.size >= requiredSignatures) return this.#addFullySigned(merged, history, newSignatures)
 
     if (history === undefined) return false
-    return this.#addToCandidate(day, newSignatures)
+    return this.#addToCandidate(unsignedDay, newSignatures)
   }
 
   /**
@@ -338,27 +345,31 @@ export class DayAgreement {
    * @param history - the record's verified history, or undefined if some of it is unknown
    * @returns whether anything was new
    */
-  #addFullySigned(day: SignedDay, history: readonly DayRecord[] | undefined, newSignatures: SignatureSet): boolean {
-    const dayNumber = day.record.day
-    const isGenuine = this.#isGenuine(day)
+  #addFullySigned(
+    signedDay: SignedDay,
+    history: readonly DayRecord[] | undefined,
+    newSignatures: SignatureSet,
+  ): boolean {
+    const dayNumber = signedDay.record.day
+    const isGenuine = this.#isGenuine(signedDay)
     if (isGenuine && history !== undefined) {
-      this.#markComplete(day, history)
+      this.#markComplete(signedDay, history)
       return true
     }
     if (!isGenuine) this.#awaitingConfirmation.add(dayNumber)
 
     // Release 0.3 doesn't send the earlier records along with a new one, so this node keeps the record and requests them.
-    const wouldBecomeNewest = isGenuine && this.#isAfterNewest(day)
+    const wouldBecomeNewest = isGenuine && this.#isAfterNewest(signedDay)
     const isNeededForHistory = this.getUnknownDays().includes(dayNumber)
     if (wouldBecomeNewest || isNeededForHistory) {
       const isNew = !this.#awaitingHistory.has(dayNumber)
-      this.#awaitingHistory.set(dayNumber, day)
+      this.#awaitingHistory.set(dayNumber, signedDay)
       return isNew
     }
 
     // A record that only former signers have signed can still become complete, but only while others are signing that day.
     if (history === undefined || !this.#candidates.hasDay(dayNumber)) return false
-    return this.#addToCandidate(withoutRounds(day), newSignatures)
+    return this.#addToCandidate(withoutRounds(signedDay), newSignatures)
   }
 
   /**
@@ -366,20 +377,20 @@ export class DayAgreement {
    *
    * @returns whether any signature was stored
    */
-  #addToCandidate(day: UnsignedDay, signatures: Iterable<readonly [Address, Signature]>): boolean {
-    const dayNumber = day.record.day
+  #addToCandidate(unsignedDay: UnsignedDay, signatures: Iterable<readonly [Address, Signature]>): boolean {
+    const dayNumber = unsignedDay.record.day
     const withinLimit = [...signatures].filter(([signer]) => this.#candidates.hasRoomForSignature(dayNumber, signer))
     if (withinLimit.length === 0) return false
 
-    const candidate = this.#candidates.getOrCreate(dayNumber, day.id)
-    candidate.day ??= day
+    const candidate = this.#candidates.getOrCreate(dayNumber, unsignedDay.id)
+    candidate.unsignedDay ??= unsignedDay
     for (const [signer, signature] of withinLimit) candidate.signatures.set(signer, signature)
     return true
   }
 
-  #markComplete(day: SignedDay, history: readonly DayRecord[]): void {
-    const dayNumber = day.record.day
-    const complete = { ...day, historyDays: history.map((record) => record.day) }
+  #markComplete(signedDay: SignedDay, history: readonly DayRecord[]): void {
+    const dayNumber = signedDay.record.day
+    const complete = { ...signedDay, historyDays: history.map((record) => record.day) }
     this.#complete.set(dayNumber, complete)
     this.#candidates.deleteDay(dayNumber)
     this.#awaitingConfirmation.delete(dayNumber)
@@ -387,11 +398,11 @@ export class DayAgreement {
   }
 
   /** Makes a record the newest one, which decides the days in its history, and drops the state that this makes obsolete. */
-  #setNewest(day: SignedDay, history: readonly DayRecord[]): void {
-    this.#newest = day
+  #setNewest(signedDay: SignedDay, history: readonly DayRecord[]): void {
+    this.#newest = signedDay
     this.#decided = new Map(history.map((record) => [record.day, record]))
 
-    const isNewerRecordWaiting = [...this.#awaitingHistory.keys()].some((waiting) => waiting > day.record.day)
+    const isNewerRecordWaiting = [...this.#awaitingHistory.keys()].some((waiting) => waiting > signedDay.record.day)
     if (!isNewerRecordWaiting) this.#awaitingHistory.clear()
     for (const unconfirmed of this.#awaitingConfirmation) {
       if (this.#isDecided(unconfirmed)) this.#awaitingConfirmation.delete(unconfirmed)
@@ -399,7 +410,7 @@ export class DayAgreement {
     this.#confirmations.prune((dayNumber) => this.#isDecided(dayNumber))
   }
 
-  /** A lost record is signed again only if it is exactly the record that the local key signed originally. */
+  /** The local key signs a lost record again only if it originally signed exactly the record that the history contains. */
   #getTaskForLostDay(dayNumber: DayNumber): DayTask | undefined {
     const signed = this.#signedLocally.get(dayNumber)
     if (signed === undefined || this.getDecidedId(dayNumber) !== signed.id) return undefined
@@ -407,7 +418,7 @@ export class DayAgreement {
     return hasSignedAgain ? undefined : { kind: 'sign', day: signed }
   }
 
-  /** Also adds the computed record to the candidates, so that announcements of its id can permit it. */
+  /** As a side effect, this stores the computed record as a candidate, because announcements from peers contain only its id. */
   #getTaskForOpenDay(computed: UnsignedDay): DayTask | undefined {
     const { localSigner, getSigners } = this.#options
     const dayNumber = computed.record.day
@@ -417,8 +428,9 @@ export class DayAgreement {
     if (signed !== undefined) return this.#getTaskForSignedDay(signed)
 
     const candidate = this.#candidates.getOrCreate(dayNumber, computed.id)
-    candidate.day = withoutRounds(computed)
-    // Dishonest signers can keep changing the tables through disputes. At the limit, the day may stay without a record.
+    candidate.unsignedDay = withoutRounds(computed)
+    // Dishonest signers can keep changing the tables by causing disputes. Once this node has reached its limit of announcements,
+    // the day may stay without a record.
     const isAnnounced = candidate.announcements.has(localSigner)
     if (!isAnnounced && this.#candidates.hasRoomForAnnouncement(dayNumber, localSigner)) {
       return { kind: 'announce', day: computed }
@@ -445,12 +457,14 @@ export class DayAgreement {
     const { requiredSignatures } = getSigners(day)
     const permitted = this.#getPermittedCandidates(day)
 
-    // Once more than a third have signed a record, the rest are too few to complete another. Signing it even if the local
-    // table differs saves the day from a signer who announced it and then withholds its signature.
-    const onlyViable = permitted.find(({ signatures }) => signatures.size >= requiredSignatures / 2)
-    if (onlyViable !== undefined) return onlyViable.day
+    // A record needs more than two thirds of the signers, so half of the required signatures is more than a third. Once that many
+    // have signed one record, the rest are too few to complete another. This node then signs it even if the local table differs,
+    // so that the day doesn't depend on a signer that announced the record and then withholds its signature.
+    const halfOfRequired = requiredSignatures / 2
+    const onlyViable = permitted.find(({ signatures }) => signatures.size >= halfOfRequired)
+    if (onlyViable !== undefined) return onlyViable.unsignedDay
 
-    return permitted.find(({ announcements }) => announcements.has(localSigner))?.day
+    return permitted.find(({ announcements }) => announcements.has(localSigner))?.unsignedDay
   }
 
   /** The result is sorted by id, so that signers who know the same permitted records choose the same one. */
@@ -460,7 +474,7 @@ export class DayAgreement {
       .getEntries(day)
       .toSorted(([idA], [idB]) => (idA < idB ? -1 : 1))
       .map(([, candidate]) => candidate)
-      .filter((candidate) => candidate.day !== undefined && candidate.announcements.size >= requiredSignatures)
+      .filter((candidate) => candidate.unsignedDay !== undefined && candidate.announcements.size >= requiredSignatures)
   }
 
   #buildHistory(day: DayNumber, undecided: readonly SignedDay[]): readonly DayRecord[] | undefined {
@@ -482,7 +496,7 @@ export class DayAgreement {
     return root === record.history ? records : undefined
   }
 
-  /** Returns any known record of a day, which isn't necessarily one that counts. */
+  /** Returns any known record of a day, even one that is incomplete or has been ruled out. */
   #findRecord(day: DayNumber): DayRecord | undefined {
     const known = this.#complete.get(day) ?? this.#signedLocally.get(day) ?? this.#awaitingHistory.get(day)
     return this.#decided.get(day) ?? known?.record
@@ -506,22 +520,24 @@ export class DayAgreement {
   }
 
   /** Whether the day already has a different complete record, or has been decided without this record. */
-  #conflictsWithKnownRecords(day: UnsignedDay): boolean {
-    const complete = this.get(day.record.day)
-    if (complete !== undefined) return complete.id !== day.id
-    return this.#isRuledOut(day)
+  #conflictsWithKnownRecords(unsignedDay: UnsignedDay): boolean {
+    const complete = this.get(unsignedDay.record.day)
+    if (complete !== undefined) return complete.id !== unsignedDay.id
+    return this.#isRuledOut(unsignedDay)
   }
 
   /**
    * Whether a record can't be a later forgery by former signers: it is already complete, the newest record includes it, or enough
    * current signers vouch for it. The record must not conflict with known records.
    */
-  #isGenuine(day: SignedDay): boolean {
-    const dayNumber = day.record.day
-    return this.get(dayNumber) !== undefined || this.#decided.has(dayNumber) || this.#confirmations.isConfirmed(day)
+  #isGenuine(signedDay: SignedDay): boolean {
+    const dayNumber = signedDay.record.day
+    return (
+      this.get(dayNumber) !== undefined || this.#decided.has(dayNumber) || this.#confirmations.isConfirmed(signedDay)
+    )
   }
 
-  /** Whether a record's day has been decided without it. Such a record doesn't count, even if it has enough signatures. */
+  /** Whether a record's day has been decided without it. Such a record is invalid, even if it has enough signatures. */
   #isRuledOut({ id, record }: UnsignedDay): boolean {
     return this.#isDecided(record.day) && this.getDecidedId(record.day) !== id
   }
@@ -546,7 +562,7 @@ function isInHistoryRange(earlier: DayNumber, day: DayNumber): boolean {
   return earlier <= day - HISTORY_DELAY_DAYS
 }
 
-/** Callers pass records together with their rounds, which can be megabytes per day. Records are kept forever, so drop the rounds. */
+/** Drops the `rounds` that callers may pass along with a record. They can take megabytes per day, and records are kept forever. */
 function withoutRounds({ id, record, historyDays }: UnsignedDay): UnsignedDay {
   return { id, record, historyDays }
 }

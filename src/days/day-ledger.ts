@@ -41,7 +41,7 @@ import { type OverdueDay, explainOverdueDay, getOverdueDelayMs } from './overdue
 
 /** How often a node recomputes the records of unsigned days, and announces any that have changed. */
 const UPDATE_INTERVAL_MS = 60_000
-/** The interval once the last day is overdue, which usually means that too few signers are participating. */
+/** The longer update interval that applies once the last day is overdue, which usually means that too few signers are participating. */
 const OVERDUE_UPDATE_INTERVAL_MS = 900_000
 /** No day is reported as overdue this soon after startup, because the node first has to learn what others have signed. */
 const STARTUP_GRACE_MS = 2 * UPDATE_INTERVAL_MS
@@ -51,6 +51,7 @@ const SIGNATURE_CACHE_SIZE = 16_384
 const SAVE_DELAY_MS = 1_000
 /** Records of this many past days are sent to every peer that is missing them. Older records are sent only on request. */
 const RECENT_DAYS = 2 * HISTORY_DELAY_DAYS
+/** The number of outdated records that are kept after recomputing a day, in case the other signers still complete one of them. */
 const MAX_SUPERSEDED_RECORDS = 32
 
 /** The signed days in a node's database. */
@@ -84,8 +85,9 @@ interface LedgerComponents extends Pick<Components, 'clock' | 'random' | 'logger
 }
 
 /**
- * Computes, signs and stores the record of each day, together with the other signers. {@link DayAgreement} makes the decisions,
- * and this class connects it to the database, the signing key and the peers.
+ * Computes, signs and stores the record of each day, together with the other signers. A record summarizes the day's prices, and its
+ * *rounds* list the statement ids behind that summary. {@link DayAgreement} makes the decisions, and this class connects it to the
+ * database, the signing key and the peers.
  */
 export class DayLedger {
   readonly #components: LedgerComponents
@@ -99,7 +101,13 @@ export class DayLedger {
   #isStopped = false
   /** Whether the last update failed. Only the first of consecutive failures is logged. */
   #isFailing = false
-  /** Records that were read from the table, until the agreement has restored them. Undefined if the table has to be read. */
+  /**
+   * The progress of loading the table:
+   *
+   * - undefined: the table has to be read
+   * - non-empty: these records were read, but the agreement can't restore them until peers send missing earlier records
+   * - empty: loading is done
+   */
   #recordsToRestore: readonly SignedDay[] | undefined
   /** The ids of the records in the table. */
   readonly #storedIds = new Map<DayNumber, DayRecordId>()
@@ -129,8 +137,7 @@ export class DayLedger {
       encode: encodeDaysMessage,
       decode: (bytes) => this.#decodeMessage(curve, bytes),
       createMessage: (peerMessage) => this.#createMessage(peerMessage),
-      isNewTo: ({ complete, incomplete }) =>
-        complete.length > 0 || incomplete.some(({ record }) => this.#oversized.has(record.day)),
+      needsFollowUp: (followUp) => this.#containsCompleteRecords(followUp),
       onMessage: (message) => this.#handleMessage(message),
     })
     this.#updateTask = new ScheduledTask(components, () => void this.#update())
@@ -152,7 +159,8 @@ export class DayLedger {
 
   /** Reads the table again. Call this when the database may have lost records, was replaced, or is back after an outage. */
   reload(): void {
-    if (this.#recordsToRestore === undefined && !this.#isFailing) {
+    const needsInitialLoad = this.#recordsToRestore === undefined && !this.#isFailing
+    if (needsInitialLoad) {
       // Load immediately, because the API serves signed days from startup on. If this fails, the next update reports it.
       void this.#runExclusively(() => this.#load()).catch(() => undefined)
       return
@@ -238,7 +246,9 @@ export class DayLedger {
     const records = this.#recordsToRestore
     const isRestored = this.#agreement.restore(records)
     if (!isRestored) {
-      if (!this.#openDays.isHistoryMissing) {
+      // Avoid repeating the error in every update. The previous update has set this flag if the gap kept it from computing a day.
+      const isAlreadyReported = this.#openDays.isHistoryMissing
+      if (!isAlreadyReported) {
         logger.error('records of earlier days in signed_days are missing or do not match: run gossip-price verify')
       }
       this.#exchange.scheduleBroadcast()
@@ -286,10 +296,12 @@ export class DayLedger {
   /** Creates all announcements, signatures and confirmations that the agreement currently calls for. */
   async #signRecords(): Promise<void> {
     const { constants, key, signsFromMs } = this.#components
-    const historyStartMs = signsFromMs()
+    const signingHistoryStartMs = signsFromMs()
 
-    // Nobody signs a day before it ends. So if the signing history began before that, it shows whether the key has signed the day.
-    const safeToSign = this.#openDays.days.filter(({ record }) => this.#getDayEndMs(record.day) >= historyStartMs)
+    // Nobody signs a day before it ends. So a signing history that began earlier shows whether the key has already signed the day.
+    const safeToSign = this.#openDays.days.filter(
+      ({ record }) => this.#getDayEndMs(record.day) >= signingHistoryStartMs,
+    )
     for (;;) {
       const task = this.#agreement.getNextTask(safeToSign)
       if (task === undefined) break
@@ -297,7 +309,7 @@ export class DayLedger {
       this.#exchange.scheduleBroadcast()
     }
 
-    const maySign = historyStartMs < Infinity
+    const maySign = signingHistoryStartMs < Infinity
     const daysToConfirm = maySign ? this.#agreement.getDaysToConfirm() : []
     for (const { id, record } of daysToConfirm) {
       const signature = await key.sign(getConfirmationDataToSign(constants.network, record.day, id))
@@ -312,34 +324,34 @@ export class DayLedger {
     }
   }
 
-  async #performTask({ kind, day }: DayTask): Promise<void> {
+  async #performTask({ kind, day: unsignedDay }: DayTask): Promise<void> {
     const { constants, key, signingHistory } = this.#components
-    const dayNumber = day.record.day
+    const { id, record } = unsignedDay
     if (kind === 'announce') {
-      const signature = await key.sign(getAnnouncementDataToSign(constants.network, dayNumber, day.id))
-      this.#agreement.addAnnouncement({ day: dayNumber, id: day.id, signer: key.address, signature })
+      const signature = await key.sign(getAnnouncementDataToSign(constants.network, record.day, id))
+      this.#agreement.addAnnouncement({ day: record.day, id, signer: key.address, signature })
       return
     }
 
     // The decision is already on disk if this only recreates a signature that was lost in a crash.
-    if (!this.#agreement.hasSigned(dayNumber)) signingHistory.save(day)
-    this.#agreement.recordSigned(day)
-    const signature = await key.sign(getDayDataToSign(day.record))
-    this.#agreement.addSignatures({ ...day, signatures: new Map([[key.address, signature]]) })
+    if (!this.#agreement.hasSigned(record.day)) signingHistory.save(unsignedDay)
+    this.#agreement.recordSigned(unsignedDay)
+    const signature = await key.sign(getDayDataToSign(record))
+    this.#agreement.addSignatures({ ...unsignedDay, signatures: new Map([[key.address, signature]]) })
   }
 
-  #queueSave(day: StoredDay): void {
-    const { id, record, signatures } = day
+  #queueSave(storedDay: StoredDay): void {
+    const { id, record, signatures } = storedDay
     // Several peers can send the same record.
     if (this.#hasFullRecord(record.day)) return
-    this.#unsaved.set(record.day, day)
+    this.#unsaved.set(record.day, storedDay)
     this.#updateTask.runWithin(SAVE_DELAY_MS)
     this.#components.logger.info(`day ${record.day} is signed`, { id, signers: signatures.size })
   }
 
   async #saveRecords(): Promise<void> {
     const { constants, table } = this.#components
-    for (const [dayNumber, day] of this.#unsaved) {
+    for (const [dayNumber, storedDay] of this.#unsaved) {
       // A later record has decided this day in the meantime, without including this record.
       if (this.#agreement.get(dayNumber) === undefined) {
         this.#unsaved.delete(dayNumber)
@@ -347,8 +359,8 @@ export class DayLedger {
       }
       if (!this.#agreement.isFinal(dayNumber, this.#today)) continue
 
-      await table.saveDay(day, getDayRounds(dayNumber, constants))
-      this.#storedIds.set(dayNumber, day.id)
+      await table.saveDay(storedDay, getDayRounds(dayNumber, constants))
+      this.#storedIds.set(dayNumber, storedDay.id)
       this.#unsaved.delete(dayNumber)
       // Peers that have not computed this record need its rounds.
       this.#exchange.scheduleBroadcast()
@@ -377,6 +389,11 @@ export class DayLedger {
       confirmations: pending.confirmations,
       incomplete: [...pending.days, ...signaturesOnly.flatMap((day) => this.#agreement.get(day) ?? [])],
     }
+  }
+
+  /** An oversized record is complete too, but it is sent without its rounds, in the list of incomplete records. */
+  #containsCompleteRecords({ complete, incomplete }: OutgoingDaysMessage): boolean {
+    return complete.length > 0 || incomplete.some(({ record }) => this.#oversized.has(record.day))
   }
 
   /** Returns the days whose records this node offers to its peers without being asked. */
@@ -421,7 +438,7 @@ export class DayLedger {
   #decodeMessage(curve: Curve, bytes: Uint8Array): DaysMessage {
     return decodeDaysMessage(curve, bytes, {
       constants: this.#components.constants,
-      openDays: new Set([...this.#agreement.getWantedDays(this.#today), ...this.#agreement.getUnknownDays()]),
+      acceptedDays: new Set([...this.#agreement.getWantedDays(this.#today), ...this.#agreement.getUnknownDays()]),
       isMissing: (day) => !this.#hasFullRecord(day),
       isCurrentSigner: (signer) => this.#isCurrentSigner(signer),
     })
@@ -444,15 +461,15 @@ export class DayLedger {
     // Confirmations come first, because records that only former signers have signed depend on them.
     for (const confirmation of confirmations) results.push(agreement.addConfirmation(confirmation))
 
-    // Newest first, because the newest record decides which earlier records count.
-    for (const day of complete.toSorted((a, b) => b.record.day - a.record.day)) {
-      results.push(agreement.addSignatures(day, earlier))
-      const accepted = agreement.get(day.record.day)
-      if (accepted?.id === day.id) this.#queueSave({ ...accepted, rounds: day.rounds })
+    // Newest first, because the newest record decides which earlier records are valid.
+    for (const storedDay of complete.toSorted((a, b) => b.record.day - a.record.day)) {
+      results.push(agreement.addSignatures(storedDay, earlier))
+      const accepted = agreement.get(storedDay.record.day)
+      if (accepted?.id === storedDay.id) this.#queueSave({ ...accepted, rounds: storedDay.rounds })
     }
 
     for (const announcement of announcements) results.push(agreement.addAnnouncement(announcement))
-    for (const day of incomplete) results.push(agreement.addSignatures(day))
+    for (const signedDay of incomplete) results.push(agreement.addSignatures(signedDay))
     return results.includes(true)
   }
 

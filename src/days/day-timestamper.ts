@@ -46,7 +46,7 @@ interface TimestampResponse extends Pick<VerifiedTimestamp, 'token' | 'timeMs'> 
 
 /** The longest time between checks. The actual time is random, so that nodes that share a table rarely send the same request. */
 const MAX_CHECK_INTERVAL_MS = 120_000
-/** Sectigo asks its users to wait this long between requests. */
+/** The operator of one public timestamp server, Sectigo, asks its users to wait this long between requests. */
 const REQUEST_PAUSE_MS = 15_000
 const REQUEST_TIMEOUT_MS = 30_000
 /** A timestamp that differs more than this from the local clock is rejected, because it would stay in the table forever. */
@@ -64,7 +64,7 @@ export class DayTimestamper {
   readonly #options: TimestamperOptions
   readonly #checkTask: ScheduledTask
   readonly #stopping = new AbortController()
-  /** The records that the last attempt covered. The same records aren't attempted again before `retryAtMs`. */
+  /** The joined ids of the records that the last attempt covered. The same records aren't attempted again before `retryAtMs`. */
   #lastAttempt = { recordIds: '', retryAtMs: 0 }
   #nextRequestAtMs = 0
   /** The time of the newest timestamp, or undefined if none is known. */
@@ -118,7 +118,7 @@ export class DayTimestamper {
     }
   }
 
-  /** The timestamp of the newest record also covers every record in its history, so those days don't need their own. */
+  /** The newest record contains a hash of the older records in its `historyDays`, so its timestamp covers those days as well. */
   #getDaysThatNeedTimestamps(): readonly SignedDay[] {
     const oldestFirst = this.#options.getSignedDays().toSorted((a, b) => a.record.day - b.record.day)
     const coveredDays = new Set(oldestFirst.at(-1)?.historyDays)
@@ -173,7 +173,7 @@ export class DayTimestamper {
 
   async #requestTimestamp(url: URL, data: Uint8Array): Promise<TimestampResponse> {
     const { clock, roots } = this.#options
-    // With a leading 1, the nonce is a positive DER integer that needs no padding.
+    // The nonce has 8 bytes. With 1 as its first byte, it is a positive DER integer that needs no padding.
     const nonce = toHex(Buffer.concat([Buffer.of(1), randomBytes(7)]))
     const digest = toHex(createHash('sha256').update(data).digest())
     const response = await this.#post(url, encodeTimestampRequest(digest, nonce))

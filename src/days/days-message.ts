@@ -37,14 +37,17 @@ export const DAYS_PROTOCOL = {
   responseLimit: MAX_MESSAGE_BYTES,
 } as const
 
-/** The limit for complete records. With four signers and one pair, each is about 40 kB. */
+/** The maximum number of complete records in a message. With four signers and one pair, each is about 40 kB. */
 export const MAX_RECORDS_PER_MESSAGE = 8
 /** The limit for the other lists in a message: 64 signers can announce 32 records for each of 7 days. */
 const MAX_LIST_ITEMS = 64 * 32 * 7
 /** A record has one daily close per pair. That can exceed {@link MAX_PAIRS}, because the pairs can change during a day. */
 const MAX_CLOSES = 4 * MAX_PAIRS
 
-/** The message with which two nodes synchronize their signed days. The property names are part of the wire format. */
+/**
+ * The message with which two nodes synchronize their day records, the signed summaries of each day's prices. A record is *complete*
+ * once it has enough signatures. The property names are part of the wire format.
+ */
 export interface DaysMessage {
   readonly network: string
   /** The recent days for which the sender has a complete record. */
@@ -68,11 +71,11 @@ export type OutgoingDaysMessage = Omit<DaysMessage, 'complete' | 'earlier'> & {
   readonly earlier: readonly DayRecord[]
 }
 
-/** What the receiving node needs. The decoder skips everything else in a message. */
+/** Describes which items the receiving node needs. The decoder skips all other items in a message. */
 interface DaysMessageContext {
   readonly constants: ConstantsByRound
   /** The days for which the node accepts announcements and signatures. */
-  readonly openDays: ReadonlySet<unknown>
+  readonly acceptedDays: ReadonlySet<unknown>
   /** Whether the node is missing the complete record of a day. */
   readonly isMissing: (day: DayNumber) => boolean
   readonly isCurrentSigner: (signer: Address) => boolean
@@ -102,7 +105,7 @@ export function encodeDaysMessage(message: OutgoingDaysMessage): Uint8Array {
  * @throws if a needed item is malformed or has an invalid signature
  */
 export function decodeDaysMessage(curve: Curve, bytes: Uint8Array, context: DaysMessageContext): DaysMessage {
-  const { constants, openDays, isMissing, isCurrentSigner } = context
+  const { constants, acceptedDays, isMissing, isCurrentSigner } = context
   const { network } = constants
   const json = decodeJsonObject(bytes)
   if (json['network'] !== network) throw new InvalidDataError('the message is for a different network')
@@ -110,16 +113,17 @@ export function decodeDaysMessage(curve: Curve, bytes: Uint8Array, context: Days
   // A node that doesn't know of a membership change yet may count too few signatures. It skips the record, and gets it again later.
   const complete = parseObjectArray(json['complete'], MAX_RECORDS_PER_MESSAGE)
     .filter((item) => isMissing(parseDayNumber(item)))
-    .map((item) => removeForeignSignatures(item, constants))
+    .map((item) => keepSignaturesOfSigners(item, constants))
     .filter((item) => item.signatures.length >= getDaySigners(parseDayNumber(item), constants).requiredSignatures)
   const announcements = parseObjectArray(json['announcements'], MAX_LIST_ITEMS).filter(
-    ({ day, signer }) => openDays.has(day) && getDaySigners(day as DayNumber, constants).isSigner(signer as Address),
+    ({ day, signer }) =>
+      acceptedDays.has(day) && getDaySigners(day as DayNumber, constants).isSigner(signer as Address),
   )
   const confirmations = parseObjectArray(json['confirmations'] ?? [], MAX_LIST_ITEMS).filter(({ signer }) =>
     isCurrentSigner(signer as Address),
   )
   const incomplete = parseObjectArray(json['incomplete'], MAX_LIST_ITEMS).filter((item) =>
-    openDays.has(parseDayNumber(item)),
+    acceptedDays.has(parseDayNumber(item)),
   )
   const earlier = parseEarlierRecords(json['earlier'], complete, network)
 
@@ -153,7 +157,7 @@ function parseAnnouncement(
 }
 
 function parseIncompleteDay(curve: Curve, json: JsonObject, constants: ConstantsByRound): SignedDay {
-  const day = parseSignedDay(curve, removeForeignSignatures(json, constants), constants.network)
+  const day = parseSignedDay(curve, keepSignaturesOfSigners(json, constants), constants.network)
   // One signature is enough for this node to pass the record on to all its peers, so its size has to be limited.
   if (day.record.closes.length > MAX_CLOSES) throw new InvalidDataError('a record has too many pairs')
   return day
@@ -167,8 +171,8 @@ function parseEarlierRecords(json: unknown, complete: readonly JsonObject[], net
   return new Map(records.map((record) => [record.day, record]))
 }
 
-/** Reduces the unverified signatures of a signed day to at most one for each of that day's signers. */
-function removeForeignSignatures(
+/** Drops the signatures of non-signers, and keeps at most one signature for each signer of that day. Nothing is verified yet. */
+function keepSignaturesOfSigners(
   json: JsonObject,
   constants: ConstantsByRound,
 ): JsonObject & { readonly signatures: readonly JsonObject[] } {

@@ -8,7 +8,7 @@ import type { Secp256k1 } from '../protocol/signature.ts'
 import type { DayTable } from './day-ledger.ts'
 import { getDayRounds } from './open-days.ts'
 
-/** Copies of the newest complete records on the node's disk. */
+/** Copies of the newest fully signed day records, which are kept on the node's disk. */
 export interface SavedDays {
   /** Returns each record as a JSON string. */
   load(): readonly string[]
@@ -45,7 +45,7 @@ export function createDurableDayTable(components: DurableDayTableComponents): Da
   }
 
   return {
-    /** First restores any records that the table has lost. */
+    /** Writes the copies from the disk to the table before reading it, in case the table has lost any of them. */
     async readSignedDays() {
       for (const text of disk.load()) {
         const day = parseSavedDay(text)

@@ -39,7 +39,7 @@ const RECHECK_INTERVAL_MS = 60_000
 const MAX_INCOMPLETE_ROUNDS = 10_000
 
 /**
- * Compares the `prices` table with the signed days, and reports prices that are missing from the table.
+ * Compares the `prices` table with the signed day records, which list every price of a day, and reports the missing prices.
  *
  * Nodes restore recent rows from their disks by themselves. Older rows can only come from a backup or from peers that use another
  * database, so the operator has to be told.
@@ -102,7 +102,7 @@ export class IncompleteRoundsMonitor {
     const oldestMs = clock.now().wallMs - historyMs
     const daysWithoutRecord = new Set(days.getMissingDays())
     const newestFirst = [...new Set([...daysWithoutRecord, ...this.#getDaysToCompare()])].toSorted((a, b) => b - a)
-    // Reset this before the queries, because a failover during them sets it again.
+    // Clear the flag before the queries, so that a failover during the queries can set it again.
     this.#needsFullComparison = false
 
     const roundsByDay = new Map<DayNumber, readonly IncompleteRound[]>()

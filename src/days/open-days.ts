@@ -15,8 +15,8 @@ import type { Round } from '../protocol/statement.ts'
 import type { DayAgreement } from './day-agreement.ts'
 
 /**
- * How long a day waits for unconfirmed earlier records, so that operators have time to restore them. After that, the day may be
- * signed with a history that leaves them out.
+ * How many days a signer waits for current signers to confirm earlier records that only former signers have signed. The wait gives
+ * operators time to restore those records. Afterwards, a day may be signed with a history that leaves them out.
  */
 const CONFIRMATION_WAIT_DAYS = 3
 
@@ -43,8 +43,9 @@ interface OpenDaysComponents {
 }
 
 /**
- * Computes the records of the days that can still be signed, from the current contents of the `prices` table. A day is computed
- * once it has *settled*, which means that all of its rows should have been written.
+ * Computes the records of the *open* days, which can still be signed, from the current contents of the `prices` table. A record
+ * summarizes the prices of its day, and contains a hash of earlier records, its *history*. A day is computed once it has *settled*,
+ * which means that all of its rows should have been written.
  */
 export class OpenDays {
   readonly #components: OpenDaysComponents

@@ -13,17 +13,18 @@ export interface OverdueDay {
 interface OverdueContext {
   readonly agreement: DayAgreement
   readonly constants: ConstantsByRound
-  /** Whether an earlier record is missing that belongs in the day's history. */
+  /** Whether this node is missing an earlier record, which the record of the overdue day has to include in its history hash. */
   readonly isHistoryMissing: boolean
   /** The local signer, if its signing history begins too late for it to sign the day. */
   readonly unableSigner: Address | undefined
 }
 
-/** The lower bound matters in simulated networks, where a day can last only minutes. */
+/** A minimum is needed for simulated networks, where a day can last only minutes. */
 const MIN_OVERDUE_DELAY_MS = 300_000
 
 /** Returns how long a day may stay unsigned after it is ready to sign: a 24th of a day, which is normally one hour. */
 export function getOverdueDelayMs(constants: ConstantsByRound): number {
+  // Day 0 starts at time 0, so the start of day 1 equals the length of a day.
   const dayLengthMs = getDayStartMs(1, constants)
   return Math.max(MIN_OVERDUE_DELAY_MS, dayLengthMs / 24)
 }

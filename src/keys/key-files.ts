@@ -102,7 +102,7 @@ async function readPasswordFile({ file, passwordFile }: KeyFiles, logger: Logger
  * Unicode of a password and others don't, and `echo` on Windows appends a space.
  */
 function getPasswordCandidates(bytes: Uint8Array): ReadonlySet<string> {
-  // Release 0.1 decoded every password file as UTF-8, so its keystores may be encrypted with the result of that.
+  // Release 0.1 decoded every password file as UTF-8, even a UTF-16 file, so its keystores may be encrypted with that garbled text.
   const utf8Line = getFirstLine(Buffer.from(bytes).toString())
   let line = utf8Line
   try {

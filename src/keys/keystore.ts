@@ -46,6 +46,7 @@ const SCRYPT_PARAMS: Readonly<Record<KeystoreCost, { n: number; r: number; p: nu
 const CIPHER = 'aes-128-ctr'
 
 // These limits, and the ranges in the schemas below, keep a corrupt keystore from occupying the node for minutes.
+// The work of scrypt is the product of its parameters n, r and p.
 const MAX_SCRYPT_WORK = 2 ** 24
 const MAX_SCRYPT_MEMORY_BYTES = 512 * 1024 ** 2
 
@@ -100,7 +101,7 @@ export async function encryptKeystore(
  * Decrypts the JSON text of a keystore.
  *
  * @param file - the name of the file, for error messages
- * @throws {KeyError} with the code `not-a-keystore`, `wrong-password` or `damaged`
+ * @throws {KeyError} with the code `not-a-keystore`, `wrong-password` or, if the file is corrupt, `damaged`
  */
 export async function decryptKeystore(text: string, password: SecretValue<string>, file: string): Promise<PrivateKey> {
   const json = tryParseJson(text)

@@ -131,6 +131,7 @@ export function createNativeSecp256k1(library: Libsecp256k1): Secp256k1 {
     },
 
     recover(digest, signature) {
+      // The last of the 65 bytes is v. The library accepts only the recovery ids 0 to 3.
       const recoveryId = (signature[64] ?? 0) - V_OFFSET
       if (recoveryId < 0 || recoveryId > 3) return undefined
       return tryGetAddress(() => library.ecdsaRecover(signature.subarray(0, 64), recoveryId, digest, false))

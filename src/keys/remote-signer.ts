@@ -125,9 +125,9 @@ export async function openRemoteSigner(
   }
 }
 
-/** Recovers the signer of an unexpected signature for an error message. A signature without v has two possible signers. */
+/** Recovers the signer of an unexpected signature, for an error message. Without v, the signer is ambiguous and isn't returned. */
 function findActualSigner(curve: Secp256k1, digest: DataToSign['digest'], signature: Uint8Array): Address | undefined {
-  // Some servers encode v as 0 or 1 instead of 27 or 28.
+  // Some servers encode v, the last of the 65 bytes, as 0 or 1 instead of 27 or 28.
   const normalized = signature.slice()
   const lastByte = normalized[64]
   if (lastByte !== undefined && lastByte < 27) normalized[64] = lastByte + 27

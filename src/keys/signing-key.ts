@@ -13,7 +13,7 @@ export interface SigningKey extends PrivateKey {
   readonly file: string | undefined
 }
 
-/** Where the configuration says that the signing key is. */
+/** The configured location of the signing key. */
 export type SigningKeySource =
   | { readonly kind: 'private-key'; readonly privateKey: SecretValue<Uint8Array> }
   | ({ readonly kind: 'key-file' } & KeyFiles)

@@ -9,7 +9,10 @@ import type { PrivateKey } from './keystore.ts'
 /** Signs EIP-712 typed data with a node's key, whether the key is in this process or on a remote signer. */
 export interface TypedDataSigner {
   readonly address: Address
-  /** If true, a signature can exist outside this process as soon as it is requested, so the caller must save its decision first. */
+  /**
+   * Whether the key is on a remote signer. A signature can then exist outside this process as soon as it is requested, so the caller
+   * must record on disk what it is about to sign before it calls {@link sign}.
+   */
   readonly isRemote: boolean
   /**
    * @param options.retryForMs - how long to keep retrying failed requests. By default, they aren't retried

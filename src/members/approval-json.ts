@@ -17,18 +17,19 @@ import { isNonNegativeInteger } from '../protocol/statement.ts'
 import { type Certificate, MAX_CERTIFICATES } from './certificates.ts'
 import type { ProposedVersion } from './next-version.ts'
 
-// Converts approvals and certificates to and from the JSON that is used in members messages and in network.json.
+// Converts approvals and certificates to and from the JSON that is used in members messages and in network.json. An approval is a
+// member's signed vote for a network change, and a certificate proves that an attempt at a change had enough approvals.
 
 /** The maximum length of a list in a members message. */
 export const MAX_LIST_ITEMS = 256
 
-/** Selects whose signatures are verified. All others are skipped, because anybody can create any number of valid signatures. */
+/** The electors are the members that vote on a change. Only their signatures are verified, because anybody can create others. */
 interface Electorate {
   readonly network: string
   readonly electors: readonly Address[]
 }
 
-/** The signed fields of an approval, except for the network, which follows from the context. */
+/** The signed fields of an approval. The JSON omits `network`, because the enclosing message or file specifies it. */
 const ApprovalSchema = v.object({
   parent: v.custom<VersionId>(isHash),
   number: v.custom<number>(isNonNegativeInteger),
@@ -82,7 +83,7 @@ function parseApproval(curve: Curve, json: JsonObject, network: string): SignedA
 }
 
 /**
- * Parses certificates and verifies their signatures. Use `checkCertificate` to find out whether they prove anything.
+ * Parses certificates and verifies their signatures. Use `checkCertificate` to check that they also contain enough approvals.
  *
  * @throws if a certificate is malformed or has an invalid signature
  */

@@ -12,7 +12,7 @@ import { type VersionChain, getElectors } from '../protocol/members/version-chai
 import { type Certificate, addCertificate, checkCertificate, rebaseCertificate } from './certificates.ts'
 import type { NextVersion, ProposedVersion } from './next-version.ts'
 
-/** The number of incomplete versions that are kept. Those with the lowest numbers are dropped first. */
+/** How many incomplete versions are kept. When there are more, the version from the earliest attempt is dropped. */
 const MAX_PROPOSED_VERSIONS = 16
 
 /** The state of the agreement on the next version, as members send it to each other. */
@@ -32,8 +32,10 @@ interface KnownApproval {
 }
 
 /**
- * Holds the valid approvals, proposed versions and certificates that a node has seen for the next version of its network. See
- * `NetworkAgreement` for how they are used.
+ * Holds the valid approvals, proposed versions and certificates that a node has seen for the next version of its network.
+ *
+ * Members agree on a version in numbered *attempts*. They vote for a change with *approvals*, and then sign the version that the
+ * attempt's leader proposes. A *certificate* proves that an attempt had enough approvals. See `NetworkAgreement` for the rules.
  */
 export class AttemptPool {
   /** The rules for the next version. */
@@ -119,7 +121,7 @@ export class AttemptPool {
     return true
   }
 
-  /** @returns the version with all of its known signatures, or undefined if it isn't permitted or has no new signature */
+  /** @returns the version with all of its known signatures, or undefined if the rules don't permit it or it has no new signature */
   addProposed(offered: ProposedVersion): ProposedVersion | undefined {
     const known = this.#proposed.get(offered.id)
     if (known === undefined && !this.next.permits(offered)) return undefined
@@ -130,7 +132,7 @@ export class AttemptPool {
     const signatures = new Map([...(known?.signatures ?? []), ...memberSignatures])
     if (signatures.size === known?.signatures.size) return undefined
 
-    // A known version keeps the approvals that were checked, because the offered approvals haven't been.
+    // If the version is already known, keep its stored approvals. Those were checked, and the newly offered approvals were not.
     const merged = { ...(known ?? offered), signatures }
     this.#proposed.set(merged.id, merged)
     this.#limitProposedVersions()
@@ -149,7 +151,8 @@ export class AttemptPool {
 
   /**
    * Creates the pool for an equally long chain that replaces the current chain. Proposed versions are dropped, because they have
-   * the wrong parent. Approvals can no longer permit a version, but they still show what members want and have promised.
+   * the wrong parent. Approvals are kept: they can no longer permit a version, but they still show which change each member wants,
+   * and which earlier attempts it has promised not to sign.
    */
   rebase(chain: VersionChain, next: NextVersion): AttemptPool {
     const pool = new AttemptPool(chain, next)
@@ -160,8 +163,8 @@ export class AttemptPool {
 
   #limitProposedVersions(): void {
     if (this.#proposed.size <= MAX_PROPOSED_VERSIONS) return
-    const [lowest] = this.proposed.toSorted((a, b) => a.version.number - b.version.number)
-    if (lowest !== undefined) this.#proposed.delete(lowest.id)
+    const [earliestAttempt] = this.proposed.toSorted((a, b) => a.version.number - b.version.number)
+    if (earliestAttempt !== undefined) this.#proposed.delete(earliestAttempt.id)
   }
 
   #findAllowedChange(id: Hex, changes: readonly NetworkChange[]): NetworkChange | undefined {

@@ -43,13 +43,13 @@ export function describeBlockingChange(membership: PendingChanges, id: Hex): rea
 
   const names = formatMemberNames(membership, claimedBy)
   const canOthersApprove = electors.length - claimedBy.length >= needed
-  const who = canOthersApprove
+  const whoShouldAct = canOthersApprove
     ? `Unless ${formatCount(needed, 'other member')} can approve this one, all members`
     : 'All members'
   return [
     `This change is blocked by change ${shortenId(blocker.id)}, which is reported as signed by ${names}.`,
     `Until that one is made, approvals of other changes by ${names} don't count.`,
-    `${who} should run the command below, and then propose this change again:`,
+    `${whoShouldAct} should run the command below, and then propose this change again:`,
     `  gossip-price members approve ${shortenId(blocker.id)}`,
   ]
 }

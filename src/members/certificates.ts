@@ -10,24 +10,27 @@ import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { type NextVersion, type ProposedVersion, isSuccessor } from './next-version.ts'
 
 /**
- * Proof that an attempt to change the network was permitted. It consists of the attempt's version and the approvals behind it. Once
- * an attempt is permitted, no earlier attempt at a different change is complete or can become complete.
+ * Proof that enough members approved an attempt to change the network. It consists of the version that the attempt proposed, and
+ * the approvals. Once an attempt has enough approvals, no earlier attempt at a different change is complete or can become complete.
  */
 export interface Certificate extends ProposedVersion {
   /**
-   * The versions leading up to this one that are no longer in the holder's chain, oldest first. That happens when they were replaced
-   * by repeats, which are later versions with the same change. The ancestors prove that the certificate is still for the same
-   * position in the chain. The list is usually empty.
+   * The ancestors of this version that are no longer in this node's chain, oldest first. The list is usually empty. An ancestor
+   * leaves the chain when a *repeat* replaces it, which is a later version with the same change. Keeping the replaced ancestors
+   * proves that the certificate is still for the same position in the chain.
    */
   readonly ancestors: readonly NetworkVersion[]
 }
 
-/** The number and change of the last version that a member signed. While the lock holds, the member can't support another change. */
+/**
+ * The attempt number and change of the last version that a member signed. Signing *locks* the member to that change: it can't
+ * support another change until a certificate releases the lock.
+ */
 export type Lock = Pick<Approval, 'signedNumber' | 'signedChange'>
 
 export const NO_LOCK: Lock = { signedNumber: 0, signedChange: NO_VERSION }
 
-/** Releasing a lock takes the latest certificate for any other change, and that is always one of the latest two. */
+/** Releasing a lock requires the latest certificate for any other change. Keeping those of the latest two changes always covers that. */
 export const MAX_CERTIFICATES = 2
 
 /**
@@ -64,7 +67,7 @@ export function isLockInForce({ signedNumber, signedChange }: Lock, certificates
 }
 
 /**
- * Checks that a certificate proves a permitted attempt at the version that follows `chain`. The caller must have verified its
+ * Checks that a certificate has enough approvals, and that its version could follow `chain`. The caller must have verified its
  * signatures.
  *
  * @returns the certificate without the ancestors that are in `chain`, or undefined if it is invalid or for another position
@@ -87,7 +90,7 @@ export function checkCertificate(
   return { ...certificate, ancestors: ancestors.filter((ancestor) => !isInChain(ancestor, chain)) }
 }
 
-/** Updates the ancestors of a certificate when the holder's chain is replaced by an equally long one. */
+/** Updates the ancestors of a certificate when this node's chain is replaced by an equally long one. */
 export function rebaseCertificate(certificate: Certificate, from: VersionChain, to: VersionChain): Certificate {
   const sharedVersions = from.slice(0, from.length - certificate.ancestors.length).map(({ version }) => version)
   const ancestors = [...sharedVersions, ...certificate.ancestors].filter((ancestor) => !isInChain(ancestor, to))

@@ -28,8 +28,9 @@ export function chooseChain(known: VersionChain, offered: VersionChain, round: R
   if (knownTip === undefined || offered.length > known.length) return offered
   if (offeredTip.version.number <= knownTip.version.number) return known
 
-  // Former members keep their keys, and could sign their own removal again with a later first round. But one dishonest member
-  // can also hide a complete version for weeks, and refusing the honest repeat would then split the network.
+  // A late repeat needs extra proof, because former members keep their keys and could postpone their removal by signing it again
+  // with a later first round. It can't simply be rejected: one dishonest member can hide a complete version for weeks, and
+  // rejecting the repeat that honest members have signed in the meantime would split the network.
   const isLateRepeat = isSettled(known, round) || findContradiction(known, offered) !== undefined
   if (isLateRepeat && !isSignedByCurrentMembers(offeredTip)) {
     return { error: 'the last version repeats an old change, and too few current members have signed it' }
@@ -37,7 +38,7 @@ export function chooseChain(known: VersionChain, offered: VersionChain, round: R
   return offered
 }
 
-/** Whether two chains have the same change at every position that both have. */
+/** Whether two chains contain the same changes, up to the length of the shorter chain. */
 function haveSameChanges(chain: VersionChain, otherChain: VersionChain): boolean {
   return chain.every(({ id, version }, index) => {
     const rival = otherChain[index]
@@ -47,8 +48,8 @@ function haveSameChanges(chain: VersionChain, otherChain: VersionChain): boolean
 }
 
 /**
- * Whether a version is signed by at least two, and at least a third, of the members that it keeps or adds. That is more dishonest
- * members than any quorum tolerates, so at least one of the signers is honest.
+ * Whether a version is signed by at least two, and at least a third, of the members that it lists as current. No quorum tolerates
+ * that many dishonest members, so at least one of the signers is honest.
  */
 function isSignedByCurrentMembers({ version, signatures }: SignedVersion): boolean {
   const members = getElectors(version)

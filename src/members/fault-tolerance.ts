@@ -14,15 +14,15 @@ export interface FaultTolerance {
 
 export function getFaultTolerance(memberCount: number, quorum: number): FaultTolerance {
   const offline = Math.max(0, memberCount - quorum)
-  // Any two quorums overlap, and at least one member in the overlap has to be honest. If that holds, the quorum is a majority, so
-  // it is also the number of approvals that a change needs.
+  // Any two quorums share at least this many members, and one of the shared members has to be honest. A quorum with such an overlap
+  // is a majority, so the same number of approvals decides a change.
   const minOverlap = 2 * quorum - memberCount
-  // A dishonest member can also go offline.
+  // A dishonest member can also refuse to sign, so no more of them are tolerated than offline members.
   const dishonest = Math.max(0, Math.min(minOverlap - 1, offline))
   return { dishonest, offline }
 }
 
-/** Returns the smallest quorum with which one dishonest member can't get two conflicting prices signed. */
+/** Returns the smallest quorum with which one dishonest member can't get two conflicting prices signed. Two such quorums share at least two members. */
 export function getMinSafeQuorum(memberCount: number): number {
   return Math.min(memberCount, Math.floor((memberCount + 1) / 2) + 1)
 }
@@ -73,7 +73,7 @@ export function formatPlannedFaultTolerance(quorum: number): string {
     )
   }
 
-  // From this size on, two quorums may overlap in only one member.
+  // With this many members or more, two quorums may share only one member, who could be dishonest.
   const tooManyMembers = 2 * quorum - 1
   return (
     `${formatFaultTolerance(quorum + 1, quorum)} ` +

@@ -71,7 +71,7 @@ export class JoinRequests {
     if (previous !== undefined && previous.requestedAt >= requestedAt) return false
 
     if (previous === undefined && this.#bySigner.size >= MAX_REQUESTS) {
-      // A peer can invent any number of signers, but it is connected as only one of them.
+      // Prefer connected signers, because a peer can invent any number of signers but is connected as only one of them.
       const offlineRequest = this.all.find((existing) => !online.includes(existing.signer))
       if (offlineRequest === undefined || !online.includes(signer)) return false
       this.#bySigner.delete(offlineRequest.signer)
@@ -91,6 +91,7 @@ export class JoinRequests {
 /** Whether the signer is a member, or has been one since the request. A signer that was removed has to send a new request. */
 function isGranted({ signer, requestedAt }: JoinRequest, newest: NetworkVersion | undefined): boolean {
   if (newest === undefined) return false
+  // A `toRound` of 0 means that the membership has not ended.
   const periods = newest.members.filter((member) => member.signer === signer)
   return periods.some(({ toRound }) => toRound === 0 || requestedAt < toRound * newest.interval)
 }

@@ -38,8 +38,8 @@ export function addAddresses(known: readonly string[], added: readonly string[])
 }
 
 /**
- * Replaces addresses that have been unreachable for a long time with those of connected peers, and stops dialing them. Call this
- * regularly.
+ * Stops dialing addresses that have been unreachable for a long time, and replaces them with the addresses of connected peers. Call
+ * this regularly.
  *
  * @returns the new list of addresses, or `known` itself if none is dead
  */
@@ -73,7 +73,7 @@ export function replaceDeadAddresses(
 
 /**
  * Selects the addresses for an invitation, best first. An invitation has room for only a few, and any node can disappear, so the
- * list starts with one address each of several nodes.
+ * list starts with the best address of each of several nodes.
  *
  * @param known - the addresses through which this node joined the network
  * @param unreachable - the known addresses that this node currently can't reach

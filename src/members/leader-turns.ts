@@ -1,7 +1,10 @@
 import type { Address } from '../protocol/address.ts'
 import type { NextVersion } from './next-version.ts'
 
-/** Members take turns at leading attempts to change the network. A turn doesn't depend on the round length, which can be hours. */
+/**
+ * Members change the network in numbered attempts, and take turns at leading them. The length of a turn is fixed, because a round
+ * can last hours.
+ */
 export const TURN_MS = 30_000
 
 /**
@@ -10,14 +13,14 @@ export const TURN_MS = 30_000
  */
 export const RETRY_MS = { from: 5_000, to: 10_000 }
 
-/** Releases up to 0.5 join attempts whose numbers are up to this far above the numbers that they know. */
+/** The initial room for attempt numbers. It matches releases up to 0.5, which join attempts up to this far above those they know. */
 const NUMBER_HEADROOM = 1_000_000
 /** How much the limit for attempt numbers rises with each turn. */
 const NUMBERS_PER_TURN = 30
 
 type Electorate = Pick<NextVersion, 'electors' | 'parent'>
 
-/** Returns the elector whose turn it is to lead attempts. */
+/** Returns the member whose turn it is to lead attempts. */
 export function getLeaderOnTurn({ electors }: Electorate, nowMs: number): Address | undefined {
   return electors[getTurn(nowMs) % electors.length]
 }
@@ -26,17 +29,17 @@ export function getLeaderOnTurn({ electors }: Electorate, nowMs: number): Addres
  * Returns the highest attempt number that members will join, unless it is the turn of the attempt's leader.
  *
  * The limit is the same on all nodes, so a dishonest leader can't lure one node to a number that the others refuse. It keeps
- * rising, so the numbers can't be used up.
+ * rising, so a dishonest leader can't use up all allowed numbers.
  */
 export function getNumberLimit({ parent }: Electorate, nowMs: number): number {
   return (parent?.number ?? 0) + NUMBER_HEADROOM + getTurn(nowMs) * NUMBERS_PER_TURN
 }
 
-/** Returns the limit for the attempts of one leader. During its turn, a leader gets extra room to outbid every earlier attempt. */
+/** Returns the highest attempt number that one leader may use. During its turn, the limit is higher, so it can exceed all earlier attempts. */
 export function getLeaderNumberLimit(leader: Address, electorate: Electorate, nowMs: number): number {
   const limit = getNumberLimit(electorate, nowMs)
-  const isOnTurn = getLeaderOnTurn(electorate, nowMs) === leader
-  return isOnTurn ? limit + NUMBERS_PER_TURN : limit
+  const isLeadersTurn = getLeaderOnTurn(electorate, nowMs) === leader
+  return isLeadersTurn ? limit + NUMBERS_PER_TURN : limit
 }
 
 /**
@@ -48,7 +51,7 @@ export function getLeaderNumberLimit(leader: Address, electorate: Electorate, no
  */
 export class LeaderTurns {
   readonly #followedLeaders = new Set<Address>()
-  /** The last turn in which this node followed the leader on turn. It follows nobody else for the rest of that turn. */
+  /** The last turn in which this node followed that turn's leader. This node follows nobody else for the rest of that turn. */
   #committedTurn: number | undefined
 
   mayFollow(leader: Address, electorate: Electorate, nowMs: number): boolean {

@@ -135,7 +135,7 @@ function getUnverifiedVersions({ versions }: JsonObject): readonly SignedVersion
   throw new InvalidDataError('versions are malformed')
 }
 
-/** The narrowed type is optimistic. Its fields may be compared, but must be parsed before any other use. */
+/** Checks less than the narrowed type promises. The fields may be compared, but must be parsed before any other use. */
 function hasVersionOutline(item: unknown): item is JsonObject & SignedVersionJson {
   return v.is(VersionOutlineSchema, item)
 }
@@ -179,7 +179,8 @@ function parseJoinRequest(curve: Curve, json: JsonObject, network: string): Sign
 
 /**
  * Parses the versions that a peer has sent. Anybody can create versions that list their own keys as members, so parsing stops after
- * the first version that has too few signatures from its electors. Neither its members nor its successors are worth verifying.
+ * the first version that has too few signatures from its *electors*, the members of its parent. The signatures of that version's
+ * own members, and the versions after it, aren't worth verifying.
  *
  * @returns the parsed versions, and in `next` the rules for the version after the last sufficiently signed one
  */
@@ -219,8 +220,8 @@ function parseOfferedVersions(
 }
 
 /**
- * Parses a version, and verifies only the signatures that it needs. Those are normally the electors'. A first version needs the
- * signatures of all its members, but these are verified only if the founder has signed it.
+ * Parses a version, and verifies only the signatures that it needs. Those are normally the signatures of its parent's members. A
+ * first version needs the signatures of all its own members, but these are verified only if the founder has signed it.
  */
 function parseWithRequiredSignatures(
   curve: Curve,
@@ -240,20 +241,23 @@ function hasRequiredSignatures({ version, signatures }: SignedVersion, rules: Ne
 
 /**
  * Extends a list of trusted version ids with the ids of their ancestors among `items`. Hashing is slow, so apart from the last item,
- * a version is hashed only if its successor names a trusted id as its parent.
+ * a version is hashed only if the `parent` field of its successor contains a trusted id.
  */
 function addAncestorIds(ids: readonly VersionId[], items: readonly SignedVersionJson[]): ReadonlySet<VersionId> {
   const trustedIds = new Set(ids)
-  const computeId = (json: unknown): VersionId => getVersionId(unwrap(parseNetworkVersion(json)))
-
   for (const [index, { version }] of [...items.entries()].toReversed()) {
     const claimedId = items[index + 1]?.version.parent
     if (claimedId === undefined) {
-      if (trustedIds.has(computeId(version))) trustedIds.add(version.parent)
+      if (trustedIds.has(computeVersionId(version))) trustedIds.add(version.parent)
     } else if (trustedIds.has(claimedId)) {
-      if (computeId(version) !== claimedId) break
+      if (computeVersionId(version) !== claimedId) break
       trustedIds.add(version.parent)
     }
   }
   return trustedIds
+}
+
+/** @throws if the JSON is not a valid version */
+function computeVersionId(json: unknown): VersionId {
+  return getVersionId(unwrap(parseNetworkVersion(json)))
 }

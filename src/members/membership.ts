@@ -65,7 +65,10 @@ export interface PendingChange {
   readonly approvedBy: readonly Address[]
   /** Whether the change may already be complete without this node knowing, in which case other changes may have to wait for it. */
   readonly comesFirst: boolean
-  /** The members that report having signed the change. Without `comesFirst`, this is unproven. Releases up to 0.5 omit it. */
+  /**
+   * The members that report having signed the change. Their reports are unproven unless `comesFirst` is true. Releases up to 0.5
+   * omit this field.
+   */
   readonly claimedBy?: readonly Address[]
   /** The members that have signed the version of the latest attempt at this change. */
   readonly signedBy?: readonly Address[]
@@ -137,14 +140,17 @@ export function getPendingChanges(agreement: NetworkAgreement): readonly Pending
     return pending.changes.map(toPendingChange).filter(isSupported)
   }
 
-  // While a network is being created, only the founder's latest change matters. It may have listed other members before.
+  // While a network is being created, only the founder's latest change matters. Earlier changes may have listed other members.
   const [latest] = latestFirst
   const founderChange = decisions.change ?? (latest && getVersionChange(latest.version))
   const isLatest = (change: NetworkChange): boolean =>
     founderChange === undefined || getChangeId(change) === getChangeId(founderChange)
-  // The founder can change settings before it has added enough members for a quorum. Such a change isn't pending yet.
-  const hasEnoughMembers = ({ members, minimum }: NetworkChange): boolean => members.length >= minimum
   return pending.changes.filter((change) => isLatest(change) && hasEnoughMembers(change)).map(toPendingChange)
+}
+
+/** The founder can change settings before it has added enough members for a quorum. Such a change isn't pending yet. */
+function hasEnoughMembers({ members, minimum }: NetworkChange): boolean {
+  return members.length >= minimum
 }
 
 function getState({ chain, next }: NetworkAgreement): Membership['state'] {
@@ -173,7 +179,10 @@ function getBaseForChanges(agreement: NetworkAgreement, localName: string): Netw
   return parentSettings && { ...parentSettings, members: [{ signer: localSigner, name: localName }] }
 }
 
-/** An invitation pins the newest version. Until there is one, it passes on the pin that this node started with. */
+/**
+ * Returns the *pin* for an invitation, which tells the invited node what to trust. That is the newest version or, until there is a
+ * version, the pin that this node started with.
+ */
 function getInvitationPin(root: TrustRoot, chain: VersionChain): Invitation['pin'] {
   const newest = chain.at(-1)
   if (newest !== undefined) return { kind: 'version', id: newest.id }

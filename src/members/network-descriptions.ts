@@ -28,6 +28,7 @@ const SETTINGS: readonly Setting[] = [
   { label: 'approvals that a change needs', format: (change) => String(getApprovalsNeeded(change)) },
   { label: 'pairs', format: ({ pairs }) => pairs.toSorted().join(', ') },
   { label: 'source', format: ({ source }) => formatSource(source) },
+  // The quiet period is stored in milliseconds, so in seconds it has 3 decimal places.
   { label: 'quiet period', format: ({ quietPeriod }) => `${formatDecimal(BigInt(quietPeriod), 3)} s` },
   // The deviation is stored in billionths, so as a percentage it has 7 decimal places.
   { label: 'deviation', format: ({ deviation }) => `${formatDecimal(BigInt(deviation), 7)}%` },
@@ -65,8 +66,8 @@ export function getInvitationReachWarning({ addresses }: Pick<Invitation, 'addre
 }
 
 /**
- * Formats the command that adds the signers who have requested to join. It identifies them by address only, because they chose their
- * own names, which a shell might execute. The placeholder NAME follows each signer whose name is empty or already taken.
+ * Formats the command that adds the signers who have requested to join. It identifies them by address only, because a name is
+ * untrusted text that a shell might execute. The placeholder NAME follows each signer whose name is empty or already taken.
  */
 export function formatAddCommand(
   { members }: Pick<NetworkChange, 'members'>,

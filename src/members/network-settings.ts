@@ -62,9 +62,10 @@ export function getNetworkSettings<C extends NetworkConfig>(
   saved: SavedNetwork,
   { config, chain, nowMs }: SettingsSources<C>,
 ): NetworkSettings<C> {
+  // These constants apply to the rounds before the first version.
   let configured: NetworkConstants | undefined
   if (saved.root.kind === 'configured') {
-    // The variables apply as they are written until there is a version. After that, the values saved in the root apply to the past.
+    // Until there is a version, they come from the current GP_* variables. After that, they are fixed in network.json.
     configured = chain().length === 0 ? config.constants : getVersionConstants(saved.root.version)
   }
   const constants = createConstantsByRound({ chain, configured })
@@ -86,9 +87,9 @@ export function warnAboutIgnoredVariables(
   { configured, current }: { readonly configured: NetworkConstants; readonly current: NetworkConstants },
 ): void {
   const defaults = requireConfig({}).constants
-  const setVariables = new Set(listDifferingVariables(configured, defaults))
+  const nonDefaultVariables = new Set(listDifferingVariables(configured, defaults))
   for (const variable of listDifferingVariables(configured, current)) {
-    if (!setVariables.has(variable)) continue
+    if (!nonDefaultVariables.has(variable)) continue
     const advice = ADVICE_BY_VARIABLE[variable] ?? 'only a new network can have a different value'
     logger.warn(
       `${variable} has no effect, because the members of the network have agreed on a different value: ${advice}. ` +

@@ -15,7 +15,7 @@ export interface OpenDecisions {
   readonly changes: readonly PendingChange[]
 }
 
-/** Logs those open decisions that it hasn't logged yet. Changes are described relative to the `current` version. */
+/** Logs the open decisions that are new since its last call. Changes are described relative to the `current` version. */
 export type DecisionLogger = (decisions: OpenDecisions, current: NetworkVersion | undefined) => void
 
 export const NO_OPEN_DECISIONS: OpenDecisions = { requests: [], changes: [] }

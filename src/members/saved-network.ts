@@ -205,7 +205,7 @@ export function createOtherNetworkError(dataDir: string, saved: SavedNetwork): C
   return new ConfigError([{ variable: 'GP_DATADIR', value: dataDir, expected }])
 }
 
-/** Names alone don't identify a network, so this adds its founder or first version. */
+/** Describes a network by its name and by its founder or first version, because two networks can have the same name. */
 function describeNetwork({ network, root, chain }: SavedNetwork): string {
   if (root.kind === 'founder') return `the network ${network} that ${toChecksumAddress(root.founder)} created`
   const [first] = chain

@@ -3,13 +3,17 @@ import type { Hex } from '../protocol/hex.ts'
 import { type Lock, findCertificate, isLockInForce, toLock } from './certificates.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
 
-/** The members that claim to have signed a version with a certain change. Their approvals of other changes don't count. */
+/**
+ * The members that claim to have signed a version with a certain change. Signing *locks* a member to that change, so its approvals
+ * of other changes don't count until the version is proven to be abandoned.
+ */
 export interface SignatureClaims {
   /** The members that report having signed the change, or whose signature this node has seen, in the order of the electors. */
   readonly claimedBy: readonly Address[]
   /**
-   * Whether operators should complete this change before any other. A member's word is not enough for that, because it could be a
-   * trick to get a change approved. This node must have signed the change itself, or have proof that enough members approved it.
+   * Whether operators should complete this change before any other. A member's claim is not enough for that, because a false claim
+   * could trick others into approving the change. This node must have signed the change itself, or have proof that enough members
+   * approved it.
    */
   readonly comesFirst: boolean
 }
@@ -18,6 +22,7 @@ export interface SignatureClaims {
 export function getSignatureClaims(agreement: NetworkAgreement, changeId: Hex): SignatureClaims {
   const { localSigner, next } = agreement
   const { approvals, proposed, certificates = [] } = agreement.pending
+  // A certificate proves that enough members approved the attempt with this number.
   const certifiedNumber = findCertificate(certificates, changeId)?.version.number ?? 0
 
   const getLocks = (member: Address): readonly Lock[] => {

@@ -26,7 +26,7 @@ interface ConnectionAddresses {
   readonly direction: 'inbound' | 'outbound'
   /** The multiaddr at the other end of the connection. */
   readonly remote: string
-  /** The multiaddrs on which the peer says that it listens. */
+  /** The multiaddrs that the peer announces as its listen addresses. */
   readonly announced: readonly string[]
 }
 

@@ -9,7 +9,7 @@ const CLOSE_TIMEOUT_MS = 30_000
  * Forwards data between two streams in both directions, and resolves when both have ended.
  *
  * Unlike the relay server in `@libp2p/circuit-relay-v2`, this applies backpressure. A stream is read no faster than the other can be
- * written, so only the windows of the two streams are held in memory.
+ * written, so no more than the flow control windows of the two streams is held in memory.
  *
  * @param getRateLimit - called for every chunk. It returns the byte budget for both directions together, or undefined for no limit
  */

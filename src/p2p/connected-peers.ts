@@ -22,7 +22,7 @@ export type PeerList = Pick<ConnectedPeers, 'peerId' | 'addresses' | 'peers' | '
 
 type Components = Pick<IdentifyPushComponents, 'peerId' | 'addressManager' | 'connectionManager' | 'events'>
 
-/** The same limit applies to the agent in a status. */
+/** Status messages have the same limit for their `agent` field. */
 const MAX_AGENT_LENGTH = 64
 
 /**

@@ -1,7 +1,7 @@
 import type { RetrySchedule } from '../lib/backoff.ts'
 import type { Logger } from '../lib/logger.ts'
 
-/** Nodes that start together can't reach each other at first, so a shorter outage of a bootstrap address isn't logged. */
+/** A shorter outage of a bootstrap address isn't logged, because nodes that start together can't reach each other at first. */
 const OUTAGE_GRACE_MS = 3_000
 /** A connection that ends sooner than this counts as a failed dial, because some peers close every connection immediately. */
 export const STABLE_CONNECTION_MS = 10_000
@@ -73,7 +73,7 @@ export class ConnectionLog {
     this.#logger.warn('lost the connection to all peers; retrying. Check the network and GP_BOOTSTRAPADDR')
   }
 
-  /** Another node with a copy of this node's peer key looks like this node, so the two never connect to each other. */
+  /** If another node has a copy of this node's peer key, each mistakes the other for itself, and the two never connect. */
   #warnAboutSharedPeerKey(nowMs: number): void {
     if (this.#selfDial === undefined || nowMs - this.#selfDial.atMs < NO_PEERS_GRACE_MS) return
     this.#logger.warn(

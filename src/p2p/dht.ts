@@ -36,12 +36,12 @@ export function createDht({ clientMode }: { readonly clientMode: boolean }): Ret
     const dht = create(components)
     const { routingTable, routingTableRefresh, network, rpc } = dht as unknown as DhtInternals
 
-    // Refreshing would keep a small network busy all the time. The peer manager searches when peers are missing.
+    // Refresh rarely or never, because it would keep a small network busy all the time. The peer manager searches when it needs peers.
     routingTable.closestPeerTagger.refreshInterval = DHT_REFRESH_MS
     routingTableRefresh.refreshTable = () => undefined
 
-    // By default, the DHT dials every peer that it hears of in order to ping or query it. When a whole network starts at once, those
-    // handshakes all time out. Dialing is therefore left to the peer manager, which paces it.
+    // By default, the DHT dials every peer that it discovers, in order to ping or query it. When a whole network starts at once, those
+    // handshakes all time out. Dialing is therefore left to the peer manager, which limits the rate of dials.
     const isConnected = (peerId: PeerId): boolean => components.connectionManager.getConnections(peerId).length > 0
     routingTable.pingContact = ({ peerId }) => Promise.resolve(isConnected(peerId))
     const sendRequest = network.sendRequest.bind(network)

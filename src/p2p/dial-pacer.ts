@@ -1,6 +1,6 @@
 /** The number of dials and searches that may run at the same time on a node that is not busy. */
 const CONCURRENCY = 2
-/** After this time, an operation no longer holds up others. Its peer is probably unreachable, and waiting for it uses no CPU. */
+/** An operation frees its slot after this time. Its peer is probably unreachable, and waiting for that peer uses no CPU. */
 const STALLED_AFTER_MS = 1_000
 /** A busy node runs one operation at a time, and pauses for this long after each. */
 const BUSY_PAUSE_MS = 1_000

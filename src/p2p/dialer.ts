@@ -41,7 +41,7 @@ export async function dialPeer(
     if (relayedAddresses.length === 0) throw directError
 
     return await host.dial(relayedAddresses, { signal }).catch(() => {
-      // The reason why the direct dial failed is more useful than the news that no relay is connected to the peer.
+      // Report why the direct dial failed, because that is more useful to an operator than the relays' errors.
       throw directError
     })
   }
@@ -69,11 +69,12 @@ export function upgradeRelayedConnection(
   const schedule = directDialSchedules.get(relayed) ?? new RetrySchedule(random, DIRECT_DIAL_BACKOFF)
   directDialSchedules.set(relayed, schedule)
   if (!schedule.isDue(monoMs)) return
-  // Count the attempt as failed in advance. If it succeeds, the relayed connection and its schedule go away.
+  // Record a failure in advance. If the attempt succeeds, the relayed connection is closed and this schedule is discarded.
   schedule.recordFailure(monoMs)
 
-  // If this node opened the relayed connection, its direct dial has just failed. The first attempt is left to the other side.
-  if (schedule.consecutiveFailures === 1 && relayed.direction === 'outbound') return
+  // If this node opened the relayed connection, its direct dial has just failed. So the first attempt is left to the peer.
+  const isFirstAttempt = schedule.consecutiveFailures === 1
+  if (isFirstAttempt && relayed.direction === 'outbound') return
   dialDirectly(host, { peerId, addresses: [] }, AbortSignal.timeout(DIAL_TIMEOUT_MS)).catch((error: unknown) =>
     logger.debug('a peer is only reachable through a relay', { peer: peerId, error }),
   )

@@ -10,7 +10,10 @@ const GOSSIPSUB_RESULTS = {
 } as const
 
 interface TopicComponents extends HostComponents<'counters' | 'logger'> {
-  /** Whether a peer is known to receive messages directly from `author`, so that they needn't be forwarded to it. By default, no. */
+  /**
+   * Whether a peer is known to receive messages directly from `author`, in which case this node doesn't forward them to that peer.
+   * By default, no such peers are known.
+   */
   readonly receivesFrom?: ((peerId: string, author: string) => boolean) | undefined
 }
 

@@ -14,8 +14,8 @@ const DECAY_TO_ZERO = 0.1
 /** A peer with n rejected messages on a topic loses this many points times n². */
 const REJECTION_PENALTY = 5
 /**
- * The highest score that a peer can earn. It equals the penalty for one rejected message just before that is forgotten, so good
- * behavior never makes up for bad. The positive score only decides which peers stay in a mesh that has grown too large.
+ * The highest score that a peer can earn. It equals the smallest possible penalty, that for one rejected message just before it is
+ * forgotten, so good behavior never offsets a penalty. A positive score only decides which peers stay in a mesh that is too large.
  */
 const MAX_SCORE = REJECTION_PENALTY * DECAY_TO_ZERO ** 2
 /** A peer earns the highest score by being the first to deliver this many messages on each topic. */

@@ -20,7 +20,7 @@ export interface GossipsubOptions {
   readonly metrics?: NonNullable<GossipsubOpts['metricsRegister']> | undefined
 }
 
-/** The library's gossipsub, plus two members that its exported interface leaves out, and two methods that this file adds. */
+/** The library's gossipsub, plus two members that its exported interface leaves out, and two methods that `createGossipsub` adds. */
 export interface Gossipsub extends GossipSub {
   getMeshPeers(topic: string): readonly string[]
   /** The streams on which gossipsub sends, by peer id. Streams that are still being negotiated aren't included. */
@@ -29,7 +29,7 @@ export interface Gossipsub extends GossipSub {
    * Makes gossipsub treat a message as unseen, so that it is validated again when another peer sends it.
    *
    * Gossipsub ignores messages that it has seen, and marks them as seen before they are validated. Without this method, a peer could
-   * send a message in the middle of a flood that gets dropped, and thereby hide it from this node for two minutes.
+   * hide a message from this node for two minutes, by sending it during a flood so that it is dropped without validation.
    */
   forget(data: Uint8Array): void
   /** Excludes peers from the forwarding of a message. Call this while the message is being validated. */
@@ -69,7 +69,7 @@ export function createGossipsub(options: GossipsubOptions): (components: Gossips
     const pipePeerReadStream = pubsub.pipePeerReadStream.bind(pubsub)
     const skippedPeers = new WeakMap<Uint8Array, readonly string[]>()
 
-    // Gossipsub drops a peer when one of its streams breaks, even if the peer has already replaced that stream.
+    // Gossipsub drops a peer when one of its streams breaks. Hide the error if the peer has already replaced that stream.
     pubsub.pipePeerReadStream = (peerId, source) => {
       const isReplaced = (): boolean => pubsub.streamsInbound.get(String(peerId))?.source !== source
       return pipePeerReadStream(peerId, ignoreErrors(source, isReplaced))

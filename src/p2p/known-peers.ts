@@ -57,7 +57,7 @@ export class KnownPeers {
     return true
   }
 
-  /** Adds or updates a connected peer, and saves it to disk. If the list is full, it replaces a less promising peer. */
+  /** Adds or updates a connected peer, and saves it to disk. If the list is full, this evicts a peer that was never or not recently reached. */
   addConnected({ peerId, addresses }: PeerAddresses): void {
     const known = this.#peers.get(peerId)
     const isUnchanged = known?.wasConnected === true && known.addresses.join() === addresses.join()

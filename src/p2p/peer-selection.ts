@@ -8,8 +8,8 @@ import type { KnownPeer } from './known-peers.ts'
 export const MIN_TARGET_PEERS = 12
 
 /**
- * The largest network in which every signer connects to every other. A connection saves messages only if the status of
- * one of its two ends lists it, and each status lists a limited number of peers.
+ * The largest network in which every signer connects to every other. Other nodes stop forwarding messages between two signers only
+ * if one of the two lists their connection in its status message, and each status lists a limited number of peers.
  */
 export const MAX_FULL_MESH_SIZE: number = 2 * MAX_REPORTED_PEERS + 1
 

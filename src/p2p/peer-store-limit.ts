@@ -6,7 +6,7 @@ import { MAX_KNOWN_PEERS } from './known-peers.ts'
  * Limits how many disconnected peers stay in libp2p's peer store, by deleting those that were updated longest ago.
  *
  * libp2p deletes an expired entry only when it is read, which never happens for a peer that is gone. Each entry takes about 8 kB, and
- * every visit to the page that joins the network from a browser creates a new peer id.
+ * every page load of the browser client creates a new peer id.
  */
 export function limitPeerStore(host: Libp2p, logger: Logger): void {
   /** The disconnected peers in the store, least recently updated first. */

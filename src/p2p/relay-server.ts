@@ -24,7 +24,8 @@ const GOSSIP_PRICE_PROTOCOL_PREFIX = '/gossip-price/'
 const SIGNER_CONNECTION_LIMITS = { perPeer: 64, total: 1_000 }
 /**
  * The limits for connections that involve an unknown peer. They are counted separately, so that unknown peers can't use up the
- * capacity for signers. A relay that knows no signers has only these, and 16 nodes that all depend on it need 120 connections.
+ * capacity for signers. If a relay knows no signers, these limits apply to everybody. They are enough for 16 nodes that all depend on
+ * the relay, which need 120 connections.
  */
 const UNKNOWN_CONNECTION_LIMITS = { perPeer: 16, total: 256 }
 /** The byte rate for both directions of a connection that involves an unknown peer. It is more than a whole network produces. */
@@ -35,7 +36,7 @@ const MAX_TRACKED_PEER_PAIRS = 4_096
 const REQUEST_RATE = { capacity: 64, refillPerSecond: 1, limit: 4_096 }
 /** The time from the start of a request until the target must have responded. */
 const REQUEST_TIMEOUT_MS = 5_000
-/** This relay needs no reservations, because it connects to any of its peers. It still grants them, as other implementations expect. */
+/** This relay ignores reservations, and relays to any connected peer. It still grants them, because other implementations expect that. */
 const RESERVATION_LIFETIME_MS = 3_600_000
 /** The number of relay streams that one peer may have open: one for each of its connections, plus a few pending requests. */
 export const MAX_RELAY_STREAMS: number = SIGNER_CONNECTION_LIMITS.perPeer + UNKNOWN_CONNECTION_LIMITS.perPeer + 16

@@ -4,8 +4,12 @@ import type { HostComponents } from './host-types.ts'
 const GOSSIPSUB_PROTOCOL_PREFIX = '/meshsub/'
 
 // These constants count consecutive gossipsub heartbeats, of 2 seconds each, in which there was no stream to a peer.
+
+/** The heartbeats at which the peer is identified again. */
 const IDENTIFY_AT_HEARTBEATS: ReadonlySet<number> = new Set([2, 4, 7])
+/** The heartbeat at which the peer is disconnected, because identifying it again didn't help. */
 const DISCONNECT_AT_HEARTBEAT = 10
+/** A peer that gossipsub has dropped is disconnected sooner, because only a new connection helps. */
 const DISCONNECT_DROPPED_PEER_AT_HEARTBEAT = 2
 
 /**

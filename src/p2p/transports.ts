@@ -105,8 +105,9 @@ function describeListenError(address: string, error: unknown): string {
 }
 
 /**
- * Creates the circuit relay transport, without reservations. Our relays connect any of their peers, so none is needed. By default,
- * libp2p would reserve a slot at every relay through which it is dialed, announce addresses there, and renew both forever.
+ * Creates the circuit relay transport, and keeps it from making reservations. A gossip-price relay connects any of its peers, so no
+ * reservation is needed. By default, libp2p would reserve a slot at every relay through which this node is dialed, announce
+ * addresses there, and renew both forever.
  */
 export function createRelayTransport(): ReturnType<typeof circuitRelayTransport> {
   const create = circuitRelayTransport({
@@ -115,6 +116,7 @@ export function createRelayTransport(): ReturnType<typeof circuitRelayTransport>
   })
   return (components) => {
     const transport = create(components) as Transport & { reservationStore: { hasReservation(): boolean } }
+    // libp2p makes a reservation when it is dialed through a relay at which it has none. Pretending to have one skips that step.
     transport.reservationStore.hasReservation = () => true
     return transport
   }

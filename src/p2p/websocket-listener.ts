@@ -49,7 +49,7 @@ export function acceptWebSockets(host: GossipHost, url: string): AcceptWebSocket
   const address = hostname.replace(/^\[(?<ipv6>.*)\]$/, '$<ipv6>')
   const port = Number(portText)
 
-  // The listener's own server never listens, so replace everything that depends on it.
+  // libp2p's listener creates an HTTP server, which is never started here. Replace everything that depends on that server.
   const listener = transport.createListener({ upgrader }) as WebSocketListener
   listener.server = { address: () => ({ address, port }) }
   listener.getAddrs = () => getAnnouncedAddresses(address, port)

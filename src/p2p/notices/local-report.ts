@@ -27,7 +27,10 @@ interface LocalReportOptions {
   readonly historyRoot: () => Hex | undefined
 }
 
-/** Starts collecting statistics from the node's events, and returns a function that creates the diagnostic report for a status. */
+/**
+ * Starts collecting statistics from the node's events, and returns a function that creates a diagnostic report. The report is part
+ * of the *status*, the signed message in which a node regularly describes itself to the network.
+ */
 export function createReporter(options: LocalReportOptions): () => NodeReport {
   const { events, clock, localSigner, clockOffsetMs, pendingRows, history, historyRoot } = options
   const startedAtMs = clock.now().monoMs
@@ -74,8 +77,8 @@ export function createReporter(options: LocalReportOptions): () => NodeReport {
 /**
  * Selects the peers to list. The peers of signers come first, because anybody can create other peer ids.
  *
- * If there are too many, the selection starts after this node's own id in sorted order, and wraps around. In networks of up to twice
- * the limit, every connection is then listed by at least one of its two ends.
+ * If there are too many, the selection starts after this node's own id in sorted order, and wraps around. In a network with up to
+ * twice {@link MAX_REPORTED_PEERS} nodes, every connection is then listed by at least one of its two ends.
  */
 function selectReportedPeers({ peerId, connectedPeers, scores }: LocalReportOptions): readonly string[] {
   const sorted = [...new Set(connectedPeers())].toSorted()
@@ -86,11 +89,14 @@ function selectReportedPeers({ peerId, connectedPeers, scores }: LocalReportOpti
 
 /** Returns as many of the highest counts as fit into a report, sorted by signer as the protocol requires. */
 function selectMostActiveSigners(counts: readonly ReceivedCount[]): readonly ReceivedCount[] {
-  const getTotal = ({ statements, signatures }: ReceivedCount): number => statements + signatures
   return counts
     .toSorted((a, b) => getTotal(b) - getTotal(a))
     .slice(0, MAX_REPORTED_SIGNERS)
     .toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
+}
+
+function getTotal({ statements, signatures }: ReceivedCount): number {
+  return statements + signatures
 }
 
 function getLaterTime(a: number | undefined, b: number | undefined): number | undefined {

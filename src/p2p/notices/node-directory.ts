@@ -14,11 +14,11 @@ import type { IgnoreCode } from '../../core/gossip/validation-result.ts'
 
 /** A node counts as offline after this many status intervals without a status. */
 const INTERVALS_UNTIL_OFFLINE = 3
-/** The limit for signers in an open network, where anybody can create any number of them. */
+/** The maximum number of signers that are stored in an open network, where anybody can create any number of them. */
 const MAX_OPEN_NETWORK_NODES = 64
-/** The limit for connected peers whose signer is not in the signer set. */
+/** The maximum number of *unlisted* nodes, which are connected peers whose signer is not in the signer set. */
 const MAX_UNLISTED_NODES = 64
-/** The limit on a node without a signer set, for which all nodes are unlisted. It is enough for all connected peers. */
+/** Replaces {@link MAX_UNLISTED_NODES} on a node without a signer set, where all nodes are unlisted. It covers all connected peers. */
 const MAX_CONNECTED_NODES = 256
 // The recent peer ids of signers are remembered even after they go offline.
 const MAX_REMEMBERED_PEERS_PER_SIGNER = 4
@@ -37,13 +37,14 @@ export interface NodeDirectoryOptions {
   readonly open: boolean
   /**
    * Set this only on a node that has no signer set, such as a plain bootstrap node. The directory then keeps the status of every
-   * connected peer, evicting disconnected peers if necessary, and takes their number as the size of the network.
+   * connected peer, evicting disconnected peers if necessary, and uses the number of stored statuses as the size of the network.
    */
   readonly isConnected?: ((peerId: string) => boolean) | undefined
 }
 
 /**
- * Stores the latest status of every signer until it expires, and thereby tracks which peer id belongs to which signer.
+ * Stores the latest status of every signer until it expires, and thereby tracks which peer id belongs to which signer. A *status* is
+ * the signed message in which a node regularly describes itself.
  *
  * A signer *claims* a peer id by putting it into its status. Each signer can claim only one peer id at a time, because peer ids cost
  * nothing while the number of signers is limited.
@@ -116,11 +117,11 @@ export class NodeDirectory {
   }
 
   /**
-   * Whether a peer receives the messages that the peer `author` publishes. That is the case if the author runs this software, which
-   * publishes to all of its peers, and the status of either one lists the other.
+   * Whether a peer receives the messages that the peer `author` publishes. That requires two things: the author runs this software,
+   * which publishes to all of its peers, and the status of either peer lists the other as connected.
    *
-   * Any signer can claim another signer's peer id, so all signers that claim a peer must agree. A signer that lies about its
-   * connections can therefore only keep its own messages from others, or their messages from itself.
+   * Any signer can claim another signer's peer id, so the statuses of all signers that claim a peer must agree. A signer that lies
+   * about its connections can therefore only stop the forwarding of messages from or to its own node.
    */
   receivesFrom(peerId: string, author: string): boolean {
     if (!this.#allStatusesMatch(author, ({ agent }) => isGossipPriceAgent(agent))) return false

@@ -33,7 +33,7 @@ export const RefusalMessage = message({
   refusals: repeated(4, RefusalEntry, MAX_REFUSALS_PER_MESSAGE),
 })
 
-/** A refusal as it is decoded from the wire, before any validation. */
+/** A refusal as it is decoded from the wire, before any validation. (`absent` is a codec's default value, which has the decoded type.) */
 export type WireRefusal = Readonly<typeof RefusalEntry.absent>
 export type WireRefusalMessage = Readonly<typeof RefusalMessage.absent>
 
@@ -87,7 +87,7 @@ export function parseRefusal(
     return { error: 'bad-price' }
   }
 
-  // Likewise, only `slot-signed` has the id of the other statement that the signer signed for the slot.
+  // Likewise, only `slot-signed` has a `signedInstead`: the id of the other statement that the signer signed for the same slot.
   let signedInstead: StatementId | undefined
   if (reason === 'slot-signed') {
     const isOtherStatement = wire.signedInstead.length === ID_BYTES && !equalBytes(wire.signedInstead, wire.statement)

@@ -13,7 +13,7 @@ import { MAX_REFUSALS_PER_MESSAGE, encodeRefusalMessage } from './refusal-messag
 
 /** Refusals are delayed so that other nodes have received the statement by then, and so that several can share a message. */
 const REFUSAL_DELAY_MS = 1_000
-/** With short rounds, the delay is capped at this fraction of a round, because refusals must arrive before the collect window ends. */
+/** With short rounds, the delay is capped at this fraction of a round, because refusals must arrive while signatures are still collected. */
 const MAX_DELAY_IN_ROUNDS = 0.25
 /** If the statement still has no quorum after this time, its refusals are repeated once for nodes that received it late. */
 const REFUSAL_REPEAT_MS = 20_000

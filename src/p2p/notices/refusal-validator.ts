@@ -32,8 +32,8 @@ export interface RefusalValidatorComponents {
 }
 
 /**
- * Creates the validator for the refusal topic. A refusal is accepted if this node holds its statement, its signer is allowed, and
- * that signer has neither signed nor refused the statement before.
+ * Creates the validator for *refusals*, the signed messages in which a signer explains why it didn't co-sign a statement. A refusal
+ * is accepted if this node holds the statement, the signer is allowed, and the signer has neither signed nor refused it before.
  */
 export function createRefusalValidator(components: RefusalValidatorComponents, rules: RefusalRules): Validator {
   const { pool, verifier, clock, deliver } = components

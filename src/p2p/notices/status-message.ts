@@ -58,7 +58,7 @@ export const StatusMessage = pb.message({
   report: pb.field(10, Report),
 })
 
-/** A status as it is decoded from the wire, before any validation. */
+/** A status as it is decoded from the wire, before any validation. (`absent` is a codec's default value, which has the decoded type.) */
 export type WireStatus = Readonly<typeof StatusMessage.absent>
 export type WireConstants = Readonly<typeof Constants.absent>
 export type WireReport = Readonly<typeof Report.absent>
@@ -73,7 +73,7 @@ export function encodeStatusMessage({ status, signature }: SignedStatus): Uint8A
 }
 
 const PEER_ID_PATTERN = /^[A-Za-z0-9]{1,128}$/
-/** The peer ids in a report have a lower length limit than the sender's own, because there are many of them. */
+/** The peer ids in a report have a lower length limit than the sender's peer id, because a report lists many of them. */
 const REPORTED_PEER_ID_PATTERN = /^[A-Za-z0-9]{1,64}$/
 const INSTANCE_PATTERN = /^0x[0-9a-f]{32}$/
 /** Printable ASCII. */

@@ -30,7 +30,10 @@ interface NodeIdentity extends Pick<NodeStatus, 'peerId' | 'instance' | 'agent'>
   readonly constants: ConstantsByRound
 }
 
-/** Publishes this node's status at regular intervals, and early when a new peer subscribes to the topic. */
+/**
+ * Publishes this node's *status*, the signed message in which it describes itself to the network. A status is sent at regular
+ * intervals, and early when a new peer subscribes to the topic.
+ */
 export class StatusPublisher {
   readonly #components: StatusPublisherComponents
   readonly #identity: NodeIdentity
@@ -104,6 +107,7 @@ export class StatusPublisher {
 
   #drawIntervalMs(): number {
     const { intervalMs, random } = this.#components
-    return intervalMs() * (1 + JITTER * (2 * random() - 1))
+    const deviation = JITTER * (2 * random() - 1)
+    return intervalMs() * (1 + deviation)
   }
 }

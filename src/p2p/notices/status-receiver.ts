@@ -22,10 +22,16 @@ import { type LocalIdentity, type StatusChecker, createStatusWarnings } from './
 export const MAX_STATUS_AGE_MS = 600_000
 export const MAX_STATUS_AHEAD_MS = 600_000
 /**
- * A peer becomes known by sending a status about itself, so these *introductions* are verified even if other unknown peers have used
- * up their shared time budget. The rate allows one status per half interval, which is all that the directory accepts, plus one.
+ * An *introduction* is a status that a peer sends about itself, which is how the peer becomes known. Introductions are verified even
+ * if unknown peers have used up their shared time budget for verification. The rate allows one status per half interval (7.5 s),
+ * which is all that the directory accepts, plus one.
  */
 const INTRODUCTION_RATE = { capacity: 2, refillPerSecond: 1 / 7.5, limit: 4_096 }
+/**
+ * The code for a forwarded status that this node would accept only from its author. No time budget is involved. The code `budget` is
+ * reused because it marks a message as not validated, so that the author's own copy isn't dropped as a duplicate.
+ */
+const VALIDATE_NEXT_COPY = 'budget'
 
 interface StatusReceiverComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly constants: ConstantsByRound
@@ -38,7 +44,8 @@ interface StatusReceiverComponents extends Pick<Components, 'clock' | 'counters'
 export type ReceivedStatus = Extract<NodeActivity, { readonly kind: 'status' }>
 
 /**
- * Validates the messages on the status topic, stores them in the directory, and lets gossipsub forward those from listed signers.
+ * Validates *statuses*, the signed messages in which nodes regularly describe themselves. It stores them in the directory, and lets
+ * gossipsub forward those from *listed* signers, which are the signers in the signer set.
  *
  * A node that has neither a key nor a signer set can't tell real signers from invented ones. It only accepts a status from the peer
  * that the status describes, and forwards nothing.
@@ -52,13 +59,16 @@ export class StatusReceiver implements Validator {
   readonly clockMonitor: ClockMonitor
   readonly #components: StatusReceiverComponents
   readonly #warnAboutStatus: StatusChecker
+  /** False on a bootstrap node without a signer set, which treats every signer as unlisted. */
   readonly #knowsSigners: boolean
   readonly #introductions = new TokenBuckets<string>(INTRODUCTION_RATE)
 
   constructor(components: StatusReceiverComponents) {
     const { constants, directory, own, logger } = components
     this.#components = components
-    this.#knowsSigners = own !== undefined || !constants.signers.open
+    // On a signing node, an open signer set means that anybody may sign. On a bootstrap node, it may just mean that none was configured.
+    const isSigningNode = own !== undefined
+    this.#knowsSigners = isSigningNode || !constants.signers.open
     this.clockMonitor = new ClockMonitor(withChildLogger(components, 'clock'), {
       constants,
       localSigner: own?.signer,
@@ -81,9 +91,8 @@ export class StatusReceiver implements Validator {
     const isFromThisProcess = status.instance === own?.instance
     if (isFromThisProcess || directory.hasStatus(parsed)) return ignore(timeProblem ?? 'known')
 
-    // The code `budget` marks the message as not validated, so it is validated again when the described peer sends its own copy.
     const isAboutSender = status.peerId === sender.peerId
-    if (!isAboutSender && !this.#knowsSigners) return ignore(timeProblem ?? 'budget')
+    if (!isAboutSender && !this.#knowsSigners) return ignore(timeProblem ?? VALIDATE_NEXT_COPY)
 
     const isIntroduction = isAboutSender && this.#introductions.take(sender.peerId, 1, now.monoMs)
     const signedDigest = { id: getStatusDataToSign(status).digest, signature }
@@ -107,7 +116,7 @@ export class StatusReceiver implements Validator {
     return this.#store(verified, { listed, isAboutSender })
   }
 
-  /** The previous and next rounds count too, because the signer set can change between rounds and clocks differ. */
+  /** Also accepts the signers of the previous and next rounds, because the signer set can change between rounds and clocks differ. */
   #isListed(signer: Address, wallMs: number): boolean {
     if (!this.#knowsSigners) return false
     const { signers, intervalMs } = this.#components.constants
@@ -120,7 +129,7 @@ export class StatusReceiver implements Validator {
     signed: SignedStatus,
     { listed, isAboutSender }: { readonly listed: boolean; readonly isAboutSender: boolean },
   ): ValidationResult {
-    // A node that doesn't know the signers has no constants to compare with either.
+    // A node without a signer set skips the warnings, because it has no network settings to compare with either.
     if (this.#knowsSigners) this.#warnAboutStatus(signed, listed)
 
     const ignoreCode = this.#components.directory.add(signed, { listed })

@@ -31,7 +31,10 @@ export interface LocalIdentity {
  */
 export type StatusChecker = (signed: SignedStatus, listed: boolean) => void
 
-/** Creates a function that warns if a status shows that another process uses this node's key, or that a node has different constants. */
+/**
+ * Creates a function that inspects the *statuses* in which other nodes describe themselves. It warns if another process uses this
+ * node's key, or if a node has different network settings (constants).
+ */
 export function createStatusWarnings(
   { clock, counters, logger }: Pick<Components, 'clock' | 'counters' | 'logger'>,
   constants: ConstantsByRound,
@@ -53,7 +56,7 @@ export function createStatusWarnings(
 
   function checkForSharedKey({ signer, status }: SignedStatus): void {
     if (signer !== local?.signer || status.instance === local.instance) return
-    // An older status may be this node's own, from before it was restarted.
+    // A status from before this process started may come from this node's previous run.
     if (status.sentAt <= startedAtMs) return
 
     local.onSharedKey(status)

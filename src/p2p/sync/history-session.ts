@@ -22,7 +22,7 @@ import { SyncError } from './sync-error.ts'
 import { MAX_IDS_PER_REQUEST, MAX_LEAVES_PER_PAGE } from './sync-messages.ts'
 import type { RequestOfKind, ResponseTo, SyncPeer } from './sync-peer.ts'
 
-// A session may send an initial burst of requests, and after that one per interval. Both are a little below a server's rate limit.
+// A session may send an initial burst of requests, and after that one per interval. Both limits are below those of the sync server.
 export const INITIAL_REQUEST_BURST = 50
 const REQUEST_INTERVAL_MS = 80
 /** The pause after a server has refused a request because it is busy. */
@@ -32,7 +32,7 @@ const BUDGET_PAUSE_MS = 100
 
 /** Identifies the database that a node writes to. Nodes with the same database don't need to sync their history. */
 export interface DatabaseIdentity {
-  /** `0x` and 32 hexadecimal digits, which are the same on all nodes that use the database server. Undefined while it is unknown. */
+  /** The id of the database server, as `0x` and 32 hexadecimal digits. All nodes that use the server get the same id. Undefined while it is unknown. */
   readonly server?: Hex | undefined
 }
 
@@ -109,7 +109,7 @@ export class HistorySession {
    * Downloads and writes the statements of one day that are missing locally. Each page of ids is completed before the next is
    * requested, so a peer that lists statements that it doesn't have is caught immediately.
    *
-   * @param onProgress - called after each write, with the fraction of the missing statements known so far that is done
+   * @param onProgress - called after each write, with the written fraction of the missing statements that were found so far
    * @throws {TableUnavailableError} if the local database fails
    */
   async syncDay(day: UtcDay, range: HistoryRange, onProgress: (fraction: number) => void): Promise<void> {
@@ -137,7 +137,7 @@ export class HistorySession {
     } while (cursor !== undefined)
   }
 
-  /** Comparing ids is enough. A leaf also says whether its slot is disputed, but that follows from the statements. */
+  /** Only ids are compared. A leaf also has a `disputed` flag, but that flag follows from the statements in the table. */
   async #readLocalIds(day: UtcDay, range: HistoryRange): Promise<ReadonlySet<StatementId>> {
     const ids = new Set<StatementId>()
     let after: StatementId | undefined
@@ -151,7 +151,8 @@ export class HistorySession {
 
   /**
    * Requests committed statements, and validates their format, ids and signatures. Their pair, source and number of signatures aren't
-   * compared with the current settings, which may have been different at the time. The interval and a round's signers never change.
+   * compared with the current settings, which may have been different at the time. The round length and the signers of a past round
+   * never change, so those are checked.
    */
   async #fetchAttestations(ids: readonly StatementId[]): Promise<FetchedAttestations> {
     const { network, intervalMs } = this.#components.constants

@@ -10,8 +10,8 @@ import type { RequestOfKind, ResponseTo, SyncPeer } from './sync-peer.ts'
 
 /** A statement is written to the table at most this many quiet periods after it reaches a quorum. */
 const MAX_WRITE_DELAY_IN_QUIET_PERIODS = 3
-/** Enough for about eleven years of history. */
-const MAX_FRUITLESS_DAYS = 4_096
+/** How many comparisons without a result are remembered. With one per day, this covers about eleven years of history. */
+const MAX_FRUITLESS_COMPARISONS = 4_096
 
 type TimingConstants = Pick<ConstantsByRound, 'intervalMs' | 'at'>
 
@@ -92,8 +92,8 @@ export class HistorySync {
    * Comparisons of a day that produced no new rows, because the peer is missing rows or has rows that aren't valid here. Such a day
    * is skipped until one of the two hashes changes.
    */
-  readonly #fruitlessComparisons = new RecentMap<string, true>({ limit: MAX_FRUITLESS_DAYS })
-  /** The days that a session is downloading or has downloaded, so that concurrent sessions skip them. Cleared when all have ended. */
+  readonly #fruitlessComparisons = new RecentMap<string, true>({ limit: MAX_FRUITLESS_COMPARISONS })
+  /** The days that a session is downloading or has downloaded, so that concurrent sessions skip them. Cleared when the last session ends. */
   readonly #claimedDays = new Set<string>()
   #sessionCount = 0
 
@@ -118,6 +118,7 @@ export class HistorySync {
   createSummaryRequest(): RequestOfKind<'summary'> & { readonly range: HistoryRange } {
     const { clock, table, constants } = this.#components
     const range = getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs: this.#historyMs })
+    // On the wire, the id of the database server is called `mark`.
     return { kind: 'summary', range, mark: table.server }
   }
 
@@ -148,8 +149,9 @@ export class HistorySync {
   ): Promise<HistorySyncResult['outcome']> {
     const { history, table } = this.#components
     const { range: requestedRange, summary } = opened ?? (await this.#requestSummary(peer))
-    const { shared, mark, range, root } = summary
-    if (shared || (mark !== undefined && mark === table.server)) return 'shared'
+    const { shared, mark: peerServerId, range, root } = summary
+    const usesSameDatabase = shared || (peerServerId !== undefined && peerServerId === table.server)
+    if (usesSameDatabase) return 'shared'
     if (range === undefined) return 'not-served'
     const exceedsRequest = range.fromDay < requestedRange.fromDay || range.untilMs > requestedRange.untilMs
     if (exceedsRequest) throw peer.penalize('bad-range')

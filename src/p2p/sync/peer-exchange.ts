@@ -10,11 +10,11 @@ const PERIODIC_EXCHANGE_MS = 300_000
 const REQUEST_TIMEOUT_MS = 10_000
 /** The rate of requests that this node processes from one peer. */
 const REQUEST_RATE = { capacity: 60, refillPerSecond: 2, limit: 512 }
-/** A large request counts as one request for each started MiB. */
+/** For the rate limit, a request's size is rounded up to whole MiB, and each MiB counts as one request. */
 const BYTES_PER_REQUEST = 1024 * 1024
 /**
- * The rate of this node's broadcasts. Each takes up to two requests per peer, so this stays within the peers' {@link REQUEST_RATE}.
- * Without it, a peer that keeps producing updates could make honest nodes drop each other's requests.
+ * The rate of this node's broadcasts. Each sends up to two requests per peer, so this stays within the peers' {@link REQUEST_RATE}.
+ * Without this limit, a peer that keeps producing updates could make honest nodes drop each other's requests.
  */
 const BROADCAST_RATE = { capacity: 25, refillPerSecond: 1 }
 
@@ -26,8 +26,8 @@ interface ExchangeOptions<Incoming, Outgoing> {
   readonly decode: (bytes: Uint8Array) => Incoming
   /** Describes this node's state to a peer. `peerMessage` is what that peer has sent, or undefined if this node sends first. */
   readonly createMessage: (peerMessage: Incoming | undefined) => Outgoing | Promise<Outgoing>
-  /** Whether a message contains anything new for the peer that has sent `peerMessage`. */
-  readonly isNewTo: (message: Outgoing, peerMessage: Incoming) => boolean
+  /** Whether to send a second request, because `followUp` contains something that the peer's response shows it to be missing. */
+  readonly needsFollowUp: (followUp: Outgoing, peerMessage: Incoming) => boolean
   /** Called with every message from a peer, whether it is a request or a response. */
   readonly onMessage: (message: Incoming, peerId: string) => Promise<void>
   /** Called when an exchange that this node started has completed. */
@@ -116,7 +116,7 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
 
   /** Never rejects. */
   async #exchange(peerId: string): Promise<void> {
-    const { encode, createMessage, isNewTo, onResponse } = this.#options
+    const { encode, createMessage, needsFollowUp, onResponse } = this.#options
     const streams = this.#streams
     if (streams === undefined) return
 
@@ -129,7 +129,7 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
     try {
       const peerMessage = await send(await createMessage(undefined))
       const followUp = await createMessage(peerMessage)
-      if (isNewTo(followUp, peerMessage)) await send(followUp)
+      if (needsFollowUp(followUp, peerMessage)) await send(followUp)
       onResponse?.()
     } catch (error) {
       if (this.#stopping.signal.aborted) return

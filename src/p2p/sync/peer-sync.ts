@@ -33,7 +33,8 @@ export interface PeerSyncComponents
 
 /**
  * Catches up on whatever this node has missed through gossip. It runs a sync session with each peer that connects, and with a random
- * peer in every interval. A session syncs the pending statements first, and then the history.
+ * peer in every interval. A session first syncs the *pending* statements, whose rounds are still collecting signatures, and then the
+ * *history*, which is the rows in the database.
  */
 export class PeerSync {
   readonly #components: PeerSyncComponents
@@ -78,7 +79,7 @@ export class PeerSync {
     const delayMs = random() * CONNECT_JITTER_MS
     this.#runAfter(delayMs, () => {
       this.#enqueue(peerId)
-      // A round that has just closed is neither pending nor part of the history yet, so sync again once it is.
+      // A round that has just closed is neither pending nor part of the history yet, so sync again once the history includes it.
       const incompleteForMs = history?.incompleteForMs ?? 0
       if (incompleteForMs > 0) this.#runAfter(incompleteForMs + delayMs, () => this.#enqueue(peerId))
     })
@@ -139,7 +140,8 @@ export class PeerSync {
         return
       }
       counters.add('gp_sync_sessions_total', { outcome: error.reason })
-      if (error.code === 'not-spoken') this.#incompatiblePeers.set(peerId, true)
+      const isIncompatible = error.code === 'not-spoken'
+      if (isIncompatible) this.#incompatiblePeers.set(peerId, true)
       logger.debug('failed to sync with a peer', { peer: peerId, error: error.message })
     }
   }
@@ -152,10 +154,11 @@ export class PeerSync {
     const history = hasHistorySlot ? this.#components.history : undefined
     if (history !== undefined) this.#historySessionCount += 1
     try {
-      // One summary covers both the pending statements and the history. Without a range, it covers only the former.
+      // One summary covers both the pending statements and the history. Without a range, it covers only the pending statements.
       const historyRequest = history?.createSummaryRequest()
       const summary = await peer.request(historyRequest ?? { kind: 'summary', range: undefined, mark: undefined })
-      onServer?.(peerId, summary.mark)
+      const { mark: databaseServerId } = summary
+      onServer?.(peerId, databaseServerId)
 
       const hasSamePending = summary.pending === computePendingDigest(getPendingEntries(pending, clock.now()))
       const pendingCount = hasSamePending ? 0 : await syncPending(this.#components, peer)

@@ -86,7 +86,9 @@ export async function syncPending({ pending, receive }: PendingSyncComponents, p
 /** Ends the session if a message was invalid, or if the inbox has no capacity for it. The inbox has already applied any penalty. */
 function assertProcessed(result: ValidationResult): void {
   if (result.kind === 'reject') {
-    throw new SyncError('false', `the peer sent an invalid statement: ${result.code}`, { reason: result.code })
+    throw new SyncError('invalid-response', `the peer sent an invalid statement: ${result.code}`, {
+      reason: result.code,
+    })
   }
   if (result.kind === 'ignore' && wasDroppedUnvalidated(result)) {
     throw new SyncError('refused', `a statement was dropped before validation: ${result.code}`, { reason: result.code })
@@ -97,7 +99,7 @@ function assertProcessed(result: ValidationResult): void {
 function isWanted(pool: PendingStatements, { id, signers }: PendingEntry): boolean {
   const state = pool.get(id)
   if (state === undefined) return true
-  // If the peer's statement accepts no more signatures, it has a quorum. That is useful only if the local one has none yet.
+  // If the peer's copy accepts no more signatures, it has a quorum. That is useful only if the local copy has no quorum yet.
   if (signers === undefined) return state.phase === 'collecting'
   return acceptsSignatures(state) && signers.some((signer) => !state.signatures.has(signer))
 }

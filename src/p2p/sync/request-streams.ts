@@ -24,7 +24,7 @@ export interface RequestStreams {
 
 /** The number of streams that one connection may have open for a protocol, in each direction. */
 export const MAX_STREAMS_PER_CONNECTION = 8
-/** An inbound stream is reset after this time. Clients don't wait any longer either. */
+/** An inbound stream is reset after this time, which is also how long a client waits for a response. */
 export const STREAM_TIMEOUT_MS = 10_000
 
 interface RequestProtocol {

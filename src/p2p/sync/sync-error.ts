@@ -1,6 +1,6 @@
 import { CodedError } from '../../lib/errors.ts'
 
-/** These codes are also metric label values. */
+/** All of these codes except `invalid-response` are also metric label values, so they must not be renamed. */
 export type SyncErrorCode =
   | 'not-connected'
   /** The peer doesn't support the protocol, or uses a different protocol version or network. */
@@ -13,7 +13,7 @@ export type SyncErrorCode =
   /** One side declined to continue, for example because it is overloaded or stopping. */
   | 'refused'
   /** The response is provably invalid, and the peer has been penalized for it. */
-  | 'false'
+  | 'invalid-response'
 
 /** A request to a peer didn't produce a usable response. */
 export class SyncError extends CodedError<SyncErrorCode> {

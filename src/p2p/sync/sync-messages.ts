@@ -17,13 +17,13 @@ export const MAX_DAYS_PER_PAGE = 1_024
 export const MAX_LEAVES_PER_PAGE = 2_048
 
 const ID_BYTES = 32
-/** A leaf of the history is a statement id, followed by one byte that says whether the statement is disputed. */
+/** A *leaf* of the history is a statement id, followed by one byte that indicates whether the statement is disputed. */
 const LEAF_BYTES = ID_BYTES + 1
 
 const hashType = fixedLengthHex<Hex>(32)
 const idType = fixedLengthHex<StatementId>(ID_BYTES)
-/** A `mark` is the id of a node's database server. */
-const markType = fixedLengthHex<Hex>(16)
+/** The field `mark` contains the id of a node's database server. Nodes with the same id skip syncing their history. */
+const serverIdType = fixedLengthHex<Hex>(16)
 const dayType = pb.uint32 as unknown as pb.FieldType<UtcDay>
 const timeType = pb.converted(pb.uint64, { absent: 0, read: readTime, write: BigInt })
 /** Set in a paginated response if there is another page. */
@@ -35,7 +35,7 @@ const Ids = pb.message({ ids: pb.repeated(1, idType, MAX_IDS_PER_REQUEST) })
 /** The kinds of request. A message contains one of them. */
 const REQUESTS = {
   /** Requests one hash of the pending statements, and one of the history in `range`. */
-  summary: pb.optional(3, pb.message({ range: pb.optional(1, Range), mark: pb.optional(2, markType) })),
+  summary: pb.optional(3, pb.message({ range: pb.optional(1, Range), mark: pb.optional(2, serverIdType) })),
   /** Requests a page of the list of pending statements. */
   pending: pb.optional(4, pb.message({ after: pb.optional(1, idType) })),
   /** Requests pending statements with their signatures. */
@@ -70,7 +70,7 @@ const Summary = pb.message({
   pending: pb.field(1, hashType),
   /** Whether the `mark` in the request matches the responding node's database. */
   shared: pb.sparse(2, pb.bool),
-  mark: pb.optional(3, markType),
+  mark: pb.optional(3, serverIdType),
   /** The part of the requested range that the node serves. `range` and `root` are either both present or both absent. */
   range: pb.optional(4, Range),
   /** The history root of that range. */
@@ -95,8 +95,8 @@ const RESPONSES = {
   leaves: pb.optional(8, pb.message({ leaves: pb.field(1, Leaves), more: moreField })),
 }
 
-export type SyncRequest = OneOf<typeof REQUESTS>
-export type SyncResponse = OneOf<typeof RESPONSES>
+export type SyncRequest = FieldUnion<typeof REQUESTS>
+export type SyncResponse = FieldUnion<typeof RESPONSES>
 export const { encode: encodeSyncRequest, decode: decodeSyncRequest } = createCodec(REQUESTS)
 export const { encode: encodeSyncResponse, decode: decodeSyncResponse } = createCodec(RESPONSES, hasRequiredFields)
 
@@ -112,11 +112,11 @@ function hasRequiredFields(response: SyncResponse): boolean {
 }
 
 /** Turns a set of protobuf fields into a union of their values, each with its field's name as `kind`. */
-type OneOf<Fields extends Record<keyof Fields, Pick<pb.Field<unknown>, 'absent'>>> = {
+type FieldUnion<Fields extends Record<keyof Fields, Pick<pb.Field<unknown>, 'absent'>>> = {
   [Kind in keyof Fields]: { readonly kind: Kind } & Readonly<NonNullable<Fields[Kind]['absent']>>
 }[keyof Fields]
 
-/** Only `malformed` is a violation. In particular, a bootstrap node may have peers from several networks. */
+/** A peer is penalized only for `malformed`. The others can be innocent: a bootstrap node may have peers from several networks. */
 type DecodeFailure = 'malformed' | 'version' | 'wrong-network' | 'unknown-kind'
 
 interface Codec<Content> {
@@ -128,13 +128,13 @@ interface Codec<Content> {
 /** Creates the codec for messages that consist of the header and one of `fields`. If several are present, the first is used. */
 function createCodec<Fields extends Record<keyof Fields, Pick<pb.Field<unknown>, 'absent'>>>(
   fields: Fields,
-  isValid: (content: OneOf<Fields>) => boolean = () => true,
-): Codec<OneOf<Fields>> {
+  isValid: (content: FieldUnion<Fields>) => boolean = () => true,
+): Codec<FieldUnion<Fields>> {
   const Message = pb.message({ ...HEADER, ...(fields as object) })
 
-  function findContent(values: Record<string, object | undefined>): OneOf<Fields> | undefined {
+  function findContent(values: Record<string, object | undefined>): FieldUnion<Fields> | undefined {
     for (const [kind, value] of Object.entries(values)) {
-      if (value !== undefined) return { kind, ...value } as OneOf<Fields>
+      if (value !== undefined) return { kind, ...value } as FieldUnion<Fields>
     }
     return undefined
   }

@@ -26,7 +26,15 @@ export type ResponseTo<Kind extends SyncRequest['kind']> = Extract<
 >
 
 /** The known codes with which a server refuses a request. */
-const REFUSAL_CODES = ['version', 'wrong-network', 'unknown-question', 'flood', 'overload', 'no-history', 'unavailable']
+const REFUSAL_CODES: ReadonlySet<string> = new Set([
+  'version',
+  'wrong-network',
+  'unknown-question',
+  'flood',
+  'overload',
+  'no-history',
+  'unavailable',
+])
 
 /** The violations for which a responding peer is penalized. Invalid statements have the same codes as on the price topic. */
 export const SYNC_VIOLATIONS = {
@@ -97,7 +105,7 @@ export class SyncPeer {
    * Checks that a page continues a list in ascending order.
    *
    * @param cursor - the last key of the previous page, or undefined for the first page
-   * @param more - whether the peer says that another page follows
+   * @param more - whether the peer indicates that another page follows
    * @returns the cursor for the next page, or undefined if this page is the last
    * @throws {SyncError} if the page is out of order
    */
@@ -115,7 +123,7 @@ export class SyncPeer {
   /** Penalizes the peer for an invalid response, and returns the error for the caller to throw. */
   penalize(code: keyof typeof SYNC_VIOLATIONS): SyncError {
     this.#components.penalize(this.peerId, { code, severity: SYNC_VIOLATIONS[code] })
-    return new SyncError('false', `the response is invalid: ${code}`, { reason: code })
+    return new SyncError('invalid-response', `the response is invalid: ${code}`, { reason: code })
   }
 
   #decodeResponse(bytes: Uint8Array): SyncResponse {
@@ -131,7 +139,7 @@ export class SyncPeer {
     if (response.kind !== 'refused') return response
 
     // The reason becomes a metric label, so it must not be arbitrary text from the peer.
-    const reason = REFUSAL_CODES.includes(response.code) ? response.code : 'other'
+    const reason = REFUSAL_CODES.has(response.code) ? response.code : 'other'
     throw new SyncError('refused', `the peer refused the request: ${reason}`, { reason })
   }
 }

@@ -35,7 +35,7 @@ import type { RequestOfKind } from './sync-peer.ts'
 export const PEER_REQUEST_RATE: BucketOptions = { capacity: 128, refillPerSecond: 16 }
 /** All peers that don't belong to a signer share this rate, because new peer ids cost nothing. */
 export const UNKNOWN_PEERS_REQUEST_RATE: BucketOptions = { capacity: 128, refillPerSecond: 8 }
-/** A large response counts as several requests, one for each this many bytes. */
+/** For the rate limit, a large response counts as several requests, each of this many bytes. */
 export const BYTES_PER_REQUEST = 65_536
 export const MAX_CONCURRENT_HISTORY_QUERIES = 4
 /**
@@ -90,15 +90,15 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
 
     const result = await createResponse(request)
     const response = typeof result === 'string' ? encodeRefusal(request.kind, result) : encode(request.kind, result)
-    // One request has been paid for already.
+    // Subtract the one token that was already taken when the request arrived.
     chargeExtraRequests(peerId, response.length / BYTES_PER_REQUEST - 1)
     return response
   }
 
   /**
-   * Takes one token from the peer's own limit, and one from the limit of its signer or else from that of the unknown peers.
+   * Takes one token from the peer's own limit, and one from a shared limit: its signer's if possible, or else the unknown peers'.
    *
-   * @returns `flood` if the peer's own limit is exhausted, and `overload` if the shared limit is
+   * @returns `flood` if the peer's own limit is exhausted, or `overload` if the shared limits are exhausted
    */
   function takeRequestToken(peerId: string): 'flood' | 'overload' | undefined {
     const { monoMs } = clock.now()
@@ -147,17 +147,19 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
     return { kind: 'pending', entries: entries.slice(0, MAX_PENDING_PER_PAGE), more }
   }
 
-  async function createSummary({ range, mark }: RequestOfKind<'summary'>): Promise<SyncResponse> {
+  async function createSummary({ range, mark: peerServerId }: RequestOfKind<'summary'>): Promise<SyncResponse> {
+    const localServerId = table.server
+    const usesSameDatabase = peerServerId !== undefined && peerServerId === localServerId
     const pendingOnly = {
       kind: 'summary',
       pending: computePendingDigest(getPendingEntries(pending, clock.now())),
-      shared: mark !== undefined && mark === table.server,
-      mark: table.server,
+      shared: usesSameDatabase,
+      mark: localServerId,
       range: undefined,
       root: undefined,
     } as const
     const servedRange = range && intersectWithServedRange(range)
-    if (history === undefined || pendingOnly.shared || servedRange === undefined) return pendingOnly
+    if (history === undefined || usesSameDatabase || servedRange === undefined) return pendingOnly
 
     // If the database fails, the peer can still sync the pending statements.
     const days = await queryDatabase(() => history.readDays(servedRange), DATABASE_TIMEOUT_MS.summary)

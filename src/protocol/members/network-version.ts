@@ -1,3 +1,6 @@
+// A network's members and settings form a chain of signed *versions*. Members vote on a *change*, which despite its name is a full
+// snapshot of the settings and members that can change, and not a difference. Applying a change to a version gives the next version.
+
 import { memoize } from '../../lib/memoize.ts'
 import type { Address } from '../address.ts'
 import { Struct } from '../eip712.ts'
@@ -66,7 +69,7 @@ export const getVersionId: (version: NetworkVersion) => VersionId = memoize(
   (version) => NETWORK_VERSION.computeDigest(version.network, version) as VersionId,
 )
 
-/** What members vote on: the complete new values of all settings that can change. It is not a diff. */
+/** What members vote on: a full snapshot of the members and changeable settings that the next version will have. */
 export interface NetworkChange extends Pick<
   NetworkVersion,
   'pairs' | 'source' | 'quietPeriod' | 'minimum' | 'deviation'
@@ -98,7 +101,7 @@ export const getChangeId: (change: NetworkChange) => Hex = memoize((change) => {
   return toHex(CHANGE.hash({ ...change, pairs: change.pairs.toSorted(), members }))
 })
 
-/** Returns the change that a version implements, which consists of its changeable settings and its current members. */
+/** Extracts the snapshot that members voted on from a version: its changeable settings and its current members. */
 export const getVersionChange: (version: NetworkVersion) => NetworkChange = memoize((version) => {
   const { pairs, source, quietPeriod, minimum, deviation } = version
   const members = version.members.filter(isCurrentMember).map(({ signer, name }) => ({ signer, name }))

@@ -27,10 +27,10 @@ export interface ChainError {
   /** What is wrong, and what the user can do. */
   readonly error: string
   /** If the cause is a contradiction, the two conflicting versions. They have the same parent. */
-  readonly rivals?: readonly Rival[]
+  readonly rivals?: readonly ConflictingVersion[]
 }
 
-interface Rival {
+interface ConflictingVersion {
   readonly id: VersionId
   /** The members that signed the version, formatted for display. */
   readonly signedBy: string
@@ -49,12 +49,12 @@ const CONTRADICTION_ADVICE =
   'former members can sign a conflicting version. Get the fingerprint of a newer version from somebody you trust, and pin that'
 
 /**
- * Builds the chain of versions that can be trusted, given the id of one trusted (pinned) version. The source of the versions
- * doesn't have to be trusted. It can add forged versions, which are ignored, and withhold newer ones, but it can't alter what the
- * members decided.
+ * Builds the chain of network versions that can be trusted, given the id of one trusted (*pinned*) version. The source of the
+ * versions doesn't have to be trusted. A source can add forged versions, which are ignored, and withhold newer ones, but it can't
+ * alter what the members decided.
  *
  * Former members keep their keys, so they can sign a second version for a position in the chain. Nothing in the two versions shows
- * which is genuine, so this is an error unless `known` rules one of them out.
+ * which is genuine, so such a conflict is an error unless `known` rules one of them out.
  *
  * @param items - signed versions as JSON, in any order
  * @param known - an earlier result of this function for the same pin. Versions that contradict it are ignored
@@ -115,8 +115,8 @@ function groupById(items: readonly unknown[]): SuppliedVersions {
 }
 
 /**
- * Returns the pinned version and its ancestors, oldest first, as far as they were supplied. Their hashes prove them, so their
- * signatures are skipped. Each signature would take a millisecond or two to verify in a browser.
+ * Returns the pinned version and its ancestors, oldest first, as far as they were supplied. Each version contains the hash of its
+ * parent, so the pin proves them all. Their signatures are skipped, because each takes a millisecond or two to verify in a browser.
  */
 function traceAncestors(supplied: SuppliedVersions, pin: VersionId): VersionChain {
   const chain: SignedVersion[] = []

@@ -59,7 +59,7 @@ export function validateSuccessor(parent: NetworkVersion, next: SignedVersion): 
   if (version.number <= parent.number) return { error: "its number is not higher than its parent's" }
   if (version.firstRound <= parent.firstRound) return { error: "its first round is not later than its parent's" }
 
-  // Rebuilding the version checks all immutable fields at once: the name, interval, maximum and the signers of earlier rounds.
+  // Rebuilding the version checks all immutable fields at once: `network`, `interval`, `maximum` and the signers of earlier rounds.
   const rebuilt = applyChange(parent, getVersionChange(version), version)
   if (getVersionId(rebuilt) !== id) return { error: 'it modifies a field that cannot change' }
 
@@ -81,7 +81,7 @@ export function validateChain(chain: VersionChain, root: TrustRoot): Err | undef
     const parent = chain[index - 1]
     if (parent === undefined) return validateFirstVersion(signed, root)
     if (signed.version.parent !== parent.id) return { error: 'it does not follow the previous version' }
-    // The pinned version and its ancestors are proven by their hashes.
+    // The pinned version and its ancestors need no signatures, because the pinned id is a hash that covers them all.
     if (index <= pinnedIndex) return undefined
     return validateSuccessor(parent.version, signed)
   }
@@ -133,7 +133,7 @@ export function isSettled(chain: VersionChain, round: Round): boolean {
   return ageMs > REPEAT_WINDOW_MS
 }
 
-/** Finds the first index at which two valid chains have versions that honest members can't both have signed. */
+/** Finds the first index at which two valid chains conflict, meaning that honest members can't have signed both versions. */
 export function findContradiction(chain: VersionChain, otherChain: VersionChain): number | undefined {
   for (const [index, { id, version }] of chain.entries()) {
     const rival = otherChain[index]
