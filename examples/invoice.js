@@ -17,7 +17,7 @@ async function main() {
   })
 
   // `value` is the price times 10^18, 1 ETH is 10^18 wei, and a dollar is 10^2 cents, so the factor is 10^(18 + 18 - 2).
-  // Integer arithmetic keeps the result exact to the last wei.
+  // Integer arithmetic avoids floating-point errors. The result is rounded down to a whole wei.
   const totalCents = BigInt(dollars + cents.padEnd(2, '0'))
   const wei = (totalCents * 10n ** 34n) / value
   console.log(`$${amount} = ${wei} wei, at $${price} for 1 ETH (${time.toISOString()})`)

@@ -105,16 +105,19 @@ export function createMappingFile(files: readonly PaymentFile[], previous?: Mapp
 
 /** Leaves out what the program detected about this particular file, because it has to be detected again for the next one. */
 function toSavedMapping({ mapping, table }: PaymentTable): Mapping {
-  // The user's overrides have no reason. A refused row is saved as well, so that the user can decide it in the file.
+  // The user's overrides are saved. They can be recognized by their missing `reason` field, which only the program sets.
+  // A refused row (`treat: null`) is saved as well, so that the user can decide about it by editing the mapping file.
   const overrides = mapping.rows.filter(({ reason, treat }) => reason === undefined || treat === null)
+  // Detection only ever sets `swapDayAndMonth` to true, so false is the user's choice and has to be kept.
+  const isSwapDisabledByUser = mapping.swapDayAndMonth === false
   return {
     ...mapping,
-    swapDayAndMonth: mapping.swapDayAndMonth === false ? false : undefined,
+    swapDayAndMonth: isSwapDisabledByUser ? false : undefined,
     rows: addRowContents(overrides, table),
   }
 }
 
-/** Opens a file, chooses its sheets, and finds each sheet's header and preset mapping. */
+/** Opens a file, chooses its sheets, and finds each sheet's header and its saved or built-in mapping, if it has one. */
 async function openFile(input: NamedBytes, isOneOfSeveral: boolean, options: ReadOptions): Promise<OpenedFile> {
   const { name } = input
   const file = await openTableFile(input)
@@ -156,7 +159,10 @@ function prepareSheet(
   return { ...createSheet(findHeaderRow(table)), origin: 'proposal', preset: undefined }
 }
 
-/** Returns the sheets that `--sheet` lists. By default, it returns those in the mapping file, and all visible non-summary sheets. */
+/**
+ * Returns the sheets that `--sheet` lists. Without that option, it returns the sheets for which the mapping file has a mapping,
+ * and all other visible sheets that don't look like summaries.
+ */
 function chooseTables(name: string, file: TableFile, { answers, mappingFile }: ReadOptions): readonly Table[] {
   const nonEmpty = file.tables.filter(hasContent)
   if (answers?.sheet !== undefined) {
@@ -209,8 +215,9 @@ function requireExistingValues(proposals: readonly MappingProposal[], answers: A
   for (const [option, values] of Object.entries(valuesByOption)) {
     const unknownValue = values.find((value) => !existingValues.has(normalizeType(value)))
     if (unknownValue === undefined) continue
-    const existing = formatList([...existingValues], MAX_LISTED_VALUES) || 'missing'
-    throw new TableError(`--${option} lists "${unknownValue}", but no row has that value. The values are ${existing}`)
+    const problem = `--${option} lists "${unknownValue}", but no row has that value`
+    if (existingValues.size === 0) throw new TableError(problem)
+    throw new TableError(`${problem}. The values are ${formatList([...existingValues], MAX_LISTED_VALUES)}`)
   }
 }
 

@@ -12,7 +12,7 @@ import type { PaymentFile } from './read-files.ts'
 import type { ValuedPayments } from './valuation/value-payments.ts'
 import type { UnvaluedRow } from './valuation/valued-payment.ts'
 
-/** Longer lists are abbreviated. The valued table still has every row's reason. */
+/** Longer lists are abbreviated. The reason for every single row can still be found in the output file. */
 const MAX_LISTED_ITEMS = 8
 const MAX_LISTED_SHEETS = 20
 
@@ -24,11 +24,11 @@ export interface PaymentSummary {
   readonly value: string
   /** How many of the prices are proven. */
   readonly proof: string
-  /** How many rows there are of each kind. */
+  /** The numbers of payments, skipped rows, rows in other assets, and so on. */
   readonly counts: string
   /** The rows that have no amount. */
   readonly withoutAmount: readonly string[]
-  /** The rows that should have a price and don't, with the reason and the remedy. */
+  /** The rows that may be payments but got no price, with the reason and the options that would fix it. */
   readonly refused: readonly string[]
 }
 
@@ -94,7 +94,7 @@ function listReasons(rows: readonly UnvaluedRow[]): readonly string[] {
   return [...messages.slice(0, MAX_LISTED_ITEMS), `and ${omittedCount} more reasons, in the column "Price id"`]
 }
 
-/** Explains why some rows have no value. A remedy is shown with the first of the rows as its example. */
+/** Explains why some rows have no value. If a `--row` option would fix that, it is shown for the first of the rows. */
 function describeReason(rows: RowsWithSameReason): string {
   const [{ table, reason, remedy, row: firstRow }] = rows
   const rowNumbers = formatRowNumbers(rows.map(({ row }) => row))

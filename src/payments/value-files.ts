@@ -12,11 +12,13 @@ import { type ValuedPayments, valuePayments } from './valuation/value-payments.t
 
 // The entry point for `gossip-price value` and the web page `/value`. They call `openPayments`, and then `valueFiles`.
 //
-// 1. `files` opens CSV files and workbooks, and `cells` parses the dates, numbers and assets in them.
-// 2. Each table gets a mapping, which specifies how to read it. The mapping comes from a saved file, from `known-exports`, or from
-//    `propose`, which infers it and asks the user about anything doubtful.
-// 3. `mapping` applies it, which yields the payments.
-// 4. `valuation` finds their prices, and `proof` links the proof of those prices to the tables.
+// The work is divided among the folders next to this file:
+//
+// 1. `files/` opens CSV files and workbooks, and `cells/` parses the dates, numbers and assets in them.
+// 2. Each table gets a mapping, which specifies how to read it. The mapping comes from a saved file, from `known-exports/`, or
+//    from `propose/`, which infers it and asks the user about anything doubtful.
+// 3. `mapping/` applies the mapping to the table, which yields the payments.
+// 4. `valuation/` finds the payments' prices, and `proof/` links the proof of those prices to the tables.
 
 /** The user's options, and what is known about the network. */
 export interface ValueRequest extends Omit<PaymentPriceSource, 'pair'> {
@@ -90,7 +92,7 @@ function choosePair({ answers, rates, pairs: networkPairs }: ValueRequest): stri
   const quoteCurrency = rates === undefined ? answers.currency?.toUpperCase() : undefined
   let candidates = networkPairs.length > 0 ? networkPairs : [DEFAULT_PAIR]
   if (answers.pair !== undefined) {
-    // Together with `--currency`, `--pair` may only be meant to select the asset.
+    // With `--pair ETH-USD --currency EUR`, the user may only mean to select ETH, so `ETH-EUR` is a candidate too.
     const [base = ''] = answers.pair.split('-')
     const alternatives = quoteCurrency === undefined ? [] : networkPairs.filter((pair) => pair.startsWith(`${base}-`))
     candidates = [answers.pair, ...alternatives]
@@ -126,7 +128,7 @@ export async function valueFiles(opened: OpenedPayments, request: ValueRequest):
   const currencies = { from: quoteCurrency, to: answers.currency?.toUpperCase() ?? '' }
   const rates = request.rates && (await readOfficialRates(request.rates, currencies))
 
-  // A pair that the network no longer signs may still have past prices, so it is only reported if no price is found.
+  // A pair that the network no longer signs may still have past prices, so it is only an error if no price is found.
   const isUnlistedPair = chain === undefined && networkPairs.length > 0 && !networkPairs.includes(pair)
   let valued: ValuedPayments
   try {

@@ -21,7 +21,7 @@ const MAX_FEE_MULTIPLE = 10n
 
 /** Matches the errors with which RPC endpoints reject a transaction whose fees are too low. */
 const UNDERPRICED_ERROR = /underpriced|below|base fee|fee ?too ?low/i
-/** Matches the errors for a nonce that is already pending or in a block. They don't mean that anything is wrong. */
+/** Matches the errors which report that a transaction with this nonce is already pending or in a block. They are not failures. */
 const ALREADY_KNOWN_ERROR = /already|\bknown|replace|nonce/i
 
 /** The key that pays for transactions, and the chain on which it pays. */
@@ -43,18 +43,21 @@ export interface AccountState {
 
 /** A contract call that an {@link Account} is asked to send. The account chooses the nonce and the fees. */
 export interface TransactionRequest {
-  /** The feed's address, or `0x` to deploy a contract. */
+  /** The address of the feed contract, or `0x` to deploy a contract. */
   readonly to: Hex
   readonly data: Hex
-  /** Identifies the request. It must be higher than the `order` of all earlier requests for the same feed. */
-  readonly order: number
+  /** Identifies the request, so that it is never paid for twice. It must be higher than in all earlier requests for this feed. */
+  readonly sequence: number
   /** Simulates the call, and throws if it would revert. */
   readonly estimateGas: () => Promise<bigint>
   /** The most that this transaction may cost, in wei. */
   readonly maxFee: bigint
   /** The most that all of the feed's transactions may cost within 24 hours, in wei. */
   readonly maxFeePerDay: bigint
-  /** Leaves enough of `maxFeePerDay` for this many more urgent transactions, but never more than half of it. */
+  /**
+   * The number of future transactions with a higher priority, such as heartbeat updates, for which part of `maxFeePerDay` is held
+   * back. The reserve never exceeds half of `maxFeePerDay`.
+   */
   readonly reservedTransactions: bigint
 }
 
@@ -117,7 +120,10 @@ export interface SettledTransaction<Request> {
  */
 export class Account<Request extends TransactionRequest = TransactionRequest> {
   readonly address: Address
-  /** How many transactions per day the heartbeats of this account's feeds require. Each feed adds its share. */
+  /**
+   * How many heartbeat updates this account pays for per day. Those are the updates that a feed needs even if the price doesn't
+   * move. Each feed adds its share.
+   */
   pushesPerDay = 0
   /** The balance when it was last read, in wei. */
   balance: bigint | undefined
@@ -134,7 +140,7 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
   #lastBroadcastMs = -Infinity
   /** When the account started to wait for a missing receipt, or for a pending transaction of another process. */
   #waitingSinceMs: number | undefined
-  /** On a rollup, the fee that the last transaction paid for its data on the main chain, in wei. */
+  /** On a rollup, the fee that the last transaction paid for publishing its data on the main chain (L1), in wei. */
   #rollupFee = 0n
 
   constructor({ clock, chain }: { readonly clock: Clock; readonly chain: Chain }, key: PrivateKey) {
@@ -199,7 +205,7 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
     // The other attempts can no longer be executed, so their requests may be signed again with a new nonce.
     for (const { request } of attempts) {
       if (request.data === executed.request.data) continue
-      this.getSignedTransactions(request.to).release(request.order, pending.nonce)
+      this.getSignedTransactions(request.to).release(request.sequence, pending.nonce)
     }
 
     const receipt = receipts[executedIndex] as Receipt
@@ -228,7 +234,7 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
       const wasAcceptedRecently = this.rejectionReason === undefined && nowMs < this.#lastBroadcastMs + REPLACE_AFTER_MS
       return wasAcceptedRecently ? 'pending' : this.#rebroadcast(pending)
     }
-    if (!signed.canSign(request.order, nonce)) return 'already-signed'
+    if (!signed.canSign(request.sequence, nonce)) return 'already-signed'
     if (pending === undefined && (await this.#isWaitingForForeignTransaction(nonce))) return 'pending'
 
     const gas = isSameRequest ? pending.gas : addGasMargin(await request.estimateGas())
@@ -236,7 +242,7 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
     const currentGasPrice = block.baseFee + tip
     this.lastFee = gas * currentGasPrice + this.#rollupFee
 
-    // The limit leaves room for the base fee to double before the transaction is included.
+    // `limit` is the maximum price per unit of gas. It leaves room for the base fee to double before the transaction is included.
     const currentFees = { limit: 2n * block.baseFee + tip, tip }
     const desiredFees = pending === undefined ? currentFees : computeReplacementFees(currentFees, pending, isStuck)
     // If fees this far above the market didn't help, the transaction is stuck for another reason.
@@ -245,11 +251,11 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
     }
 
     const budget = minBigInt(request.maxFee, balance - this.#rollupFee)
-    const limit = minBigInt(desiredFees.limit, budget / gas)
-    const fees = { limit, tip: minBigInt(desiredFees.tip, limit) }
-    const limitResult = request.maxFee < balance ? 'fee-limit' : 'no-balance'
+    const affordableLimit = minBigInt(desiredFees.limit, budget / gas)
+    const fees = { limit: affordableLimit, tip: minBigInt(desiredFees.tip, affordableLimit) }
+    const resultIfUnaffordable = request.maxFee < balance ? 'fee-limit' : 'no-balance'
     const coversCurrentPrice = fees.limit >= currentGasPrice
-    if (pending === undefined && !coversCurrentPrice) return limitResult
+    if (pending === undefined && !coversCurrentPrice) return resultIfUnaffordable
 
     if (pending !== undefined) {
       // Even if fees are too high right now, it is better to have a feed's newer price waiting than its older one.
@@ -257,7 +263,7 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
       const shouldReplace = (coversCurrentPrice || isNewerForSameFeed) && canReplace(fees, pending)
       if (!shouldReplace) {
         await this.#rebroadcast(pending)
-        return pending.limit >= currentGasPrice ? 'pending' : limitResult
+        return pending.limit >= currentGasPrice ? 'pending' : resultIfUnaffordable
       }
     }
 
@@ -265,7 +271,7 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
     const reserve = minBigInt(request.reservedTransactions * maxCost, request.maxFeePerDay / 2n)
     if (signed.getDailyFees(nowMs, nonce) + maxCost + reserve > request.maxFeePerDay) return 'day-limit'
 
-    signed.add(request.order, { nonce, atMs: nowMs, fee: maxCost })
+    signed.add(request.sequence, { nonce, atMs: nowMs, fee: maxCost })
     this.#waitingSinceMs = undefined
     const { raw, hash } = this.#sign(request, { nonce, gas, fees })
     const attempts = [...(pending?.attempts ?? []), { hash, request }]
@@ -297,7 +303,10 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
 
   /** RPC endpoints can lose a transaction, and sending the same one again costs nothing. */
   #rebroadcast(pending: PendingTransaction<Request>): Promise<SendResult> {
-    return this.#broadcast(pending, this.rejectionReason === undefined ? 'pending' : 'sent')
+    // If the endpoints rejected the last broadcast, then this is the one that actually sends the transaction.
+    const wasRejected = this.rejectionReason !== undefined
+    const resultIfAccepted = wasRejected ? 'sent' : 'pending'
+    return this.#broadcast(pending, resultIfAccepted)
   }
 
   async #broadcast({ raw }: PendingTransaction<Request>, resultIfAccepted: SendResult): Promise<SendResult> {
@@ -309,8 +318,8 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
   }
 
   /**
-   * Whether another process with this key, or this one before a restart, has a pending transaction that should get more time
-   * before it is replaced.
+   * Whether the account has a pending transaction that this process didn't send, and that should get more time before it is
+   * replaced. It may come from another process with the same key, or from before a restart.
    */
   async #isWaitingForForeignTransaction(nonce: bigint): Promise<boolean> {
     const nonceAfterPending = await this.#chain.callForNumber('eth_getTransactionCount', this.address, 'pending')

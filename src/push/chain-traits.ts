@@ -4,7 +4,7 @@ export interface ChainTraits {
   readonly maxFee: bigint
   /** The lowest tip that RPC endpoints accept, in wei per unit of gas. Some endpoints suggest a lower tip than they accept. */
   readonly minTip: bigint
-  /** Whether the chain keeps producing blocks while it is idle. Only then does an old newest block indicate a problem. */
+  /** Whether the chain keeps producing blocks while it is idle. Only on such a chain does a long gap since the last block indicate a problem. */
   readonly hasRegularBlocks: boolean
 }
 
@@ -21,7 +21,7 @@ const TRAITS_BY_CHAIN_ID = new Map<bigint, ChainTraits>([
   [10n, ROLLUP_TRAITS], // OP Mainnet
   [137n, POLYGON_TRAITS], // Polygon
   [8_453n, ROLLUP_TRAITS], // Base
-  [42_161n, ROLLUP_TRAITS], // Arbitrum One only produces blocks for transactions, but it is never idle.
+  [42_161n, ROLLUP_TRAITS], // Arbitrum One. It only produces blocks when there are transactions, but it is never idle.
   [80_002n, POLYGON_TRAITS], // Polygon's testnet
 ])
 

@@ -20,7 +20,7 @@ export interface Block {
 const STRAGGLER_TIMEOUT_MS = 1_000
 /** How far an endpoint may lag behind the others, and how far the newest block's time may differ from the local clock. */
 const MAX_LAG_MS = 60_000
-/** How long an endpoint's problem is treated as temporary, and how long an endpoint is avoided after a failed request. */
+/** An endpoint's problem is treated as temporary for this long. An endpoint is also avoided for this long after a failed request. */
 const GRACE_PERIOD_MS = 60_000
 
 /** A number as JSON-RPC encodes it, such as `0x1a`. */
@@ -132,7 +132,7 @@ export class Chain {
     return this.#endpoints.filter(({ chainId }) => chainId === this.#chainId)
   }
 
-  /** Returns the endpoint with the highest block. A demoted endpoint is only used if there is no other. */
+  /** Returns the endpoint with the highest block. One that recently failed a request is only used if there is no other. */
   #selectEndpoint(nowMs: number): Endpoint | undefined {
     const responding = this.#endpointsOnChain.filter(({ block }) => block !== undefined)
     const preferred = responding.filter(({ demotedAtMs }) => !isInGracePeriod(demotedAtMs, nowMs))

@@ -22,12 +22,13 @@ import { getDefaultWindowMs, getToleratedAgeMs, getWindowFloorMs } from './submi
 interface DeployOptions extends Payer, Pick<FeedOptions, 'nodes' | 'pin' | 'heartbeatMs' | 'maxFee'> {
   /** The signers of a statically configured network. */
   readonly signers: SignerSet | undefined
-  /** The pair and the source default to those of the network. */
+  /** Defaults to the network's only pair. */
   readonly pair: string | undefined
+  /** Defaults to the network's price source. */
   readonly source: string | undefined
-  /** The account to offer the feed to. If undefined, the paying account keeps it. */
+  /** The account to which ownership of the feed is offered. If undefined, the paying account remains the owner. */
   readonly owner: Address | undefined
-  /** Defaults to the shortest window with which `push` is reliable. */
+  /** How old a price may be when it is submitted. It defaults to the shortest window with which `push` is reliable. */
   readonly submissionWindowMs: number | undefined
   /** Shows a line to the user. */
   readonly print: (line: string) => void
@@ -45,19 +46,28 @@ export interface Deployment {
   readonly transferError: string | undefined
 }
 
-/** The fields of a node's `/v1/network` response that a deployment uses. */
-interface NetworkJson {
-  readonly network: string
-  readonly constants: Omit<NetworkRules, 'network' | 'signers'>
-  readonly signers: readonly string[]
-  /** Null in a statically configured network. */
-  readonly version?: { readonly id: string } | null
+/** Declares the type of a field without validating it. The field may even be missing. */
+function unchecked<Value>(): v.GenericSchema<Value> {
+  return v.optional(v.unknown()) as v.GenericSchema<Value>
 }
 
-/** Rules out nodes that don't know their network's settings, and open networks, which have no signer list. */
+/**
+ * The fields of a node's `/v1/network` response that a deployment uses. The two checks rule out nodes that don't know their
+ * network's settings, and open networks, which have no signer list.
+ */
 const ClosedNetworkSchema = v.object({
-  constants: v.object({ quietPeriodMs: v.custom(isNonNegativeInteger) }),
-  signers: v.custom(Boolean),
+  network: unchecked<NetworkRules['network']>(),
+  constants: v.object({
+    pairs: unchecked<NetworkRules['pairs']>(),
+    source: unchecked<NetworkRules['source']>(),
+    intervalMs: unchecked<number>(),
+    quietPeriodMs: v.custom<number>(isNonNegativeInteger),
+    minimumSigners: unchecked<number>(),
+    maximumSigners: unchecked<number>(),
+  }),
+  signers: v.custom<readonly string[]>(Boolean),
+  /** Null or missing in a statically configured network. */
+  version: unchecked<{ readonly id: string } | null | undefined>(),
 })
 
 /** How long to wait for a transaction to be included in a block. */
@@ -91,7 +101,7 @@ export async function deployFeed(options: DeployOptions): Promise<Deployment> {
   const submissionWindowMs = chooseWindowMs(settings, options)
 
   const rules = { network, intervalMs, maxAgeMs: submissionWindowMs, signers, minimum }
-  // A missed round is no reason to refuse the deployment.
+  // The newest price may be older than the submission window if the network missed a round, which shouldn't prevent a deployment.
   const toleratedAgeMs = Math.max(submissionWindowMs, getToleratedAgeMs(intervalMs))
   const price = await latestPrice(pair, { nodes, ...rules, maxAgeMs: toleratedAgeMs }).catch((cause: Error) => {
     throw new Error(`nothing was deployed, because the feed would get no price: ${cause.message}`, { cause })
@@ -110,7 +120,7 @@ export async function deployFeed(options: DeployOptions): Promise<Deployment> {
   return { feed: toChecksumAddress(feed), chainId: chain.id, submissionWindowMs, owner, ...transfer }
 }
 
-/** The signers come from `--signers` or from signed versions, and never from what a node merely reports. */
+/** Returns the network's settings. The signers come from `--signers` or from signed versions, and never from a node's claims. */
 async function fetchNetworkSettings({ nodes, pin, signers }: DeployOptions): Promise<NetworkRules> {
   if (pin !== undefined) return fetchPinnedSettings(nodes, pin)
 
@@ -118,7 +128,7 @@ async function fetchNetworkSettings({ nodes, pin, signers }: DeployOptions): Pro
   if (!v.is(ClosedNetworkSchema, response)) {
     throw new Error("no --node responded with its network's signers: check the URLs")
   }
-  const { network, constants, version, signers: reportedSigners } = response as unknown as NetworkJson
+  const { network, constants, version, signers: reportedSigners } = response
   if (signers !== undefined && !version) return { ...constants, network, signers }
 
   const suggestion = version ? `--pin ${version.id}` : `--signers ${reportedSigners.join(',')}`
@@ -128,8 +138,8 @@ async function fetchNetworkSettings({ nodes, pin, signers }: DeployOptions): Pro
 }
 
 /**
- * Returns a pinned network's current settings. A feed's source and submission window can't be changed later, so the result has
- * the source of the newest planned version, and the longest planned quiet period.
+ * Returns the current settings of the network that `--pin` identifies. A feed's source and submission window can't be changed
+ * later, so the result uses the source of the newest planned version, and the longest planned quiet period.
  */
 async function fetchPinnedSettings(nodes: readonly string[], pin: VersionId): Promise<NetworkRules> {
   const network = new PinnedNetwork({ clock, fetchVersions }, pin)
@@ -210,7 +220,7 @@ async function deployContract(sender: Sender, data: Hex): Promise<Address> {
   return feed
 }
 
-/** Offers the feed to `--owner`, or warns that the paying key keeps it. */
+/** Offers ownership of the feed to `--owner`, or warns that the paying account remains the owner. */
 async function offerOwnership(
   sender: Sender,
   feed: Address,
@@ -265,7 +275,7 @@ async function sendAndWait(sender: Sender, call: Call): Promise<Receipt> {
   const request = {
     to,
     data,
-    order: 0,
+    sequence: 0,
     estimateGas: () => estimateGas(sender, call),
     maxFee,
     // The deployment and the ownership transfer are the only two transactions.

@@ -11,19 +11,19 @@ import type { FeedComponents, FeedState } from './feed-state.ts'
 import { areSameSigners } from './pinned-network.ts'
 import { type LookupResult, type PriceLookup, lookUpPrice } from './signed-price-lookup.ts'
 
-/** How long the other nodes get to prove a price when the evidence against it could come from one dishonest or lagging node. */
+/** If only a minority of the nodes contradicts a price, the others get this long to prove it before it is reported as unsigned. */
 const GRACE_MS = 60_000
 /** The pause between lookups of a price that is neither proven nor refuted. */
 const RETRY_MS = 10_000
-/** The pause between lookups of a price that has been reported, since a node may still come up with its proof. */
+/** The pause between lookups of a price that has already been reported. Lookups continue, since a node may still return a proof. */
 const SLOW_RETRY_MS = 60_000
-/** A price is reported as unverified if there is still no verdict one round and this long after it was seen. */
+/** A price is reported as unverified if it has no verdict after one round plus this margin. */
 const VERDICT_MARGIN_MS = 300_000
 /** Limits the load on the nodes when there is a backlog, as there is at startup. */
 const MAX_LOOKUPS_PER_RUN = 8
 /** The audit pauses after a transaction is sent, since sending uses most of the requests that a free RPC plan allows in a second. */
 const PAUSE_AFTER_SEND_MS = 1_000
-/** Lower than any real round, so it acknowledges nothing. */
+/** The default for `--acknowledge`. It is lower than any real round, so it silences no alert. */
 const NO_ROUND = -1
 
 /** A price that the feed has stored at some time. Times are on the monotonic clock. */
@@ -37,10 +37,11 @@ interface AuditedPrice extends SubmittedPrice {
 }
 
 /**
- * Compares every price that a feed stores with the network's signed prices. The owner of a feed can replace its signers, so
- * the feed's own signature check proves nothing once the owner's key is stolen.
+ * Compares every price that a feed contract stores with the network's signed prices. The owner of a feed can replace its signers,
+ * so the contract's signature check proves nothing once the owner's key is stolen.
  *
- * The audit keeps nothing on disk. The chain is its record, so restarts and backup processes reach the same verdicts.
+ * The audit keeps nothing on disk. It reads its evidence from the chain, so restarted and backup processes reach the same verdicts.
+ * An alert remains until the feed stores another price and the operator confirms it with `--acknowledge ROUND`.
  */
 export class FeedAudit {
   readonly #components: FeedComponents
@@ -64,17 +65,17 @@ export class FeedAudit {
 
   /** Prices that the network did not sign, unless they have been both acknowledged and replaced. */
   get unsignedPrices(): readonly SubmittedPrice[] {
-    return this.#listOpen().filter(({ verdict }) => verdict === 'unsigned')
+    return this.#listUnresolved().filter(({ verdict }) => verdict === 'unsigned')
   }
 
   /** Prices that no node has been able to prove or refute for a long time, unless they have been acknowledged and replaced. */
   get unverifiedPrices(): readonly SubmittedPrice[] {
-    return this.#listOpen().filter((price) => price.verdict === 'pending' && this.#isOverdue(price))
+    return this.#listUnresolved().filter((price) => price.verdict === 'pending' && this.#isOverdue(price))
   }
 
   /** The longest time until {@link run} should be called again. */
   get pauseMs(): number {
-    const isWaiting = this.#listOpen().some((price) => price.verdict === 'pending' && !this.#isOverdue(price))
+    const isWaiting = this.#listUnresolved().some((price) => price.verdict === 'pending' && !this.#isOverdue(price))
     return isWaiting ? RETRY_MS : Infinity
   }
 
@@ -150,8 +151,8 @@ export class FeedAudit {
   }
 
   /**
-   * With `--pin`, the network's signed versions decide whose signatures count. Without it, the best evidence is the signer
-   * list with which the nodes' newest price was last verified, because the feed's current list may be the attacker's.
+   * With `--pin`, the network's signed versions specify the trusted signers. Without `--pin`, the audit trusts the signer list with
+   * which the nodes' newest price was last verified, because an attacker may have set the feed's current list.
    */
   #getTrustedRules(): PriceLookup['getRules'] | undefined {
     const { network, lastVerifiedSigners, constants } = this.#state
@@ -231,8 +232,8 @@ export class FeedAudit {
   async #checkDuePrices(feed: FeedConstants, getRules: PriceLookup['getRules']): Promise<void> {
     const { clock, requestNode } = this.#components
     const nodes = [...new Set(this.#state.options.nodes)]
-    const due = this.#listOpen().filter(({ nextLookupMs }) => nextLookupMs <= clock.now().monoMs)
-    // The stored price is the most urgent one. The others take turns, so that none of them starves.
+    const due = this.#listUnresolved().filter(({ nextLookupMs }) => nextLookupMs <= clock.now().monoMs)
+    // The price that the feed stores now is the most urgent. The others go in the order in which they became due, so none starves.
     due.sort((a, b) => Number(this.#isStored(b)) - Number(this.#isStored(a)) || a.nextLookupMs - b.nextLookupMs)
     const lookups = due.slice(0, MAX_LOOKUPS_PER_RUN).map(async (price) => {
       const results = await Promise.all(nodes.map((node) => lookUpPrice(requestNode, node, { feed, price, getRules })))
@@ -285,8 +286,8 @@ export class FeedAudit {
     }
   }
 
-  /** Returns the prices that still need attention, newest first. An acknowledged price needs it as long as the feed stores it. */
-  #listOpen(): readonly AuditedPrice[] {
+  /** Returns the prices that are not proven, newest first. An acknowledged price is left out once the feed no longer stores it. */
+  #listUnresolved(): readonly AuditedPrice[] {
     const acknowledgedRound = this.#acknowledgedRound ?? NO_ROUND
     const unproven = Array.from(this.#prices.values()).filter(({ verdict }) => verdict !== 'signed')
     const open = unproven.filter((price) => price.round > acknowledgedRound || this.#isStored(price))

@@ -15,7 +15,7 @@ type Method = NonNullable<(typeof FUNCTIONS)[string]>
 
 /** The selector of `verify`, which has the same arguments as `submit` but accepts a price with any timestamp. */
 const VERIFY_SELECTOR = toHex(hashString('verify(uint256,uint256,address,(bytes32,bytes32)[])').subarray(0, 4))
-/** The most gas that `submit` needs on top of `verify`, in order to store the price. */
+/** An upper bound for the gas that `submit` needs in addition to that of `verify`, in order to store the price. */
 const STORE_GAS = 25_000n
 
 /** The settings that are fixed when a feed is deployed. */
@@ -29,7 +29,7 @@ export interface FeedConstants {
   readonly maxAgeMs: number
 }
 
-/** Whose signatures a feed accepts, and how many it needs. */
+/** The signers whose signatures a feed accepts, and the number of signatures that a price needs. */
 export interface FeedSigners {
   readonly signers: readonly Address[]
   readonly minimum: number
@@ -94,7 +94,7 @@ export class FeedContract {
 
   /** Simulates a call to `submit` or `setSigners`, and returns the gas that it needs. */
   async estimateGas(from: Address, data: Hex): Promise<bigint> {
-    // Without `latest`, some RPC endpoints simulate on top of the pending transactions, including this process's own.
+    // Without `latest`, some RPC endpoints simulate on top of the pending transactions, including one that this process sent.
     const estimate = (calldata: Hex): Promise<bigint> =>
       this.#chain.callForNumber('eth_estimateGas', { from, to: this.address, data: calldata }, 'latest')
     try {

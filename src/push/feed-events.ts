@@ -32,7 +32,7 @@ const SIGNERS_CHANGED_TOPIC = toHex(hashString('SignersChanged(address[],uint256
 /** A feed stores its time in milliseconds in 48 bits, so it can't have emitted a time or round that is this large. */
 const TIME_LIMIT_MS = 2 ** 48
 
-/** All of these fields are hexadecimal strings, which is also the form of a quantity. */
+/** The fields of an `eth_getLogs` entry. `QuantitySchema` is reused for all of them, because they are all hexadecimal strings. */
 const LogSchema = v.object({
   topics: v.array(QuantitySchema),
   data: QuantitySchema,
@@ -71,6 +71,7 @@ function parseAnswerUpdated({ topics, data, transactionHash }: Log): SubmittedPr
   const [, price, roundId] = topics
   const round = Number(roundId) as Round
   const timeMs = Number(data) * 1_000
+  // A round is the time divided by the round length, so it can't be greater than the time.
   const isInRange = round <= timeMs && timeMs < TIME_LIMIT_MS
   if (price === undefined || !isInRange) throw createMalformedError()
   return { price: BigInt(price) as Price, round, timeMs, transaction: transactionHash }

@@ -35,8 +35,8 @@ interface BlockRange {
 }
 
 /**
- * Reads the events of a feed contract for the audit. Events also reveal prices that were submitted and overwritten between two
- * polls of the stored price.
+ * Reads the events of a feed contract for `FeedAudit`, which checks that the network signed every price that the feed has stored.
+ * Events also reveal prices that were submitted and overwritten between two polls of the stored price.
  *
  * Every submission changes the stored round, so events are requested only for blocks in which the stored price changed.
  */
@@ -121,6 +121,7 @@ export class FeedHistory {
       // Some providers use the same error code for a range that is too large as for their rate limit.
       const mayBeTooLarge = error instanceof ChainError && (!error.isTemporary || error.code === 'rate-limited')
       if (mayBeTooLarge) {
+        // Retry with a quarter of the blocks.
         const requestedBlocks = range.last - first + 1
         const blocks = Math.max(MIN_RANGE_BLOCKS, Math.ceil(requestedBlocks / 4))
         this.#rangeLimit = { blocks, untilMs: monoMs + RANGE_LIMIT_EXPIRY_MS }

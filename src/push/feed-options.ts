@@ -2,7 +2,7 @@ import type { Err } from '../lib/result.ts'
 import type { Address } from '../protocol/address.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 
-/** The user's settings for keeping one feed up to date. */
+/** The user's settings for keeping one feed up to date. A feed is a smart contract that stores the network's newest price. */
 export interface FeedOptions {
   /** The address of the feed contract. */
   readonly feed: Address
@@ -20,7 +20,7 @@ export interface FeedOptions {
   readonly maxFee: bigint | undefined
   /** The most that all of the feed's transactions may cost within 24 hours, in wei. It defaults to a multiple of `maxFee`. */
   readonly maxFeePerDay: bigint | undefined
-  /** The operator knows about the unsigned and unverified prices up to this round, so they are no longer reported. */
+  /** From `--acknowledge`: the operator has seen the alerts about unsigned or unverified prices up to this round. */
   readonly acknowledgedRound: number | undefined
 }
 

@@ -45,7 +45,7 @@ interface DueUpdate {
 
 /** `--max-fee-per-day` defaults to this multiple of `--max-fee`, which is just enough for a heartbeat of one hour. */
 const DEFAULT_DAILY_FEE_MULTIPLE = 25n
-/** A heartbeat update is sent this much early, so that it is in a block before the heartbeat expires. */
+/** A heartbeat update is sent this long before the stored price reaches the heartbeat age, so that it is in a block in time. */
 const HEARTBEAT_LEAD_MS = 20_000
 /** After the network's signers change, it can take this long until the new signers' first price is available. */
 const FIRST_PRICE_DELAY_MS = 90_000
@@ -62,7 +62,10 @@ const PAUSE_MS = {
   idle: 30_000,
 }
 
-/** Decides which transactions one feed needs, and when. `runFeeds` calls it in a loop. */
+/**
+ * Decides which transactions one feed contract needs, and when. A new price is due if the network's price has moved by more than
+ * the deviation threshold, or if the stored price has reached the heartbeat age. `runFeeds` calls this class in a loop.
+ */
 export class FeedPusher {
   readonly account: Account<FeedPush>
   readonly state: FeedState
@@ -90,7 +93,7 @@ export class FeedPusher {
     return Math.max(waitingMs, pastHeartbeatMs, 0)
   }
 
-  /** The most that the transactions of the last 24 hours can cost, as a fraction of `--max-fee-per-day`. */
+  /** The maximum cost of the transactions of the last 24 hours, as a fraction of `--max-fee-per-day`. */
   get dailyFeeRatio(): number {
     const fees = this.account.getSignedTransactions(this.state.options.feed).getDailyFees(this.#now.monoMs)
     return fees === 0n ? 0 : Number(fees) / Number(this.#feeLimits.maxFeePerDay)
@@ -142,7 +145,7 @@ export class FeedPusher {
   /**
    * Returns the pushes that the feed needs now, with the most urgent one first. A price is left out until `--delay` has passed.
    *
-   * @param pending - the account's pending push. It is returned as it is if it would bring this feed up to date.
+   * @param pending - the account's pending push. If it would bring this feed up to date, it is the only push that is returned.
    */
   listDuePushes(pending: FeedPush | undefined): readonly FeedPush[] {
     if (pending?.pusher === this && pending.isUseful()) return [pending]
@@ -206,8 +209,8 @@ export class FeedPusher {
     const isReplaceable = stored !== undefined && networkPrice.round > stored.round
     if (isReplaceable && this.audit.isUnsigned(stored)) return 'replacing an unsigned price'
 
-    // After a signer change, the feed can't be updated until the new signers have signed a price. Just before the change,
-    // check that the stored price will last until then.
+    // After a signer change, the feed can't be updated until the new signers have signed a price. Just before such a change,
+    // the heartbeat check therefore looks further ahead, to the time when that first price is expected.
     const untilSignerChangeMs = network?.untilSignerChangeMs ?? Infinity
     const isChangeImminent = untilSignerChangeMs <= HEARTBEAT_LEAD_MS
     const leadMs = isChangeImminent ? untilSignerChangeMs + FIRST_PRICE_DELAY_MS : HEARTBEAT_LEAD_MS
@@ -220,8 +223,8 @@ export class FeedPusher {
 
     const { signers, minimum, version } = signerUpdate
     const round = getRoundAt(this.#now.wallMs, intervalMs)
-    // A price's order is its round. Half a round less than the next price's order lets the signer change be paid for only
-    // once before that price, whatever the RPC endpoints report.
+    // A price's sequence number is its round. The signer change gets a number halfway before the next price's, so it is paid for
+    // at most once before that price, whatever the RPC endpoints report.
     const nextPriceRound = storedPrice?.round === round ? round + 1 : round
     return {
       ...this.#createCall(encodeSetSigners(signerUpdate)),
@@ -229,7 +232,7 @@ export class FeedPusher {
       content: `the ${signers.length} signers of version ${version.number}, with a minimum of ${minimum}`,
       round,
       reason: 'signer change',
-      order: nextPriceRound - 0.5,
+      sequence: nextPriceRound - 0.5,
       reservedTransactions: 0n,
       // A signer change goes before all prices.
       dueSinceMs: -Infinity,
@@ -252,7 +255,7 @@ export class FeedPusher {
       content: `${price.pair} ${price.price}`,
       round,
       reason: due.reason,
-      order: round,
+      sequence: round,
       // A volatile market must not use up the part of the daily fee limit that the heartbeat needs.
       reservedTransactions: due.reason === 'deviation' ? heartbeatsPerDay : 0n,
       dueSinceMs: due.since.monoMs,

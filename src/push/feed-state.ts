@@ -65,7 +65,7 @@ export class FeedState {
   networkPrice: VerifiedPrice | undefined
   /** The signer list with which a price from the nodes was last verified. */
   lastVerifiedSigners: FeedSigners | undefined
-  /** The signers of {@link networkPrice} that are missing from the feed's list. If the nodes are honest, they are new members. */
+  /** The signers of {@link networkPrice} that are missing from the feed's list. They are usually new members of the network. */
   unlistedSigners: readonly Address[] = []
 
   /** The current failures. Each of them may resolve itself. */
@@ -76,7 +76,7 @@ export class FeedState {
   readonly #components: FeedComponents
   /** When {@link signers} was read, on the monotonic clock. Undefined forces a new read. */
   #signersReadAtMs: number | undefined
-  /** The signers that the last observed change of the feed's list removed. */
+  /** The signers that were removed when the feed's list was last seen to change. */
   #removedSigners: readonly Address[] = []
 
   constructor(components: FeedComponents, options: FeedOptions) {
@@ -105,7 +105,7 @@ export class FeedState {
     return wallMs - (this.signerUpdate?.sinceMs ?? wallMs)
   }
 
-  /** Whether the feed's signer list is outdated, and this process is allowed and able to update it. */
+  /** Whether the feed's signer list is outdated, the paying account owns the feed, and nothing blocks the update. */
   get shouldUpdateSigners(): boolean {
     const isOwner = this.signers?.owner === this.#components.account.address
     if (!isOwner) return false
@@ -119,7 +119,8 @@ export class FeedState {
     if (feedSigners === undefined || signerUpdate === undefined) return []
     const added = signerUpdate.signers.filter((signer) => !feedSigners.signers.includes(signer))
 
-    // A list that the network has never had must have been set by hand. After a restart, that is the only evidence.
+    // A list that the network has never had must have been set by hand. This check also works after a restart, when
+    // `#removedSigners` is empty.
     if (network?.hasEverHadSigners(feedSigners) !== true) return added
     return added.filter((signer) => this.#removedSigners.includes(signer))
   }
@@ -178,7 +179,8 @@ export class FeedState {
   }
 
   #recordPriceError({ code, message }: PriceError, intervalMs: number): void {
-    // A single missed round exceeds a short submission window, but the feed only needs a price by its next heartbeat.
+    // With a short submission window, one missed round makes the newest price too old to submit. That is not reported yet,
+    // because the feed only needs a price by its next heartbeat.
     const priceAgeMs = this.#components.clock.now().wallMs - (this.networkPrice?.time.getTime() ?? -Infinity)
     if (code === 'too-old' && priceAgeMs < getToleratedAgeMs(intervalMs)) {
       this.problems.delete('nodes')
@@ -254,7 +256,7 @@ export class FeedState {
     this.#signersReadAtMs = nowMs
     if (cached !== undefined && !areSameSigners(cached, current)) {
       this.#removedSigners = cached.signers.filter((signer) => !current.signers.includes(signer))
-      // The price carries only the signatures that the previous list needed.
+      // The cached price was verified against the previous list, so it may be missing signatures that the new list requires.
       this.networkPrice = undefined
     }
     if (!this.shouldUpdateSigners) this.problems.delete('signers')

@@ -33,7 +33,7 @@ type AttemptResult = SendResult | 'would-revert' | 'rpc-error'
 /** The results that prevent an update, and are therefore reported without delay. */
 const BLOCKING_RESULTS: ReadonlySet<AttemptResult> = new Set(['fee-limit', 'day-limit', 'no-balance', 'would-revert'])
 
-/** The feed's progress, as `FeedPusher` tracks it. */
+/** The fields of `FeedPusher` that the status depends on. */
 interface FeedProgress {
   readonly due: { readonly since: Instant } | undefined
   readonly dailyFeeRatio: number
@@ -41,8 +41,8 @@ interface FeedProgress {
 }
 
 /**
- * Turns the state of a feed into messages for operators, in the log and in `/readyz`. A problem makes `/readyz` fail, whereas a
- * warning is only listed there.
+ * Turns the state of a feed contract into messages for operators, in the log and in `/readyz`. A problem makes `/readyz` fail,
+ * whereas a warning is only listed there.
  */
 export class FeedStatus {
   /** The number of transactions for each event. The keys are label values of a metric. */
@@ -114,10 +114,11 @@ export class FeedStatus {
 
     if (reason !== 'signer change') return
     if (isNewTransaction) this.#warnOfRestoredSigners()
-    // Prices from the remaining signers may be sent in the meantime, which overwrites the last attempt. The problem keeps
-    // the cause visible until the feed has the new list.
-    if (result !== 'already-signed')
+    // Price updates may be sent in the meantime, and they overwrite `#lastAttempt`. Recording a problem keeps the result of the
+    // signer change visible until the feed has the new list.
+    if (result !== 'already-signed') {
       this.#state.recordProblem('signers', `the feed is still missing ${name}: ${message}`)
+    }
   }
 
   #warnOfRestoredSigners(): void {
@@ -158,7 +159,7 @@ export class FeedStatus {
     })
   }
 
-  /** Recomputes {@link problems} and {@link warnings}, and logs the new ones. */
+  /** Recomputes {@link problems} and {@link warnings}, and logs the messages that are new. */
   update({ due, dailyFeeRatio, isWaitingForRound }: FeedProgress): void {
     const { logger } = this.#components
     const { fatalError, networkPrice } = this.#state
@@ -191,6 +192,7 @@ export class FeedStatus {
 
     if (dueSince === undefined) {
       if (failures.length > 0) return failures
+      // Until the first price arrives, keep the previous problems, which initially report that the feed has not been read.
       if (!this.#hasSeenPrice) return this.#updateProblems
       const isStale = ageMs > options.heartbeatMs + REPORT_DELAY_MS
       return isStale ? ['the stored price is older than the heartbeat, and the network has no newer price'] : []

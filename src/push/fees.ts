@@ -11,6 +11,7 @@ export interface Fees {
  * to rise by 10%, and some require 12.5%.
  */
 export function canReplace(replacement: Fees, pending: Fees): boolean {
+  // A rise of 12.5% is a factor of 9/8.
   return replacement.limit * 8n >= pending.limit * 9n && replacement.tip * 8n >= pending.tip * 9n
 }
 
@@ -21,10 +22,10 @@ export function canReplace(replacement: Fees, pending: Fees): boolean {
  * @param isStuck - whether the pending transaction's fees have turned out to be too low
  */
 export function computeReplacementFees(current: Fees, pending: Fees, isStuck: boolean): Fees {
-  // Block producers may have skipped a stuck transaction because of its tip, so the tip is doubled. Adding a small fraction of
-  // the limit also raises a tip of zero.
+  // Block producers may have skipped a stuck transaction because of its tip, so the tip is doubled. Doubling doesn't raise a tip
+  // of zero, so 1/32 of the limit is added as well.
   const raisedTip = isStuck ? 2n * pending.tip + current.limit / 32n : addOneEighth(pending.tip)
-  // Each extra wei makes up for integer division, which rounds down.
+  // Integer division rounds down, so one wei is added to the tip and to the limit to be sure that they rise enough.
   const tip = maxBigInt(current.tip, raisedTip + 1n)
   const baseFeeAllowance = current.limit - current.tip
   const limit = maxBigInt(baseFeeAllowance + tip, addOneEighth(pending.limit) + 1n)

@@ -11,7 +11,7 @@ import { recoverAddress } from '../protocol/recover-address.ts'
 
 const REQUEST_TIMEOUT_MS = 10_000
 
-/** Recovers signers, with a cache, because the nodes return the same signatures in every poll. */
+/** The secp256k1 operations that recover a signature's signer. They are cached, because the nodes return the same signatures in every poll. */
 export const CURVE = createCachingCurve({ recover: recoverAddress })
 
 /** A node could not be reached, responded with an error status, or sent a malformed response. */
@@ -59,6 +59,7 @@ const WithProofSchema = v.object({ proof: WithSignaturesSchema })
 /** Returns the verified signers of a price, according to the first node that responds. */
 export async function fetchPriceSigners(nodeUrls: readonly string[], priceId: string): Promise<readonly Address[]> {
   const price = await requestAnyNode(nodeUrls, `/v1/prices/${priceId}`)
+  // The signatures are either in the field `proof` or at the top level of the response.
   const proof = v.is(WithProofSchema, price) ? price.proof : price
   if (!v.is(WithSignaturesSchema, proof) || !Array.isArray(proof.signatures)) return []
 

@@ -34,8 +34,9 @@ interface PinnedNetworkComponents {
 }
 
 /**
- * Follows the membership of the network that `--pin` identifies. It verifies the network's signed versions against the pinned
- * fingerprint, so the nodes that serve them don't have to be trusted, and derives the signer list that a feed should have.
+ * Follows the membership of the network that `--pin` identifies. A version is a signed document with the network's members and
+ * settings. This class verifies the versions against the pinned fingerprint, so the nodes that serve them don't have to be trusted,
+ * and derives the signer list that a feed contract should have.
  */
 export class PinnedNetwork {
   /** The past, current and planned periods, oldest first. The list is empty until {@link refresh} has succeeded. */
@@ -117,8 +118,9 @@ export class PinnedNetwork {
       return { ...current, sinceMs: firstMismatch.sinceMs }
     }
 
-    // The feed's list matches no earlier version, so it may come from a newer one. Without a response from every node, a
-    // lagging node or a former member's node could make a restarted process restore former signers.
+    // The feed's list matches no earlier version, so it may come from a newer version that this process hasn't seen. The list is
+    // only replaced if every node has responded. Otherwise, a lagging node or a former member's node could make a restarted
+    // process restore former signers.
     if (this.#haveAllResponded) return current
     return {
       ...current,
@@ -173,8 +175,8 @@ export function getRequiredSigners(network: NetworkRules, round: Round): Require
 }
 
 /**
- * Splits a version into periods with the same signers. There can be more than one, because a network that started out
- * statically configured may have signers whose terms begin or end in the middle of a version.
+ * Splits a version into periods with the same signers. There can be more than one period, because a network that started out
+ * statically configured may have signers whose first or last round is in the middle of a version.
  */
 function listSignerPeriods(version: NetworkVersion, endRound = Infinity): readonly SignerPeriod[] {
   const { firstRound, members, interval } = version

@@ -132,8 +132,8 @@ export async function runFeeds(
 }
 
 /**
- * Reads the account and its feeds in the newest block, settles the pending transaction, and sends the most urgent push that can
- * be sent.
+ * Reads the account and its feeds in the newest block, checks the outcome of the pending transaction, and sends the most urgent
+ * push that can be sent. A push is a transaction that updates a feed's price or signers.
  *
  * @throws {ChainError}
  */

@@ -3,28 +3,28 @@ import type { Address } from '../protocol/address.ts'
 import { collectValidSignatures } from '../protocol/members/version-json.ts'
 import { type PriceRules, findPriceProblems, parseStatement } from '../protocol/price-rules.ts'
 import type { PriceStatement } from '../protocol/statement.ts'
-import { type PriceTypedData, computeStatementId, messageToStatementFields } from '../protocol/typed-data.ts'
+import { computeStatementId, messageToStatementFields } from '../protocol/typed-data.ts'
 import type { FeedConstants, FeedPrice } from './feed-contract.ts'
 import { CURVE, NodeRequestError, type requestNode } from './node-requests.ts'
 
 /**
- * What one node knows about a price in a feed.
+ * What one node knows about a price in a feed contract.
  *
- * - `signed`: it returned a valid proof of the price. No node can forge that.
- * - `other-prices`: it has written the round, and none of the round's proposals is this price.
- * - `empty-round`: it has written earlier and later rounds, but nothing for this one.
- * - `unknown`: it can't be reached, hasn't written the round, or lists the price with signatures that we can't verify.
+ * - `signed`: the node returned a valid proof of the price. No node can forge that.
+ * - `other-prices`: the node has stored the round, and none of the round's proposals is this price.
+ * - `empty-round`: the node has stored earlier and later rounds, but nothing for this one.
+ * - `unknown`: the node can't be reached, hasn't stored the round, or lists the price with signatures that we can't verify.
  */
 export type LookupResult = 'signed' | 'other-prices' | 'empty-round' | 'unknown'
 
 export interface PriceLookup {
   readonly feed: FeedConstants
   readonly price: FeedPrice
-  /** Whose signatures count in a round, and how many make a quorum. */
+  /** Returns the trusted signers of a round, and how many of them make a quorum. */
   readonly getRules: (round: PriceStatement['round']) => PriceRules
 }
 
-/** A row as a node lists it. Its signatures have not been verified. */
+/** A row of a node's price table, as its API returns it. The signatures have not been verified. */
 interface ListedRow {
   readonly statement: PriceStatement
   readonly signatures: unknown
@@ -38,10 +38,27 @@ const BAD_REQUEST = 400
 
 const PriceListSchema = v.object({ prices: v.array(v.unknown()) })
 const RowWithIdSchema = v.object({ id: v.unknown() })
+/** A price with its proof. This only checks the structure, because `parseStatement` validates the fields of the message. */
+const RowWithProofSchema = v.object({
+  proof: v.object({
+    typedData: v.object({
+      message: v.object({
+        pair: v.unknown(),
+        price: v.unknown(),
+        round: v.unknown(),
+        observedAt: v.unknown(),
+        source: v.unknown(),
+        proposer: v.unknown(),
+      }),
+    }),
+    // Missing or malformed signatures don't make the row malformed. They just fail to prove it.
+    signatures: v.optional(v.unknown()),
+  }),
+})
 
 /**
  * Searches one node for a signed proposal that matches a price in a feed contract. The node is not trusted, so only rows with a
- * valid quorum of signatures count as evidence. If a request fails, the result is `unknown`.
+ * valid quorum of signatures are accepted as evidence. If a request fails, the result is `unknown`.
  */
 export async function lookUpPrice(
   request: typeof requestNode,
@@ -90,10 +107,10 @@ async function searchNode(request: Request, lookup: PriceLookup): Promise<Lookup
 }
 
 function isMatch(statement: PriceStatement, { feed, price }: PriceLookup): boolean {
-  // A feed caps its timestamp at that of the block, so it can report an earlier time than was signed, but never a later one.
-  const isTimeSigned = price.timeMs <= statement.observedAt
+  // A feed caps the time that it reports at the block's time, so that time can be earlier than the signed one, but never later.
+  const isTimeConsistent = price.timeMs <= statement.observedAt
   const isSamePrice = statement.round === price.round && statement.price === price.price
-  return isSamePrice && isTimeSigned && statement.source === feed.source
+  return isSamePrice && isTimeConsistent && statement.source === feed.source
 }
 
 function includesValidRow(rows: readonly ListedRow[], { getRules }: PriceLookup): boolean {
@@ -143,18 +160,13 @@ function getPrices(response: unknown): readonly unknown[] {
   return response.prices.slice(0, MAX_ROWS_PER_ROUND)
 }
 
-/** The expected shape of a row. `parseStatement` validates the content, and any other shape throws while it is being read. */
-interface PriceWithProofJson {
-  readonly proof: { readonly typedData: PriceTypedData; readonly signatures: unknown }
-}
-
 /** @throws {NodeRequestError} if a row is malformed */
 function parseRows(rows: readonly unknown[], { network, pair }: FeedConstants): readonly ListedRow[] {
   try {
-    const parsed = (rows as readonly PriceWithProofJson[]).map(({ proof }) => ({
-      statement: parseStatement(messageToStatementFields(network, proof.typedData.message)),
-      signatures: proof.signatures,
-    }))
+    const parsed = rows.map((row) => {
+      const { typedData, signatures } = v.parse(RowWithProofSchema, row).proof
+      return { statement: parseStatement(messageToStatementFields(network, typedData.message)), signatures }
+    })
     return parsed.filter(({ statement }) => statement.pair === pair)
   } catch (cause) {
     throw new NodeRequestError('malformed-response', 'the response contains a malformed price', { cause })

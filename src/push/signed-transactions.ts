@@ -10,32 +10,33 @@ interface SignedFee {
 }
 
 /**
- * Tracks the transactions that an account has signed for one feed, so that it never pays twice for the same request and stays
- * within its daily fee limit. It relies only on what this process signed, so both guarantees hold even if RPC endpoints lie.
+ * Tracks the transactions that an account has signed for one feed contract, so that it never pays twice for the same request and
+ * stays within its daily fee limit. It relies only on what this process signed, so both guarantees hold even if RPC endpoints lie.
  *
- * A request is identified by its `order`, which is higher for each later request.
+ * A request is a contract call, such as the submission of one price. It is identified by its `sequence` number, which is higher for
+ * each later request.
  */
 export class SignedTransactions {
-  #lastOrder = -1
+  #lastSequence = -1
   #lastNonce = -1n
   readonly #feesByNonce = new Map<bigint, SignedFee>()
 
   /** A request may only ever be signed with one nonce, because the chain could execute it once for each nonce. */
-  canSign(order: number, nonce: bigint): boolean {
-    return order > this.#lastOrder || this.#isLast(order, nonce)
+  canSign(sequence: number, nonce: bigint): boolean {
+    return sequence > this.#lastSequence || this.#isLast(sequence, nonce)
   }
 
   /** Records a transaction that is about to be signed. It replaces any earlier transaction with the same nonce. */
-  add(order: number, { nonce, atMs, fee }: SignedFee): void {
-    if (!this.canSign(order, nonce)) throw new Error(`request ${order} was already signed with another nonce`)
-    this.#lastOrder = order
+  add(sequence: number, { nonce, atMs, fee }: SignedFee): void {
+    if (!this.canSign(sequence, nonce)) throw new Error(`request ${sequence} was already signed with another nonce`)
+    this.#lastSequence = sequence
     this.#lastNonce = nonce
     this.#feesByNonce.set(nonce, { nonce, atMs, fee })
   }
 
   /** Allows the last request to be signed with a new nonce, after the chain has used its nonce for a different transaction. */
-  release(order: number, nonce: bigint): void {
-    if (this.#isLast(order, nonce)) this.#lastOrder--
+  release(sequence: number, nonce: bigint): void {
+    if (this.#isLast(sequence, nonce)) this.#lastSequence--
   }
 
   /**
@@ -52,7 +53,7 @@ export class SignedTransactions {
     return total
   }
 
-  #isLast(order: number, nonce: bigint): boolean {
-    return order === this.#lastOrder && nonce === this.#lastNonce
+  #isLast(sequence: number, nonce: bigint): boolean {
+    return sequence === this.#lastSequence && nonce === this.#lastNonce
   }
 }

@@ -1,8 +1,8 @@
 import { HOUR_MS } from '../lib/time.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
 
-// A feed accepts any signed price that is younger than its submission window, which the contract calls `maxAge`. Whoever
-// submits can choose among those prices, so the window should be as short as possible.
+// A feed contract accepts any signed price that is younger than its submission window, which the contract calls `maxAge`. Whoever
+// submits a price can choose among all prices in that window, so the window should be as short as possible.
 
 type Timing = Pick<NetworkConstants, 'intervalMs' | 'quietPeriodMs'>
 
@@ -11,7 +11,10 @@ const INCLUSION_MS = 30_000
 /** The time to allow for the nodes to collect signatures and write the row, and for `push` to poll them. */
 const DELIVERY_MS = 30_000
 
-/** A price gets at least this old before the next one is written, so a submission window must be longer than this. */
+/**
+ * Returns the age that a price reaches before the next one is available: one round, plus the quiet period in which the nodes wait
+ * for further signatures. A submission window must be longer than this.
+ */
 export function getWindowFloorMs({ intervalMs, quietPeriodMs }: Timing): number {
   return intervalMs + quietPeriodMs
 }
@@ -21,7 +24,10 @@ export function getDefaultWindowMs(timing: Timing): number {
   return Math.ceil((getWindowFloorMs(timing) + DELIVERY_MS + INCLUSION_MS) / 1_000) * 1_000
 }
 
-/** An older price is no longer sent, because the transaction might arrive too late, revert, and still cost gas. */
+/**
+ * Returns the maximum age at which a price is still sent. An older price might arrive too late, revert, and still cost gas. The
+ * safety margin never takes up more than a quarter of the window.
+ */
 export function getMaxSendableAgeMs(windowMs: number): number {
   return windowMs - Math.min(INCLUSION_MS, windowMs / 4)
 }

@@ -1,6 +1,6 @@
 import { compileTerms } from './vocabulary.ts'
 
-// Recognizes the many ways in which users' tables name an asset. In this file, `asset` is always a ticker such as `ETH`.
+// Recognizes the many ways in which users' tables refer to an asset. In this file, `asset` is always a ticker such as `ETH`.
 
 /** Other names for the assets that networks commonly sign. */
 const ASSET_NAMES: Readonly<Record<string, readonly string[]>> = {
@@ -14,7 +14,7 @@ const UNIT_EXPONENTS: Readonly<Record<string, Readonly<Record<string, number>>>>
   BTC: { MBTC: -3, SAT: -8, SATS: -8, SATOSHI: -8, SATOSHIS: -8 },
 }
 
-/** Currencies and assets whose names are not ordinary words, so that they are also recognized in lower case. */
+/** Currencies and assets that are recognized in lower case too, because their names can't be mistaken for ordinary words. */
 const COMMON_CURRENCIES: ReadonlySet<string> = new Set(
   `$ € £ ¥ 円 USD EUR GBP CHF JPY CAD AUD DOLLAR DOLLARS EURO EUROS USDT USDC EURC DAI BUSD FDUSD TUSD USDP GUSD PYUSD ETH ETHER
   ETHEREUM WETH STETH BTC XBT BITCOIN SATOSHI SATS LTC LITECOIN BCH XRP SOLANA BNB DOGE DOGECOIN XMR MONERO MATIC AVAX TRX XLM`.split(
@@ -46,7 +46,7 @@ export function isFiatCurrency(code: string): boolean {
 
 /** Whether a word is the name of a currency or of a well-known asset. */
 export function isCurrency(word: string): boolean {
-  // "Sol" is also an ordinary word, so it only counts in upper case.
+  // "Sol" is also an ordinary word, so it is only recognized in upper case.
   return COMMON_CURRENCIES.has(word.toUpperCase()) || isFiatCurrency(word) || word === 'SOL' || WRAPPED_TOKEN.test(word)
 }
 
@@ -74,8 +74,10 @@ export function matchAsset(text: string, asset: string): AssetMatch {
     // `Wrapped Ether (WETH)` is a token. `Ethereum (USDC)` may be a token too, with the name of its network in front.
     return names.includes(mainName) ? 'unclear' : 'other'
   }
-  if (names.some((name) => mainName === name || isMisspelled(mainName, name) || isNameWithSuffix(mainName, name)))
-    return 0
+  const isAssetName = names.some(
+    (name) => mainName === name || isMisspelled(mainName, name) || isNameWithSuffix(mainName, name),
+  )
+  if (isAssetName) return 0
   // In `USDC (Ethereum)`, the parentheses contain the token's network.
   if (isAssetInParentheses && /^[A-Z\d]{2,6}$/.test(mainName)) return 'other'
 
@@ -95,7 +97,7 @@ function resemblesAsset(text: string, asset: string): boolean {
   return words.some((word) => isQuotedIn(word, asset))
 }
 
-/** Whether a text names the asset or one of its units. */
+/** Whether a text refers to the asset or to one of its units. */
 export function isAsset(text: string | undefined, asset: string): boolean {
   return text !== undefined && typeof matchAsset(text, asset) === 'number'
 }
@@ -136,9 +138,9 @@ function removeInnerVowels(word: string): string {
 function isNameWithSuffix(text: string, name: string): boolean {
   if (!text.startsWith(name)) return false
   const suffix = text.slice(name.length)
-  // Instead of a separator, Kraken puts an X or a Z before the currency.
-  const withoutSeparator = suffix.replace(/^[/_XZ-]/, '')
-  return TICKER_SUFFIX.test(suffix) || isCurrency(suffix) || isCurrency(withoutSeparator)
+  // In a pair, the quote currency can follow a separator (`ETH/EUR`), or Kraken's prefix X or Z (`XETHZEUR`).
+  const quoteCurrency = suffix.replace(/^[/_XZ-]/, '')
+  return TICKER_SUFFIX.test(suffix) || isCurrency(suffix) || isCurrency(quoteCurrency)
 }
 
 function sortLetters(word: string): string {

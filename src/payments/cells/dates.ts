@@ -114,13 +114,13 @@ export function isDate(cell: Cell | undefined): boolean {
   return DATE_ORDERS.some((order) => parseCellTime(cell, order) !== undefined)
 }
 
-/** Whether a date includes a time of day. Midnight without an offset doesn't count, since spreadsheets store plain dates that way. */
+/** Whether a date includes a time of day. Midnight without an offset is treated as no time, since spreadsheets store plain dates that way. */
 export function hasTimeOfDay(cell: Cell): boolean {
   const { time, offset } = parseCellTime(cell, 'day-first') ?? parseCellTime(cell, 'month-first') ?? {}
   return time !== undefined && (offset !== undefined || !time.startsWith('00:00:00'))
 }
 
-/** Workbooks store a time without a date as a time on their first day, which is in 1899, 1900 or 1904. */
+/** Workbooks store a time without a date as a time on day zero of their calendar, which is in 1899, 1900 or 1904. */
 const MAX_WORKBOOK_EPOCH_YEAR = 1_904
 const STARTS_WITH_TIME = /^(?:午[前後] ?)?\d\d?[:時h]\d/
 
@@ -137,6 +137,8 @@ export function parseTimeOfDay(cell: Cell | undefined): Omit<WrittenTime, 'day'>
 
 /** Matches a year of the Japanese Reiwa era, whose first year (`元`) was 2019. */
 const REIWA_YEAR = /^令和 ?(?<year>\d{1,2}|元)/
+/** Added to a year of the Reiwa era, this gives the Gregorian year. */
+const REIWA_YEAR_OFFSET = 2018
 /** Matches `20260131`. */
 const COMPACT_DATE = /^(?<year>20\d\d)(?<month>\d\d)(?<day>\d\d)$/
 /** Matches `2026-01-31`, `31.01.26`, `1/31/2026` and `2026年1月31日`. */
@@ -151,7 +153,11 @@ const DAY_AFTER_MONTH_NAME =
 
 /** Converts a date without a time to the form `2026-01-31`. */
 function parseDay(dateText: string, order: DateOrder, currentYear: number): string | undefined {
-  const text = dateText.replace(REIWA_YEAR, (_, year: string) => String(2018 + (Number(year) || 1)))
+  const text = dateText.replace(REIWA_YEAR, (_, year: string) => {
+    // `元` is not a number, and stands for year 1.
+    const eraYear = Number(year) || 1
+    return String(REIWA_YEAR_OFFSET + eraYear)
+  })
 
   const compact = COMPACT_DATE.exec(text)?.groups
   if (compact !== undefined) return formatDay(compact['year'], compact['month'], compact['day'])
@@ -179,7 +185,7 @@ function parseNumericDay(
   }
 
   const year = parseYear(third, currentYear)
-  // Nobody who separates the numbers with dots puts the month first.
+  // Dates that are separated by dots never have the month first.
   const isDayFirst = order === 'day-first' || separator === '.'
   return isDayFirst ? formatDay(year, second, first) : formatDay(year, first, second)
 }
@@ -195,6 +201,6 @@ function parseYear(text: string, currentYear: number): number {
 function formatDay(year?: string | number, month?: string | number, day?: string | number): string | undefined {
   const text = `${year}-${String(month).padStart(2, '0')}-${String(day).padStart(2, '0')}`
   if (!/^(?:19|20)\d\d-\d\d-\d\d$/.test(text)) return undefined
-  // `Date` turns a day such as February 30 into one of the next month.
+  // `Date` rolls an invalid day such as February 30 over into the next month.
   return new Date(text).getUTCDate() === Number(day) ? text : undefined
 }

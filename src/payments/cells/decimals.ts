@@ -21,7 +21,7 @@ const NUMBER_WITH_UNIT =
 /** Splits a number into its parts. Some accounting programs put the sign at the end. */
 const SIGNED_NUMBER =
   /^(?<sign>[+-]?)(?<digits>\d[\d.,' ]*|[.,]\d+)(?:E(?<exponent>[+-]?\d{1,2}))?(?<trailingSign>[+-]?)$/i
-/** Matches a whole number with the same thousands separator between all groups of three digits, for each decimal mark. */
+/** For each decimal mark, matches an integer with thousands separators, such as `1,234,567`. The separators must all be the same. */
 const GROUPED_INTEGER: Readonly<Record<DecimalMark, RegExp>> = {
   '.': /^[1-9]\d{0,2}(?<separator>[,' ])\d{3}(?:\k<separator>\d{3})*$/,
   ',': /^[1-9]\d{0,2}(?<separator>[.' ])\d{3}(?:\k<separator>\d{3})*$/,
@@ -82,7 +82,7 @@ function parseFormattedNumber(text: string, mark: DecimalMark): Decimal | undefi
   if (!isValidInteger || !isValidFraction) return undefined
 
   const hasMinus = sign === '-' || trailingSign === '-' || before.startsWith('-')
-  // The parentheses can also leave out the unit, as in `$(20.00)`.
+  // The unit can also be outside the parentheses, as in `$(20.00)`.
   const hasParentheses = isInParentheses || (before.includes('(') && after.includes(')'))
   const magnitude = `${integerPart.replace(/\D/g, '')}.${fractionPart}`
   const signed = hasMinus || hasParentheses ? `-${magnitude}` : magnitude

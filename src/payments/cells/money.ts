@@ -23,7 +23,8 @@ export function getDecimalPlaces(currency: string): number {
 export function computeValue(amount: string, price: bigint, places: number): string {
   const product = toScaledInteger(amount) * price
   const divisor = 10n ** BigInt(countDecimals(amount) + PRICE_DECIMALS - places)
-  // Division truncates, so half the divisor is added to the magnitude first. Doubling both sides keeps that half an integer.
+  // BigInt division truncates, so rounding requires adding half the divisor first, with the sign of the amount. Doubling the
+  // dividend and the divisor keeps that half an integer.
   const signedDivisor = amount.startsWith('-') ? -divisor : divisor
   return fromScaledInteger((2n * product + signedDivisor) / (2n * divisor), places)
 }

@@ -24,7 +24,10 @@ export interface WrittenTime extends Pick<WrittenZone, 'abbreviation'> {
 interface AbbreviatedZone {
   readonly offsetHours: number
   readonly abbreviations: readonly string[]
-  /** People also use the abbreviation of standard time in summer. This IANA time zone shows when daylight saving time applies. */
+  /**
+   * Set for standard-time abbreviations such as `CET`, which people also write in summer. It is an IANA time zone whose rules
+   * determine when daylight saving time (DST) applies.
+   */
   readonly dstZone?: string
 }
 
@@ -180,15 +183,21 @@ export function resolveTime(written: WrittenTime, zone: string | undefined): Res
   }
 
   const occurrences = zone === undefined ? [] : listOccurrences(zone)
-  const [firstMs] = occurrences
+  const [firstOccurrenceMs] = occurrences
   for (const { offsetHours, dstZone } of abbreviatedZones) {
+    // Taken literally, `12:00 CET` is 11:00 UTC. That is certain if the same local time in `zone` is also 11:00 UTC.
     const literalMs = parsedMs - offsetHours * HOUR_MS
     if (occurrences.includes(literalMs)) return literalMs
 
-    // A standard-time abbreviation in summer is only accepted if the user's time zone confirms that summer time was meant.
-    const isSummer = dstZone !== undefined && !listOccurrences(dstZone).includes(literalMs)
-    if (isSummer && firstMs === literalMs - HOUR_MS) return firstMs
-    if (!isSummer && abbreviatedZones.length === 1) return literalMs
+    const isOffsetInEffect = dstZone === undefined || listOccurrences(dstZone).includes(literalMs)
+    if (isOffsetInEffect) {
+      const isUnambiguous = abbreviatedZones.length === 1
+      if (isUnambiguous) return literalMs
+    } else {
+      // In July, `12:00 CET` probably means summer time, which is 10:00 UTC. That reading is only accepted if `zone` agrees.
+      const summerTimeMs = literalMs - HOUR_MS
+      if (firstOccurrenceMs === summerTimeMs) return summerTimeMs
+    }
   }
 
   if (abbreviatedZones.length > 0 || zone === undefined) {
@@ -197,7 +206,7 @@ export function resolveTime(written: WrittenTime, zone: string | undefined): Res
   if (occurrences.length > 1) {
     return { error: `clocks in ${zone} showed this time twice, so it needs an offset such as +02:00` }
   }
-  return firstMs ?? { error: `clocks in ${zone} skipped this time` }
+  return firstOccurrenceMs ?? { error: `clocks in ${zone} skipped this time` }
 }
 
 /** Returns the ISO 8601 suffix for a time zone that is UTC or an offset, and undefined for any other. */

@@ -1,7 +1,7 @@
 import { type Cell, formatCell } from '../files/table.ts'
 
-// The words from which the program guesses what the columns and rows of an unknown table mean. Known exports don't depend on
-// them. To support a new program, add its layout in the folder `known-exports` instead of adding words here.
+// The words from which the program guesses what the columns and rows of an unknown table mean. To support the export of another
+// exchange or wallet, add its layout to the folder `known-exports` instead of adding words here.
 
 /** A list of terms to search for in normalized text. */
 export interface Terms {
@@ -59,7 +59,7 @@ export const HEADERS = {
     compileTerms(`out, outamount, outflow*, sent, spend*, spent, outgoing, expense*, sell, sold, withdraw*, from, origin,
     *ausgang*, *ausgabe*, auszahlung*, abgang*, gesendet*, envoye*, sortie*, salida*, saida*, gasto*, egreso*, uscit*, depense*,
     uitgave*, 出金`),
-  /** A payment method. Its asset may differ from the currency of the row's total. */
+  /** The header of a payment method, such as "Paid with". Such a column's asset may differ from the currency of the row's total. */
   method: compileTerms('paid, pay, payment*, method*, *zahl*'),
   fee: compileTerms('*fee, *fees, fee*, *gebuhr*, frais, commission*, provision*, gas, 手数料'),
   /** Exceptions to `fee`, such as "Amount after fees". */
@@ -68,7 +68,7 @@ export const HEADERS = {
   balance: compileTerms(
     '*balance*, bal, *saldo*, solde, *stand, holding*, held, running, cumul*, kumul*, available, 残高',
   ),
-  /** Other numbers that are never payments. */
+  /** Headers of other numeric columns, which never contain the amounts of payments. */
   otherNumber:
     compileTerms(`*fiat*, net worth, countervalue, counter value, *cost*, *kosten*, tax*, *steuer*, nonce, block*, id, *hash*,
     *status*, confirmations, *decimal*, no., =no, =no *, =* no, =* * no, nr, *number*, *nummer*, =#`),
@@ -129,7 +129,7 @@ export function findDirection(type: string): 'in' | 'out' | undefined {
   return isOutgoing ? 'out' : 'in'
 }
 
-/** Prepares a cell for comparisons. It converts it to lower case, removes accents, and splits `createdAt` and `created_at`. */
+/** Normalizes a cell for comparisons: converts it to lower case, removes accents, and splits `createdAt` and `created_at` into words. */
 export function normalizeText(cell: Cell | undefined): string {
   const text = formatCell(cell)
     .replace(/(?<lower>[a-z])(?<upper>[A-Z])/g, '$<lower> $<upper>')

@@ -51,7 +51,7 @@ export function readColumns({ rows }: Table, headerRow: number): readonly Column
   return columns.filter(({ index, cells }) => cells.length > 0 || isFilled(header[index]))
 }
 
-/** Returns the cells of a row as strings, without the empty ones at its end. */
+/** Returns the cells of a row as strings, without trailing empty cells. */
 export function formatRowCells(cells: readonly Cell[] = []): readonly string[] {
   return cells.slice(0, cells.findLastIndex(isFilled) + 1).map(formatCell)
 }
@@ -86,7 +86,7 @@ export function findColumns(columns: readonly Column[], names: string): readonly
   return []
 }
 
-/** Splits a comma-separated list. The result starts with the whole string, because a name can contain a comma. */
+/** Splits a comma-separated list of names. The unsplit string is included as the first item, because a name can contain a comma. */
 export function splitList(list: string): readonly string[] {
   const items = [list, ...list.split(',')].map((item) => item.trim())
   return [...new Set(items)]

@@ -103,7 +103,7 @@ function findContentEnd(text: string, separator: string): number {
   let end = text.length
   while (end > 0 && blankCharacters.includes(text.charAt(end - 1))) end--
 
-  // Keep the rest of that row, including its line break.
+  // Keep the rest of the last row with content, including its line break. `test` moves `lastIndex` to the end of the match.
   const lineBreak = /\r\n|\r|\n|$/g
   lineBreak.lastIndex = end
   lineBreak.test(text)
@@ -140,7 +140,7 @@ function sampleFieldCounts(text: string, separator: string): readonly number[] {
   return fieldCounts
 }
 
-/** Splits a text into rows and fields. Separators and line breaks between quotation marks don't count. */
+/** Splits a text into rows and fields. Separators and line breaks between quotation marks are part of a field. */
 function* splitRows(text: string, separator: string): Generator<RawRow> {
   const escapedSeparator = separator === '\t' ? '\\t' : `\\${separator}`
   const fieldEnd = new RegExp(`[${escapedSeparator}\\r\\n]|$`, 'g')

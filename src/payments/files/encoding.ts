@@ -21,9 +21,9 @@ type Utf16Order = 'utf-16le' | 'utf-16be'
 
 const ONLY_ASCII = /^[\0-\x7f]*$/
 const NON_ASCII_RUNS = /[^\0-\x7f]+/g
-/** The number of bytes in which UTF-16 without a byte order mark is looked for. */
+/** The number of bytes that are examined to detect UTF-16 without a byte order mark. */
 const UTF16_SAMPLE_BYTES = 1_000
-/** A number of arguments that every JavaScript engine accepts in one call. */
+/** How many code units are passed to `String.fromCharCode` at once. Engines limit the number of arguments in a call. */
 const CHUNK_LENGTH = 8_192
 
 /**
@@ -36,8 +36,9 @@ export function detectEncoding(bytes: Uint8Array): Encoding {
   if (utf16Order !== undefined) return createUtf16Encoding(bytes, utf16Order)
 
   const raw = codeUnitsToString(bytes)
-  if (raw.includes('\0'))
+  if (raw.includes('\0')) {
     throw new TableError('it is neither a text file nor an .xlsx workbook. Save it as CSV or .xlsx')
+  }
 
   const name = isUtf8(bytes) ? 'utf-8' : guessLegacyEncoding(raw, bytes)
   const decoder = new TextDecoder(name)
@@ -60,6 +61,7 @@ function detectUtf16Order(bytes: Uint8Array): Utf16Order | undefined {
   const sample = bytes.subarray(0, UTF16_SAMPLE_BYTES)
   const evenZeros = sample.filter((byte, index) => byte === 0 && index % 2 === 0).length
   const oddZeros = sample.filter((byte, index) => byte === 0 && index % 2 === 1).length
+  // In pure ASCII text, half of the bytes would be zero. A quarter leaves room for other characters.
   const threshold = sample.length / 4
   if (oddZeros > threshold && evenZeros === 0) return 'utf-16le'
   if (evenZeros > threshold && oddZeros === 0) return 'utf-16be'
@@ -102,7 +104,7 @@ const MAC_ROMAN_LETTER = /[a-z][\x8a\x8e\x8f\x9a\x9f]|[\x8a\x8e\x8f\x9a\x9f][a-z
 
 /** Excel saves CSV files in the system's code page. A wrong guess only affects headers and names, never numbers or dates. */
 function guessLegacyEncoding(raw: string, bytes: Uint8Array): string {
-  // Accented letters can decode as Japanese characters too, but they rarely come in a row.
+  // Accented Latin letters can also decode as Japanese characters, but several of them are rarely adjacent.
   const asShiftJis = new TextDecoder('shift_jis').decode(bytes)
   const japaneseCount = asShiftJis.match(JAPANESE_WORDS)?.join('').length ?? 0
   const nonAsciiCount = asShiftJis.match(/[^\0-\x7f]/g)?.length ?? 0

@@ -52,7 +52,8 @@ export async function findRangeToRead(bytes: Uint8Array): Promise<string | undef
 }
 
 /**
- * Returns the extent of a sheet's cells with content, and that of its empty cells, which are only stored for their format.
+ * Returns two extents of a sheet: `content` encloses the cells with a value or formula, and `formatted` encloses the empty cells,
+ * which a workbook only stores for their format.
  *
  * @throws {TableError} if the content exceeds a limit
  */

@@ -30,7 +30,7 @@ export interface CellWithRow {
 
 /**
  * A cell that the program adds to a user's table, or undefined for an empty one. A `text` is written in such a way that a
- * spreadsheet never evaluates it as a formula.
+ * spreadsheet never evaluates it as a formula. A `decimal` looks like `-1234.5`, and a `time` like `2026-01-31 14:05:06`.
  */
 export type AddedCell = { readonly text: string } | { readonly decimal: string } | { readonly time: string } | undefined
 

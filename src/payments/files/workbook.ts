@@ -96,7 +96,7 @@ const FORMAT_LITERALS = /(?<=\[\$)[^\]-]+|"[^"]*"|\\.|(?<!\[)\p{Sc}/gu
 /** Returns the unit that a number format displays, such as `ETH` for `0.00 "ETH"`, or an empty string if there is none. */
 function getFormatUnit(format: string): string {
   if (format === '') return ''
-  // `_` and `*` pad with the following character. The sections after the first one are for negative numbers and zero.
+  // In a number format, `_x` and `*x` add padding, so they are removed. Sections after a `;` are for negative numbers and zero.
   const [positiveSection = ''] = format.replace(/[_*]./g, '').split(';')
   const literals = positiveSection.match(FORMAT_LITERALS) ?? []
   return literals.join('').replace(/[^\p{L}\p{Sc}]/gu, '')
@@ -109,7 +109,8 @@ function getFormatUnit(format: string): string {
  */
 function evaluateFormula(formula: string, sheet: Worksheet): number | undefined {
   let sum = 0
-  // Both splits leave each operator at the start of its piece. A subtraction becomes a multiplication by -1.
+  // Splitting leaves each operator at the start of its piece: `A1-B1*2` has the terms `A1` and `-B1*2`. A leading minus is then
+  // rewritten as a multiplication by -1.
   for (const term of formula.split(/(?=[+-])/)) {
     let product = 1
     for (const factor of term.replace(/^-/, '-1*').split(/(?=[*/])/)) {

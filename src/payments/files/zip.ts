@@ -30,19 +30,19 @@ const METHOD_UNCOMPRESSED = 0
 /**
  * Lists the files in a ZIP archive. They are read with the decompressor that is built into Node.js and browsers.
  *
- * @throws {InvalidDataError} or a `RangeError` if the archive is truncated or empty
+ * @throws {InvalidDataError | RangeError} if the archive is truncated or empty
  */
 export function listZipEntries(bytes: Uint8Array): readonly ZipEntry[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const readUint16 = (offset: number): number => view.getUint16(offset, true)
   const readUint32 = (offset: number): number => view.getUint32(offset, true)
 
-  async function readFile(header: number, compressedSize: number): Promise<Uint8Array> {
-    const nameLength = readUint16(header + LOCAL_HEADER.nameLength)
-    const extraLength = readUint16(header + LOCAL_HEADER.extraLength)
-    const dataStart = header + LOCAL_HEADER.length + nameLength + extraLength
+  async function readFile(headerOffset: number, compressedSize: number): Promise<Uint8Array> {
+    const nameLength = readUint16(headerOffset + LOCAL_HEADER.nameLength)
+    const extraLength = readUint16(headerOffset + LOCAL_HEADER.extraLength)
+    const dataStart = headerOffset + LOCAL_HEADER.length + nameLength + extraLength
     const data = new Uint8Array(bytes.subarray(dataStart, dataStart + compressedSize))
-    if (readUint16(header + LOCAL_HEADER.method) === METHOD_UNCOMPRESSED) return data
+    if (readUint16(headerOffset + LOCAL_HEADER.method) === METHOD_UNCOMPRESSED) return data
 
     const stream = new Blob([data]).stream().pipeThrough(new DecompressionStream('deflate-raw'))
     return new Uint8Array(await new Response(stream).arrayBuffer())
@@ -53,22 +53,25 @@ export function listZipEntries(bytes: Uint8Array): readonly ZipEntry[] {
   )
   if (endRecord === -1) throw new InvalidDataError('the ZIP archive has no central directory')
 
-  // Sizes are taken from the directory, because the local headers of files that were written as a stream don't have them.
+  // Sizes are read from the central directory, because an archive that was written as a stream has none in its local headers.
   const entries: ZipEntry[] = []
+  // At least one entry is read, so that an empty archive throws as a truncated one does.
   const entryCount = Math.max(1, readUint16(endRecord + END_RECORD.entryCount))
-  let entry = readUint32(endRecord + END_RECORD.directoryOffset)
+  let entryOffset = readUint32(endRecord + END_RECORD.directoryOffset)
   while (entries.length < entryCount) {
-    const nameStart = entry + DIRECTORY_ENTRY.length
-    const nameEnd = nameStart + readUint16(entry + DIRECTORY_ENTRY.nameLength)
-    const compressedSize = readUint32(entry + DIRECTORY_ENTRY.compressedSize)
-    const localHeader = readUint32(entry + DIRECTORY_ENTRY.localHeaderOffset)
+    const nameStart = entryOffset + DIRECTORY_ENTRY.length
+    const nameEnd = nameStart + readUint16(entryOffset + DIRECTORY_ENTRY.nameLength)
+    const compressedSize = readUint32(entryOffset + DIRECTORY_ENTRY.compressedSize)
+    const headerOffset = readUint32(entryOffset + DIRECTORY_ENTRY.localHeaderOffset)
     entries.push({
       name: new TextDecoder().decode(bytes.subarray(nameStart, nameEnd)),
-      size: readUint32(entry + DIRECTORY_ENTRY.size),
-      read: () => readFile(localHeader, compressedSize),
+      size: readUint32(entryOffset + DIRECTORY_ENTRY.size),
+      read: () => readFile(headerOffset, compressedSize),
     })
-    entry =
-      nameEnd + readUint16(entry + DIRECTORY_ENTRY.extraLength) + readUint16(entry + DIRECTORY_ENTRY.commentLength)
+
+    const extraLength = readUint16(entryOffset + DIRECTORY_ENTRY.extraLength)
+    const commentLength = readUint16(entryOffset + DIRECTORY_ENTRY.commentLength)
+    entryOffset = nameEnd + extraLength + commentLength
   }
   return entries
 }

@@ -1,11 +1,19 @@
+import { EMPTY_VALUE } from '../mapping/read-types.ts'
 import type { KnownExport } from './export-format.ts'
 
 // The layouts of the CSV files that exchanges and brokers export. `export-format.ts` explains the notation.
 //
+// In `types`, each field lists values of a column: `in` for received amounts, `out` for sent amounts, `skip` for rows that are
+// not payments, and `as signed` for rows whose direction follows from the amount's plus or minus sign, or from its column.
+// In `amounts`, the direction `opposite` marks the other side of a trade, such as the ETH that was paid for some LINK.
+//
 // The column names and types were checked against the importers of BittyTax (https://github.com/BittyTax/BittyTax, July 2026).
 // Transfers within one account are skipped, because nothing is paid.
 
-/** A conversion normally has one row, for the asset that was given up. Some exports add a row for the asset that was received. */
+/**
+ * A conversion normally has one row, for the asset that was given up, so the type `Convert` is listed as outgoing. Some exports
+ * add a second row for the asset that was received, and this function corrects that row's direction.
+ */
 const treatCoinbaseConversion: KnownExport['treatRow'] = (readCell, base) => {
   const { source, target } = /^Converted \S+ (?<source>\w+) to \S+ (?<target>\w+)/.exec(readCell('Notes'))?.groups ?? {}
   if (readCell('Transaction Type') !== 'Convert' || source === undefined || target === undefined) return undefined
@@ -61,6 +69,7 @@ const COINBASE: readonly KnownExport[] = [
     program: 'Coinbase',
     layouts: ['Timestamp, Type, *, Subtotal, Fees, Total, Currency, Price Per Coin, Payment Method, ID, Share'],
     time: 'Timestamp',
+    // The header of the third column is the asset's ticker, such as `BTC`.
     amounts: [{ column: 'column C', findUnit: (header) => header }],
     types: [{ column: 'Type', in: 'Buy', out: 'Sell' }],
   },
@@ -209,7 +218,7 @@ const BITTREX_ORDERS: Omit<KnownExport, 'layouts' | 'types'> = {
   time: 'Closed',
   amounts: [
     { column: 'Quantity', asset: 'Exchange', quoteFirst: true },
-    // Despite its name, this column has the order's total.
+    // Despite its name, this column contains the order's total.
     { column: 'Price', asset: 'Exchange', quoteFirst: true, direction: 'opposite' },
   ],
 }
@@ -260,11 +269,12 @@ const KRAKEN: readonly KnownExport[] = [
       },
       {
         column: 'subtype',
-        'as signed': 'empty, tradespot, buy, sell, reward, airdrop, delistingconversion, dustsweeping',
+        'as signed': `${EMPTY_VALUE}, tradespot, buy, sell, reward, airdrop, delistingconversion, dustsweeping`,
         skip: `spottostaking, stakingtospot, spotfromstaking, stakingfromspot, spottofutures, spotfromfutures, allocation,
           deallocation, autoallocate, autoallocation, migration`,
       },
-      // Kraken first lists a pending entry without an id, and lists it again with an id once it is final.
+      // Kraken first lists a pending entry without an id, and lists it again with an id once it is final. The `flag` reader
+      // turns an id into `final`, and a blank cell into `preliminary`.
       { column: 'txid', read: 'flag', 'as signed': 'final', skip: 'preliminary' },
     ],
   },
@@ -310,7 +320,7 @@ const CRYPTO_COM: KnownExport = {
         finance.crypto_earn.loyalty_program_extra_interest_paid.crypto_wallet, rewards_platform_deposit_credited, referral_bonus,
         referral_gift, referral_card_cashback, transfer_cashback, card_cashback_reverted, reimbursement, reimbursement_reverted,
         gift_card_reward, admin_wallet_credited, campaign_reward`,
-      // A limit order first reserves its funds with a lock. Only its commit is a trade.
+      // A limit order has `…_lock` and `…_unlock` rows, which only reserve and release funds. The trade is its `…_commit` row.
       skip: `crypto_earn_program_created, crypto_earn_program_withdrawn, lockup_lock, lockup_unlock, lockup_upgrade,
         lockup_swap_credited, lockup_swap_debited, dynamic_coin_swap_credited, dynamic_coin_swap_debited, interest_swap_credited,
         interest_swap_debited, crypto_wallet_swap_credited, crypto_wallet_swap_debited, supercharger_deposit, supercharger_withdrawal,

@@ -1,8 +1,8 @@
 import type { AmountMapping, Treatment, TypeMapping } from '../mapping/mapping.ts'
 
 /**
- * Describes the CSV export of a well-known exchange or wallet. `createExportMapping` turns it into a mapping, so that the user
- * doesn't have to answer any questions about such a file.
+ * Describes the CSV export of a well-known exchange or wallet. `createExportMapping` turns the description into a mapping, which
+ * specifies how to read the file's payments, so that the user doesn't have to answer any questions about such a file.
  *
  * A column is given as a pattern for its header: `*` stands for any text, and `|` separates alternatives.
  */
@@ -13,14 +13,16 @@ export interface KnownExport {
   readonly layouts: readonly string[]
   /** The column with each payment's time. */
   readonly time: string
-  /** Whether the times are in UTC although the header may not say so. */
+  /** Whether the times are in UTC, even if the header doesn't state a time zone. */
   readonly isUtc?: boolean
   readonly amounts: readonly KnownAmount[]
+  /** Maps the export's name for an asset to the usual ticker, for example `ETH2` to `ETH`. */
   readonly aliases?: Readonly<Record<string, string>>
-  /** Type columns that a layout doesn't have are ignored. */
+  /** The columns that classify the rows by type or status. An entry is ignored if the file doesn't have its column. */
   readonly types: readonly KnownTypes[]
   /**
-   * Overrides the treatment of a row whose type alone isn't enough to decide it. A null treatment refuses the row.
+   * Decides how to treat a row for which the type alone isn't enough. With `treat: null`, the row gets no price until the user
+   * decides about it.
    *
    * @param readCell - returns the row's cell in the column with this header
    * @param base - the asset that is being valued, such as `ETH`
@@ -36,7 +38,15 @@ interface KnownAmount extends AmountMapping {
   readonly findUnit?: (header: string) => string
 }
 
-/** A type column, with a comma-separated list of its values for each treatment. The user is asked about any other value. */
+/**
+ * A type or status column. Each of the following fields is a comma-separated list of the column's values. The user is asked about
+ * any value that is not listed.
+ *
+ * - `in`: the amount was received.
+ * - `out`: the amount was sent.
+ * - `as signed`: the row is a payment, and the amount's plus or minus sign, or the column that it is in, gives the direction.
+ * - `skip`: the row is not a payment.
+ */
 interface KnownTypes extends Pick<TypeMapping, 'read'>, Partial<Readonly<Record<Treatment, string>>> {
   readonly column: string
 }

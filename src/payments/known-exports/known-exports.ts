@@ -52,7 +52,10 @@ function matchesPattern(columnName: string, pattern: string): boolean {
   })
 }
 
-/** Creates the mapping for a table with a known layout, by replacing the export's patterns with the table's column names. */
+/**
+ * Creates the mapping for a table with a known layout. A mapping specifies how to read the table's payments, and is derived by
+ * replacing the export's header patterns with the table's actual column names.
+ */
 export function createExportMapping(known: KnownExport, { columns, headerRow }: Sheet): Mapping {
   function findColumn(pattern: string): Column | undefined {
     return columns.find(({ name }) => matchesPattern(name, pattern))

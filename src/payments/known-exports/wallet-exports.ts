@@ -1,7 +1,11 @@
+import { EMPTY_VALUE } from '../mapping/read-types.ts'
 import type { KnownExport } from './export-format.ts'
 
 // The layouts of the CSV files that wallets, block explorers and tax programs export. `export-format.ts` explains the notation.
 // Like the layouts in `exchange-exports.ts`, they were checked against the importers of BittyTax.
+//
+// In `types`, each field lists values of a column: `in` for received amounts, `out` for sent amounts, `skip` for rows that are
+// not payments, and `as signed` for rows whose direction follows from the amount's plus or minus sign, or from its column.
 
 /** Extracts `BNB` from a header such as `Value_IN(BNB)`. The explorers of other chains share Etherscan's layouts. */
 const findExplorerCoin = (header: string): string => header.replace(/^.*\(|\)$/g, '')
@@ -20,10 +24,12 @@ const ETHERSCAN: readonly KnownExport[] = [
     ],
     time: 'UnixTimestamp',
     amounts: ETHERSCAN_AMOUNTS,
-    // `Error(1)` is left out on purpose. It means that an inner call failed, and the ether may or may not have moved.
-    types: [{ column: 'Status', 'as signed': 'empty', skip: 'Error(0)' }],
+    // A successful transaction has a blank status. `Error(1)` is left out on purpose, so that the user is asked about it: it
+    // means that an inner call failed, and the ether may or may not have moved.
+    types: [{ column: 'Status', 'as signed': EMPTY_VALUE, skip: 'Error(0)' }],
   },
   {
+    // Internal transactions, which are transfers made by contracts. Their status is 0 for success and 1 for failure.
     program: 'Etherscan',
     layouts: [
       `Txhash|Transaction Hash, Blockno, UnixTimestamp, DateTime|DateTime (UTC), ParentTxFrom, ParentTxTo, ParentTx*, From, TxTo,
@@ -139,7 +145,11 @@ const KOINLY: readonly KnownExport[] = [
       { column: 'To Amount', asset: 'To Currency' },
       { column: 'From Amount', asset: 'From Currency', direction: 'out' },
     ],
-    types: [KOINLY_TYPES, { column: 'Deleted', read: 'flag', 'as signed': 'ok', skip: 'failed' }],
+    types: [
+      KOINLY_TYPES,
+      // This column contains yes or no. The `flag` reader turns yes into `failed`, and no or a blank cell into `ok`.
+      { column: 'Deleted', read: 'flag', 'as signed': 'ok', skip: 'failed' },
+    ],
   },
 ]
 

@@ -18,13 +18,13 @@ import { readTypeValues } from './read-types.ts'
 interface ClassifiedRow {
   /** The index of the row in its table. */
   readonly row: number
-  /** The row's value for each of the mapping's `types`. */
+  /** The row's value in each of the mapping's type columns, for example `['deposit', 'completed']`. */
   readonly typeValues: readonly string[]
 }
 
 type PaymentTreatment = Exclude<Treatment, 'skip'>
 
-/** A row in which the base asset was received or sent. */
+/** A row in which the base asset, which is the asset being valued, was received or sent. */
 export interface Payment extends ClassifiedRow, PaymentTime {
   /** An exact decimal, negative for an outgoing payment. */
   readonly amount: string
@@ -34,13 +34,13 @@ export interface Payment extends ClassifiedRow, PaymentTime {
 /** A row that gets no price. */
 export interface OtherRow extends ClassifiedRow {
   /**
-   * A `refused` row may be a payment but can't be valued, so it makes the command fail. The other kinds are harmless, and their
-   * names appear in the JSON output.
+   * A `refused` row may be a payment but can't be valued, so it makes the command fail. The other kinds are not errors. These
+   * strings appear in the JSON output.
    */
   readonly kind: 'refused' | 'other-asset' | 'no-payment' | 'no-amount'
-  /** It is written to the user's table and to the proof. */
+  /** Why the row gets no price. This message is written to the user's table and to the proof. */
   readonly reason: string
-  /** The options that resolve a refused row. `ROW` stands for the row's number. */
+  /** The command-line options with which the user can fix a refused row. `ROW` stands for the row's number. */
   readonly remedy?: string | undefined
   readonly amount?: string | undefined
   readonly asset?: string | undefined
@@ -57,7 +57,7 @@ export interface PaymentTable extends Sheet, TimeColumns {
   readonly rule: ValuationRule
   /** The time zone in which days begin and times are shown. */
   readonly timeZone: string
-  /** Undefined if the amounts don't reveal it. */
+  /** Undefined if neither the user nor the format of the amounts determines the decimal mark. */
   readonly decimalMark: DecimalMark | undefined
   /** The assumptions that the user should know about. */
   readonly notes: readonly string[]
@@ -76,8 +76,8 @@ const REMEDIES = {
 }
 
 /**
- * Applies a mapping to a table, and sorts the rows into payments and others. It never guesses: a row that the mapping doesn't
- * settle is refused.
+ * Applies a mapping, which specifies what a table's columns and types mean, and sorts the rows into payments and others. It never
+ * guesses: if the mapping doesn't determine how to read a row, the row is refused.
  *
  * @param rows - the result of `readRows` for this mapping, if the caller already has it
  * @throws {TableError} if the table is missing a column of the mapping
@@ -138,14 +138,14 @@ function isExclusion(decision: PaymentTreatment | Exclusion): decision is Exclus
   return typeof decision !== 'string'
 }
 
-/** Reports whether a workbook hides a row or strikes out its amount. A row with an override counts regardless. */
+/** Reports whether a workbook hides a row or strikes out its amount. For a row with an override, both are ignored. */
 export function findRemovalReason({ index, legs, override }: Row, { table }: Sheet): string | undefined {
   if (override !== undefined) return undefined
   const amountColumn = legs[0]?.source.column.index ?? 0
   return table.findRemovalReason?.(index, amountColumn)
 }
 
-/** Returns how a row counts, or why it doesn't. */
+/** Returns how a row's amount is to be counted (`in`, `out` or `as signed`), or why the row is not a payment. */
 function decideTreatment(
   row: Row,
   typeValues: readonly string[],
@@ -170,7 +170,8 @@ function decideTreatment(
     return skip(`in "${leg.source.column.name}", which was not chosen`)
   }
 
-  // A row whose type is skipped needs no valid amount. A row that is clearly in another asset is reported as such, though.
+  // A row that is skipped because of its type needs no valid amount. If it is clearly in another asset, it is reported as
+  // `other-asset` below instead.
   const treatment = overrideTreatment ?? combineTreatments(typeValues, mapping)
   const isSkippedByType = isExclusion(treatment) && treatment.kind === 'no-payment'
   const mayBeBase = leg.isBase || legs.some(({ problem }) => problem !== undefined)
@@ -182,6 +183,8 @@ function decideTreatment(
   if (invalidLeg?.problem !== undefined) return refuse(invalidLeg.problem.text, getLegRemedy(invalidLeg, sheet))
   if (!leg.isBase) return { kind: 'other-asset', reason: `${leg.asset}, not ${sheet.base}` }
 
+  // A row can have the base asset in both its incoming and its outgoing column. Unless the type gives a direction, that is a
+  // transfer if the amounts are equal, and ambiguous otherwise.
   const hasBaseOnBothSides = secondLeg?.isBase === true
   if (treatment !== 'as signed' || !hasBaseOnBothSides) return treatment
   const areEqual = Math.abs(Number(leg.amount)) === Math.abs(Number(secondLeg.amount))
@@ -190,7 +193,7 @@ function decideTreatment(
 }
 
 function getLegRemedy({ problem, asset }: Leg, { base }: Sheet): string {
-  if (problem?.cause !== 'asset') return REMEDIES.setAmount
+  if (problem?.remedy !== 'alias') return REMEDIES.setAmount
   const asBase = quoteArgument(`${asset}=${base}`)
   const asOther = quoteArgument(`${asset}=other`)
   return `--alias ${asBase} or --alias ${asOther}`
@@ -225,7 +228,7 @@ function applySign({ legs, override }: Row, treatment: PaymentTreatment): Pick<P
   const outgoing = { amount: `-${magnitude}`, treatment: 'out' } as const
   const isNegative = leg.amount.startsWith('-')
 
-  // An override always refers to the base asset.
+  // The direction in an override is always that of the base asset, even if the base asset is the other side of a trade.
   if (override?.treat === 'in') return incoming
   if (override?.treat === 'out') return outgoing
   const hasSignedOverride = /^[+-]/.test(override?.amount ?? '')
@@ -240,13 +243,14 @@ function applySign({ legs, override }: Row, treatment: PaymentTreatment): Pick<P
 
   if (treatment === 'in') return incoming
   if (treatment === 'out') return outgoing
+  // In a `reversed` column, positive amounts are outgoing and negative amounts are refunds.
   if (leg.source.direction === 'reversed' && isNegative) return incoming
   return leg.isOutgoing ? outgoing : { amount: leg.amount, treatment }
 }
 
 /**
- * Finds the rows that would count a trade twice. Some exports mention the base asset in the note of one side's row, and also give
- * it a row of its own, with the same time and note.
+ * Finds the rows that would count a trade twice. Some exports give each side of a trade a row, with the same time and note. If the
+ * note mentions the amount of the base asset, that amount is read from both rows, so the other asset's row has to be skipped.
  */
 function findMirroredRows(rows: readonly Row[], { time }: TimeColumns): ReadonlySet<Row> {
   const otherSideRows = rows.filter((row) => row.legs[0]?.source.direction === 'opposite' && !isOverriddenByUser(row))
@@ -262,6 +266,7 @@ function findMirroredRows(rows: readonly Row[], { time }: TimeColumns): Readonly
   return new Set(otherSideRows.filter((row) => hasNote(row) && mainKeys.has(getTradeKey(row))))
 }
 
+/** Only the overrides that the program proposes have a `reason`. */
 function isOverriddenByUser({ override }: Row): boolean {
   return override !== undefined && override.reason === undefined
 }

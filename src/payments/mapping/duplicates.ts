@@ -8,8 +8,8 @@ import type { RowOverride } from './mapping.ts'
  * Handles payments that appear more than once, which happens when the periods of two exports overlap.
  *
  * - A row that is identical to one in an earlier table is skipped.
- * - A row that is identical to one in the same table, including its transaction id, is refused until the user decides.
- * - Any other row with the same time and amount as an earlier one is counted, and gets a note.
+ * - A row that is identical to one in the same table, including its transaction id, gets no price until the user decides.
+ * - Any other row with the same time and amount as an earlier one is treated as a payment, and the user gets a note about it.
  */
 export function skipDuplicates(tables: readonly PaymentTable[]): readonly PaymentTable[] {
   const allPayments = tables.flatMap(({ payments }) => payments)
@@ -20,6 +20,7 @@ export function skipDuplicates(tables: readonly PaymentTable[]): readonly Paymen
   const results: PaymentTable[] = []
   for (const table of tables) {
     const idColumn = table.columns.find(({ normalizedName }) => HEADERS.transactionId.test(normalizedName))
+    // Only the overrides that the program proposes have a `reason`. Overrides number the rows from 1.
     const userOverrides = table.mapping.rows.filter(({ reason }) => reason === undefined)
     const rowsDecidedByUser = new Set(userOverrides.map(({ row }) => row - 1))
     const overrides: RowOverride[] = []

@@ -9,7 +9,10 @@ import type { Mapping, TypeMapping } from './mapping.ts'
 import { isMainAmount } from './read-rows.ts'
 import { normalizeType } from './read-types.ts'
 
-/** The file that `--save-mapping` writes and `--mapping` reads. It lets users reuse their answers for next month's tables. */
+/**
+ * The file that `--save-mapping` writes and `--mapping` reads. It contains one mapping per table, which specifies what the table's
+ * columns and types mean, so that users can reuse their answers for next month's tables.
+ */
 export interface MappingFile {
   readonly version: 1
   readonly tables: readonly Mapping[]
@@ -89,7 +92,10 @@ export function findSavedMapping(file: MappingFile, table: Table, fileName: stri
   return best
 }
 
-/** Ranks mappings with the same header by where they were made. Each criterion outweighs all the later ones together. */
+/**
+ * Scores how well the sheet and file for which a mapping was saved match this table. The weights are powers of two, so that each
+ * criterion outweighs all the later ones together.
+ */
 function scoreOrigin(mapping: Mapping, table: Table, fileName: string): number {
   let score = 0
   if (table.sheet !== undefined && mapping.sheet === table.sheet) score += 4

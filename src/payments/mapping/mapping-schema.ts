@@ -13,14 +13,14 @@ import {
 import { OVERRIDE_AMOUNT_PATTERN, isOverrideTime } from './row-overrides.ts'
 
 // The schema of a mapping file. Users edit these files by hand, so an error specifies the path of the first mistake in the file.
-// Every message in this schema is written to follow that path.
+// Each message in this schema completes a sentence that starts with that path, as in `tables[0].time must be a string`.
 
 function stringThat(test: (text: string) => boolean, expected: string): v.GenericSchema {
   const message = `must be ${expected}`
   return v.pipe(v.string(message), v.check(test, message))
 }
 
-function integerFrom(min: number, expected: string): v.GenericSchema {
+function integerAtLeast(min: number, expected: string): v.GenericSchema {
   const message = `must be ${expected}`
   return v.pipe(v.number(message), v.integer(message), v.minValue(min, message))
 }
@@ -31,12 +31,12 @@ function oneOf(choices: readonly unknown[]): v.GenericSchema {
   return v.custom((value) => choices.includes(value), `must be one of ${choicesAsJson.join(', ')}`)
 }
 
-function listOf(item: v.GenericSchema): v.GenericSchema {
+function jsonArray(item: v.GenericSchema): v.GenericSchema {
   return v.array(item, 'must be a list')
 }
 
 /** An object with arbitrary keys. */
-function recordOf(value: v.GenericSchema): v.GenericSchema {
+function jsonRecord(value: v.GenericSchema): v.GenericSchema {
   return jsonObject(() => value, [])
 }
 
@@ -49,8 +49,8 @@ function objectWith(
 }
 
 /**
- * Valibot's own object schemas don't fit here. They accept arrays, skip keys such as `constructor`, which can be a value in a
- * user's table, and check fields in the order of the schema instead of the file.
+ * Replaces Valibot's object schemas, which don't fit here: they accept arrays, they skip keys such as `constructor`, which can be a
+ * value in a user's table, and they check fields in the order of the schema instead of the file.
  */
 function jsonObject(
   getFieldSchema: (key: string) => v.GenericSchema | undefined,
@@ -95,7 +95,7 @@ const AmountSchema = objectWith(
     quoteFirst: BooleanSchema,
     unit: StringSchema,
     direction: oneOf(COLUMN_DIRECTIONS),
-    onlyTypes: listOf(StringSchema),
+    onlyTypes: jsonArray(StringSchema),
   },
   ['column'],
 )
@@ -104,14 +104,14 @@ const TypeSchema = objectWith(
   {
     column: StringSchema,
     read: oneOf(TYPE_READERS),
-    values: recordOf(oneOf([...TREATMENTS, null])),
+    values: jsonRecord(oneOf([...TREATMENTS, null])),
   },
   ['values'],
 )
 
 const RowSchema = objectWith(
   {
-    row: integerFrom(1, 'a row number'),
+    row: integerAtLeast(1, 'a row number'),
     content: StringSchema,
     treat: oneOf([...ROW_TREATMENTS, null]),
     amount: stringThat((text) => OVERRIDE_AMOUNT_PATTERN.test(text), 'a string with a decimal number, such as "-0.5"'),
@@ -126,8 +126,8 @@ const TableSchema = objectWith(
     export: StringSchema,
     file: StringSchema,
     sheet: StringSchema,
-    headerRow: integerFrom(0, 'a row number, or 0'),
-    header: listOf(StringSchema),
+    headerRow: integerAtLeast(0, 'a row number, or 0'),
+    header: jsonArray(StringSchema),
     time: StringSchema,
     clock: StringSchema,
     zoneColumn: StringSchema,
@@ -138,11 +138,11 @@ const TableSchema = objectWith(
     swapDayAndMonth: BooleanSchema,
     rule: oneOf(VALUATION_RULES),
     decimal: oneOf(['point', 'comma']),
-    amounts: listOf(AmountSchema),
+    amounts: jsonArray(AmountSchema),
     ignoreOtherSide: BooleanSchema,
-    aliases: recordOf(StringSchema),
-    types: listOf(TypeSchema),
-    rows: listOf(RowSchema),
+    aliases: jsonRecord(StringSchema),
+    types: jsonArray(TypeSchema),
+    rows: jsonArray(RowSchema),
   },
   ['time', 'amounts'],
 )
@@ -150,8 +150,8 @@ const TableSchema = objectWith(
 const FileSchema = objectWith(
   {
     version: oneOf([1]),
-    tables: listOf(TableSchema),
-    skipSheets: listOf(StringSchema),
+    tables: jsonArray(TableSchema),
+    skipSheets: jsonArray(StringSchema),
   },
   ['version', 'tables'],
 )

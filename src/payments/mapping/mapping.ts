@@ -2,8 +2,8 @@ import type { DateOrder } from '../cells/dates.ts'
 import type { DecimalMark } from '../cells/decimals.ts'
 
 /**
- * A mapping specifies how to read one table of payments: which columns contain the times and amounts, and which rows count. The
- * table and its mapping fully determine the payments.
+ * A mapping specifies how to read one table of payments: which columns contain the times and amounts, and which rows are payments.
+ * The table and its mapping fully determine the payments.
  *
  * A mapping is plain data. `--save-mapping` and proofs of payments store these fields as they are, so their names are part of a
  * file format. docs/payments.md describes it for users.
@@ -11,7 +11,7 @@ import type { DecimalMark } from '../cells/decimals.ts'
  * Columns are identified by their header, or as `column C` if the header is missing or not unique.
  */
 export interface Mapping {
-  /** The name of the known export that the mapping started from. */
+  /** The exchange or wallet, such as `Kraken`, if the mapping started from the built-in description of its export. */
   readonly export?: string | undefined
   /** The file and sheet for which the mapping was made. They are only used to choose between mappings with the same header. */
   readonly file?: string | undefined
@@ -50,14 +50,17 @@ export interface Mapping {
 export const VALUATION_RULES = ['moment', 'close', 'mean'] as const
 export type ValuationRule = (typeof VALUATION_RULES)[number]
 
-/** How a row counts: as received (`in`), as sent (`out`), with the sign that its amount has (`as signed`), or not at all. */
+/**
+ * The ways to treat a row: as received (`in`), as sent (`out`), as either according to its amount's plus or minus sign
+ * (`as signed`), or as no payment at all (`skip`).
+ */
 export const TREATMENTS = ['in', 'out', 'as signed', 'skip'] as const
 export type Treatment = (typeof TREATMENTS)[number]
 
 /**
  * The ways to interpret a whole amount column.
  *
- * - `as signed`: the signs can be trusted, even if no amount is negative.
+ * - `as signed`: the plus and minus signs give the direction, even if no amount is negative.
  * - `out`: every amount is outgoing, with or without a minus sign.
  * - `reversed`: amounts are outgoing, and a negative amount is a refund.
  * - `opposite`: the other side of a trade, which goes in the opposite direction to the first column.
@@ -79,12 +82,12 @@ export interface AmountMapping {
   readonly onlyTypes?: readonly string[] | undefined
 }
 
-/** The ways to derive a row's type other than taking a cell as it is. `readTypeValues` explains and implements them. */
+/** The ways to derive a row's type, other than using a cell's text as it is. `readTypeValues` explains and implements them. */
 export const TYPE_READERS = ['flag', 'keyword', 'address', 'sign', 'balance', 'title'] as const
 
 /** A column that classifies the rows, for example by type or status, and the treatment for each of its values. */
 export interface TypeMapping {
-  /** It is omitted for the `title` reader, which doesn't read a column. */
+  /** The column's header. It is omitted for the `title` reader, which doesn't read a column. */
   readonly column?: string | undefined
   readonly read?: (typeof TYPE_READERS)[number] | undefined
   /** The treatment of each normalized value. If a value is missing or maps to null, the user is asked about it. */
@@ -100,12 +103,12 @@ export interface RowOverride {
   readonly row: number
   /** The row's cells. With them, the override follows its row to another position and never applies to a different row. */
   readonly content?: string | undefined
-  /** Null refuses the row until the user decides. */
+  /** With null, the row is refused: it gets no price, and is reported until the user decides about it. */
   readonly treat?: (typeof ROW_TREATMENTS)[number] | null | undefined
   /** In whole units of the asset, with a decimal point. Without a sign, the row's type gives the direction. */
   readonly amount?: string | undefined
   readonly time?: string | undefined
-  /** Why the program skips or refuses the row. An override that the user made has no reason. */
+  /** Why the program skips or refuses the row. The user's overrides omit this field, which is how they are recognized. */
   readonly reason?: string | undefined
 }
 

@@ -6,7 +6,7 @@ import type { ValuationRule } from './mapping.ts'
 // The program never guesses about something that could change a result. It stops with a question instead, which the user answers
 // with a command-line option, or with a form field on the web page.
 
-/** The user's edits to a mapping. Each field is an option of `gossip-price value`, and an input on the web page. */
+/** The user's choices about how to read a table. Each field is an option of `gossip-price value`, and an input on the web page. */
 export interface Answers {
   readonly timezone?: string | undefined
   readonly rule?: ValuationRule | undefined
@@ -47,11 +47,14 @@ export interface Question {
   readonly text: string
   /** The possible values for the option. */
   readonly answers: readonly string[]
-  /** `examples` means that other answers are possible too, and `several` means that more than one can be chosen. */
+  /** Set to `examples` if values outside of `answers` are valid too, or to `several` if more than one value can be chosen. */
   readonly kind?: 'examples' | 'several'
 }
 
-/** A table whose mapping is being proposed. It collects the open questions, so that the user gets all of them together. */
+/**
+ * A table for which a mapping, the specification of how to read it, is being proposed. The draft collects the open questions, so
+ * that the user gets all of them together.
+ */
 export interface MappingDraft extends Sheet {
   /** Where the mapping's columns come from. `proposal` means that they are inferred from the table's content. */
   readonly origin: 'proposal' | 'known export' | 'mapping file'

@@ -34,17 +34,21 @@ export interface Leg {
 /** Why an amount can't be used. The text is written to the user's table and to the proof. */
 interface LegProblem {
   readonly text: string
-  /** The user resolves an `asset` problem with an alias, and an `amount` problem by overriding the row. */
-  readonly cause: 'asset' | 'amount'
+  /** How the user can fix it: by declaring what an asset's name means (`--alias`), or by setting the row's amount (`--row`). */
+  readonly remedy: 'alias' | 'set-amount'
 }
 
 /** A non-empty row whose amounts have been read. */
 export interface Row {
   readonly index: number
   readonly cells: readonly Cell[]
-  /** The amounts that are not zero. Those of the base asset come first. */
+  /** The row's nonzero amounts. Amounts of the base asset come first. */
   readonly legs: readonly Leg[]
-  /** The closest title above the row, such as `Withdrawals`. Until a title follows the header, it includes the file and sheet names. */
+  /**
+   * The text that describes the row's section of the table, such as `Withdrawals`. A title is a row with a single filled cell.
+   * This is the nearest preceding title below the header row. If there is none, it is the file name, the sheet name and any titles
+   * above the header row, joined with spaces.
+   */
   readonly title: string
   readonly override: RowOverride | undefined
 }
@@ -61,7 +65,7 @@ export function resolveAmountColumns({ columns }: Sheet, mapping: Mapping): read
   }))
 }
 
-/** Whether a column is valued in its own right, rather than skipped or read as the other side of a trade. */
+/** Whether a column is a main amount column, which means that it is neither skipped nor read as the other side of a trade. */
 export function isMainAmount({ direction }: Pick<AmountMapping, 'direction'>): boolean {
   return direction !== 'skip' && direction !== 'opposite'
 }
@@ -134,7 +138,7 @@ function createLegReader(sheet: Sheet, mapping: Mapping): LegReader {
     return { read: createReader(source, context), onlyTypes: source.onlyTypes }
   })
 
-  /** The user's amount replaces all of a row's legs. It belongs to the main column in which the row has something. */
+  /** The user's amount replaces all of a row's legs. It is attributed to the first main column that is filled in this row. */
   function createOverrideLeg(amountText: string, cells: readonly Cell[]): Leg {
     const mainColumns = amountColumns.filter(isMainAmount)
     const source = (mainColumns.find(({ column }) => isFilled(cells[column.index])) ?? mainColumns[0]) as AmountColumn
@@ -147,9 +151,9 @@ function createLegReader(sheet: Sheet, mapping: Mapping): LegReader {
 
     const legs: Leg[] = []
     for (const { read, onlyTypes } of readers) {
-      const applies =
+      const isApplicable =
         onlyTypes === undefined || onlyTypes.includes(normalizeType(typeColumn && cells[typeColumn.index]))
-      const leg = applies ? read(cells, titleUnit) : undefined
+      const leg = isApplicable ? read(cells, titleUnit) : undefined
       if (leg !== undefined) legs.push(leg)
     }
     return legs.length < 2 ? legs : selectRelevantLegs(legs)
@@ -195,32 +199,34 @@ function createColumnReader(source: AmountColumn, { base, mark, matchBase }: Leg
   function readRowUnit(cells: readonly Cell[]): string | undefined {
     const rowAsset = readAssetCell(source, cells)
     if (rowAsset === undefined) return headerUnit
-    // The header can refine the asset column, for example from ETH to gwei.
-    return matchBase(rowAsset) === 0 && isBaseUnit(headerUnit) ? headerUnit : rowAsset
+    // If the asset column contains the plain asset (ETH) and the header specifies one of its units (gwei), the header wins.
+    const isPlainBaseAsset = matchBase(rowAsset) === 0
+    return isPlainBaseAsset && isBaseUnit(headerUnit) ? headerUnit : rowAsset
   }
 
   function findProblem({ written, amount, unit, cellUnit, rowUnit }: CellReading): LegProblem | undefined {
-    if (unit === '') return { text: 'no asset', cause: 'amount' }
-    if (matchBase(unit) === 'unclear') return { text: `"${unit}" may or may not be ${base}`, cause: 'asset' }
+    if (unit === '') return { text: 'no asset', remedy: 'set-amount' }
+    if (matchBase(unit) === 'unclear') return { text: `"${unit}" may or may not be ${base}`, remedy: 'alias' }
 
     if (isBaseUnit(unit)) {
       if (isHeaderOtherCurrency && cellUnit === '') {
-        return { text: `"${column.name}" contains ${headerUnit}, not ${base}`, cause: 'amount' }
+        return { text: `"${column.name}" contains ${headerUnit}, not ${base}`, remedy: 'set-amount' }
       }
-      return amount === '' ? { text: `"${written}" is not an amount`, cause: 'amount' } : undefined
+      return amount === '' ? { text: `"${written}" is not an amount`, remedy: 'set-amount' } : undefined
     }
 
-    // Words in the cell only prove another asset if they look like one, and if the rest of the row doesn't contradict them.
+    // The unit is not the base asset. If the unit comes from words next to the number, they are only accepted as another asset
+    // if they look like a ticker or currency, and if neither the asset column nor the header specifies the base asset.
     if (cellUnit === '') return undefined
     const looksLikeAsset = TICKER_OR_SYMBOL.test(cellUnit) || isCurrency(cellUnit)
     if (looksLikeAsset && !isBaseUnit(rowUnit)) return undefined
-    return { text: `"${written}" is not an amount of ${base}`, cause: 'amount' }
+    return { text: `"${written}" is not an amount of ${base}`, remedy: 'set-amount' }
   }
 
   return (cells, titleUnit) => {
     const written = formatCell(cells[column.index])
     const number = parseCellDecimal(cells[column.index], mark)
-    // A spreadsheet error such as `#DIV/0!` must not pass for zero.
+    // A spreadsheet error such as `#DIV/0!` must not be mistaken for zero.
     const isZero = Number(number?.text) === 0 && !written.startsWith('#')
     if (isZero || NO_AMOUNT.test(written)) return undefined
 
@@ -247,7 +253,7 @@ function createColumnReader(source: AmountColumn, { base, mark, matchBase }: Leg
 
 /** What was read from one amount cell and its row. */
 interface CellReading {
-  /** The cell as the file has it. */
+  /** The cell's original text. */
   readonly written: string
   /** Empty if the cell is not a number. */
   readonly amount: string
@@ -291,7 +297,7 @@ function createOtherSideReader(source: AmountColumn, { base, mark, matchBase }: 
     if (amount === '0') return undefined
     const leg = { source, amount, asset: base, isBase: true, isAssumed: false, isOutgoing: false }
     if (amount !== '') return leg
-    return { ...leg, problem: { text: `"${formatCell(written)}" is not an amount`, cause: 'amount' } }
+    return { ...leg, problem: { text: `"${formatCell(written)}" is not an amount`, remedy: 'set-amount' } }
   }
 }
 

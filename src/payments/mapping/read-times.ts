@@ -10,9 +10,9 @@ import type { Row } from './read-rows.ts'
 export interface PaymentTime {
   /** Milliseconds since the Unix epoch. For a date without a time, it is the start of that date in UTC. */
   readonly timeMs: number
-  /** False if the table only has the payment's date. */
+  /** False if the table only contains the payment's date, without a time of day. */
   readonly hasTime: boolean
-  /** The date in the time zone of the result, such as `2026-01-31`. */
+  /** The date in the output's time zone, such as `2026-01-31`. */
   readonly day: string
 }
 
@@ -99,7 +99,7 @@ export function createTimeReader(sheet: Sheet, mapping: Mapping): (row: Row) => 
     return { ...written, day, time: isPlainDate ? undefined : written.time }
   }
 
-  /** The time zone comes from the first of these that states one: the time itself, the file, the row, and the user. */
+  /** Uses the first time zone that is stated: in the time itself, for the whole file, in the row's zone column, or by the user. */
   function applyTimeZone(written: WrittenTime, { cells }: Row): PaymentTime | TimeError {
     const zoneColumn = fileZone === undefined ? columns.zone : undefined
     const zoneText = zoneColumn === undefined ? '' : formatCell(cells[zoneColumn.index])

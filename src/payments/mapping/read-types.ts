@@ -10,7 +10,7 @@ import type { TypeMapping } from './mapping.ts'
 
 /** The value of an empty cell. */
 export const EMPTY_VALUE = 'empty'
-/** The value of a row in which a reader finds nothing relevant. */
+/** The value of a row in which a reader such as `keyword` or `sign` finds nothing relevant. See {@link readTypeValues}. */
 export const OTHER_VALUE = 'other'
 
 /** The fields of a row that the readers need. */
@@ -33,7 +33,10 @@ interface FlagLabels {
   readonly no: string
 }
 
-/** The values that stand for yes and no in a column of flags, depending on its header. The first match applies. */
+/**
+ * A flag column contains yes or no, and its header determines what they mean. These are the values that yes and no are turned into
+ * for each kind of header. The first matching entry applies.
+ */
 const FLAG_LABELS: readonly (FlagLabels & { readonly header: Terms })[] = [
   { header: compileTerms('=confirmations'), yes: 'confirmed', no: 'unconfirmed' },
   { header: compileTerms('=txid'), yes: 'final', no: 'preliminary' },
@@ -61,7 +64,7 @@ export function findFlagLabels({ normalizedName }: Column): FlagLabels | undefin
  * `read` field can select another reader:
  *
  * - `flag`: a label for yes or no, such as `paid` or `not paid`.
- * - `keyword`: a telling word in free text, such as `refund`.
+ * - `keyword`: a significant word in free text, such as `refund`.
  * - `address`: the address in the cell, if the mapping lists it.
  * - `sign`: `minus` if the cell is a negative number.
  * - `balance`: `falling` if a running balance drops by the row's amount.
@@ -129,6 +132,9 @@ function findOutgoingWord(text: string): string | undefined {
   return !isFee && findDirection(word) === 'out' ? word : undefined
 }
 
+/** Allows for floating-point error when a change of the balance is compared with an amount. */
+const RELATIVE_TOLERANCE = 1e-6
+
 /** Marks a row as `falling` if the balance drops by the row's amount, which shows that an unsigned amount was sent. */
 function readBalanceTrends(rows: readonly TypedRow[], balanceColumn: Column): readonly string[] {
   const baseRows = rows.filter(({ legs }) => legs[0]?.isBase === true)
@@ -139,9 +145,10 @@ function readBalanceTrends(rows: readonly TypedRow[], balanceColumn: Column): re
     // The table can be sorted in either direction, so the previous balance is in one of the two neighboring rows.
     const neighbors = [balances[index - 1], balances[index + 1]]
     const amount = Number(row.legs[0]?.amount)
-    const changesInAmounts = neighbors.map((neighbor) => (Number(balances[index]) - Number(neighbor)) / amount)
-    const hasFallen = changesInAmounts.some((change) => Math.abs(change + 1) < 1e-6)
-    const hasRisen = changesInAmounts.some((change) => Math.abs(change - 1) < 1e-6)
+    // A ratio of -1 means that the balance fell by exactly the amount, and 1 means that it rose by the amount.
+    const changeRatios = neighbors.map((neighbor) => (Number(balances[index]) - Number(neighbor)) / amount)
+    const hasFallen = changeRatios.some((ratio) => Math.abs(ratio + 1) < RELATIVE_TOLERANCE)
+    const hasRisen = changeRatios.some((ratio) => Math.abs(ratio - 1) < RELATIVE_TOLERANCE)
     if (hasFallen && !hasRisen) fallingRows.add(row)
   }
   return rows.map((row) => (fallingRows.has(row) ? 'falling' : OTHER_VALUE))

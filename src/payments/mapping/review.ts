@@ -5,19 +5,20 @@ import { readRows } from './read-rows.ts'
 import { EMPTY_VALUE, OTHER_VALUE } from './read-types.ts'
 import { mergeOverrides } from './row-overrides.ts'
 
-// The review summarizes how a mapping treated the rows of a table, so that the user can check and correct it group by group.
+// The review shows the user how the rows of a table were treated (as received, sent, skipped or refused), so that the user can
+// check and correct the table's mapping group by group.
 
 /** Rows of one table that have the same asset, type and status, and were treated alike. */
 export interface RowGroup {
   readonly table: PaymentTable
   readonly asset: string
-  /** The rows' value for each of the mapping's `types`. */
+  /** The rows' value in each of the mapping's type columns. */
   readonly typeValues: readonly string[]
   /** The values that are worth showing, for example `deposit, completed`. */
   readonly label: string
   /** The indexes of the rows. */
   readonly rows: readonly number[]
-  /** An exact decimal. Payments are summed with their final signs, and other rows as the file has them. */
+  /** An exact decimal. Payments are summed with their final signs, and other rows with the signs that they have in the file. */
   readonly sum: string
   readonly treatment: Treatment | 'other asset' | 'refused'
   /** Why the rows were skipped or refused. */
@@ -100,7 +101,10 @@ export function changeTreatment(group: RowGroup, treatment: Treatment): Mapping 
   return { ...mapping, types: mapping.types.with(typeIndex, { ...type, values }) }
 }
 
-/** Returns the index of a type column in which changing the group's value gives exactly this group the new treatment. */
+/**
+ * Finds a type column in which the treatment of the group's value can be changed, such that this group and no other gets the new
+ * treatment. It returns that column's index in the mapping's `types`.
+ */
 function findTypeToChange(group: RowGroup, newTreatment: Treatment): number | undefined {
   const { table, typeValues, rows, reason } = group
   const { mapping } = table
@@ -118,7 +122,7 @@ function findTypeToChange(group: RowGroup, newTreatment: Treatment): number | un
     const areOtherColumnsNeutral = currentTreatments.every(
       (treatment, otherIndex) => otherIndex === index || treatment === 'as signed',
     )
-    // `skip` takes precedence over whatever the other columns say.
+    // `skip` takes precedence over the treatments in the other columns, so it works even if they are not neutral.
     if (!isShared && (areOtherColumnsNeutral || newTreatment === 'skip')) return index
   }
   return undefined

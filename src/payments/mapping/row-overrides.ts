@@ -40,7 +40,8 @@ export function relocateOverrides(overrides: readonly RowOverride[], table: Tabl
     if (index === undefined) continue
 
     const row = index + 1
-    // A refused row is resolved once the user has given it an amount or a time, so the refusal is dropped.
+    // `treat: null` marks a row that the program refused. The user resolves that by adding an amount or a time in the mapping
+    // file, so only those two fields are kept.
     relocated.push(treat === null ? { row, amount, time } : { ...override, row })
   }
   return relocated
@@ -96,7 +97,7 @@ export function mergeOverrides(
   const overridesByRow = new Map(overrides.map((override) => [override.row, override]))
   for (const edit of edits) {
     const previous = overridesByRow.get(edit.row)
-    // Only the program's overrides have a reason.
+    // The previous override is the user's if it omits the `reason` field, which only the program sets.
     const earlierEdit = previous?.reason === undefined ? previous : undefined
     const { row, treat = earlierEdit?.treat, amount = earlierEdit?.amount, time = earlierEdit?.time } = edit
     overridesByRow.set(row, { row, treat, amount, time })

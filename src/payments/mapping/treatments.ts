@@ -4,7 +4,8 @@ import { type Answers, splitEntry } from './questions.ts'
 import { normalizeType } from './read-types.ts'
 
 /**
- * Parses the entries of `--treat`, such as `cashback=in`, into a treatment for each normalized type or status.
+ * Parses the entries of `--treat`, such as `cashback=in`. Each entry gives a type or status a treatment, which specifies whether
+ * its rows are received, sent, or skipped. The keys of the result are normalized.
  *
  * @throws {TableError} if an entry is malformed
  */

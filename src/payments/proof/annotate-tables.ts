@@ -35,8 +35,8 @@ interface Valuation {
 }
 
 /**
- * Creates the cells that are appended to the user's tables, and the matching record of those tables that is encrypted into the
- * proof. `compareTables` later checks the one against the other.
+ * Creates the cells that are appended to the user's tables, and the binding: a copy of the tables' relevant cells that is
+ * encrypted into the proof. `compareTables` later checks the tables against that copy. See `binding.ts`.
  */
 export function annotateTables(
   tables: readonly PaymentTable[],
@@ -54,7 +54,7 @@ export function annotateTables(
     const columns = listBoundColumns(table)
     const boundRows: BoundPayment[] = []
 
-    // A payment's code contains its index across all tables.
+    // A payment's proof code contains the payment's index among the payments of all tables.
     for (const [index, valuedPayment] of valued.entries()) {
       if (valuedPayment.table !== table) continue
       const { payment, rule } = valuedPayment
@@ -114,7 +114,7 @@ function formatAddedCell(cell: AddedCell): string {
   return 'time' in cell ? cell.time : cell.text
 }
 
-/** Returns the cells for a table's header row, and for its rows without a value. Those rows only get their reason. */
+/** Returns the added cells for a table's header row and for its rows without a value. Such a row only gets the reason why. */
 function createUnvaluedCells(
   { headerRow }: PaymentTable,
   unvaluedRows: readonly UnvaluedRow[],
@@ -144,7 +144,7 @@ function formatBoundCells(cells: readonly Cell[], columns: readonly Column[]): r
   return columns.map(({ index }) => formatCell(cells[index]))
 }
 
-/** Lists the rows that have an amount but no value. It has to select the same rows as `compareTables`. */
+/** Lists the rows that have an amount but no value. The selection must match that of `compareSheet` in `compare-tables.ts`. */
 function createLedger(
   table: PaymentTable,
   columns: readonly Column[],
@@ -162,7 +162,8 @@ function createLedger(
     if (hasAmount) rows.push([formatBoundCells(cells, columns), reasonsByRow.get(row) ?? 'no amount'])
   }
 
-  // The contents of overridden rows include names, which the user may want to remove from the table before passing it on.
+  // An override's `content` is a copy of its whole row. It is left out of the proof, because it can include people's names, which
+  // the user may want to remove from the table before sharing it.
   const overrides = mapping.rows.map((override) => ({ ...override, content: undefined }))
   return {
     mapping: { ...mapping, rows: overrides },

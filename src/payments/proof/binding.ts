@@ -4,10 +4,10 @@ import { codeUnitsToString, binaryStringToBytes } from '../files/encoding.ts'
 import type { Mapping } from '../mapping/mapping.ts'
 import { type Cell, formatCell } from '../files/table.ts'
 
-// A proof of payments is bound to the user's valued tables by two encrypted fields, `payments` and `ledger`, which contain a copy
-// of the tables' relevant cells. The encryption key exists only in the tables: each valued row has a "proof code" that consists of
-// the row's position in the proof and the key. Someone with both files can see what was changed, and someone with only the proof
-// learns no amounts.
+// A proof of payments is bound to the valued tables, which are the user's tables with the prices added, by two encrypted fields.
+// These fields, `payments` and `ledger`, contain a copy of the tables' relevant cells. The encryption key exists only in the
+// tables: each valued row has a "proof code" that consists of the row's position in the proof and the key. Someone with both files
+// can see what was changed, and someone with only the proof learns no amounts.
 //
 // The field names of the following types are part of the proof's format.
 
@@ -28,13 +28,13 @@ export interface BoundTable {
  * - `price`: the index of the payment's price in the proof, or -1 if the proof doesn't contain it.
  * - `amount`: the signed amount.
  * - `read`: the row's cells in the columns that were read.
- * - `added`: the cells that were added. If the price is in the proof, those that follow from it are left out.
+ * - `added`: the cells that were added. If the price is in the proof, the cells that can be computed from it are left out.
  */
 export type BoundPayment = readonly [price: number, amount: string, read: readonly string[], added: readonly string[]]
 
 /**
- * One table in the field `ledger`, in the same order as in `payments`. These rows need a field of their own, because release 0.5
- * reports every entry of `payments` that has no valued row as missing.
+ * One table in the field `ledger`, which records the rows that got no value. The tables are in the same order as in `payments`.
+ * These rows can't be stored in `payments`, because release 0.5 would report each of them as a missing payment.
  */
 export interface BoundLedger {
   readonly mapping: Mapping
@@ -53,13 +53,13 @@ export interface Binding {
 export const CODE_HEADER = 'Proof code'
 /** Stands in for the id of a price that is a day's mean. */
 export const MEAN_PRICE_ID = 'mean of the day'
-/** The first four added columns (price, value, price time and price id) follow from the proven price. */
+/** The first four added columns (price, value, price time and price id) can be computed from the proven price. */
 export const PROVEN_COLUMN_COUNT = 4
 
 /** Each key encrypts each field once, so one fixed nonce per field is safe. */
 const NONCES = { payments: new Uint8Array(12), ledger: new Uint8Array(12).fill(1) } as const
 
-/** Holds the key of one proof. */
+/** Holds the encryption key of one proof. */
 export interface Sealer {
   /** Returns the proof code for the payment at an index, counted across all tables. */
   createCode(index: number): string

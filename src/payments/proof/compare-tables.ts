@@ -14,7 +14,7 @@ import { matchUnvaluedRows } from './unvalued-rows.ts'
 /** The result for one row. The field names and states of this type and the next appear in the JSON output of `verify`. */
 export interface ComparedRow {
   readonly state: 'right' | 'changed' | 'missing' | 'added'
-  /** The file and number of the row. For a missing row, it is the row's time. */
+  /** Identifies the row by its file and row number. For a missing row, it is the row's time instead. */
   readonly place: string
   /** Describes the payment, or what is wrong with the row. */
   readonly text: string
@@ -36,7 +36,7 @@ interface ProvenPayment {
   readonly table: BoundTable
   /** The cells that were read from the original table, followed by the cells that were added to it. */
   readonly expectedCells: readonly string[]
-  /** The payment's time, as the table had it. */
+  /** The payment's time, as it was written in the original table. */
   readonly time: string
   readonly value: string | undefined
   readonly isProven: boolean
@@ -70,13 +70,17 @@ interface Comparison {
   readonly payments: readonly ProvenPayment[]
   /** The payments that have not been found in any sheet yet. */
   readonly missing: Set<ProvenPayment>
-  /** These rows are grouped by layout rather than by table, because users may merge or split tables with the same columns. */
+  /**
+   * The rows that have an amount but no value. They are grouped by their set of columns ({@link getLayoutKey}) rather than by
+   * table, because users may merge or split tables with the same columns.
+   */
   readonly unvaluedRowsByLayout: Map<string, UnvaluedRow[]>
 }
 
 /**
- * Checks that valued tables still match their proof, and reports every row that was changed, removed or added. This works even
- * after a spreadsheet has sorted the tables or saved them in another format. `binding.ts` explains how the two are linked.
+ * Checks that the tables which `gossip-price value` wrote still match their proof, and reports every row that was changed, removed
+ * or added. This works even after a spreadsheet has sorted the tables or saved them in another format. `binding.ts` explains how
+ * the proof codes in a table link it to its proof.
  *
  * @param proof - the proof's prices, which must already be verified
  * @throws {TableError} if a file is not a table, or if the proof is too old to be bound to one
@@ -139,7 +143,7 @@ function isCodeOrItsHeader(cell: Cell): boolean {
   return cell === CODE_HEADER || parseProofCode(cell) !== undefined
 }
 
-/** Returns the distinct keys in the sheets' codes. There are several if a user has merged the results of several runs. */
+/** Returns the distinct encryption keys in the sheets' proof codes. There are several if a user has merged several runs' results. */
 function listKeys(sheets: readonly ValuedSheet[]): readonly string[] {
   const keys = new Set<string>()
   for (const { rows, codeColumn } of sheets) {
@@ -212,7 +216,8 @@ function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly Comp
       continue
     }
 
-    // In a row without a value, the column for the price id contains the reason instead.
+    // The row is not one of the proof's payments, or it repeats one. The added columns are price, value, price time and price id,
+    // and in a row without a value, the last of them contains the reason instead.
     const [time] = cells
     const [, value, , reason] = cells.slice(readCount)
     const isDated = /\d/.test(formatCell(time))
@@ -227,6 +232,7 @@ function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly Comp
       continue
     }
 
+    // A row below the header was added if it shows a value, or if it has a date but neither a value nor a reason.
     const isInBody = headerRow === -1 ? isDated : index > headerRow
     const isUnexplained = isDated && !isFilled(value) && !isFilled(reason)
     if (isInBody && (claimsValue || isUnexplained)) {
@@ -236,7 +242,7 @@ function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly Comp
   return results
 }
 
-/** A table without any payment has no codes, so it has to be recognized by its columns. */
+/** A table without any payment has no proof codes, so it has to be recognized by its columns. */
 function findTableByHeader(header: readonly string[], tables: readonly BoundTable[]): BoundTable | undefined {
   const matching = tables.filter(({ read }) => read.every(({ name, place }) => header[place] === name))
   return matching.find(({ rows }) => rows.length === 0) ?? matching[0] ?? tables[0]
@@ -255,7 +261,7 @@ function locateColumns(table: BoundTable, header: readonly string[], codeColumn:
   return [...readColumns, ...addedColumns]
 }
 
-/** @param copiedPayment - the payment whose code the row has, if an earlier row already had that code */
+/** @param copiedPayment - the payment that the row duplicates, if an earlier row has the same proof code */
 function describeAddedRow(copiedPayment: ProvenPayment | undefined, value: Cell | undefined): string {
   if (copiedPayment !== undefined) return `a copy of ${copiedPayment.description}`
   return `it is not in the proof, and has ${formatCell(value) || 'no value'}`
@@ -278,7 +284,7 @@ function describeDifferences(
   return differences.join('; ')
 }
 
-/** Compares the rows that have an amount but no value with the proof's ledger. */
+/** Compares the rows that have an amount but no value with the list of such rows in the proof's `ledger` field. */
 function compareUnvaluedRows({ tables, ledgers, unvaluedRowsByLayout }: Comparison): readonly ComparedRow[] {
   if (ledgers === undefined) {
     if (!tables.some(({ hasLedger }) => hasLedger)) return []

@@ -19,8 +19,9 @@ type DayProofJson = ListedDay & Pick<PriceDayProof, 'signed' | 'stamp'>
 /**
  * Creates the proof of the prices that were used for some payments. It contains no amounts.
  *
- * A price from a signed day is proven with that day's record, which also shows that no other price applies. A more recent price
- * only gets its signatures. A price that has neither, such as the mean of a day that is not signed yet, is left out.
+ * After each day, the network signs a record of that day's prices. A price from such a day is proven with the record, which also
+ * shows that no other price applies. For a more recent price, the proof only includes the price's signatures. A price that has
+ * neither, such as the mean of a day that is not signed yet, is left out.
  *
  * @param days - the days that contain the prices, in ascending order
  */
@@ -62,7 +63,7 @@ export function createPaymentsProof(
   }
 }
 
-/** Links each round to a signed record. One signed record covers many earlier days, so each is included only once. */
+/** Links each round to a signed day record. One such record covers many earlier days, so each record is included only once. */
 function proveDays(
   neededRounds: ReadonlySet<number>,
   days: readonly PricesOfDay[],
@@ -106,7 +107,8 @@ function proveRounds(
 ): ProvenRounds {
   const common = { record: stripNetwork(record), historyPath, signedBy }
 
-  // If the network only had the pair for part of the day, it takes the whole day to show that a round is not in the record.
+  // If the network only signed the pair for part of the day, a needed round may be missing from the record. Proving that
+  // requires all of the day's rounds, including those of the other pairs.
   const listedRounds = new Set<number>(allRounds.map(({ round }) => round))
   const needsUnlistedRound = Array.from(neededRounds).some((round) => !listedRounds.has(round))
   if (needsUnlistedRound) {
@@ -121,7 +123,7 @@ function proveRounds(
   if (neededRounds.size > allRounds.length / 2) return { ...common, rounds: allRounds, pairPath }
 
   const leafHashes = allRounds.map((_, index) => leaves.subarray(HASH_BYTES * index, HASH_BYTES * (index + 1)))
-  // The paths have most of their hashes in common.
+  // The Merkle paths share most of their hashes, so each hash is converted to hexadecimal only once.
   const toCachedHex = memoize(toHex)
   const rounds: ProvenRounds['rounds'][number][] = []
   for (const [index, listed] of allRounds.entries()) {

@@ -11,8 +11,8 @@ export interface MatchedTables {
 }
 
 /**
- * Given several valued tables and proofs of payments, works out which belong together, and compares them. A table is recognized by
- * the proof codes in its rows, so the names of the files don't matter.
+ * Given several output tables and proofs from `gossip-price value`, works out which belong together, and compares them. Each row
+ * of such a table has a proof code, which identifies its proof, so the names of the files don't matter.
  */
 export async function matchTables(tables: readonly NamedBytes[], proofs: readonly PriceList[]): Promise<MatchedTables> {
   const comparisons = new Map<PriceList, ComparedTables>()
@@ -28,7 +28,7 @@ export async function matchTables(tables: readonly NamedBytes[], proofs: readonl
 
     const [firstComparison] = matches.values()
     if (firstComparison === undefined) continue
-    // A proof can cover several tables, and a row is only missing if none of them has it.
+    // A proof can cover several tables. They are compared together, because a row is only missing if none of them contains it.
     comparisons.set(proof, matches.size === 1 ? firstComparison : await compareTables([...matches.keys()], proof))
   }
   return { comparisons, unmatched: [...unmatched] }

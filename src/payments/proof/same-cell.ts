@@ -30,7 +30,7 @@ function isSameNumber(cell: Cell | undefined, original: string): boolean {
   )
 }
 
-/** Reads a cell with both decimal marks, since the spreadsheet may have used either. */
+/** Parses a cell once with a decimal point and once with a decimal comma, since the spreadsheet may have used either. */
 function listNumberReadings(cell: Cell | undefined): readonly Decimal[] {
   return [parseCellDecimal(cell, '.'), parseCellDecimal(cell, ',')].filter((number) => number !== undefined)
 }
@@ -43,7 +43,7 @@ function isSameTime(cell: Cell | undefined, original: string): boolean {
   })
 }
 
-/** Returns every time that a cell can stand for, in a form such as `+00:00 2026-01-31 14:05:06`. */
+/** Returns the time that a cell stands for in each possible date order, in a form such as `+00:00 2026-01-31 14:05:06`. */
 function listTimeReadings(cell: Cell | undefined): readonly string[] {
   const timeOfDay = parseTimeOfDay(cell)
   const readings = timeOfDay

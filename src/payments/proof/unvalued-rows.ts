@@ -18,12 +18,15 @@ interface RowDifferences<Row> {
   readonly missing: readonly BoundRow[]
 }
 
-/** Comparing all leftover rows with each other takes quadratic time. Beyond this many pairs, they are reported as added and missing. */
+/**
+ * Comparing all unmatched rows of the table with all those of the proof takes quadratic time. If there are more pairs than this,
+ * the rows are simply reported as added and missing.
+ */
 const MAX_PAIRS = 250_000
 
 /**
- * Pairs a table's rows without a value with those that a proof of payments recorded, and returns what doesn't match. Unlike valued
- * rows, they have no proof code, so they are matched by their content, in any order.
+ * Pairs the rows of a table that got no value, such as skipped rows, with the rows that a proof of payments recorded, and returns
+ * what doesn't match. Valued rows have a code that identifies them, but these rows don't, so they are matched by their content.
  *
  * @param amountPositions - the positions of the amounts among a row's cells
  */
@@ -34,11 +37,13 @@ export function matchUnvaluedRows<Row extends TableRow>(
 ): RowDifferences<Row> {
   const missing = new Set(boundRows)
 
-  // Each pass tolerates more reformatting than the one before, and is slower.
+  // Each pass tolerates more reformatting than the one before, and is slower. The first pass pairs rows with identical text, the
+  // second those whose amounts start with the same digits, and the third tries all remaining pairs.
+  const getAmountKey = (cells: readonly Cell[]): string =>
+    amountPositions.map((index) => getLeadingDigits(cells[index])).join()
+
   let unmatched = removeMatches(tableRows, missing, (cells) => cells.map(formatCell).join('\n'))
-  unmatched = removeMatches(unmatched, missing, (cells) =>
-    amountPositions.map((index) => getLeadingDigits(cells[index])).join(),
-  )
+  unmatched = removeMatches(unmatched, missing, getAmountKey)
   if (unmatched.length * missing.size > MAX_PAIRS) return { changed: [], added: unmatched, missing: [...missing] }
   unmatched = removeMatches(unmatched, missing, () => '')
 

@@ -3,7 +3,8 @@ import { type Column, formatColumnList } from '../files/columns.ts'
 import { type Cell, TableError, formatCell } from '../files/table.ts'
 import { type MappingDraft, createColumnQuestion } from '../mapping/questions.ts'
 
-// Helpers for choosing among the columns of an unknown table.
+// Helpers for choosing among the columns of a table whose layout is unknown. A draft collects the questions for the user that
+// come up while the layout is being worked out.
 
 /**
  * Returns the first candidate for a table's time, amount or asset column. If there are several, it also adds a question to the
@@ -28,7 +29,7 @@ export function chooseColumn(
 }
 
 /**
- * Removes the columns whose cells repeat those of an earlier column. Several programs export the same data twice.
+ * Removes every column whose cells are the same as those of an earlier column. Several programs export the same data twice.
  *
  * @param normalize - converts a cell to the form in which it is compared
  */

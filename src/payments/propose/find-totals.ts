@@ -22,7 +22,7 @@ const SUM_FORMULA = /^=(?:SUM|SUBTOTAL)\(/i
 /** Allows for floating-point error when sums are compared. */
 const EPSILON = 1e-9
 
-/** The running sums of the base asset, for incoming and outgoing amounts separately. */
+/** The running sums of the asset that is being valued, for incoming and outgoing amounts separately. */
 class RunningSums {
   readonly incoming = { sum: 0, count: 0 }
   readonly outgoing = { sum: 0, count: 0 }
@@ -65,12 +65,12 @@ export function findTotals(
     const labels = listTotalLabels(cells)
     const timeCell = cells[timeColumn.index]
     const hasClearLabel = labels.some(
-      (label) => isPureLabel(label, overallSums.isEmpty) || label === normalizeText(timeCell),
+      (label) => isClearTotalLabel(label, overallSums.isEmpty) || label === normalizeText(timeCell),
     )
     if (hasClearLabel) return 'certain'
     if (amounts.some(({ column }) => SUM_FORMULA.test(formatCell(cells[column.index])))) return 'certain'
 
-    // Without a label, repeating the amount of a single row means nothing.
+    // A row without a label is only a suspected total if it sums up at least two rows, since two equal payments are common.
     const hasLabel = labels.length > 0
     const minCount = hasLabel ? 1 : 2
     const isSum = overallSums.matches(row, minCount) || sumsSinceLastTotal.matches(row, minCount)
@@ -78,7 +78,10 @@ export function findTotals(
 
     const isUndated = !isDate(timeCell)
     const isSparse = filledCells < minFilledCells - 1
-    if (hasLabel) return isSum || (isUndated && isSparse) ? 'certain' : undefined
+    if (hasLabel) {
+      const isConfirmed = isSum || (isUndated && isSparse)
+      return isConfirmed ? 'certain' : undefined
+    }
 
     const isLast = row === rows.at(-1)
     if (isUndated) return isSparse || isLast ? 'certain' : 'possible'
@@ -122,8 +125,8 @@ function listTotalLabels(cells: readonly Cell[]): readonly string[] {
   return texts.map(normalizeText).filter((text) => WORDS.total.test(text))
 }
 
-/** Whether a label can only describe a total, like "Total for March". "Balance of invoice 7" describes a payment. */
-function isPureLabel(label: string, isFirstRow: boolean): boolean {
+/** Whether a label can only describe a total, like "Total for March". By contrast, "Balance of invoice 7" describes a payment. */
+function isClearTotalLabel(label: string, isFirstRow: boolean): boolean {
   // After the first row, a plain "Balance" may be the remainder that follows a down payment.
   if (!isFirstRow && ['balance', 'saldo', 'solde'].includes(label)) return false
 

@@ -12,7 +12,8 @@ import { findAmountInText, isMainAmount } from '../mapping/read-rows.ts'
 import { findNearestColumn, isFeeColumn } from './choose-column.ts'
 
 // A row that buys LINK with ETH has LINK as its amount, but it is also a payment in ETH. That ETH is the "other side" of the trade.
-// This file detects such rows, and applies the user's answer about where to find their amounts.
+// This file detects rows whose other side is the base asset, which is the asset being valued, and applies the user's answer about
+// where to find their amounts.
 
 /** A cell that mentions the base asset, in a row that is not counted as a payment. */
 interface Mention {
@@ -49,15 +50,19 @@ export function askAboutOtherSide(draft: MappingDraft, result: PaymentTable): vo
   questions.push({ ...question, answers: [...question.answers, 'none'] })
 }
 
-/** Returns the columns that the mapping doesn't read in every row, and in which the base asset could indicate a payment. */
+/**
+ * Returns the columns to search for mentions of the base asset. It leaves out the columns that the mapping already reads in every
+ * row, and those in which a mention doesn't indicate a payment: prices, balances, accounts and fees.
+ */
 function listUnreadColumns({ columns, amounts }: PaymentTable): readonly Column[] {
   return columns.filter((column) => {
     const isRead = amounts.some(
       (amount) => amount.asset === column || (amount.column === column && amount.onlyTypes === undefined),
     )
-    const harmlessKinds = [HEADERS.price, HEADERS.balance, HEADERS.account]
-    const isHarmless = harmlessKinds.some((terms) => terms.test(column.normalizedName)) || isFeeColumn(column, columns)
-    return !isRead && !isHarmless
+    const irrelevantHeaders = [HEADERS.price, HEADERS.balance, HEADERS.account]
+    const isIrrelevant =
+      irrelevantHeaders.some((terms) => terms.test(column.normalizedName)) || isFeeColumn(column, columns)
+    return !isRead && !isIrrelevant
   })
 }
 
@@ -70,7 +75,10 @@ function findMentions(draft: MappingDraft, result: PaymentTable, unreadColumns: 
   const overriddenRows = new Set(mapping.rows.map(({ row }) => row - 1))
   const hasUserChosenColumns = answers.amount !== undefined || answers.asset !== undefined
 
-  /** Many exports give each side of a trade its own row. With plain dates, only an adjacent row is likely to be the same trade. */
+  /**
+   * Whether the trade is already counted through another row, since many exports give each side of a trade a separate row. If the
+   * table has dates without times, only an adjacent row is likely to be the same trade.
+   */
   function hasMatchingPayment(row: number): boolean {
     const time = readTime(row)
     const simultaneous = paymentsByTime.get(time) ?? []
@@ -152,7 +160,10 @@ function ignoreOtherSide(mapping: Mapping, { columns, base }: MappingDraft): Map
   return { ...mapping, amounts, ignoreOtherSide: true, aliases: { ...pairAliases, ...mapping.aliases } }
 }
 
-/** Finds the column that shows in which rows the other side is in the base asset. A note needs none, since it states the asset. */
+/**
+ * Finds the column that specifies the asset or trading pair of the other side's amounts. A text such as `Bought for 0.3 ETH` needs
+ * no such column, since it includes the asset.
+ */
 function findOtherSideAssetColumn(
   otherSide: Column,
   mapping: Mapping,

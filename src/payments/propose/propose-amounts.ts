@@ -43,7 +43,7 @@ export function proposeAmounts(
     const isOutgoing = [amount, ...defaults].some(
       (other) => other.column === amount.column && other.direction === 'out',
     )
-    // Questions about a column that the user left out are discarded.
+    // The user isn't asked about a skipped column, so its questions go to a throwaway list.
     const searchDraft = amount.direction === 'skip' ? { ...draft, questions: [] } : draft
     const assetColumn = findAssetColumn({ amount: column, amountColumns, isOutgoing }, searchDraft)
     return assetColumn && getColumnId(assetColumn, columns)
@@ -91,7 +91,10 @@ function isMostlyPositive({ cells }: Column): boolean {
   return negativeCount < amounts.length / 2
 }
 
-/** Combines the columns that the user chose with the default ones. If the user chose one of a pair, the other is not valued. */
+/**
+ * Combines the columns that the user chose with the default ones. If the defaults are an incoming and an outgoing column and the
+ * user chose only one of them, the other column is marked as skipped.
+ */
 function mergeChosenAmounts(
   chosen: readonly AmountMapping[],
   defaults: readonly AmountMapping[],
@@ -102,7 +105,8 @@ function mergeChosenAmounts(
   // The other side of a trade can't be read without its main column, and the defaults already include both.
   if (chosen.some((amount) => findDefault(amount)?.direction === 'opposite')) return defaults
 
-  // If a preset knows that a column is outgoing, `--amount` doesn't make it incoming, unless `--sent none` says so.
+  // If a known export or mapping file marks a column as outgoing, choosing it with `--amount` keeps that direction, unless the
+  // user also passes `--sent none`.
   const keepsDirection = origin !== 'proposal' && answers.sent !== 'none' && chosen.length === 1
   const merged = chosen.map((amount) => {
     const { direction: defaultDirection, ...settings } = findDefault(amount) ?? amount
@@ -120,7 +124,7 @@ function markAsSkipped(amount: AmountMapping): AmountMapping {
   return isMainAmount(amount) ? { ...amount, direction: 'skip' } : amount
 }
 
-/** Returns false if a column's header shows that it contains something other than amounts of the base asset. */
+/** Returns false if a column's header shows that it contains something other than amounts of `base`, the asset being valued. */
 function canBeAmount({ name, normalizedName }: Column, base: string): boolean {
   const otherKinds = [HEADERS.price, HEADERS.balance, HEADERS.otherNumber]
   const isOtherNumber = isFeeHeader(normalizedName) || otherKinds.some((terms) => terms.test(normalizedName))
@@ -162,7 +166,7 @@ function findInAndOutColumns(columns: readonly Column[], numeric: readonly Colum
   return likeliest.includes(incoming) || likeliest.includes(outgoing) ? [incoming, outgoing] : []
 }
 
-/** Returns the candidates that mostly have their amounts in the rows where a column has none, as credit does for debit. */
+/** Returns the candidates that are mostly filled in the rows where `column` is empty or zero, like a credit and a debit column. */
 export function findComplementaryColumns(
   column: Column,
   candidates: readonly Column[],
@@ -177,8 +181,9 @@ export function findComplementaryColumns(
     // A small overlap is allowed, because rows with totals fill both columns.
     const otherRows = listNonZeroRows(other)
     const sharedCount = otherRows.filter((row) => rows.has(row)).length
-    const bothHaveOwnRows = sharedCount < otherRows.length && sharedCount < rows.size
-    return bothHaveOwnRows && sharedCount <= Math.max(1, otherRows.length / 4)
+    const bothHaveUnsharedRows = sharedCount < otherRows.length && sharedCount < rows.size
+    const maxSharedCount = Math.max(1, otherRows.length / 4)
+    return bothHaveUnsharedRows && sharedCount <= maxSharedCount
   })
 }
 
@@ -191,12 +196,12 @@ function findAmountColumns(numeric: readonly Column[], draft: MappingDraft): rea
   const { base, questions } = draft
   const possible = numeric.filter((column) => canBeAmount(column, base) && hasAmounts(column))
   const likeliest = findLikeliest(possible, base)
-  // Without any candidate, `chooseColumn` throws the error for the user.
+  // Without any candidate, `chooseColumn` throws an error that tells the user to pass `--amount`.
   const favorite = likeliest[0] ?? chooseColumn([], 'amount', draft)
 
   const pair = [favorite, ...findComplementaryColumns(favorite, possible, base)]
   if (pair.length === 2 && likeliest.every((column) => pair.includes(column))) {
-    // Whether debit is incoming depends on whose books they are.
+    // The program can't tell whether debit or credit is incoming, because that depends on whose books they are.
     questions.push(createColumnQuestion('amount', 'two columns contain amounts. Choose the incoming one', pair))
     questions.push(createColumnQuestion('out', 'two columns contain amounts. Choose the outgoing one', pair))
     return pair
@@ -208,8 +213,8 @@ function findAmountColumns(numeric: readonly Column[], draft: MappingDraft): rea
 }
 
 /**
- * Returns the columns that may contain the real amounts although their headers are less likely. The favorite may turn out to be a
- * running total, the amount that was requested, or the number of items sold.
+ * Returns the columns that may contain the real amounts although their headers are less likely than that of `favorite`. That
+ * column may turn out to contain a running total, the amount that was requested, or the number of items sold.
  */
 function findRivals(
   favorite: Column,
@@ -229,28 +234,36 @@ function findRivals(
   }
 
   if (!mayCountItems) return possible.filter(isRival)
-  // If the favorite counts items, their price may be what was paid.
+  // If the favorite column contains numbers of items, a price column may contain the amount that was paid.
   const priceColumns = numeric.filter(
     ({ name, normalizedName }) => HEADERS.price.test(normalizedName) && findOtherCurrency(name, base) === undefined,
   )
   return [...possible, ...priceColumns].filter(isRival)
 }
 
+/** Everyday amounts of ether or bitcoin are below this limit. */
+const EVERYDAY_AMOUNT_LIMIT = 100
+/** Allows for floating-point error when amounts are compared. */
+const EPSILON = 1e-9
+
 /** Whether a cell is a number without a unit that is small enough to be an everyday amount of ether or bitcoin. */
 function isSmallPlainNumber(cell: Cell): boolean {
   const number = parseAnyDecimal(cell)
-  return number?.unit === '' && Number(number.text) < 100
+  return number?.unit === '' && Number(number.text) < EVERYDAY_AMOUNT_LIMIT
 }
 
 function hasFractions({ cells }: Column): boolean {
   return cells.some(({ cell }) => /[.,]\d*[1-9]/.test(formatCell(cell)))
 }
 
-/** Whether the first two totals differ by one of the first two amounts. Which amount it is depends on the sort order. */
+/**
+ * Whether `totals` looks like a running total of `amounts`: its first two numbers must differ by the first or the second amount,
+ * depending on the table's sort order.
+ */
 function isRunningTotal(totals: Column, amounts: Column): boolean {
   const [firstTotal = NaN, secondTotal = NaN] = readFirstTwoMagnitudes(totals)
   const change = Math.abs(secondTotal - firstTotal)
-  return readFirstTwoMagnitudes(amounts).some((amount) => Math.abs(change - amount) < 1e-9)
+  return readFirstTwoMagnitudes(amounts).some((amount) => Math.abs(change - amount) < EPSILON)
 }
 
 function readFirstTwoMagnitudes({ cells }: Column): readonly number[] {

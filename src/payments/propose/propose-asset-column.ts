@@ -10,7 +10,7 @@ interface AssetSearch {
   readonly amount: Column
   /** All of the table's amount columns, including `amount`. */
   readonly amountColumns: readonly Column[]
-  /** Whether `amount` is the outgoing one of two columns. */
+  /** Whether the table has an incoming and an outgoing amount column, and `amount` is the outgoing one. */
   readonly isOutgoing: boolean
 }
 
@@ -52,7 +52,7 @@ export function findAssetColumn(search: AssetSearch, draft: MappingDraft): Colum
 /**
  * Chooses among the columns whose header suggests an asset. The first criterion that singles out one column decides.
  *
- * @param withBase - those of the columns that contain the base asset
+ * @param withBase - the subset of `columns` that contains the base asset, which is the asset being valued
  */
 function narrowCandidates(
   search: AssetSearch,
@@ -86,8 +86,8 @@ function findSingleMatch(matchesByCriterion: readonly (readonly Column[])[]): re
 }
 
 /**
- * Returns the neighbor on the side where every amount column has an asset column. In `Buy, Cur., Sell, Cur.`, both neighbors of
- * `Sell` could be its asset, but only the right-hand side also works for `Buy`.
+ * Returns the asset column next to `amount`, on the side (left or right) on which every amount column has one. In
+ * `Buy, Cur., Sell, Cur.`, both neighbors of `Sell` could be its asset column, but only the right-hand side also works for `Buy`.
  */
 function findOnCommonSide({ amount, amountColumns }: AssetSearch, assetColumns: readonly Column[]): readonly Column[] {
   const findNeighbor = (column: Column, offset: number): Column | undefined =>

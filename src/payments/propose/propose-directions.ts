@@ -33,14 +33,15 @@ interface DirectionEvidence {
 }
 
 /**
- * Decides which payments were sent rather than received, by giving treatments to the values of the type columns. Many tables list
- * outgoing amounts without a minus sign. If that may be the case, it applies the user's `--sent`, or adds a question for it.
+ * Decides which payments were sent rather than received. A type column classifies rows with values such as "withdrawal", and this
+ * function records a treatment such as `out` for each value whose direction it can tell. Many tables list outgoing amounts
+ * without a minus sign. If this table may do so, it applies the user's `--sent`, or adds a question for that option.
  *
- * @param columns - the table's type columns, one of which reads the title
+ * @param columns - the table's type columns. One of them is not a real column, but stands for the title, sheet and file name.
  */
 export function decideDirections(columns: readonly TypeDraft[], draft: MappingDraft, mapping: Mapping): void {
   const { answers, questions, notes } = draft
-  // Every column groups the same rows.
+  // Each column's `rowsByValue` contains all rows, so any column will do.
   const allRows = [...(columns[0]?.rowsByValue.values() ?? [])].flat()
   const mainAmounts = mapping.amounts.filter(isMainAmount)
   const evidence: DirectionEvidence = {
@@ -61,14 +62,14 @@ export function decideDirections(columns: readonly TypeDraft[], draft: MappingDr
 
   // If nothing in the rows suggests a direction, the table as a whole may still look like a list of withdrawals.
   const hasNoDirection =
-    !evidence.hasMinus && evidence.directedRows.size === 0 && allRows.some((row) => isUnsigned(row, evidence))
+    !evidence.hasMinus && evidence.directedRows.size === 0 && allRows.some((row) => isUnmarked(row, evidence))
   const title = columns.find(({ read }) => read === 'title') as TypeDraft
   const isTitleUndecided = !title.isPreset && title.rowsByValue.has(OTHER_VALUE)
   const shouldCheckLayout =
     hasNoDirection && openValues.length === 0 && isTitleUndecided && !hasPresetDirections(columns)
   const layoutReason = shouldCheckLayout ? explainWithdrawalLayout(draft, mapping, allRows) : undefined
   if (layoutReason !== undefined) {
-    // A decision about the whole table is stored as the treatment of its title.
+    // A mapping has no field for the direction of a whole table, so the answer is stored as a treatment of the table's title.
     openValues.push({ column: title, rowsByValue: filterRows(title, (_, value) => value === OTHER_VALUE) })
   }
 
@@ -100,7 +101,8 @@ function guessDirections(column: TypeDraft, evidence: DirectionEvidence): void {
     for (const row of rows) directedRows.add(row)
     if (!mayGuess) continue
 
-    // The direction is only recorded where it adds to what the columns and signs say, and doesn't contradict them.
+    // A direction is only recorded if it is needed. If the amount columns give the direction, that is the case for rows with an
+    // amount in both columns. Otherwise only `out` is recorded, and only if it doesn't contradict the table's minus signs.
     const agreesWithSigns = direction === 'out' && (!hasMinus || rows.every(isNegative))
     const shouldRecord = hasColumnDirections ? hasBaseOnBothSides : agreesWithSigns
     if (shouldRecord) column.treatments.set(value, direction)
@@ -111,16 +113,16 @@ function findValueDirection(value: string, { rowsByValue }: TypeDraft): 'in' | '
   const direction = findDirection(value)
   if (!value.includes('payout')) return direction
 
-  // A mining pool's payout is income, but a shop's payout is a withdrawal. It is only taken as outgoing if the table also has
-  // other types, and none of them already stands for withdrawals.
+  // A mining pool's payout is income, but a shop's payout is a withdrawal. A payout is only treated as outgoing if the table also
+  // has other types, and none of them already stands for withdrawals.
   const values = [...rowsByValue.keys()]
   const hasOtherTypes = values.some((other) => !other.includes('payout'))
   const hasWithdrawals = values.some((other) => /withdraw|sen[dt]/.test(other))
   return direction === 'out' && hasOtherTypes && !hasWithdrawals ? 'out' : undefined
 }
 
-/** Whether a row counts, and neither its sign nor its column marks it as outgoing. */
-function isUnsigned(row: Row, { skippedRows }: DirectionEvidence): boolean {
+/** Whether a row is not skipped, and neither a minus sign nor its column marks it as outgoing. */
+function isUnmarked(row: Row, { skippedRows }: DirectionEvidence): boolean {
   return !skippedRows.has(row) && !isNegative(row) && row.legs[0]?.isOutgoing !== true
 }
 
@@ -134,8 +136,9 @@ function findPossiblyOutgoing(column: TypeDraft, evidence: DirectionEvidence): O
   const doubtfulValues = new Set(countedValues.filter((value) => mayBeOutgoing(value, column, countedValues)))
   const rowsByValue = filterRows(column, (row, value) => {
     const isDecided = (column.treatments.get(value) ?? null) !== null
-    if (isDecided || !isUnsigned(row, evidence)) return false
-    // In a table that uses minus signs, only a contradiction is doubtful. An unsigned refund, for example, may have come in.
+    if (isDecided || !isUnmarked(row, evidence)) return false
+    // In a table that uses minus signs, a row without one is only doubtful if its type sounds outgoing. A positive "refund", for
+    // example, could have been sent or received.
     if (hasMinus) return column.role === 'type' && findDirection(value) === 'out'
     return !directedRows.has(row) && doubtfulValues.has(value)
   })
@@ -145,7 +148,7 @@ function findPossiblyOutgoing(column: TypeDraft, evidence: DirectionEvidence): O
 /**
  * Whether a value without a clear direction may still mark its rows as outgoing.
  *
- * @param allValues - the column's values in the rows that count
+ * @param allValues - the column's values in all rows that are not skipped
  */
 function mayBeOutgoing(value: string, { role }: TypeDraft, allValues: readonly string[]): boolean {
   const meaning = findMeaning(value)

@@ -6,11 +6,15 @@ import { type Table, TableError, formatCell } from '../files/table.ts'
 import type { Answers, Question } from '../mapping/questions.ts'
 import { type MappingProposal, type SheetWithPreset, proposeMapping } from './propose-mapping.ts'
 
-// Coordinates the mapping proposals of several tables, which share one set of options and one list of questions for the user.
+// Coordinates the proposals of mappings, which specify how to read a table, when there are several tables. All of them share one
+// set of command-line options ("answers") and one list of questions for the user.
+
+/** A longer text that mentions the asset is a title or a remark, not a column header. */
+const MAX_SHORT_HEADER_LENGTH = 15
 
 /**
  * Decides which of the user's answers apply to which table. A column name applies to the tables that have that column, and a format
- * or type applies to the tables that ask for it. An answer that fits no table in particular applies to all of them.
+ * or type applies to the tables that raise a question about it. An answer that fits no table in particular applies to all of them.
  */
 export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: Answers): ReadonlyMap<Sheet, Answers> {
   const { time, amount, out, asset, otherSide, unit, dates, decimal, types, sent, ...commonAnswers } = answers
@@ -44,7 +48,8 @@ export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: A
   for (const [option, answer] of Object.entries({ unit, dates, decimal, otherSide, types })) {
     distribute(option, answer, (sheet) => asksFor(sheet, option))
   }
-  // A list of types fits every table, but `all` and `none` must not change a table whose direction was never in doubt.
+  // A list of types can be passed to every table, but `--sent all` and `--sent none` must not change a table whose direction was
+  // never in doubt.
   const isForWholeTable = sent === 'all' || sent === 'none'
   distribute('sent', sent, (sheet) => !isForWholeTable || asksFor(sheet, 'sent'))
   return answersBySheet
@@ -78,9 +83,8 @@ export function proposeForFile(
 
   const fatalFailures = failures.filter(({ sheet }) => {
     const isChosenByUser = answersBySheet.get(sheet)?.sheet !== undefined
-    return (
-      proposals.length === 0 || sheet.preset !== undefined || isChosenByUser || hasAmountColumn(sheet.table, sheet.base)
-    )
+    const mayContainPayments = sheet.preset !== undefined || hasAmountColumn(sheet.table, sheet.base)
+    return proposals.length === 0 || isChosenByUser || mayContainPayments
   })
   // The largest sheet's error is the most likely to be relevant.
   const [failure] = fatalFailures.toSorted((a, b) => b.sheet.table.rows.length - a.sheet.table.rows.length)
@@ -103,7 +107,7 @@ function hasAmountColumn({ rows }: Table, base: string): boolean {
     if (HEADERS.amount.test(normalized)) return true
     // A short text such as `ETH paid` is a header for amounts too, unless it is a pair or a price.
     const isPriceHeader = /[/-]/.test(text) || HEADERS.price.test(normalized)
-    return text.length < 16 && mentionsAsset(text, base) && !isPriceHeader
+    return text.length <= MAX_SHORT_HEADER_LENGTH && mentionsAsset(text, base) && !isPriceHeader
   }
 
   const headerIndex = rows.findIndex((row) => row.map(formatCell).some(isAmountHeader))

@@ -9,8 +9,8 @@ const MAX_ROWS_TO_FIRST_DATE = 3
 /**
  * Returns the index of the row that looks most like a table's header, or -1 if there is none.
  *
- * The best row is the one that has the most of a time, an amount and an asset header, and then the one with the most cells. In a
- * tie, the later row wins unless there is data between the two.
+ * Rows are ranked by how many of the three expected headers (time, amount and asset) they contain, and then by their number of
+ * filled cells. In a tie, the later row wins unless there is data between the two.
  */
 export function findHeaderRow({ rows }: Table): number {
   const filledRowIndexes = [...rows.keys()].filter((index) => rows[index]?.some(isFilled))
@@ -29,6 +29,7 @@ export function findHeaderRow({ rows }: Table): number {
     if (!isFollowedByDate) continue
 
     const candidate = { index, knownHeaderCount: countKnownHeaders(cells), width: cells.length }
+    // Positive if the candidate ranks higher. The width only matters if the numbers of known headers are equal.
     const advantage = candidate.knownHeaderCount - best.knownHeaderCount || candidate.width - best.width
     if (advantage > 0 || (advantage === 0 && !hasDataSinceBest)) {
       best = candidate

@@ -24,7 +24,7 @@ export interface SheetWithPreset extends Sheet, Pick<MappingDraft, 'origin'> {
 }
 
 export interface MappingProposal {
-  /** The table under the proposed mapping. It is provisional as long as there are questions. */
+  /** The result of applying the proposed mapping to the table. It is provisional as long as there are questions. */
   readonly result: PaymentTable
   readonly questions: readonly Question[]
   /** Every value that `--types`, `--sent` and `--treat` can refer to. */
@@ -34,8 +34,8 @@ export interface MappingProposal {
 /**
  * Works out a table's mapping, which specifies how to read its payments, and applies it.
  *
- * The user's answers take precedence over the preset. Whatever both leave open is inferred from the table's content, and anything
- * doubtful becomes a question for the user.
+ * The user's answers take precedence over the preset, which is a saved or built-in mapping. Anything that neither specifies is
+ * inferred from the table's content, and anything doubtful becomes a question for the user.
  *
  * @throws {TableError} if the table has no usable columns, or an answer doesn't fit it
  */
@@ -106,7 +106,8 @@ function proposeLayout(draft: MappingDraft, preset: Mapping | undefined): Mappin
 
 /** Finds the rows of a mapping file's overrides in the table, and adds a note if some of them are gone. */
 function restoreSavedOverrides({ table, notes }: MappingDraft, saved: readonly RowOverride[]): readonly RowOverride[] {
-  // A refusal that the user hasn't resolved is dropped. It will be detected again if it still applies.
+  // `treat: null` marks a row that the program refused. Unless the user has added an amount or a time, that override is dropped,
+  // and the problem will be detected again if it still exists.
   const decided = saved.filter(
     ({ treat, amount, time }) => treat !== null || amount !== undefined || time !== undefined,
   )
@@ -129,7 +130,10 @@ function selectCandidateRows(rows: readonly Row[], mapping: Mapping, sheet: Shee
   })
 }
 
-/** Adds a mapping's overrides to rows that were read without them. Detected overrides never change an amount, so this is enough. */
+/**
+ * Adds a mapping's overrides to rows that were read without them. The rows don't have to be read again, because the overrides that
+ * the program detects never change an amount.
+ */
 function attachOverrides(rows: readonly Row[], mapping: Mapping): readonly Row[] {
   const overridesByIndex = new Map(mapping.rows.map((override) => [override.row - 1, override]))
   function attach(row: Row): Row {
@@ -165,7 +169,8 @@ function needsTimeZone(result: PaymentTable, candidateRows: readonly Row[], ques
   if (result.others.some((row) => row.needsTimeZone === true)) return true
   if (questions.length === 0 || result.mapping.timeZone !== undefined) return false
 
-  // The time of a row whose type is still open has not been read yet. Checking it now saves the user a second round of questions.
+  // `applyMapping` doesn't read the time of a row whose type is undecided. Checking those times now saves the user a second round
+  // of questions.
   const readRowTime = createTimeReader(result, result.mapping)
   return candidateRows.map(readRowTime).some((time) => isErr(time) && time.needsTimeZone === true)
 }

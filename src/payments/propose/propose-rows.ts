@@ -10,8 +10,9 @@ import { findTotals } from './find-totals.ts'
 import { findComplementaryColumns } from './propose-amounts.ts'
 
 /**
- * Proposes overrides for single rows. It skips totals, and refuses rows that look damaged or incomplete until the user decides.
- * Rows that the user has already overridden are left alone. The reasons are written to the user's table and to the proof.
+ * Proposes overrides for single rows. Totals are skipped. Rows that look malformed or incomplete are refused (`treat: null`), so
+ * they get no price until the user decides. Rows that the user has already overridden are left alone. The reasons are written to
+ * the user's table and to the proof.
  */
 export function proposeRowOverrides(
   draft: MappingDraft,
@@ -65,7 +66,8 @@ function createCommaCheck(
   const headerWidth = table.rows[headerRow]?.length ?? Infinity
   const hasDecimalPoint = ({ cells }: Row): boolean =>
     amounts.some(({ column }) => formatCell(cells[column.index]).includes('.'))
-  // Many programs end every row with a separator. A long row with an intact amount shows that this file does so too.
+  // Many programs end every row with a separator, which also makes rows longer than the header. That is assumed here if the layout
+  // is known, if the user chose the decimal point, or if a row is too long although its amount has a decimal point.
   const allowsTrailingSeparator =
     origin !== 'proposal' ||
     answers.decimal === 'point' ||
@@ -91,6 +93,7 @@ function createMissingAmountCheck(
   const amounts = resolveAmountColumns(draft, mapping)
   const otherColumns = draft.columns.filter((column) => !amounts.some((amount) => amount.column === column))
   const candidates = otherColumns.filter((column) => column !== time)
+  // Unused columns that are filled where an amount column is empty, as a credit column is next to a debit column.
   const complements = amounts
     .filter(isMainAmount)
     .flatMap(({ column }) => findComplementaryColumns(column, candidates, draft.base))
@@ -112,7 +115,8 @@ function createMissingAmountCheck(
     const complement = complements.find(({ index }) => isNonZero(row.cells[index]))
     if (complement !== undefined) return `its amount is in "${complement.name}" (see --amount and --out)`
 
-    // With nothing but a date to compare, every row would look like a payment.
+    // The remaining check compares the row's shape with those of the payments. If the date were the only other column, every row
+    // would look like a payment.
     if (otherColumns.length < 2) return undefined
     const hasExplicitZero = amounts.some(({ column }) => isFilled(row.cells[column.index]))
     if (hasExplicitZero || hasDoubtfulStatus(row)) return undefined

@@ -22,7 +22,7 @@ export function proposeTimeColumns(draft: MappingDraft, preset: Mapping | undefi
   const name = answers.time ?? preset?.time
   const timeColumn = name === undefined ? findTimeColumn(draft) : requireColumn(columns, name)
 
-  // The preset's other time settings only apply to the preset's own time column.
+  // The preset's other time settings only apply if the user hasn't chosen a different time column.
   const isPresetColumn = preset !== undefined && requireColumn(columns, preset.time) === timeColumn
   if (isPresetColumn && draft.origin === 'mapping file') {
     return {
@@ -56,7 +56,7 @@ function findHeaderZone(column: Column | undefined): string | undefined {
 function findTitleZone({ table, headerRow }: MappingDraft): string | undefined {
   const titles = table.rows.slice(0, Math.max(0, headerRow)).flat().map(formatCell)
   for (const title of titles) {
-    // A title with a year or a time says when the file was created, not which time zone its rows are in.
+    // A title with a year or a time states when the file was created, not which time zone its rows are in.
     if (/\d{4}|\d:\d\d:/.test(title)) continue
     const zone = findZoneInText(title)?.zone
     if (zone !== undefined) return zone
@@ -116,9 +116,9 @@ function isClearlyZone(text: string): boolean {
 }
 
 /**
- * Works out how a table's dates are written, and adds a question to the draft for whatever they leave open.
+ * Works out how a table's dates are written, and adds a question to the draft for anything that remains ambiguous.
  *
- * @param rows - the rows with an amount of the base asset
+ * @param rows - the rows with an amount of the asset that is being valued
  */
 export function proposeTimeFormat(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): Mapping {
   const { notes, answers } = draft
@@ -150,7 +150,10 @@ export function proposeTimeFormat(draft: MappingDraft, mapping: Mapping, rows: r
   return { ...mapping, dates, fillDates, swapDayAndMonth: isSwapped }
 }
 
-/** The default rule uses the price at each payment's exact time, so the user has to choose if the table has no real times. */
+/**
+ * The default valuation rule uses the price at each payment's exact time. If the table has no real times of day, the user has to
+ * choose another rule.
+ */
 function askAboutRule(
   { questions }: MappingDraft,
   { rule }: Mapping,
@@ -238,7 +241,7 @@ function listUndatedRows(timeColumn: Column, rows: readonly Row[]): readonly num
 
 /** Whether a table gives each date only once, for all the rows below it. */
 function areDatesGrouped({ cells, normalizedName }: Column, undatedCount: number, rowCount: number): boolean {
-  // If only a few cells are empty, someone forgot those dates.
+  // If only a single row or less than a fifth of the rows have no date, those dates were probably just forgotten.
   if (undatedCount < Math.max(2, rowCount / 5)) return false
   // Under a header such as "Paid on", empty cells are unpaid invoices.
   if (/paid|bezahlt/.test(normalizedName)) return false
@@ -247,13 +250,13 @@ function areDatesGrouped({ cells, normalizedName }: Column, undatedCount: number
   return !hasRepeatedDate && !cells.some(({ cell }) => hasTimeOfDay(cell))
 }
 
-/** The dates are taken to be correct if swapping day and month makes the gaps between the rows more than this much larger. */
+/** If swapping day and month would multiply the gaps between the rows' dates by more than this factor, nothing was swapped. */
 const CLEAR_DISORDER_FACTOR = 1.5
 
 /**
  * Detects that Excel has swapped day and month. When Excel opens dates from another locale, it leaves those that it can't read as
- * text, and swaps day and month in the others. Correct dates with a few typed as text look the same, so the reading that puts the
- * rows in better chronological order wins.
+ * text, and swaps day and month in the others. A column of correct dates, a few of which were typed as text, looks the same. To
+ * tell the two cases apart, it checks which reading puts the rows in better chronological order.
  *
  * @returns undefined if nothing was swapped
  */
@@ -288,7 +291,7 @@ function isLeftAsText(cell: Cell): boolean {
   return Number(first) > 12 || Number(second) > 12
 }
 
-/** Refuses the rows whose date would be different if Excel had swapped its day and month. */
+/** Refuses the rows whose date would be different if Excel had swapped its day and month, so that the user decides about them. */
 function refuseSwappableDates(timeColumn: Column, rows: readonly Row[]): readonly RowOverride[] {
   const refusals: RowOverride[] = []
   for (const { index, cells, override } of rows) {

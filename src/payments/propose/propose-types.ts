@@ -28,7 +28,7 @@ export interface ProposedTypes {
  * Decides how the values in a table's type and status columns affect their rows: whether "failed" is skipped, for example, and
  * whether "withdrawal" is outgoing. It adds questions to the draft for the values that it can't decide.
  *
- * @param rows - the rows with an amount of the base asset
+ * @param rows - the rows with an amount of the asset that is being valued
  */
 export function proposeTypes(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): ProposedTypes {
   const columns = createTypeDrafts(draft, mapping, rows)
@@ -53,7 +53,10 @@ export function proposeTypes(draft: MappingDraft, mapping: Mapping, rows: readon
   }
 }
 
-/** Returns the mapping's own type columns, followed by any other columns that may classify the rows, and by the title. */
+/**
+ * Returns the type columns that the mapping already lists, followed by any other columns that may classify the rows, and by a
+ * pseudo-column for the title, sheet and file name.
+ */
 function createTypeDrafts(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): readonly TypeDraft[] {
   const { answers } = draft
   // A known export needs no other columns, but the user's options may refer to them.
@@ -88,15 +91,18 @@ function createTypeDraft(
     const negativeIndexes = valueRows.filter(isNegative).map(({ index }) => index)
     if (negativeIndexes.length === 0) continue
 
-    // An exchange only writes such an amount to reverse a payment. A user's mapping may be meant to override the sign.
-    if (draft.origin === 'known export') treatments.set(value, 'as signed')
-    else
+    // An exchange only writes such an amount to reverse a payment, so its minus sign is respected. In a user's mapping, `in` may
+    // be meant to override the sign, so the user only gets a note.
+    if (draft.origin === 'known export') {
+      treatments.set(value, 'as signed')
+    } else {
       draft.notes.push(`"${value}" counts as received, despite the minus sign in ${formatRowNumbers(negativeIndexes)}`)
+    }
   }
   return { column, read, role, isPreset, rowsByValue, treatments }
 }
 
-/** Skips failed rows and whatever `--types` leaves out, and asks about the columns whose values may not all be payments. */
+/** Skips failed rows and the values that `--types` doesn't list, and asks about the columns whose values may not all be payments. */
 function decideSkips(allColumns: readonly TypeDraft[], draft: MappingDraft, mapping: Mapping): void {
   const columns = allColumns.filter(({ role }) => role !== 'hint')
   const paymentValues = parseValueList(draft.answers.types)
@@ -122,7 +128,7 @@ function decideSkips(allColumns: readonly TypeDraft[], draft: MappingDraft, mapp
 
   const userTreatments = parseTreatments(draft.answers)
   for (const column of columns.filter(isAnswered)) {
-    // A keyword can occur in several remark columns, and the answer only concerns those that caused the question.
+    // A keyword can occur in several free-text columns, and `--types` only applies to the columns that caused the question.
     const isUnrelatedRemark =
       column.role === 'remark' && !column.isPreset && !doubtful.some((open) => open.column === column)
     if (!isUnrelatedRemark) keepOnlyValues(column, paymentValues, userTreatments)
@@ -157,7 +163,7 @@ function keepOnlyValues(
 function mayHaveNonPayments({ column, rowsByValue }: OpenValues): boolean {
   const { role, treatments } = column
   const undecided = [...rowsByValue.keys()].filter((value) => !treatments.has(value))
-  // An empty cell only means something in a status column, or next to "paid".
+  // An empty cell is only significant in a status column, or in a column in which other rows are marked as "paid".
   const isEmptyMeaningful = role === 'status' || rowsByValue.has('paid')
   const meanings = new Set(undecided.filter((value) => value !== EMPTY_VALUE || isEmptyMeaningful).map(findMeaning))
   if (meanings.has('doubtful') || meanings.has('failed')) return true
@@ -165,7 +171,8 @@ function mayHaveNonPayments({ column, rowsByValue }: OpenValues): boolean {
 
   const hasUnknownValue = meanings.has(undefined)
   if (rowsByValue.size <= 1) {
-    // A single value describes the whole table. But an unknown status next to failures may be another kind of failure.
+    // If all remaining rows have the same value, they are normally all payments. The exception is an unknown status in a column
+    // whose other statuses were skipped, because it may be another kind of failure.
     const hasSkippedStatuses = role === 'status' && column.rowsByValue.size > 1
     const looksLikeSuccess = rowsByValue.has(EMPTY_VALUE) || rowsByValue.has('1')
     return hasSkippedStatuses && hasUnknownValue && !looksLikeSuccess
@@ -195,7 +202,7 @@ function askAboutUnlistedValues(
   for (const column of columns.filter(({ isPreset }) => isPreset)) {
     for (const [value, rows] of filterRows(column, (row) => !skippedRows.has(row))) {
       if (column.treatments.has(value)) continue
-      // `--types` only says that a row is a payment, so it is not a complete answer if the type also determines the direction.
+      // `--types` only confirms that a row is a payment, so it is not a complete answer if the type also determines the direction.
       if (paymentValues.has(value) && (isDirectionKnown || column.role !== 'type')) {
         column.treatments.set(value, 'as signed')
         continue
@@ -212,7 +219,7 @@ function askAboutUnlistedValues(
   }
 }
 
-/** Remarks and hints are left out of the mapping unless something was decided or asked about them. */
+/** Columns with the role `remark` or `hint` are left out of the mapping unless something was decided or asked about them. */
 function belongsInMapping({ role, isPreset, treatments }: TypeDraft, { origin }: MappingDraft): boolean {
   const isMainTypeColumn = origin === 'proposal' && (role === 'type' || role === 'status')
   return isPreset || isMainTypeColumn || treatments.size > 0
@@ -223,11 +230,12 @@ function toTypeMapping(typeDraft: TypeDraft, skippedRows: ReadonlySet<Row>): Typ
   const { column, read, role, isPreset } = typeDraft
   const treatments = new Map(typeDraft.treatments)
   if (!isPreset) {
-    // A value that only occurs in skipped rows has not been judged, so it stays unlisted, and will cause a question later.
-    const judgedValues = [...filterRows(typeDraft, (row) => !skippedRows.has(row)).keys()]
-    // These readers return `other` for any ordinary row, which next month's file will have even if this one doesn't.
-    if ((role === 'remark' || role === 'hint') && read !== 'title') judgedValues.push(OTHER_VALUE)
-    for (const value of judgedValues) {
+    // A value that only occurs in skipped rows has not been evaluated. It stays unlisted, so that the user is asked about it if it
+    // ever occurs in another row.
+    const evaluatedValues = [...filterRows(typeDraft, (row) => !skippedRows.has(row)).keys()]
+    // Remark and hint columns yield `other` for any ordinary row. Next month's file will have such rows, even if this one doesn't.
+    if ((role === 'remark' || role === 'hint') && read !== 'title') evaluatedValues.push(OTHER_VALUE)
+    for (const value of evaluatedValues) {
       if (!treatments.has(value)) treatments.set(value, 'as signed')
     }
   }

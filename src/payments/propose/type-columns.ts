@@ -15,7 +15,7 @@ import { findFlagLabels, normalizeType } from '../mapping/read-types.ts'
  *
  * - `status`: whether a payment went through, such as "completed" or "failed".
  * - `type`: what kind of transaction it is, such as "deposit" or "fee".
- * - `remark`: free text, which may contain a telling word.
+ * - `remark`: free text, which may contain a significant word such as "refund".
  * - `hint`: a weak sign that a row is outgoing, such as its sender or a falling balance.
  */
 export type TypeRole = 'status' | 'type' | 'remark' | 'hint'
@@ -68,7 +68,7 @@ type Classification = Pick<TypeCandidate, 'role' | 'read'> & Partial<Pick<TypeCa
 /**
  * Finds the columns that the mapping doesn't use yet, and that may classify the rows.
  *
- * @param rows - the rows with an amount of the base asset
+ * @param rows - the rows with an amount of the asset that is being valued
  */
 export function findTypeCandidates(
   draft: MappingDraft,
@@ -104,7 +104,7 @@ export function findTypeCandidates(
     const columnId = getColumnId(column, columns)
     const { role, read, values = {} } = classification
     if (draft.origin === 'mapping file' && read === undefined) {
-      // A mapping file has already chosen its type columns. The others are only searched for words that cast doubt on it.
+      // A mapping file already specifies its type columns. Other columns are only searched for warning words such as "failed".
       candidates.push({ column: columnId, role: 'remark', read: 'keyword', values })
     } else {
       candidates.push({ column: columnId, role, read, values })
@@ -129,12 +129,12 @@ function classifyColumn(column: Column, context: TableContext): Classification |
   // A date can serve as a flag too: under "Paid on", it means yes.
   const mayBeFlags = header === 'confirmations' || mostCellsMatch(column, (cell) => isFlag(cell) || isDate(cell))
   if (mayBeFlags) {
-    const yesLabel = findFlagLabels(column)?.yes
+    // `meaningOfYes` is what a yes stands for under this header: `out` under "Sent?", for example, or `failed` under "Error".
+    const meaningOfYes = findFlagLabels(column)?.yes ?? ''
     const hasDates = mostCellsMatch(column, isDate)
-    const isDirectionFlag = yesLabel === 'out' && !hasDates && !isFeeHeader(header)
+    const isDirectionFlag = meaningOfYes === 'out' && !hasDates && !isFeeHeader(header)
     if (isDirectionFlag) return { role: 'type', read: 'flag' }
-    // `final` is only meaningful in Kraken's export.
-    const isStatusFlag = yesLabel !== undefined && yesLabel !== 'out' && yesLabel !== 'final'
+    const isStatusFlag = ['confirmed', 'failed', 'paid'].includes(meaningOfYes)
     if (isStatusFlag) return { role: 'status', read: 'flag' }
     if (hasDates) return undefined
   }
@@ -147,28 +147,29 @@ function classifyColumn(column: Column, context: TableContext): Classification |
 
   // A value in another currency may have a minus sign although the amount has none.
   const isValueHeader = VALUE_HEADERS.test(header) && !isFeeHeader(header)
-  if (isValueHeader && mostCellsMatch(column, (cell) => /\d/.test(formatCell(cell))))
+  if (isValueHeader && mostCellsMatch(column, (cell) => /\d/.test(formatCell(cell)))) {
     return { role: 'hint', read: 'sign' }
+  }
 
   const hasWords = mostCellsMatch(column, (cell) => /\p{L}{3}/u.test(formatCell(cell)))
   return hasWords ? { role: 'remark', read: 'keyword' } : undefined
 }
 
-/** Whether a column's cells look like types or statuses, although its header doesn't say so. */
+/** Whether a column's cells look like types or statuses, although its header doesn't suggest that. */
 function hasTypeContent(column: Column, { isJournal, isUnknownLanguage }: TableContext): boolean {
   const { normalizedName: header, cells } = column
   const values = [...new Set(cells.map(({ cell }) => formatCell(cell)))]
 
-  // A column that only ever says "payment", or has a dash as a placeholder, reveals nothing.
+  // A column that only ever contains "payment", or a dash as a placeholder, reveals nothing.
   const isInformative = values.some((value) => !['payment', '-'].includes(normalizeType(value)))
   if (isInformative && mostCellsMatch(column, isTypeWord)) return true
 
   const hasSingleWords = mostCellsMatch(column, (cell) => !formatCell(cell).includes(' '))
-  if (hasSingleWords && values.some((value) => value.length < 12 && PAID_STATUSES.test(normalizeType(value))))
-    return true
+  if (hasSingleWords && values.some(isPaidStatus)) return true
 
   // Directions can also be arrows or other symbols, or letters under a header such as `D/C`.
-  if (/^.\/.$/.test(header) || mostCellsMatch(column, (cell) => /^\p{S}\p{M}?$/u.test(formatCell(cell)))) return true
+  const hasDebitCreditHeader = /^.\/.$/.test(header)
+  if (hasDebitCreditHeader || mostCellsMatch(column, isSingleSymbol)) return true
 
   // In a journal, the account tells the two entries of a payment apart.
   if (isJournal && /account|konto/.test(header)) return true
@@ -176,6 +177,14 @@ function hasTypeContent(column: Column, { isJournal, isUnknownLanguage }: TableC
   // In an unknown language, a few words that keep repeating are the only sign of a type.
   const hasFewValues = values.length < Math.min(6, cells.length)
   return isUnknownLanguage && hasFewValues && values.every((value) => /^[\p{L} ]+$/u.test(value))
+}
+
+function isPaidStatus(value: string): boolean {
+  return value.length < 12 && PAID_STATUSES.test(normalizeType(value))
+}
+
+function isSingleSymbol(cell: Cell): boolean {
+  return /^\p{S}\p{M}?$/u.test(formatCell(cell))
 }
 
 /** Whether a cell has one or two words with a known meaning. */
@@ -190,8 +199,8 @@ function isFlag(cell: Cell): boolean {
 }
 
 /**
- * Returns the senders that may be the user, each with an open treatment. A sender may be the user if it also receives something,
- * or if it sends everything to several recipients.
+ * Returns the senders that may be the user. Each one maps to null, which means that its treatment is still undecided. A sender may
+ * be the user if it also appears as a recipient, or if it is the only sender and there are several recipients.
  */
 function findPossibleUserAddresses(senderColumn: Column, columns: readonly Column[]): TypeMapping['values'] {
   const senders = listAddresses(senderColumn)

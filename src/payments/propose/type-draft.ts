@@ -21,7 +21,7 @@ export interface TypeDraft extends Pick<TypeCandidate, 'column' | 'read' | 'role
   readonly treatments: Map<string, Treatment | null>
 }
 
-/** The values of one column that a question is about. */
+/** The undecided values of one column, which a question for the user is about. */
 export interface OpenValues {
   readonly column: TypeDraft
   readonly rowsByValue: RowsByValue
@@ -36,7 +36,7 @@ export function parseValueList(list: string | undefined): ReadonlySet<string> {
   return new Set(values.map(normalizeType))
 }
 
-/** Whether a row's main amount has a minus sign. The other side of a trade doesn't count. */
+/** Whether a row's main amount has a minus sign. The other side of a trade is ignored. */
 export function isNegative({ legs }: Row): boolean {
   return legs.find(({ source }) => isMainAmount(source))?.amount.startsWith('-') === true
 }
@@ -63,7 +63,7 @@ export function filterRows({ rowsByValue }: TypeDraft, test: (row: Row, value: s
   return filtered
 }
 
-/** Gives a treatment to those of the values that don't have one yet. */
+/** Sets a treatment for each of these values that doesn't have one yet. */
 export function setDefaultTreatment(openValues: readonly OpenValues[], treatment: Treatment | null): void {
   for (const { column, rowsByValue } of openValues) {
     for (const value of rowsByValue.keys()) {

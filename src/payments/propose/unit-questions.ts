@@ -66,7 +66,7 @@ function checkForOtherAssets(draft: MappingDraft, mapping: Mapping, amountColumn
   return undefined
 }
 
-/** Finds a cell such as `SOL`, `SOL_USDT` or `3.5 SOL`. A label such as `SOL wallet` only counts if most rows have one. */
+/** Finds a cell such as `SOL`, `SOL_USDT` or `3.5 SOL`. A label such as `SOL wallet` is only accepted if most rows have such a label. */
 function findKnownOtherAsset(column: Column, amountColumn: Column, base: string): CellWithRow | undefined {
   function isOtherAsset(text: string): boolean {
     const isKnownTicker = /^[A-Z\d/_-]{3,}$/.test(text) && (isCurrency(text) || isTradingPair(text))
@@ -87,7 +87,7 @@ function findKnownOtherAsset(column: Column, amountColumn: Column, base: string)
   })
 }
 
-/** Returns a column's first cell if most of its cells look like tickers, and nothing else explains them. */
+/** Returns a column's first cell if most of its cells look like tickers, unless it is a column of types, codes or time zones. */
 function findUnknownTicker(
   column: Column,
   { columns, base }: MappingDraft,
@@ -106,30 +106,37 @@ function mayBeOtherTicker(text: string, base: string): boolean {
 /** An amount of this size is probably in a smaller unit, such as wei or satoshi. */
 const IMPLAUSIBLE_AMOUNT = 1e6
 
-/** Amounts with at most two decimals look like money if their median is at least this large. */
+/**
+ * Amounts with at most two decimals are suspected to be fiat money, such as dollars, if their median reaches one of these limits.
+ * The stronger the evidence for the base asset, the higher the limit.
+ */
 const MIN_MONEY_MEDIAN = {
-  /** An asset column states that they are in the base asset. */
+  /** Applies if an asset column states that the amounts are in the base asset. */
   statedAsset: 100,
-  /** Nothing states their asset, and most of them have exactly two decimals. */
+  /** Applies if nothing states the asset, and most amounts have exactly two decimals. */
   centsWithoutAsset: 2,
   default: 15,
 }
 
-/** A single amount may be money if it is at least `minSize`, and exceeds the usual amount by one of the factors. */
+/**
+ * A single amount is suspected to be fiat money if it is at least `minSize`, and more than `factor` times the median amount. If
+ * the table states the asset, `factorWithStatedAsset` applies instead.
+ */
 const OUTLIER = { minSize: 50, factor: 50, factorWithStatedAsset: 500 }
 
 interface AmountSize {
   readonly rowIndex: number
-  /** The cell as the file has it. */
+  /** The cell's original text. */
   readonly written: string
   /** The absolute value. */
   readonly size: number
+  /** Whether the amount is only assumed to be in the base asset, because nothing states its asset. */
   readonly isAssumed: boolean
 }
 
 /**
- * Returns a question about the unit if the amounts are large enough to be wei, or if some or all of them look like dollars. For a
- * weaker doubt, it adds a note to the draft.
+ * Returns a question about the unit if the amounts are large enough to be wei, or if some or all of them look like dollars. If the
+ * evidence is weak, it only adds a note to the draft.
  */
 function checkAmountSizes(draft: MappingDraft, source: AmountColumn, rows: readonly Row[]): Question | undefined {
   const { base, notes } = draft
@@ -146,7 +153,7 @@ function checkAmountSizes(draft: MappingDraft, source: AmountColumn, rows: reado
     return createQuestion(finding, smallerUnits)
   }
 
-  // Amounts with a unit in the cell leave no doubt, and money never has fractions of a cent.
+  // Amounts with a unit in the cell leave no doubt, and fiat amounts never have fractions of a cent.
   const withoutUnit = amounts.filter(({ written }) => !/[\p{L}₿]/u.test(written))
   const moneyLike = withoutUnit.filter(({ written }) => !hasManyDecimals(written))
   const isStated = isAssetStated(source, draft)
@@ -159,14 +166,15 @@ function checkAmountSizes(draft: MappingDraft, source: AmountColumn, rows: reado
     )
   }
 
-  // Negating twice gives the lower median, so that the smaller of two amounts counts as the usual one.
+  // `computeMedian` returns the higher of two middle numbers. Negating its input and its result gives the lower one, so that in a
+  // table with two amounts, the smaller is treated as the usual one.
   const usualSize = -computeMedian(amounts.map(({ size }) => -size))
   const factor = isStated || isBaseInHeader ? OUTLIER.factorWithStatedAsset : OUTLIER.factor
   const outliers = moneyLike.filter(({ size }) => size >= OUTLIER.minSize && size > usualSize * factor)
   if (outliers.length === 0) return undefined
 
   const outlierRows = formatRowNumbers(outliers.map(({ rowIndex }) => rowIndex))
-  // Under a header that names the base asset, only an amount with cents is doubtful enough for a question.
+  // If the header mentions the base asset, only an amount with cents is suspicious enough for a question.
   const doubtful = outliers.find(({ written }) => !isBaseInHeader || hasCents(written))
   if (doubtful === undefined) {
     notes.push(`much larger than the others, but taken as ${base}: ${outlierRows}`)
@@ -200,17 +208,17 @@ function hasCents(written: string): boolean {
   return /[.,]\d\d\D*$/.test(written)
 }
 
-/** Whether a number has three or more decimals. A number such as `1,250` doesn't count, because that may be a thousands separator. */
+/** Whether a number has three or more decimals. It returns false for `1,250`, whose comma may be a thousands separator. */
 function hasManyDecimals(written: string): boolean {
   const mayBeThousands = /^\D*\d{1,3}[.,]\d{3}\D*$/.test(written)
   return /[.,]\d{3,}\D*$/.test(written) && !mayBeThousands
 }
 
-/** Whether an amount has an asset column that really describes it. */
+/** Whether an amount column has an asset column that specifies the asset of these amounts, and not that of something else. */
 function isAssetStated({ column, asset }: AmountColumn, { columns }: MappingDraft): boolean {
   if (asset === undefined) return false
 
-  // The asset column may instead say how someone paid a total that is in another currency.
+  // The asset column may instead specify how someone paid a total that is in another currency.
   const isPaymentMethod = HEADERS.method.test(asset.normalizedName) && !HEADERS.method.test(column.normalizedName)
   // The total of a trade is in the pair's quote currency.
   const isTradeTotal = /pair|market/.test(asset.normalizedName) && /total|value|cost|funds/.test(column.normalizedName)

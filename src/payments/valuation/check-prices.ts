@@ -9,9 +9,10 @@ import { type Answers, type Question, QuestionError } from '../mapping/questions
 import { inferDecimalMark } from '../propose/propose-decimal-mark.ts'
 import { type PaymentPriceSource, fetchDayPrices, toMomentRule } from './day-prices.ts'
 
-// Implements `gossip-price value --check`, which finds out whether the prices in an existing ledger follow one of the valuation
-// rules: the price at the time of each payment, the day's close, or the day's mean. All differences are fractions, so 0.01 means
-// 1%. The field names of the results appear in the JSON output.
+// Implements `gossip-price value --check`, which finds out whether the prices in a ledger (a table of payments that already has
+// prices) follow one of the valuation rules: the price at the time of each payment, the day's close, or the day's mean. A rule
+// "explains" a row if it yields the row's price. All differences are fractions, so 0.01 means 1%. The field names of the results
+// appear in the JSON output.
 
 /** A ledger's price matches if it is this close to the network's. The prices of different exchanges rarely differ by more. */
 export const PRICE_TOLERANCE = 0.001
@@ -103,7 +104,7 @@ export async function checkPrices(
     ledger.push({ row, amount, number, roundingError: 10 ** -decimalPlaces / 2, prices })
   }
 
-  // The column contains whichever is closer to the network's prices: prices per unit, or total values.
+  // The column may contain prices per unit or total values. The interpretation that is closer to the network's prices wins.
   const asPrices = ledger.map((row) => checkRow(row, row.number))
   const asValues = ledger.map((row) => checkRow(row, row.number / row.amount))
   const areValues =
@@ -129,8 +130,8 @@ function checkRow({ row, number, roundingError, prices }: LedgerRow, price: numb
   const listRulesWithin = (tolerance: number): readonly ValuationRule[] =>
     closestFirst.filter((rule) => getDifference(rule) <= tolerance)
 
-  // If a rule's price is identical apart from rounding, rules that are merely close explain nothing. The extra 1% allows for
-  // floating-point error.
+  // If some rule's price equals the ledger's apart from rounding, rules that are merely close are not listed. The extra 1% allows
+  // for floating-point error.
   const identical = listRulesWithin((1.01 * roundingError) / number)
   const explainedBy = identical.length > 0 ? identical : listRulesWithin(PRICE_TOLERANCE)
   return { row, price, prices, explainedBy }

@@ -31,7 +31,7 @@ export interface PaymentPrice {
 
 /** Computes the prices of past rounds from a blockchain, for `--rpc`. */
 export interface ChainPrices {
-  /** Returns the round length to use. The argument is the network's, or undefined if no network has prices of the pair. */
+  /** Returns the round length to use, given the network's round length. That is undefined if no network has prices for the pair. */
   chooseIntervalMs(networkIntervalMs: number | undefined): number
   /** Returns the prices of rounds, by their start times. */
   compute(roundStartsMs: readonly number[]): Promise<ReadonlyMap<number, ComputedPrice>>
@@ -40,7 +40,7 @@ export interface ChainPrices {
 /** Where the prices for payments come from. */
 export interface PaymentPriceSource {
   readonly pair: string
-  /** The nodes or archives to query, and whom to trust. The list of nodes is empty if all prices come from the chain. */
+  /** The nodes or archives to query, and the signers to trust. The list of nodes is empty if all prices come from the chain. */
   readonly client: PriceOptions
   /** A fallback for the prices that the network doesn't have. */
   readonly chain?: ChainPrices | undefined
@@ -54,7 +54,7 @@ interface DayPrices {
 }
 
 interface NoSignedPrice extends Err {
-  /** Whether the network has no such price at all. If it is false, the price may just be unavailable right now. */
+  /** True if the network doesn't have such a price at all. Otherwise the price may just be unavailable right now. */
   readonly isMissing?: boolean
 }
 
@@ -71,6 +71,11 @@ const NO_ROUNDS: Range = { first: 0, last: -1 }
 
 export function toMomentRule({ timeMs, day }: Payment, rule: ValuationRule): MomentRule {
   return rule === 'moment' ? { at: timeMs } : { day, rule }
+}
+
+/** Whether a rule selects the last price before an exact time, rather than a day's closing or mean price. */
+export function isExactTimeRule(rule: MomentRule): rule is Extract<MomentRule, { readonly at: number }> {
+  return rule.rule === undefined
 }
 
 /**
@@ -104,6 +109,7 @@ export async function fetchDayPrices(
     const signed = findSignedPrice(rule, history)
     if (!isMissing(signed)) return signed
 
+    // A mean needs all rounds of its day. The other rules need a single round, whose "mean" is simply its price.
     const rounds = listRoundsToCompute(rule, history).map((startMs) => computedByStart.get(startMs))
     const prices = rounds.flatMap((round) => round?.price ?? [])
     const value = computeMeanPrice(prices)
@@ -121,7 +127,7 @@ async function fetchSignedDays(
   { pair, client, chain }: PaymentPriceSource,
 ): Promise<readonly PricesOfDay[]> {
   if (client.nodes.length === 0) return []
-  const timesAndDays = rules.map((rule) => (rule.rule === undefined ? new Date(rule.at) : rule.day))
+  const timesAndDays = rules.map((rule) => (isExactTimeRule(rule) ? new Date(rule.at) : rule.day))
   try {
     return await pricesWithProof(pair, timesAndDays, { ...client, timeZone })
   } catch (error) {
@@ -141,9 +147,10 @@ function isMissing(result: PaymentPrice | NoSignedPrice): boolean {
 function findSignedPrice(rule: MomentRule, history: SignedHistory): PaymentPrice | NoSignedPrice {
   const { days, incompleteDays, intervalMs, timeZone } = history
   const rounds = getCandidateRounds(rule, { intervalMs, timeZone })
-  const isExactTime = rule.rule === undefined
+  const isExactTime = isExactTimeRule(rule)
 
-  // Until the last round is final, a late row can change its price, and an audit would later find a different value.
+  // Until the last round is final, the network can still write a late proposal that changes the round's price, and an audit would
+  // then find a different value.
   const lastDay = days.findLast((day) => day.start.getTime() <= rounds.last * intervalMs)
   const finalMs = computeFinalTimeMs(rounds.last, intervalMs, lastDay?.quietPeriodMs)
   if (finalMs > Date.now()) {
@@ -180,7 +187,7 @@ function findSignedPrice(rule: MomentRule, history: SignedHistory): PaymentPrice
 
 /** Returns the start times of the rounds whose prices have to be computed for a rule. */
 function listRoundsToCompute(rule: MomentRule, { intervalMs, timeZone }: SignedHistory): readonly number[] {
-  if (rule.rule === undefined) return [findComputedRoundStartMs(rule.at, intervalMs)]
+  if (isExactTimeRule(rule)) return [findComputedRoundStartMs(rule.at, intervalMs)]
   const { first, last } = getCandidateRounds(rule, { intervalMs, timeZone })
   if (rule.rule === 'close') return [last * intervalMs]
   return Array.from({ length: last - first + 1 }, (_, index) => (first + index) * intervalMs)
@@ -203,7 +210,7 @@ function findRoundPrice(days: readonly PricesOfDay[], round: number): VerifiedPr
   return price?.round === round ? price : undefined
 }
 
-/** Returns the first item that passes a test, provided that all later items pass it too. */
+/** Finds the first item that passes a test, by binary search. All items after that one must pass the test too. */
 function findFirstSorted<Item>(items: readonly Item[], test: (item: Item) => boolean): Item | undefined {
   let low = 0
   let high = items.length

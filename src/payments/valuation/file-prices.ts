@@ -9,22 +9,26 @@ import { formatCell, formatRowNumbers } from '../files/table.ts'
 import type { PaymentTable } from '../mapping/apply-mapping.ts'
 import { QuestionError } from '../mapping/questions.ts'
 import { findNearestColumn } from '../propose/choose-column.ts'
-import { type PaymentPriceSource, fetchDayPrices } from './day-prices.ts'
+import { type PaymentPriceSource, fetchDayPrices, isExactTimeRule } from './day-prices.ts'
 import type { ValuedPayment } from './valued-payment.ts'
 
 // Many tables already contain a price or a value for each payment. Comparing those with the network's prices catches mistakes
 // that nothing else would reveal, such as a wrong time zone or unit. All differences are fractions, so 0.05 means 5%.
 
-/** The prices of different exchanges differ by less than this in at least half of the rows. */
+/** Between two exchanges, the median difference of the prices is normally less than this. */
 const MAX_MEDIAN_DIFFERENCE = 0.05
-/** They differ by less than this in every row. */
+/** Between two exchanges, even the largest difference is normally less than this. */
 const MAX_SINGLE_DIFFERENCE = 0.1
-/** Prices that were taken at the same time usually differ by less than this. */
+/** Prices that were observed at the same time usually differ by less than this. */
 const SAME_TIME_TOLERANCE = 0.005
 /** This many rows are enough to show whether the times are wrong. */
 const MAX_SAMPLE_ROWS = 200
+/** If a table's prices are this many times higher or lower than the network's, the amounts must be in another unit or currency. */
+const WRONG_UNIT_FACTOR = 5
+/** A correction of the times is only suggested if it divides the median difference by more than this factor. */
+const MIN_IMPROVEMENT_FACTOR = 4
 
-/** Matches the header of a price or a value. A header that is just a three-letter code, such as `USD`, counts too. */
+/** Matches the header of a price or a value, including a header that is just a three-letter code such as `USD`. */
 const PRICE_OR_VALUE_HEADER =
   /price|\brate\b|value|worth|total|amount|kurs|preis|wert|betrag|gross|net\b|cours|prix|valeur|fiat|equivalent|^\W*\w{3}\W*$/
 /** Matches the header of a value that is from another time, or that covers only part of a payment. */
@@ -61,8 +65,11 @@ export async function compareFilePrices(
     if (worst === undefined) continue
 
     const median = computeMedian(prices.map(({ difference }) => difference))
-    const limit = median > MAX_MEDIAN_DIFFERENCE ? MAX_MEDIAN_DIFFERENCE : MAX_SINGLE_DIFFERENCE
-    const outliers = prices.filter(({ difference }) => difference > limit)
+    // If the median is too high, the whole table is suspect, and all rows that exceed the limit for the median are reported.
+    // Otherwise only rows that exceed the higher limit for a single row are.
+    const isWholeTableSuspect = median > MAX_MEDIAN_DIFFERENCE
+    const rowLimit = isWholeTableSuspect ? MAX_MEDIAN_DIFFERENCE : MAX_SINGLE_DIFFERENCE
+    const outliers = prices.filter(({ difference }) => difference > rowLimit)
     const hasOutliers = outliers.length > 0
     const suspects = hasOutliers ? outliers : prices
     // Small differences can still come from wrong times, but they only cause a question if a specific cause is found.
@@ -150,7 +157,8 @@ function readFilePrices(
     numbers.push({ valued, column, number, networkPrice: Number(valued.price.price) / Number(rate ?? 1) })
   }
 
-  // Unless the header settles it, the column contains whichever is closer to the network: prices per unit, or total values.
+  // The column may contain prices per unit or total values. Unless the header settles that, the interpretation that is closer to
+  // the network's prices wins.
   const asValues = numbers.map((number) => toFilePrice(number, Math.abs(Number(number.valued.payment.amount))))
   if (VALUE_HEADER.test(column.normalizedName)) return asValues
   const asPrices = numbers.map((number) => toFilePrice(number, 1))
@@ -215,7 +223,8 @@ function listTimeMistakes(): readonly TimeMistake[] {
 /**
  * Looks for a different reading of the table that would explain its prices, and returns advice for the user.
  *
- * @param areOutliers - whether the differences are large. Small ones need more rows, since a few can match another time by chance.
+ * @param areOutliers - whether the differences are large. For small differences, at least three rows are required, since one or
+ *   two can match the prices of another time by chance.
  */
 async function findCause(
   prices: readonly FilePrice[],
@@ -223,9 +232,11 @@ async function findCause(
   source: PaymentPriceSource,
 ): Promise<string | undefined> {
   const ratio = computeMedian(prices.map(({ filePrice, networkPrice }) => filePrice / networkPrice))
-  if (ratio > 5 || ratio < 0.2) return 'The amounts are probably in another unit or currency: see --amount and --unit'
+  if (ratio > WRONG_UNIT_FACTOR || ratio < 1 / WRONG_UNIT_FACTOR) {
+    return 'The amounts are probably in another unit or currency: see --amount and --unit'
+  }
 
-  const withTimes = prices.filter(({ valued }) => valued.rule.rule === undefined)
+  const withTimes = prices.filter(({ valued }) => isExactTimeRule(valued.rule))
   const minRows = areOutliers ? 1 : 3
   if (withTimes.length < minRows) return undefined
 
@@ -239,9 +250,11 @@ async function findCause(
   function computeDifferenceAfter({ correct }: TimeMistake, { filePrice, networkPrice, valued }: FilePrice): number {
     const corrected = history.find({ at: correct(valued.payment.timeMs) })
     if (isErr(corrected)) return Infinity
-    // Applying only the change keeps the network's price in the currency of the file.
-    const change = Number(corrected.price) / Number(valued.price.price)
-    return Math.abs(filePrice / (networkPrice * change) - 1)
+    // `networkPrice` may have been converted to the file's currency. Scaling it by the ratio between the corrected and the
+    // original price keeps it in that currency.
+    const priceRatio = Number(corrected.price) / Number(valued.price.price)
+    const correctedNetworkPrice = networkPrice * priceRatio
+    return Math.abs(filePrice / correctedNetworkPrice - 1)
   }
 
   const medians = mistakes.map((mistake) =>
@@ -249,7 +262,7 @@ async function findCause(
   )
   const bestMedian = Math.min(...medians)
   const currentMedian = computeMedian(withTimes.map(({ difference }) => difference))
-  const isConvincing = bestMedian < SAME_TIME_TOLERANCE && bestMedian < currentMedian / 4
+  const isConvincing = bestMedian < SAME_TIME_TOLERANCE && bestMedian < currentMedian / MIN_IMPROVEMENT_FACTOR
   return isConvincing ? mistakes[medians.indexOf(bestMedian)]?.explanation : undefined
 }
 

@@ -61,6 +61,7 @@ export async function readOfficialRates(file: NamedBytes, currencies: Currencies
   const { from, to } = currencies
   if (from === to) throw new TableError(`the prices are already in ${to}, so --rates is not needed`)
 
+  // A ZIP archive starts with the letters "PK".
   const isZip = bytes[0] === 0x50 && bytes[1] === 0x4b
   const ratesByDay = parseRates({ name, bytes: isZip ? await unzipFirstFile(file) : bytes }, currencies)
   const newestDay = [...ratesByDay.keys()].toSorted().at(-1)
@@ -74,13 +75,20 @@ export async function readOfficialRates(file: NamedBytes, currencies: Currencies
       for (let daysBack = 0; daysBack < RATE_SEARCH_DAYS; daysBack++) {
         const date = new Date(Date.parse(wantedDay) - daysBack * DAY_MS)
         const day = date.toISOString().slice(0, 10)
-        const euro = ratesByDay.get(day)
-        if (euro !== undefined) {
-          const rate = formatPrice(divideAndRound(euro.from * PRICE_SCALE, euro.to) as Price)
-          return { currency: to, source, rate, day, convert: (price) => divideAndRound(price * euro.to, euro.from) }
+        const euroRates = ratesByDay.get(day)
+        if (euroRates !== undefined) {
+          const rate = formatPrice(divideAndRound(euroRates.from * PRICE_SCALE, euroRates.to) as Price)
+          return {
+            currency: to,
+            source,
+            rate,
+            day,
+            convert: (price) => divideAndRound(price * euroRates.to, euroRates.from),
+          }
         }
 
-        // A weekday after the end of the file is not a holiday. It has its own rate, which the file doesn't include yet.
+        // A weekday after the file's last date is not a holiday: it has a rate that the file doesn't include yet. An older rate
+        // must not be used instead.
         const isWeekend = date.getUTCDay() === SATURDAY || date.getUTCDay() === SUNDAY
         if (day > newestDay && !isWeekend) break
       }

@@ -28,7 +28,7 @@ export interface ValuedPayments {
   readonly others: readonly UnvaluedRow[]
   /** How the prices that the tables already contained compare with the network's. */
   readonly notes: readonly string[]
-  /** The number of payments whose price is proven by a signed day. */
+  /** The number of payments whose price is proven by the record of its day, which the network signs after the day has ended. */
   readonly proven: number
   /** The number of payments whose price was computed from the chain, and is not signed by anyone. */
   readonly computed: number
@@ -39,7 +39,7 @@ export interface ValuedPayments {
 }
 
 interface ValueOptions extends PaymentPriceSource {
-  /** `ignore` skips the comparison of the tables' own prices with the network's. */
+  /** `ignore` skips the comparison of the prices that the tables already contain with the network's. */
   readonly ownPrices?: 'ignore' | undefined
   /** Converts the values to a currency in which the network signs no prices. */
   readonly rates?: OfficialRates | undefined
@@ -87,8 +87,11 @@ export async function valuePayments(files: readonly PaymentFile[], options: Valu
   const chronological = signed.toSorted((a, b) => a.payment.timeMs - b.payment.timeMs)
   const paymentsByRule = new Map(chronological.map((payment) => [getRuleKey(payment.rule), payment]))
   const proof = createPaymentsProof([...paymentsByRule.values()], days, { pair, timeZone })
-  const provenByDay = new Set(proof.moments.filter(({ signedPrice }) => signedPrice === undefined).map(getRuleKey))
-  const unproven = chronological.filter(({ rule }) => !provenByDay.has(getRuleKey(rule)))
+
+  // A proof entry only carries a `signedPrice` as a fallback, if its day is not signed yet. All other entries are fully proven.
+  const provenMoments = proof.moments.filter(({ signedPrice }) => signedPrice === undefined)
+  const provenRuleKeys = new Set(provenMoments.map(getRuleKey))
+  const unproven = chronological.filter(({ rule }) => !provenRuleKeys.has(getRuleKey(rule)))
 
   const sealer = createSealer()
   const { added, binding } = annotateTables(tables, { valued, others, proof, sealer, currency, rates })

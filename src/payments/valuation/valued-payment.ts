@@ -1,6 +1,6 @@
 import type { MomentRule } from '../../protocol/proofs/verify-moments.ts'
 import type { OtherRow, Payment, PaymentTable } from '../mapping/apply-mapping.ts'
-import type { PaymentPrice } from './day-prices.ts'
+import { type PaymentPrice, isExactTimeRule } from './day-prices.ts'
 import type { OfficialRate } from './official-rates.ts'
 
 /** A payment whose price has been found. */
@@ -23,7 +23,7 @@ export interface UnvaluedRow extends OtherRow {
   readonly table: PaymentTable
 }
 
-/** Returns a key that is the same for all payments that get their price by the same rule. */
+/** Returns a key that is the same for all payments that get the same price: their exact time, or their day and its rule. */
 export function getRuleKey(rule: MomentRule): string | number {
-  return rule.rule === undefined ? rule.at : `${rule.day} ${rule.rule}`
+  return isExactTimeRule(rule) ? rule.at : `${rule.day} ${rule.rule}`
 }

@@ -136,7 +136,7 @@ function start(): { readonly clock: ManualClock; readonly chain: PricedChain; re
 function createRequest(round: number): TransactionRequest {
   return {
     to: bob.address,
-    order: round,
+    sequence: round,
     data: `0x0${round % 10}`,
     estimateGas: async () => 80_000n,
     maxFee: 10n ** 18n,
