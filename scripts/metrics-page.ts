@@ -5,7 +5,7 @@ import { createPushRegistry } from '../src/push/health-server.ts'
 import { METRICS } from '../src/monitoring/metric-definitions.ts'
 import { startMeasuredHost } from '../test/helpers/monitoring/all-metrics.ts'
 
-/** Renders docs/metrics.md from our own metric declarations and from the metrics that libp2p and Node.js register. */
+/** Renders docs/metrics.md from the project's metric declarations and from the metrics that libp2p and Node.js register. */
 export async function renderMetricsPage(): Promise<string> {
   const { metrics, host } = await startMeasuredHost()
   try {
@@ -13,11 +13,14 @@ export async function renderMetricsPage(): Promise<string> {
     await metrics.text()
     const libraryMetrics = listMetrics(metrics.registry).filter(({ name }) => !Object.hasOwn(METRICS, name))
     const nodeMetrics = Object.entries(METRICS).map(([name, { kind, help, labels }]) => ({ name, kind, help, labels }))
-    const selectByPrefix = (prefix: RegExp): readonly Row[] => libraryMetrics.filter(({ name }) => prefix.test(name))
+    const selectByPrefix = (prefix: RegExp): readonly MetricRow[] =>
+      libraryMetrics.filter(({ name }) => prefix.test(name))
     const processMetrics = selectByPrefix(/^(?:process|nodejs)_/)
     // The gossipsub library misspells its own prefix in some names.
-    const gossipsub = selectByPrefix(/^(?:gossipsub|gossisub|gossip)_/)
-    const libp2p = libraryMetrics.filter((row) => !processMetrics.includes(row) && !gossipsub.includes(row))
+    const gossipsubMetrics = selectByPrefix(/^(?:gossipsub|gossisub|gossip)_/)
+    const libp2pMetrics = libraryMetrics.filter(
+      (row) => !processMetrics.includes(row) && !gossipsubMetrics.includes(row),
+    )
     return [
       INTRODUCTION,
       renderTable(nodeMetrics),
@@ -26,10 +29,10 @@ export async function renderMetricsPage(): Promise<string> {
       renderTable(listMetrics(createPushRegistry([]))),
       '## gossipsub\n',
       'These metrics and their descriptions come from the gossipsub library.\n',
-      renderTable(gossipsub),
+      renderTable(gossipsubMetrics),
       '## libp2p\n',
       'These metrics and their descriptions come from libp2p.\n',
-      renderTable(libp2p),
+      renderTable(libp2pMetrics),
       '## Node.js process\n',
       'These are the standard process metrics of `prom-client`, as they appear on Linux.\n',
       renderTable(processMetrics),
@@ -46,7 +49,7 @@ interface RegisteredMetric {
   readonly labelNames?: readonly string[]
 }
 
-interface Row {
+interface MetricRow {
   readonly name: string
   readonly kind: string
   readonly help: string
@@ -75,18 +78,19 @@ Don't edit this page by hand: \`npm run docs:metrics\` generates it from the sou
 ## gossip-price
 `
 
-function listMetrics(registry: Registry): readonly Row[] {
+function listMetrics(registry: Registry): readonly MetricRow[] {
   const metrics = registry.getMetricsAsArray() as unknown as readonly RegisteredMetric[]
   return metrics.map(({ name, help, type: kind, labelNames: labels = [] }) => ({ name, help, kind, labels }))
 }
 
-function renderTable(rows: readonly Row[]): string {
-  const unique = new Map(rows.map((row) => [row.name, row]))
-  const lines = [...unique.values()]
+function renderTable(rows: readonly MetricRow[]): string {
+  const rowsByName = new Map(rows.map((row) => [row.name, row]))
+  const lines = [...rowsByName.values()]
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, kind, help, labels }) => {
       const labelList = labels.map((label) => `\`${label}\``).join(', ')
-      return `| \`${name}\` | ${kind} | ${labelList} | ${help === name ? '' : formatDescription(help)} |`
+      const description = help === name ? '' : formatDescription(help)
+      return `| \`${name}\` | ${kind} | ${labelList} | ${description} |`
     })
   return ['| Name | Type | Labels | Description |', '| --- | --- | --- | --- |', ...lines, ''].join('\n')
 }

@@ -58,12 +58,13 @@ function runCheck({ name, defines, expectsCounterexample }: Check, directory: st
   const flags = defines.map((define) => `-D${define}`)
   // Spin generates the C source of a verifier, which it calls pan.
   run('spin', ...flags, '-a', MODEL)
+  // SAFETY skips the search for cycles, since only assertions are checked. NOREDUCE turns off partial order reduction.
   run('cc', '-O2', '-w', '-DSAFETY', '-DNOREDUCE', '-o', 'pan', 'pan.c')
   const report = run('./pan')
 
   const hasCounterexample = report.includes('assertion violated')
-  const isExhaustive = report.includes('errors: 0') && !/not completed|depth too small/.test(report)
-  const isExpected = expectsCounterexample ? hasCounterexample : isExhaustive
+  const hasPassedFullSearch = report.includes('errors: 0') && !/not completed|depth too small/.test(report)
+  const isExpected = expectsCounterexample ? hasCounterexample : hasPassedFullSearch
   const stateCount = /(?<count>\S+) states, stored/.exec(report)?.groups?.['count']
   process.stdout.write(`${isExpected ? 'ok' : 'FAILED'}: ${name}; ${stateCount} states\n`)
   if (hasCounterexample) {
@@ -76,10 +77,10 @@ function runCheck({ name, defines, expectsCounterexample }: Check, directory: st
   return isExpected
 }
 
-const missing = ['spin', 'cc'].filter((command) => spawnSync(command, ['-V']).error !== undefined)
-if (missing.length > 0) {
+const missingTools = ['spin', 'cc'].filter((command) => spawnSync(command, ['-V']).error !== undefined)
+if (missingTools.length > 0) {
   process.stderr.write(
-    `Cannot run ${missing.join(' and ')}. Install Spin and a C compiler, for example with: apt install spin gcc\n`,
+    `Cannot run ${missingTools.join(' and ')}. Install Spin and a C compiler, for example with: apt install spin gcc\n`,
   )
   process.exit(1)
 }

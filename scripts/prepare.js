@@ -22,9 +22,9 @@ const { env } = process
  * The inner npm inherits `--global`. So it doesn't install the dependencies that the build needs, and it replaces our directory
  * in the global `node_modules` with a link to the temporary clone. Below, we install the dependencies and remove the link.
  *
- * Normally the outer npm would be unpacking our dependencies into that directory at the same time, which would break the
- * workaround. But if a package has `bundleDependencies`, npm finishes unpacking it before it starts on any dependency. That is
- * the only reason why package.json bundles one small package.
+ * Normally the outer npm would be unpacking our dependencies into the same global directory in the meantime, which would break
+ * the workaround. But if a package has `bundleDependencies`, npm finishes unpacking that package before it starts on any of its
+ * dependencies. That is the only reason why package.json bundles one small package.
  */
 const isGlobal = env['npm_config_global'] === 'true' || env['npm_config_location'] === 'global'
 // npm sets this variable only for the inner npm.
@@ -66,7 +66,7 @@ function installBuildDependencies() {
   if (status !== 0) process.exit(status ?? 1)
 }
 
-/** Replaces the link with the empty directory that the outer npm had created, and is about to unpack the package into. */
+/** Replaces the link to the clone with an empty directory, because the outer npm is about to unpack the package there. */
 function removeLinkToClone() {
   const prefix = env['npm_config_global_prefix'] ?? ''
   const link = join(prefix, process.platform === 'win32' ? '' : 'lib', 'node_modules', env['npm_package_name'] ?? '')

@@ -15,7 +15,7 @@ const DEFAULT_PATHS = ['browser', 'e2e', 'integration', 'property', 'simulation'
   join(ROOT, 'test', kind),
 )
 
-/** Many tests spend their time waiting for nodes or Postgres, so more files than cores run at once. */
+/** Many tests spend their time waiting for nodes or Postgres, so we run more test files at once than there are cores. */
 const CONCURRENCY = availableParallelism() + 2
 
 const TEST_TIMEOUT_MS = 600_000

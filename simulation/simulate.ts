@@ -12,7 +12,7 @@ import { WorkerPool } from './worker-pool.ts'
 const components: CommandComponents = {
   write: (text) => process.stdout.write(text),
   writeError: (text) => process.stderr.write(text),
-  createProgressBar: () => createProgressBar(process.stderr, { lines: true }),
+  createProgressBar: () => createProgressBar(process.stderr, { logIfNotTerminal: true }),
   useColor: supportsColor(process.stdout),
   nowMs: () => performance.now(),
   generateSeed: () => randomBytes(4).readUInt32BE(),

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ROOT, listFiles, readManifest } from './files.ts'
 
-/** A fixed modification time makes the archive reproducible. pip requires a time after 1980. */
+/** A fixed modification time makes the archive reproducible. Any date after 1980 would do: pip rejects earlier ones. */
 const MODIFICATION_TIME = new Date('2001-09-09T00:00:00Z')
 
 /** Lists the source files that go into the archive unchanged. */

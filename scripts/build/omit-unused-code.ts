@@ -34,15 +34,15 @@ function stubUnusedModules(build: PluginBuild): void {
   }))
 }
 
-/** Node.js loads its large `fetch` implementation on demand. This avoids the two things that would trigger it. */
+/** Node.js loads its large `fetch` implementation on demand. This removes the two triggers for that from our dependencies. */
 function avoidLoadingFetch(build: PluginBuild): void {
-  // The first is importing `node:http` as an ES module. Getting it as a CommonJS module has no such effect.
+  // The first trigger is importing `node:http` as an ES module. Loading it as a CommonJS module has no such effect.
   build.onResolve({ filter: /^(?:node:)?http$/ }, () => ({ path: 'http', namespace: 'builtin' }))
   build.onLoad({ filter: /./, namespace: 'builtin' }, () => ({
     contents: "module.exports = process.getBuiltinModule('http')",
   }))
 
-  // The second is accessing the global `FormData`, which axios does to detect it.
+  // The second trigger is reading the global `FormData`, which axios does to check whether it exists. `G` is its global object.
   build.onLoad({ filter: /\/axios\/lib\/utils\.js$/ }, ({ path }) => ({
     contents: readFileSync(path, 'utf8').replace('typeof G.FormData', 'typeof undefined'),
   }))

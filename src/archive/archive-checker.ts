@@ -33,15 +33,15 @@ const ONLY_WHITESPACE_DIFFERS =
   'its content is correct, but an editor or a file transfer has added spaces or line breaks: gossip-price publish removes them'
 
 /**
- * Returns the signers to trust. It receives the archive's file of network versions (the signed history of the network's members
- * and settings), if there is one.
+ * Returns the signers to trust. Its argument is the archive's file of network versions (the signed history of the network's
+ * members and settings), or undefined if that file is missing.
  */
 type TrustResolver = (versionsText: string | undefined) => TrustSettings
 
 interface DayFileResults {
   /** The id of the day record in each file that could be verified. */
   readonly recordIds: ReadonlyMap<ArchivedDayFile, DayRecordId>
-  /** The days that are missing some prices even though each of their files is valid, with those files. */
+  /** The days that are missing some prices even though all of their files are valid. The values are those files. */
   readonly incompleteDays: ReadonlyMap<DayNumber, readonly VerifiedFile[]>
 }
 
@@ -118,13 +118,16 @@ export class ArchiveChecker {
   async checkTimestampFiles({ network, days }: VerifiedIndex, records: readonly DatedRecord[]): Promise<void> {
     const timestampedDays = await this.#archive.getTimestampSource(network).listDays()
     for (const day of timestampedDays) {
-      const [, tokenPath] = getTimestampPaths(day, network)
-      const { stamp: timestamp, problem } = records.find((record) => record.day === day) ?? {}
+      // A timestamp is stored in two files: DATE.json has the timestamped text, and DATE.tsr has the authority's signed token.
+      // Problems with either file are reported under the path of the .tsr file.
+      const [, tsrPath] = getTimestampPaths(day, network)
+      const { stamp: verifiedTimestamp, problem } = records.find((record) => record.day === day) ?? {}
       if (isCorruptTimestamp(problem)) {
-        this.problems.set(tokenPath, problem?.message ?? '')
-      } else if (timestamp === undefined && problem === undefined) {
-        // The day has a timestamp file, but no timestamp was verified. A complete timestamp is a .json and a .tsr file.
-        this.problems.set(tokenPath, days[day] ? 'one of its two files is missing' : DAY_NOT_INDEXED)
+        this.problems.set(tsrPath, problem?.message ?? '')
+      } else if (verifiedTimestamp === undefined && problem === undefined) {
+        // The day has a timestamp file, but verification neither accepted nor rejected a timestamp, so it can't have read one.
+        const isDayIndexed = Boolean(days[day])
+        this.problems.set(tsrPath, isDayIndexed ? 'one of its two files is missing' : DAY_NOT_INDEXED)
       }
     }
 
@@ -138,7 +141,8 @@ export class ArchiveChecker {
   /** Checks the file of network versions, and returns the signers to trust. */
   async #checkVersions(resolveTrust: TrustResolver): Promise<TrustSettings> {
     const bytes = await this.#archive.read(VERSIONS_PATH)
-    // If the versions don't match the fingerprint in `--pin`, the archive is invalid, but its other files can still be checked.
+    // If the versions don't match the fingerprint in `--pin`, the archive is invalid. We continue with empty trust settings, so
+    // that its other files are still checked.
     const trusted = (await this.#tryVerify(VERSIONS_PATH, () => resolveTrust(bytes?.toString()))) ?? {}
 
     if (bytes === undefined) {
@@ -206,8 +210,12 @@ export class ArchiveChecker {
       this.problems.set(getDayFilePath(pair, day, network), 'it does not contain all rounds in order')
     }
 
+    // Every pair in the index has a complete file, so the day's record must cover a pair that the index doesn't list.
     if (missingPairs.length === 0 && partialFiles.length === 0) {
-      this.problems.set(DAY_INDEX_PATH, `it is missing a pair that the network had on ${formatDay(day, network)}`)
+      this.problems.set(
+        DAY_INDEX_PATH,
+        `the index omits a pair that belonged to the network on ${formatDay(day, network)}`,
+      )
     }
   }
 
@@ -222,6 +230,7 @@ export class ArchiveChecker {
     }
   }
 
+  /** Records a problem for `path` unless the file's bytes equal `expected`, which was serialized from the verified data. */
   #compareBytes(path: string, actual: Buffer, expected: string): void {
     if (actual.equals(Buffer.from(expected))) return
     const isSameJson = JSON.stringify(JSON.parse(actual.toString())) === expected

@@ -23,11 +23,11 @@ import { type Publication, publishDay } from './publish-day.ts'
 
 export interface PublishOptions extends Pick<Publication, 'archive' | 'sourceUrl' | 'download'> {
   /**
-   * Returns the signers to trust. It receives the source's file of network versions (the signed history of the network's members
-   * and settings), if there is one.
+   * Returns the signers to trust. Its argument is the source's file of network versions (the signed history of the network's
+   * members and settings), or undefined if the source has no such file.
    */
   readonly resolveTrust: (versionsText: string | undefined) => TrustSettings
-  /** Called after each day, with the fraction of days that are done and the day's name. */
+  /** Called after each day, with the fraction of days that are done and the name of the day, such as `2026-01-31`. */
   readonly onProgress: (fraction: number, dayName: string) => void
 }
 
@@ -36,6 +36,7 @@ export interface PublishResult extends Pick<Publication, 'problems' | 'repairs'>
   readonly sourceIndex: DayIndex
   /** The index that was written to the archive. */
   readonly index: VerifiedIndex
+  /** The number of files that were written, counting only price files and timestamps. */
   readonly writtenCount: number
   /** Days that were left out because too few of the trusted signers have signed them. */
   readonly omittedDays: readonly DayNumber[]
@@ -156,7 +157,7 @@ async function assertContinuesVersions(archive: ArchiveDirectory, { chain }: Ver
  * Returns the source's index without the unrecognized days, which too few of the trusted signers have signed. Such a day could be
  * forged. Once in the archive, it would conflict with the genuine day and make all later runs fail.
  *
- * An unrecognized day is kept if the archive already contains the same record, along with the signatures that the archive stores.
+ * If the archive already contains the same record for an unrecognized day, the day is kept, with the archive's signatures.
  */
 function omitUnrecognizedDays(
   sourceIndex: DayIndex,
@@ -191,19 +192,19 @@ async function publishTimestamps(
   { archive, sourceUrl, download, problems }: Publication,
 ): Promise<number> {
   const { network, days, rules } = index
-  const local = archive.getTimestampSource(network)
-  const source = createFileTimestampSource(download, index)
+  const archiveTimestamps = archive.getTimestampSource(network)
+  const sourceTimestamps = createFileTimestampSource(download, index)
   const verifierOptions = { subtle: crypto.subtle, roots: [], curve: loadSecp256k1().curve }
 
   let writtenCount = 0
-  for (const day of await source.listDays()) {
-    const id = days[day]
-    if (id === undefined) continue
+  for (const day of await sourceTimestamps.listDays()) {
+    const recordId = days[day]
+    if (recordId === undefined) continue
     // A missing timestamp is verified as an empty one, and is therefore reported as corrupt.
     const verify = (timestamp: object | undefined): Promise<DatedRecord> =>
-      verifyRecordTimestamp({ day, id, stamp: { ...timestamp, historyPath: [] } }, rules, verifierOptions)
+      verifyRecordTimestamp({ day, id: recordId, stamp: { ...timestamp, historyPath: [] } }, rules, verifierOptions)
 
-    const existing = await verify(await local.read(day))
+    const existing = await verify(await archiveTimestamps.read(day))
     // Judge the archive's timestamp against the signed record inside it, even if that isn't the record in the index. An intact
     // timestamp of a different record must be kept, because it is evidence that the day was signed twice.
     const recordInTimestamp = existing.stamped ?? existing
@@ -211,7 +212,7 @@ async function publishTimestamps(
     if (!isMissingOrCorrupt) continue
 
     const [textPath, tokenPath] = getTimestampPaths(day, network)
-    const downloaded = await source.read(day)
+    const downloaded = await sourceTimestamps.read(day)
     const { problem } = await verify(downloaded)
     if (downloaded === undefined || isCorruptTimestamp(problem)) {
       problems.push(`${sourceUrl}/${tokenPath} is not a valid timestamp for the record: ${problem?.message}`)
@@ -223,7 +224,7 @@ async function publishTimestamps(
     writtenCount += 2
   }
 
-  const timestampedDays = await local.listDays()
+  const timestampedDays = await archiveTimestamps.listDays()
   if (timestampedDays.length > 0) {
     await archive.write(TIMESTAMP_LIST_PATH, serializeTimestampList(timestampedDays, network))
   }

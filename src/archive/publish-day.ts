@@ -19,10 +19,11 @@ export interface Publication {
   readonly repairs: string[]
 }
 
-/** Identifies the file of one pair and day. `index` lists the id of the signed record (a hash of the day's prices) to expect in it. */
+/** Identifies the price file of one pair and day. */
 interface DayFileKey {
   readonly pair: string
   readonly day: DayNumber
+  /** Lists the id of each day's signed record (a hash of the day's prices). The record in the file must have that id. */
   readonly index: DayIndex
 }
 
@@ -49,8 +50,8 @@ export async function publishDay(day: DayNumber, index: DayIndex, publication: P
     if (!isErr(result)) bestFiles.set(pair, result)
   }
 
-  // A missing or short file can be correct, because the network may not have signed that pair all day. Completeness can only be
-  // checked for the day as a whole, so we download files until the day is complete, starting with the pair with the fewest rounds.
+  // A file may rightly be missing or have gaps, because the network may not have signed that pair throughout the day. Only the day
+  // as a whole can be checked for completeness. So we download files until it is complete, starting with the shortest file.
   const isComplete = (): boolean => hasAllPrices([...bestFiles.values()], pairs)
   const countRounds = (pair: string): number => countOrderedRounds(bestFiles.get(pair))
   for (const pair of pairs.toSorted((a, b) => countRounds(a) - countRounds(b))) {
@@ -134,6 +135,7 @@ function countOrderedRounds(file: VerifiedFile | undefined): number {
   return file?.isOrdered === true ? file.rounds.length : 0
 }
 
+/** Explains what is wrong with an existing file, for the message that reports its repair or the failure to repair it. */
 function describeDefect({ result }: ExistingFile, replacement?: VerifiedFile): string {
   if (isErr(result)) return result.error
   if (!result.isOrdered) return 'its rounds are out of order'

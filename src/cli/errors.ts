@@ -8,13 +8,13 @@ import { redactUrls } from '../lib/secret-value.ts'
 import { EXIT_CODES } from '../node/stop-signals.ts'
 
 /**
- * - `no-database`: no database is configured, and no node is running in this directory.
+ * - `no-database`: no database is configured, and no node is running in the working directory.
  * - `not-verified`: `verify` could not finish its check. That doesn't mean that anything is invalid.
  * - `failed`: anything else.
  */
 export type CommandErrorCode = 'failed' | 'no-database' | 'not-verified'
 
-/** A command failed. The message is shown to the user, and says what went wrong and what to do about it. */
+/** Thrown when a command fails. Its message is shown to the user, so it should say what went wrong and what to do about it. */
 export class CommandError extends CodedError<CommandErrorCode> {
   override readonly name = 'CommandError'
 
@@ -26,7 +26,7 @@ export class CommandError extends CodedError<CommandErrorCode> {
 const FULL_DISK_HINT =
   'Free some disk space. If df -h shows enough space, check with df -i whether the disk is out of inodes.'
 
-/** The error codes of the embedded Postgres that a restart doesn't fix. */
+/** The codes of embedded Postgres errors that a restart won't fix. */
 const PERMANENT_POSTGRES_ERRORS = new Set<string>(['no-binaries', 'cannot-run', 'other-version', 'password-lost'])
 
 /** Formats an error for the terminal, with credentials removed from URLs. The result ends with a newline. */

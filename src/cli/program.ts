@@ -34,7 +34,7 @@ const PATH_ARGUMENT = /^(?<prefix>(?:--[\w-]+=)?@?)(?<path>.*)$/s
  * @param argv - in the format of `process.argv`, which starts with the interpreter and the script
  */
 export async function run(argv: readonly string[]): Promise<void> {
-  // For `verify`, exit code 1 means invalid data. A full disk must not be mistaken for that.
+  // For `verify`, exit code 1 means invalid data. So a failure to write the output, as on a full disk, needs a different code.
   reportOutputErrors(argv[2] === 'verify' ? EXIT_CODES.notVerified : EXIT_CODES.failed)
   process.on('uncaughtException', reportErrorAndExit)
   process.on('unhandledRejection', reportErrorAndExit)
@@ -62,8 +62,8 @@ export async function createProgram(args?: readonly string[]): Promise<Command> 
     .showHelpAfterError('(see --help)')
     .addHelpText('after', createHelpFormatter(HELP))
 
-  for (const [heading, commands] of Object.entries(COMMAND_GROUPS)) {
-    program.commandsGroup(heading)
+  for (const [groupTitle, commands] of Object.entries(COMMAND_GROUPS)) {
+    program.commandsGroup(groupTitle)
     for (const [name, [summary, load]] of Object.entries(commands)) {
       const command = program.command(name).description(summary)
       const isNeeded = args === undefined || args.includes(name)
@@ -78,8 +78,8 @@ export async function createProgram(args?: readonly string[]): Promise<Command> 
 }
 
 /**
- * Removes invisible characters from an argument, and expands `~`. Shells expand it only at the start of a word, so they leave
- * `--data-dir=~/prices` as it is.
+ * Removes invisible characters from an argument, and expands `~` to the home directory. Shells expand `~` only at the start of a
+ * word, so they leave `--data-dir=~/prices` unchanged.
  */
 function normalizeArgument(argument: string): string {
   const { prefix = '', path = '' } = PATH_ARGUMENT.exec(stripInvisible(argument))?.groups ?? {}
@@ -92,7 +92,7 @@ function normalizeArgument(argument: string): string {
  */
 function reportOutputErrors(exitCode: number): void {
   let isReported = false
-  // There is nowhere to report an error of standard error.
+  // Errors while writing to standard error are ignored, because there is nowhere left to report them.
   process.stderr.on('error', () => undefined)
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code === 'EPIPE' || isReported) return

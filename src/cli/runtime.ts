@@ -48,7 +48,8 @@ export async function runUntilStopped(
   makeNonBlocking(process.stderr)
   const request = watchForStop({ clock: systemClock, logger: logger.child('process') }, { deadlineMs: stopTimeoutMs })
 
-  // After a stop request, wait only half of the timeout for a startup that is still running. It is safe to abandon at any point.
+  // If a stop is requested during startup, wait up to half of the timeout for startup to finish, and then abandon it. That is safe
+  // at any point of the startup.
   const startAbandoned = request.reason.then(() => systemClock.sleep(stopTimeoutMs / 2))
   const starting = start(request).catch((error: unknown) => {
     // Ctrl-C also kills the child processes that startup is waiting for, such as initdb. Their errors are expected.
@@ -69,7 +70,7 @@ export async function runUntilStopped(
 
 /**
  * Opens the terminal through /dev/tty if it belongs to another user, as it does after `su`. To write to a terminal without
- * blocking, Node.js has to reopen it by its device name. It has no permission to do that for another user's terminal, so writes to
+ * blocking, Node.js has to reopen it by its device name. That isn't permitted for another user's terminal, so writes to
  * `process.stdout` would always block.
  *
  * @returns undefined if `process.stdout` can be used as it is
@@ -77,6 +78,7 @@ export async function runUntilStopped(
 function reopenOtherUsersTerminal(): WriteStream | undefined {
   if (!process.stdout.isTTY) return undefined
   try {
+    // On Linux, this path is a link to the device of standard output.
     accessSync('/proc/self/fd/1', constants.W_OK)
     return undefined
   } catch (error) {
@@ -87,7 +89,7 @@ function reopenOtherUsersTerminal(): WriteStream | undefined {
   }
 }
 
-/** Node.js writes to terminals synchronously, so pausing the terminal with Ctrl-S would freeze the whole process. */
+/** Makes writes to a terminal asynchronous. By default they block, so pausing the terminal with Ctrl-S would freeze the process. */
 function makeNonBlocking(stream: NodeJS.WriteStream): void {
   const { _handle: handle } = stream as { readonly _handle?: { setBlocking(isBlocking: boolean): void } }
   if (stream.isTTY) handle?.setBlocking(false)

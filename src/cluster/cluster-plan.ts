@@ -1,4 +1,4 @@
-/** Computes the environment variables of each process in a cluster. This file does no I/O. */
+/** Computes the environment variables of each process in a cluster (a test network on one machine). This file does no I/O. */
 
 import type { Environment } from '../config/variables.ts'
 import { SIMULATED_SOURCE, SIMULATED_SUFFIX, isSimulatedNetwork } from '../protocol/network.ts'
@@ -62,7 +62,7 @@ export function listUnusedVariables(env: Environment): readonly string[] {
   return PER_NODE_VARIABLES.filter((name) => env[name]?.trim())
 }
 
-/** Whether the user wants simulated prices: with `--simulate`, with GP_SOURCE, or with a network name that is reserved for them. */
+/** Whether the user wants simulated prices: with `--simulate`, with GP_SOURCE, or with a network name that ends in `-simulated`. */
 export function isSimulationRequested(env: Environment, { simulate }: Pick<ClusterOptions, 'simulate'>): boolean {
   const source = env['GP_SOURCE']?.trim() ?? ''
   if (simulate === true || source === SIMULATED_SOURCE) return true
@@ -83,7 +83,7 @@ export function planProcesses(plan: ClusterPlan): readonly [PlannedProcess, ...P
     GP_SIGNERS: signers.join(','),
     GP_HTTPADDR: '',
     GP_LOGFORMAT: 'json',
-    // Each node uses the key in its data directory. Unlike unset variables, empty ones also override a .env file.
+    // Each node must use the key in its data directory. We set these to empty strings, because a .env file would fill in unset ones.
     GP_PRIVATEKEY: '',
     GP_KEYFILE: '',
     GP_KEYPASSWORDFILE: '',
@@ -135,7 +135,8 @@ function getNetworkVariables(plan: ClusterPlan): Environment {
  * Simulated prices also get a separate network, so that they can't be mistaken for real ones.
  */
 function chooseNetworkName({ env, simulatedUrl }: ClusterPlan, intervalSeconds: number): string {
-  let name = env['GP_NETWORK']?.trim().replace(new RegExp(`${SIMULATED_SUFFIX}$`), '') || DEFAULT_NETWORK
+  const requestedName = env['GP_NETWORK']?.trim().replace(new RegExp(`${SIMULATED_SUFFIX}$`), '')
+  let name = requestedName || DEFAULT_NETWORK
   if (intervalSeconds !== DEFAULT_INTERVAL_SECONDS) name += `-${intervalSeconds}s`
   if (simulatedUrl !== undefined) name += SIMULATED_SUFFIX
   return name

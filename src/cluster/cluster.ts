@@ -30,12 +30,16 @@ import { type NodeProcess, type NodeProcessComponents, startNodeProcess } from '
 
 /** How long stopping a cluster may take. The nodes are stopped first, and Postgres after them. */
 export const CLUSTER_STOP_TIMEOUT_MS = 25_000
+/** The search for a free port for Postgres starts here. */
 const FIRST_POSTGRES_PORT = 5431
 /** All clusters use the same seed, so that simulated prices don't jump when a cluster is restarted. */
 const SIMULATION_SEED = 'gossip-price'
 
 interface ClusterComponents extends NodeProcessComponents {
-  /** Called with 0 once Postgres is running, and again whenever a signing node has started. Throwing aborts the startup. */
+  /**
+   * Reports how many signing nodes have started. The first call, with 0, means that Postgres is running. The callback can throw to
+   * abort the startup.
+   */
   readonly onProgress?: (startedNodes: number) => void
 }
 
@@ -48,7 +52,7 @@ export interface Cluster {
   /** Undefined if GP_HTTPADDR is empty. */
   readonly dashboardUrl: string | undefined
   readonly isSimulated: boolean
-  /** Set if the cluster fell back to simulated prices. It says which price source is unreachable, and why. */
+  /** Set if the cluster fell back to simulated prices. It reports which price source is unreachable, and why. */
   readonly sourceWarning: string | undefined
   stop(): Promise<void>
 }
@@ -106,7 +110,7 @@ async function startServices(
 
   const { databaseUrl, nodeEnv } = await prepareDatabase(components, options, env)
 
-  // Choose the ports again, because another cluster may have taken them in the meantime.
+  // Choose the ports again, because another cluster may have taken them while Postgres was starting.
   const processes = planProcesses({ ...plan, env: nodeEnv, databaseUrl, firstPort: await chooseFirstPort(options) })
   const dashboardUrl = await startNodes(components, processes)
 
@@ -121,6 +125,8 @@ async function startServices(
 }
 
 /**
+ * Prevents a second cluster from using the data directory.
+ *
  * @returns a function that releases the lock
  * @throws if another cluster is using the directory
  */
@@ -264,9 +270,10 @@ async function startNodes(
  */
 async function readQuietPeriodMs({ logger }: ClusterComponents, dataDir: string): Promise<number | undefined> {
   try {
-    const { before, current } = await createControlClient(join(dataDir, 'node1')).getMembership()
-    // `before` is set while an approved change hasn't taken effect yet, and holds the settings that still apply.
-    return (before ?? current)?.quietPeriod
+    const membership = await createControlClient(join(dataDir, 'node1')).getMembership()
+    // `before` is set only while the newest settings are waiting to take effect.
+    const { before: expiringSettings, current: newestSettings } = membership
+    return (expiringSettings ?? newestSettings)?.quietPeriod
   } catch (error) {
     logger.warn('cannot read the quiet period from node1, so the configured value is shown', { error })
     return undefined

@@ -9,7 +9,7 @@ import type { PlannedProcess } from './cluster-plan.ts'
 
 /**
  * Reduces the memory use of each node by fixing the size of V8's semi-space at 2 MB. V8's young generation is three times that
- * size, so it stays at 6 MB instead of growing to 48 MB. The minimum is set too, because in an even smaller space, more objects
+ * size, so it stays at 6 MB instead of growing to 48 MB. We also set the minimum, because with a smaller semi-space, more objects
  * would be promoted to the old generation and stay there until a full garbage collection.
  */
 export const NODE_FLAGS = ['--min-semi-space-size=2', '--max-semi-space-size=2']
@@ -19,7 +19,7 @@ const MIN_RESTART_DELAY_MS = 1_000
 const MAX_RESTART_DELAY_MS = 30_000
 /** The restart delay is reset once a node has been running for this long. */
 const STABLE_UPTIME_MS = 30_000
-/** How long to wait after SIGTERM before sending SIGKILL. It is a little longer than the 10 seconds that a node allows itself. */
+/** How long to wait after SIGTERM before sending SIGKILL. It is a little longer than a node's own shutdown timeout of 10 seconds. */
 const KILL_TIMEOUT_MS = 12_000
 
 /** The message that a node sends over the IPC channel when it has started. */
@@ -58,7 +58,7 @@ export function startNodeProcess(components: NodeProcessComponents, { name, env 
     child = spawn(process.execPath, [...NODE_FLAGS, MAIN_SCRIPT, 'node'], {
       env,
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-      // With its own process group, the node doesn't receive Ctrl-C. The cluster does, and stops everything in the right order.
+      // In a separate process group, the node doesn't receive Ctrl-C. Only the cluster does, so it can stop everything in order.
       detached: true,
     })
 

@@ -7,7 +7,7 @@ import { formatUtcTime } from '../../lib/text.ts'
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
 import { createProgressBar } from '../output/progress-bar.ts'
 
-/** This long after a round starts, every RPC endpoint should be able to provide its price, even if some blocks were missed. */
+/** Any RPC endpoint should be able to provide a round's price this long after the round starts, even if some blocks were missed. */
 export const CHAIN_SETTLE_TIME_MS = 90_000
 
 export interface ChainPricesResult {
@@ -27,17 +27,17 @@ export async function computeChainPrices(
   rpc: SecretValue<string>,
   roundStartsMs: Iterable<number>,
 ): Promise<ChainPricesResult> {
-  const starts = [...new Set(roundStartsMs)].toSorted((a, b) => b - a)
-  const oldestStartMs = starts.at(-1)
+  const startTimesMs = [...new Set(roundStartsMs)].toSorted((a, b) => b - a)
+  const oldestStartMs = startTimesMs.at(-1)
   if (oldestStartMs === undefined) return { prices: new Map() }
 
   const cache = new ComputedPriceCache(rpc, oldestStartMs)
   const prices = await cache.read()
-  const bar = createProgressBar(process.stderr, { lines: true })
+  const bar = createProgressBar(process.stderr, { logIfNotTerminal: true })
   const pool = new PoolReader(new ChainClient(rpc, systemClock, { name: 'the --rpc endpoint' }))
   try {
     const newestBlock = await pool.getNewestBlock()
-    const remaining = selectConfirmedRounds(starts, newestBlock.timeMs).filter((startMs) => !prices.has(startMs))
+    const remaining = selectConfirmedRounds(startTimesMs, newestBlock.timeMs).filter((startMs) => !prices.has(startMs))
     let doneCount = 0
     for await (const batch of pool.computePrices(remaining, newestBlock)) {
       for (const price of batch) prices.set(price.startMs, price)
@@ -47,7 +47,7 @@ export async function computeChainPrices(
     }
   } catch (error) {
     if (!(error instanceof ChainError)) throw error
-    return { prices, failure: `${error.message}. ${describeProgress(starts, prices, cache)}` }
+    return { prices, failure: `${error.message}. ${describeProgress(startTimesMs, prices, cache)}` }
   } finally {
     bar.clear()
   }
@@ -56,27 +56,31 @@ export async function computeChainPrices(
   return { prices }
 }
 
-/** @throws {ChainError} if a round should have been confirmed by now, which means that the endpoint is out of sync */
-function selectConfirmedRounds(starts: readonly number[], newestBlockMs: number): readonly number[] {
+/**
+ * Returns the start times of the rounds whose prices the chain has confirmed.
+ *
+ * @throws {ChainError} if a round should have been confirmed by now, which means that the endpoint is out of sync
+ */
+function selectConfirmedRounds(startTimesMs: readonly number[], newestBlockMs: number): readonly number[] {
   const isConfirmed = (startMs: number): boolean => startMs + UNISWAP.confirmationMs <= newestBlockMs
   const nowMs = systemClock.now().wallMs
   const isOverdue = (startMs: number): boolean => startMs + CHAIN_SETTLE_TIME_MS <= nowMs
-  if (starts.some((startMs) => !isConfirmed(startMs) && isOverdue(startMs))) {
+  if (startTimesMs.some((startMs) => !isConfirmed(startMs) && isOverdue(startMs))) {
     throw new ChainError(`the --rpc endpoint is behind: its newest block is from ${formatUtcTime(newestBlockMs)}`)
   }
-  return starts.filter(isConfirmed)
+  return startTimesMs.filter(isConfirmed)
 }
 
 function describeProgress(
-  starts: readonly number[],
+  startTimesMs: readonly number[],
   prices: ChainPricesResult['prices'],
   cache: ComputedPriceCache,
 ): string {
-  const computed = starts.filter((startMs) => prices.has(startMs))
+  const computed = startTimesMs.filter((startMs) => prices.has(startMs))
   const oldestMs = computed.at(-1)
   if (oldestMs === undefined) return 'No price was computed'
 
-  const progress = `${computed.length} of ${starts.length} prices were computed, back to ${formatUtcTime(oldestMs)}`
+  const progress = `${computed.length} of ${startTimesMs.length} prices were computed, back to ${formatUtcTime(oldestMs)}`
   if (cache.writeErrorCode !== undefined) return `${progress}. They could not be saved (${cache.writeErrorCode})`
   return `${progress}. Run the same command again to resume`
 }

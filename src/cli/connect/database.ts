@@ -28,7 +28,7 @@ export function getConfiguredDatabaseUrl({ database }: DatabaseFlags): string | 
  * Finds the database and calls `query` with its URL. It tries, in this order:
  *
  * 1. `--database` or GP_DATABASEURL.
- * 2. The databases whose URLs local nodes and clusters have saved in their data directories, starting with the most recent.
+ * 2. The database URLs that local nodes and clusters have saved in their data directories, newest first.
  * 3. The database that a running local node reports through its control socket (a Unix socket in its data directory).
  *
  * @param query - may be called more than once, because unreachable databases in step 2 are skipped

@@ -26,7 +26,7 @@ interface RunningNodes {
   readonly permissionError: Error | undefined
 }
 
-/** Returns `--data-dir` if it is set, or else the data directories of a single node and of a cluster. */
+/** Returns the directories to search for nodes: `--data-dir` if it is set, or else GP_DATADIR and the default cluster directory. */
 export function getSearchDirectories({ dataDir }: DataDirFlags): readonly string[] {
   if (dataDir !== undefined) return [dataDir]
   return [readSettings('dataDir').dataDir, DEFAULT_CLUSTER_DIR]
@@ -46,7 +46,7 @@ export async function findRunningNodes(directories: readonly string[]): Promise<
     try {
       return await queryLocalNode(directory)
     } catch (error) {
-      // Any other error means that no node is running there.
+      // Only permission errors are worth reporting. Any other error means that no node is running there.
       if (isPermissionError(error)) permissionError ??= error
       return undefined
     }

@@ -9,7 +9,7 @@ import type { NodeFlags } from '../options/flags.ts'
 import { readSettings } from '../runtime.ts'
 import { findHttpAddresses, getSearchDirectories } from './local-nodes.ts'
 
-/** Several times as long as a node waits for its database, so that the node's own error arrives first. */
+/** This is several times a node's database timeout, so that we receive the node's error message instead of timing out first. */
 const REQUEST_TIMEOUT_MS = 15_000
 /** Shorter than the five seconds after which container health checks give up, so that our error message is still printed. */
 const HEALTH_TIMEOUT_MS = 4_000
@@ -101,17 +101,21 @@ export class NodeApi {
 }
 
 /**
- * Returns warnings that don't make this node unhealthy: the messages in `requests`, which need the operator's attention, and one message
- * for each other signer that has stopped signing.
+ * Returns warnings that don't make the node unhealthy: its messages for the operator (the API calls them `requests`), and one
+ * message for each other signer that has stopped signing.
  */
-export function listWarnings({ requests = [], health, self }: NetworkResponse): string[] {
-  const otherInactiveSigners = (health.notSigning ?? []).filter(({ signer }) => signer !== self)
-  return [...requests, ...otherInactiveSigners.map(({ sentence }) => sentence)]
+export function listWarnings({
+  requests: operatorMessages = [],
+  health,
+  self: localSigner,
+}: NetworkResponse): string[] {
+  const otherInactiveSigners = (health.notSigning ?? []).filter(({ signer }) => signer !== localSigner)
+  return [...operatorMessages, ...otherInactiveSigners.map(({ sentence }) => sentence)]
 }
 
 /**
- * Finds the node that `--url`, `--data-dir` or GP_HTTPADDR selects. By default, that is the most recently started node in this
- * directory that still responds.
+ * Finds the node that `--url`, `--data-dir` or GP_HTTPADDR selects. Without those, it looks at the nodes that were started in the
+ * working directory, and returns the newest one that still responds.
  *
  * @throws {CommandError} if there is no such node
  */
@@ -185,7 +189,7 @@ function getConnectionAdvice(errorCode = ''): string {
   return 'the node may be running but too busy to respond in time: try again, or check its log'
 }
 
-/** Joins the response's message with the errors for individual parameters, except those that the message already contains. */
+/** Joins an error response's message with its errors for individual parameters, skipping any that the message already contains. */
 function formatProblem({ detail, errors }: v.InferOutput<typeof ProblemSchema>): string {
   const messages = [detail]
   for (const error of errors) {

@@ -25,7 +25,7 @@ export function createRpcOption(purpose: string): Option {
  *
  * @param intervalSeconds - the value of `--interval`
  * @param networkIntervalMs - the network's round length, or undefined if no network has prices of the pair
- * @throws {CommandError} if the two differ
+ * @throws {CommandError} if `--interval` differs from the network's round length
  */
 export function chooseIntervalMs(intervalSeconds: number | undefined, networkIntervalMs: number | undefined): number {
   const requestedMs = intervalSeconds === undefined ? undefined : 1_000 * intervalSeconds

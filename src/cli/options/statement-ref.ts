@@ -1,4 +1,4 @@
-/** The argument with which `prove` and `why` refer to a statement (a signed price): its id, an id prefix, or "latest". */
+/** Parses the argument of `prove` and `why` that selects a statement (a signed price): its id, an id prefix, or "latest". */
 
 import { escapeUnprintable } from '../../lib/text.ts'
 import { CommandError } from '../errors.ts'
@@ -15,7 +15,7 @@ export const parseStatementRef = createParser('0x followed by 6 to 64 hexadecima
  * Resolves "latest" to a single price.
  *
  * @param latestPrices - the latest price of each network and pair that matches the user's options
- * @param formatOptions - returns the options that would select a price, to list them if there are several
+ * @param formatOptions - returns the command line options that would select one price. The error message lists them as choices.
  * @throws {CommandError} unless there is exactly one price
  */
 export function requireSingleLatest<Price>(

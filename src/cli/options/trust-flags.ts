@@ -9,8 +9,8 @@ import { createIntegerParser, parseIntervalSeconds, parseVersionId } from './par
 const DEFAULT_THRESHOLD = 3
 
 /**
- * Tells a command that verifies prices whose signatures to trust. The user either lists the signers, or pins the fingerprint
- * of a signed network version, which contains the signers, the quorum and the round length.
+ * The options that specify whose signatures to trust when verifying prices. The user either lists the signers, or pins the
+ * fingerprint (hash) of a signed network version, which contains the signers, the quorum and the round length.
  */
 export interface TrustFlags {
   readonly network?: string
@@ -21,7 +21,7 @@ export interface TrustFlags {
   readonly pin?: VersionId
 }
 
-/** Adds all {@link TrustFlags} except `--network`, which each command describes in its own words. */
+/** Adds all {@link TrustFlags} except `--network`, which each command adds with its own help text. */
 export function addTrustFlags(command: Command): Command {
   const pinHelp = 'the fingerprint of a network that you trust; replaces --signers, --threshold and --interval'
   return command

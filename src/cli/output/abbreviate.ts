@@ -16,7 +16,7 @@ export function abbreviateName(name = ''): string | null {
   return truncateToWidth(escapeUnprintable(name), MAX_NAME_WIDTH) || null
 }
 
-/** Formats a duration in a single unit, switching to the next unit at two of them: `119 s`, `2 min`, `47 h`, `2 d`. */
+/** Formats a duration in the largest unit that fits at least twice: `119 s`, `2 min`, `47 h`, `2 d`. */
 export function formatRoughDuration(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1_000))
   if (seconds < 120) return `${seconds} s`

@@ -24,11 +24,11 @@ export interface ProgressBar {
 /**
  * Creates a progress bar with an estimate of the remaining time, which is redrawn on one line of a terminal.
  *
- * If the stream is not a terminal, nothing is printed by default. With the option `lines`, it gets a line every ten seconds.
+ * If the stream is not a terminal, nothing is printed by default. With `logIfNotTerminal`, a line is printed every ten seconds.
  */
 export function createProgressBar(
   stream: { readonly isTTY?: boolean; readonly columns?: number; write(text: string): unknown },
-  { lines = false, clock = systemClock } = {},
+  { logIfNotTerminal = false, clock = systemClock } = {},
 ): ProgressBar {
   const paint = pc.createColors(supportsColor(stream))
   const { isTTY = false } = stream
@@ -38,7 +38,7 @@ export function createProgressBar(
   function isUpdateDue(fraction: number, nowMs: number): boolean {
     const sinceUpdateMs = nowMs - lastUpdateMs
     if (isTTY) return sinceUpdateMs >= TERMINAL_UPDATE_INTERVAL_MS || fraction >= 1
-    return lines && sinceUpdateMs >= LOG_LINE_INTERVAL_MS
+    return logIfNotTerminal && sinceUpdateMs >= LOG_LINE_INTERVAL_MS
   }
 
   function drawOnTerminal(fraction: number, status: string): void {

@@ -7,6 +7,7 @@ const UNKNOWN_VALUE = '–'
 
 interface PaintedText {
   readonly text: string
+  /** Colors the text. Accepting `false` lets callers write `condition && paint.red`. */
   readonly paint?: ((text: string) => string) | false | undefined
 }
 
@@ -17,12 +18,12 @@ export interface TableColumn<Row> {
   readonly header: string
   readonly align?: 'right' | undefined
   /**
-   * If the table is too wide, the columns with the highest number are dropped first. Columns with 0 are never dropped.
+   * If the table is too wide, the columns with the highest drop priority are removed first. Priority 0 means never.
    *
    * @default 0
    */
   readonly dropPriority?: number
-  /** The minimum width. */
+  /** The minimum width, in terminal columns. */
   readonly width?: number
   cell(row: Row): Cell
 }

@@ -12,7 +12,7 @@ export type Paint = ReturnType<typeof pc.createColors>
 
 /** What a formatter needs to know about the stream that its output goes to. */
 export interface Layout {
-  /** Returns text unchanged if the stream doesn't support color. */
+  /** The color functions. They return their text unchanged if the stream doesn't support color. */
   readonly paint: Paint
   /** The number of terminal columns, or Infinity if the stream is not a terminal. */
   readonly width: number
@@ -36,7 +36,7 @@ export function printNote(text: string): void {
   printLines([escapeUnprintable(text)], process.stderr)
 }
 
-/** Prints a command's result: `lines` by default, or with `--json` one line for each of the `objects`. */
+/** Prints a command's result. By default it prints `lines`. With `--json`, it prints each of the `objects` as a line of JSON. */
 export function printResult({ json }: JsonFlag, objects: object | readonly object[], lines: readonly string[]): void {
   if (json === true) process.stdout.write([objects].flat().map(formatJsonLine).join(''))
   else printLines(lines)
@@ -66,7 +66,7 @@ export function getOutputWidth({ isTTY, columns }: { readonly isTTY: boolean; re
   return isTTY && columns > 0 ? columns : Infinity
 }
 
-/** Returns a finite width, for output that is redrawn in place. */
+/** Returns the terminal's width, for output that is redrawn in place. Unlike {@link getOutputWidth}, it is never Infinity. */
 export function getTerminalColumns({ columns = 0 }: { readonly columns?: number }): number {
   return columns > 0 ? columns : DEFAULT_COLUMNS
 }

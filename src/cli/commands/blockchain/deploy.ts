@@ -18,8 +18,8 @@ Deploys a GossipPriceFeed contract with the signers and settings of a network, a
 date. The account in --key-file pays about 1,500,000 gas and becomes the owner of the feed. See docs/contracts.md.
 
 The owner can replace the signers, and can therefore store any price. Use --owner to offer the feed to a multisig. The account
-in --key-file remains the owner until the multisig calls acceptOwnership(). After that, "push --pin" can't update the signers
-by itself.
+in --key-file remains the owner until the multisig calls acceptOwnership(). After that, the multisig has to update the feed's
+signers whenever the network's members change. ("gossip-price push --pin" does so automatically, but only with the owner's key.)
 
 Examples:
   gossip-price deploy --rpc @rpc-url.txt --node https://prices.example.com \\
@@ -43,7 +43,7 @@ const PROGRAM_COMMANDS: Record<string, string> = {
 /** An `--rpc` value that is safe to print: `@FILE`, or a URL with only a host. Any other part of a URL can contain an API key. */
 const PRINTABLE_RPC_VALUE = /^(?:@[^,]*|https?:\/\/[^/?@,]*\/?)$/
 
-/** The options that only `deploy` has. A {@link FeedOptionReader} reads the others. */
+/** The options that are specific to `deploy`. A {@link FeedOptionReader} reads the others. */
 interface DeployFlags extends JsonFlag {
   readonly signers?: string
   readonly pair?: string
@@ -58,7 +58,10 @@ export function register(command: Command): void {
   addFeedOptions(command, SHARED_OPTIONS)
     .addOption(new Option('--signers <signers>', signersHelp).conflicts('pin'))
     .option('--pair <pair>', "the feed's pair, for example ETH-USD (default: the network's only pair)", parsePair)
-    .option('--source <exchanges>', 'the price source, if the network is about to change it; same format as GP_SOURCE')
+    .option(
+      '--source <exchanges>',
+      "the new price source, if the network is about to switch to it; same format as GP_SOURCE (default: the network's source)",
+    )
     .option(
       '--owner <address>',
       'offer the feed to this account, such as a multisig, which must call acceptOwnership()',
@@ -136,7 +139,10 @@ function formatPushCommand(feed: string, chainId: bigint, options: FeedOptionRea
   return words.join(' ')
 }
 
-/** An empty value is an error, so that `--owner "$UNSET"` doesn't silently leave the paying account as the feed's owner. */
+/**
+ * Parses an optional flag. An empty value is an error, so that `--owner "$UNSET"` doesn't silently leave the paying account as the
+ * feed's owner.
+ */
 function parseFlag<Value>(flag: string, text: string | undefined, parse: Parser<Value>): Value | undefined {
   if (text === undefined) return undefined
   const parsed = parse(text.trim())

@@ -19,7 +19,7 @@ import { CommandError } from '../../errors.ts'
 
 const SECONDS_PER_UNIT: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 }
 
-/** URLs can contain commas, so a comma or space only separates values if the next URL or @FILE follows it. */
+/** URLs can contain commas, so a comma or space counts as a separator only if a URL or an @FILE comes right after it. */
 const RPC_VALUE_SEPARATOR = /[\s,]+(?=@|https?:)|\n/i
 
 interface FeedOption<Value> {
@@ -55,7 +55,7 @@ export const FEED_OPTIONS = {
   node: { argument: '<url...>', help: 'nodes to read prices from; several are safer than one', parse: parseNodeUrls },
   pin: {
     argument: '<hash>',
-    help: "the network's fingerprint; when its members change, push updates the feed's signers if the --key-file account owns the feed",
+    help: "the network's fingerprint; if the --key-file account owns the feed, push then updates the feed's signers whenever the members change",
     parse: parsePin,
   },
   heartbeat: {
@@ -125,7 +125,7 @@ export class FeedOptionReader {
     this.#errorPrefix = errorPrefix
   }
 
-  /** Returns the option's values as the user wrote them, or else its default. */
+  /** Returns the option's values as the user wrote them, or the default value if the user omitted the option. */
   getRawValues(name: FeedOptionName): readonly string[] {
     const { defaultValue }: FeedOption<unknown> = FEED_OPTIONS[name]
     const camelCaseName = name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())
@@ -203,7 +203,7 @@ function parsePath(text: string): ParseResult<string> {
   return { value: expandHome(text, { warn: () => undefined }) }
 }
 
-/** The percent sign is optional. */
+/** Parses a percentage, with or without a percent sign. */
 function parseDeviation(text: string): ParseResult<bigint> {
   return parsePercent(text.replace(/\s*%$/, ''))
 }

@@ -42,7 +42,7 @@ const OPTION_NAMES = Object.keys(FEED_OPTIONS) as readonly FeedOptionName[]
 /** The file in `--feeds`. Its entries are checked one by one, so that an error can say which feed it is about. */
 const FeedListSchema = v.pipe(v.array(v.unknown()), v.nonEmpty())
 
-/** The options that only `push` has. A {@link FeedOptionReader} reads the others. */
+/** The options that are specific to `push`. A {@link FeedOptionReader} reads the others. */
 interface PushFlags {
   readonly feeds?: string
   readonly listen: string
@@ -123,7 +123,7 @@ function readJsonFile(file: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    // The parser's message can quote part of the file, which may contain secrets.
+    // The parser's message can end with a quotation from the file, which may contain secrets. Cut that quotation off.
     const reason = getErrorMessage(error).replace(/, (?:\.\.\.)?".*/s, '')
     throw new CommandError(`${file} is not JSON: ${reason}`)
   }

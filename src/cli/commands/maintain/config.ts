@@ -101,7 +101,7 @@ export function formatConfig(env: Environment): readonly string[] {
 
 function getEffectiveValue(env: Environment, variable: Variable<unknown>): EffectiveValue {
   const text = env[variable.name]?.trim()
-  // For most variables, an empty value is the same as no value.
+  // For most variables, an empty value is the same as no value. The others define what it means in their `empty` field.
   const isEmptyMeaningful = variable.empty !== undefined
   if (text !== undefined && (text !== '' || isEmptyMeaningful)) {
     return { value: redact(text, variable.secrecy).replace(/\s+/g, ' '), isDefault: false }

@@ -19,21 +19,22 @@ import { type JsonFlag, printLines, printResult } from '../../output/terminal.ts
 import { createCommandLogger, readSettings } from '../../runtime.ts'
 
 /** Selects the keystore to write. */
-interface OutputFlags extends JsonFlag {
+interface KeyOutputFlags extends JsonFlag {
   readonly out?: string
   readonly passwordFile?: string
   readonly light?: boolean
 }
 
 /** Selects the keystore to read. */
-interface SourceFlags extends JsonFlag {
+interface KeySourceFlags extends JsonFlag {
   readonly keyFile?: string
   readonly keyPasswordFile?: string
 }
 
 export const HELP = `
 Keys are stored in encrypted keystores (Web3 Secret Storage, version 3), which geth and other wallets can read. The password is
-the first line of a file next to the keystore, and is generated if that file does not exist. Only their owner can read the two files.
+the first line of a file next to the keystore, and is generated if that file does not exist. Both files are readable only by the
+user who created them.
 
 Examples:
   gossip-price keys show
@@ -123,20 +124,20 @@ function addSourceFlags(command: Command): Command {
     .option('--key-password-file <file>', 'password file of that keystore (default: next to it)')
 }
 
-async function generateKey(flags: OutputFlags & { readonly ifMissing?: boolean }): Promise<void> {
+async function generateKey(flags: KeyOutputFlags & { readonly ifMissing?: boolean }): Promise<void> {
   const files = getOutputFiles(flags)
   const existing = flags.ifMissing === true ? await readKeyFiles(files, createCommandLogger()) : undefined
   if (existing === undefined) await writeKey(generatePrivateKey(), flags)
   else printKey(existing.address, { keystore: files.file, password: files.passwordFile }, flags)
 }
 
-async function showKey(flags: SourceFlags & { readonly addressOnly?: boolean }): Promise<void> {
+async function showKey(flags: KeySourceFlags & { readonly addressOnly?: boolean }): Promise<void> {
   const { address, origin } = await readKeyAddress(selectKeySource(flags))
   if (flags.addressOnly === true) printLines([toChecksumAddress(address)])
   else printKey(address, { from: origin }, flags)
 }
 
-async function importKey(keyFile: string | undefined, flags: OutputFlags & SourceFlags): Promise<void> {
+async function importKey(keyFile: string | undefined, flags: KeyOutputFlags & KeySourceFlags): Promise<void> {
   if (keyFile === undefined) {
     await writeKey(await readKeyFromStdin(), flags)
     return
@@ -145,7 +146,7 @@ async function importKey(keyFile: string | undefined, flags: OutputFlags & Sourc
   await writeKey(await readKey(source), flags)
 }
 
-async function exportKey(flags: OutputFlags & SourceFlags & { readonly raw?: boolean }): Promise<void> {
+async function exportKey(flags: KeyOutputFlags & KeySourceFlags & { readonly raw?: boolean }): Promise<void> {
   if (flags.raw !== true && flags.out === undefined) {
     throw new CommandError('specify the keystore to write with --out FILE, or print the private key itself with --raw')
   }
@@ -171,7 +172,7 @@ async function provisionKeys(
 }
 
 /** Returns the keystore in `--key-file`, or else the key that a node would use with the current GP_* variables. */
-function selectKeySource({ keyFile, keyPasswordFile }: SourceFlags): KeySource {
+function selectKeySource({ keyFile, keyPasswordFile }: KeySourceFlags): KeySource {
   if (keyFile !== undefined) {
     return { kind: 'key-file', file: keyFile, passwordFile: keyPasswordFile ?? getDefaultPasswordFile(keyFile) }
   }
@@ -215,7 +216,7 @@ async function readKeyFromStdin(): Promise<PrivateKey> {
   throw new KeyError('not-a-key', `standard input contains no private key: expected ${expected}`)
 }
 
-async function writeKey({ address, privateKey }: PrivateKey, flags: OutputFlags): Promise<void> {
+async function writeKey({ address, privateKey }: PrivateKey, flags: KeyOutputFlags): Promise<void> {
   const files = getOutputFiles(flags)
   const cost = flags.light === true ? 'light' : 'standard'
   try {
@@ -229,7 +230,7 @@ async function writeKey({ address, privateKey }: PrivateKey, flags: OutputFlags)
   printKey(address, { keystore: files.file, password: files.passwordFile }, flags)
 }
 
-function getOutputFiles({ out, passwordFile }: OutputFlags): KeyFiles {
+function getOutputFiles({ out, passwordFile }: KeyOutputFlags): KeyFiles {
   if (out !== undefined) return { file: out, passwordFile: passwordFile ?? getDefaultPasswordFile(out) }
   const nodeFiles = getKeyFiles(readSettings('dataDir').dataDir)
   return passwordFile === undefined ? nodeFiles : { ...nodeFiles, passwordFile }

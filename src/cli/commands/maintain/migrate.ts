@@ -8,7 +8,7 @@ import { createCommandLogger } from '../../runtime.ts'
 
 export const HELP = `
 Applies the pending migrations and builds missing indexes. Nodes do this themselves at startup if their database role is allowed
-to. You need this command when they use a restricted role such as prices_writer. It is safe to run several times, even at once.
+to. You need this command if they use a restricted role such as prices_writer. It is safe to run it repeatedly or concurrently.
 
 Examples:
   gossip-price migrate

@@ -50,9 +50,12 @@ export function register(command: Command): void {
     .action(resyncHistory)
 }
 
+/** Parses a date without a time. Dates before 1970 are rejected, because rounds are numbered from the Unix epoch. */
 function parseDateOnly(text: string): number | undefined {
-  const isDate = text.length === 'YYYY-MM-DD'.length && text >= '1970'
-  return isDate ? parseTime(text) : undefined
+  const isDateOnly = text.length === 'YYYY-MM-DD'.length
+  // ISO dates sort chronologically as strings.
+  const isBeforeEpoch = text < '1970'
+  return isDateOnly && !isBeforeEpoch ? parseTime(text) : undefined
 }
 
 /** Restores the history, prints the result and exits the process. */
@@ -75,7 +78,8 @@ async function resyncHistory(flags: ResyncFlags): Promise<void> {
     const report = await resync(components, config, {
       historyMs: flags.from === undefined ? config.historyMs : systemClock.now().wallMs - flags.from,
       signal: stopRequest.signal,
-      onPeer: (peerId, { done, all }) => display.startStep(`syncing with ${peerId} (${done + 1} of ${all})`),
+      onPeer: (peerId, { done: syncedCount, all: peerCount }) =>
+        display.startStep(`syncing with ${peerId} (${syncedCount + 1} of ${peerCount})`),
       onProgress: (progress) => display.update(progress),
     })
     display.clear()
@@ -92,9 +96,9 @@ async function resyncHistory(flags: ResyncFlags): Promise<void> {
   process.exit()
 }
 
-/** Shows the current step and its progress on standard error. Each peer is one step. */
+/** Shows the current step and its progress on standard error. Searching for peers is the first step, and each peer is another. */
 class ResyncProgress {
-  #bar = createProgressBar(process.stderr, { lines: true })
+  #bar = createProgressBar(process.stderr, { logIfNotTerminal: true })
   #rowsOfEarlierSteps = 0
   #rowsOfCurrentStep = 0
 
@@ -106,7 +110,7 @@ class ResyncProgress {
     this.#rowsOfEarlierSteps = this.totalRows
     this.#rowsOfCurrentStep = 0
     this.#bar.clear()
-    this.#bar = createProgressBar(process.stderr, { lines: true })
+    this.#bar = createProgressBar(process.stderr, { logIfNotTerminal: true })
     process.stderr.write(process.stderr.isTTY ? `… ${description}` : `${description}\n`)
   }
 
@@ -132,12 +136,12 @@ function printReport(report: ResyncReport, { json }: ResyncFlags): void {
   for (const problem of problems) process.stderr.write(`gossip-price: ${problem}\n`)
   if (problems.length > 0) process.exitCode = EXIT_CODES.failed
 
-  // This also runs with --json, because it throws if no node provided its history.
+  // Compute the summary even with --json, because `summarizeResync` throws if no node provided its history.
   const summary = summarizeResync(report)
   if (json !== true) printLines([summary])
 }
 
-/** Lists the reasons why the history may be incomplete. If there are none, it matches the history of all peers. */
+/** Lists the reasons why the local history may be incomplete. An empty list means that it matches the history of all peers. */
 export function listResyncProblems({ peers }: ResyncReport): readonly string[] {
   const problems: string[] = []
   for (const [peerId, { outcome, reason }] of peers) {
@@ -171,6 +175,7 @@ export function listResyncProblems({ peers }: ResyncReport): readonly string[] {
  */
 export function summarizeResync({ peers, history }: ResyncReport): string {
   const results = [...peers.values()]
+  // The outcome is `same` if the histories already matched, and `complete` if the missing rows have been downloaded.
   const matchingCount = results.filter(({ outcome }) => outcome === 'same' || outcome === 'complete').length
   if (matchingCount === 0) throw new CommandError(explainMissingHistory(results))
 
@@ -198,6 +203,7 @@ export function toResyncJson(report: ResyncReport): Readonly<Record<string, unkn
       leftOut: peer.leftOut,
       refused: peer.refused,
     })),
+    // Scripts read the list of problems under this field name.
     troubles: listResyncProblems(report),
   }
 }

@@ -87,7 +87,7 @@ export async function approveChange(
     throw new CommandError(`to approve this, run gossip-price members approve ${shortenId(id)}`)
   }
   // Once a network exists, its creator can no longer change the member list alone. A mistake in the first members is therefore
-  // hard to undo, so on a terminal we always ask the creator to confirm them.
+  // hard to undo, so on a terminal we always ask the creator to confirm the list.
   const setsFirstMembers = isCreating && change.members.length >= change.minimum
   const needsConfirmation = confirm || (setsFirstMembers && process.stdin.isTTY && flags.json !== true)
   if (needsConfirmation) {
@@ -102,9 +102,10 @@ export async function approveChange(
 
   const updated = await node.getMembership()
   const approvedBy = getApprovers(updated, id)
+  const { needed: requiredApprovals } = updated
   const faultTolerance = getFaultTolerance(change.members.length, change.minimum)
-  const json = { id, change, approvedBy, needed: updated.needed, faultTolerance, warnings }
-  printResult(flags, json, describeNextSteps(updated, change, updated.needed - approvedBy.length))
+  const json = { id, change, approvedBy, needed: requiredApprovals, faultTolerance, warnings }
+  printResult(flags, json, describeNextSteps(updated, change, requiredApprovals - approvedBy.length))
 }
 
 /**
@@ -134,8 +135,9 @@ function describeProposal(membership: Membership, change: NetworkChange): readon
   if (lines.length === 0) throw new CommandError('this changes nothing')
 
   // When the number of members changes, the quorum is worth showing even if it stays the same.
-  const isQuorumKept = current?.minimum === change.minimum && current.members.length !== change.members.length
-  if (!isQuorumKept) return lines
+  const keepsQuorum = current?.minimum === change.minimum
+  const isResizedWithSameQuorum = keepsQuorum && current.members.length !== change.members.length
+  if (!isResizedWithSameQuorum) return lines
   return [...lines, `quorum, the signatures that a price needs: ${change.minimum}, as before`]
 }
 
@@ -143,10 +145,12 @@ function describeProposal(membership: Membership, change: NetworkChange): readon
 function describeFaultTolerance({ state, current }: Membership, change: NetworkChange): readonly string[] {
   const { members, minimum } = change
   if (members.length < minimum) return [formatPlannedFaultTolerance(minimum)]
-  if (state === 'agreed' && !changesFaultTolerance(current, change)) return []
+  const isEstablished = state === 'agreed'
+  if (isEstablished && !changesFaultTolerance(current, change)) return []
   return [formatFaultTolerance(members.length, minimum)]
 }
 
+/** Warns that approving the change `newId` withdraws this node's approval of other pending changes. */
 function describeReplacedApprovals({ state, pending, own: localSigner }: Membership, newId: Hex): readonly string[] {
   if (state === 'founding') return []
   const replaced = pending.filter(({ id, approvedBy }) => id !== newId && approvedBy.includes(localSigner))
@@ -173,6 +177,7 @@ function getApprovers({ pending, electors, current }: Membership, id: Hex): read
   throw new CommandError('another change was made in the meantime: run the command again')
 }
 
+/** Tells the user what still has to happen before the change that they have just approved takes effect. */
 function describeNextSteps(membership: Membership, change: NetworkChange, missingApprovals: number): readonly string[] {
   const id = getChangeId(change)
   const isPending = membership.pending.some((pendingChange) => pendingChange.id === id)
@@ -192,13 +197,13 @@ function describeNextSteps(membership: Membership, change: NetworkChange, missin
 }
 
 function describeMissingApprovals(
-  { electors, needed }: Membership,
+  { electors, needed: requiredApprovals }: Membership,
   change: NetworkChange,
   missingApprovals: number,
 ): string {
   const remainingElectors = electors.filter((elector) => change.members.some(({ signer }) => signer === elector))
-  if (remainingElectors.length < needed) {
-    return `Approved. A member that this change removes must approve it too, because a change needs ${needed} of ${electors.length} approvals. If its key is lost or stolen, create a new network without it, with at least four members: see "A partner was hacked" in docs/security.md.`
+  if (remainingElectors.length < requiredApprovals) {
+    return `Approved. A member that this change removes must approve it too, because a change needs ${requiredApprovals} of ${electors.length} approvals. If its key is lost or stolen, create a new network without it, with at least four members: see "A partner was hacked" in docs/security.md.`
   }
   const command = `gossip-price members approve ${shortenId(getChangeId(change))}`
   return `Approved. ${formatCount(missingApprovals, 'more approval')} needed: other members run the same command, or ${command}`

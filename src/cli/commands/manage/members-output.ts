@@ -1,6 +1,9 @@
 /**
  * The text output of `gossip-price members`. A network's members and settings are recorded in signed versions, and each approved
  * change creates a new version that takes effect a few rounds later. The members that vote on changes are called electors.
+ *
+ * A network's `state` is `founding` until its first version is signed, and `agreed` after that. It is `configured` if the network
+ * has no signed versions, because its signers and settings come from GP_* variables.
  */
 
 import { formatCount, formatUtcTime, shortenId } from '../../../lib/text.ts'
@@ -36,8 +39,8 @@ interface MembersContext extends Layout {
 }
 
 /**
- * Formats the output of `gossip-price members`: the members, the join requests and the pending changes. Suggested commands for
- * many members are not wrapped, so that they can be copied.
+ * Formats the output of `gossip-price members`: the members, the join requests and the pending changes. Suggested commands can be
+ * long, because they may list many members. Those commands are not wrapped, so that they can be copied.
  */
 export function formatMembership(membership: MembershipView, layout: Layout, nowMs: number): readonly string[] {
   const { state, own: localSigner, requests, pending, version } = membership
@@ -75,12 +78,11 @@ export function formatMembership(membership: MembershipView, layout: Layout, now
   return lines
 }
 
-/**
- * Returns the members and settings that apply right now. `current` describes the newest version, which may not have taken effect
- * yet. Until it does, `before` is set and describes the previous version.
- */
-function getSettingsInEffect({ before, current }: MembershipView): NetworkChange | undefined {
-  return before ?? current
+/** Returns the members and settings that apply right now. A signed version takes effect only after a few rounds. */
+export function getSettingsInEffect(membership: MembershipView): NetworkChange | undefined {
+  // `before` is set only while the newest version is waiting to take effect.
+  const { before: expiringSettings, current: newestSettings } = membership
+  return expiringSettings ?? newestSettings
 }
 
 /** Whether this node is creating the network. Until the first version is signed, only the creator's node knows the settings. */
@@ -89,30 +91,30 @@ function isCreator({ state, current }: MembershipView): boolean {
 }
 
 function formatHeadline({ membership, online }: MembersContext): string {
-  const { network, state, before: previousVersion, members, needed, own: localSigner, pending } = membership
+  const { network, state, members, needed: requiredApprovals, own: localSigner, pending } = membership
   if (state === 'founding') {
     const nextStep = `: ${isCreator(membership) ? 'you have' : 'its creator has'} to add the first members`
     return `${network} has no members yet${pending.length > 0 ? '' : nextStep}. This node is ${toChecksumAddress(localSigner)}.`
   }
 
   // `members` includes former members. `toRound` is a member's last round, or 0 if the member hasn't been removed.
-  const newestMembers = members.filter(({ toRound }) => toRound === 0)
-  // The previous version is only set while it still applies.
-  const activeMembers = previousVersion?.members ?? newestMembers
+  const membersOfNewestVersion = members.filter(({ toRound }) => toRound === 0)
+  // Until the newest version takes effect, `before` holds the previous version, whose members are still the active ones.
+  const activeMembers = membership.before?.members ?? membersOfNewestVersion
   const quorum = getSettingsInEffect(membership)?.minimum ?? 0
   const onlineCount = activeMembers.filter(({ signer }) => online.has(signer)).length
   const name = state === 'configured' ? `${network}, statically configured` : network
-  const rules = `a price needs ${formatCount(quorum, 'signature')}, a change ${formatCount(needed, 'approval')}`
+  const rules = `a price needs ${formatCount(quorum, 'signature')}, a change ${formatCount(requiredApprovals, 'approval')}`
   return `${name}: ${onlineCount} of ${formatCount(activeMembers.length, 'member')} online; ${rules}.`
 }
 
 function describeCurrentFaultTolerance(membership: MembershipView): readonly string[] {
   const { state, pending } = membership
-  const active = getSettingsInEffect(membership)
-  if (active === undefined) return []
-  if (state !== 'founding') return [formatFaultTolerance(active.members.length, active.minimum)]
-  // Once the first members are proposed, the fault tolerance is shown with them instead.
-  return pending.length > 0 ? [] : [formatPlannedFaultTolerance(active.minimum)]
+  const settings = getSettingsInEffect(membership)
+  if (settings === undefined) return []
+  if (state !== 'founding') return [formatFaultTolerance(settings.members.length, settings.minimum)]
+  // Once the first members are proposed, the fault tolerance is shown below their table instead.
+  return pending.length > 0 ? [] : [formatPlannedFaultTolerance(settings.minimum)]
 }
 
 function listNetworkWarnings(membership: MembershipView): readonly string[] {
@@ -208,7 +210,8 @@ function describeMembershipPeriod(
 
   const hasEnd = toRound !== 0
   if (hasEnd) {
-    // A network is blocked if its newest version starts so far in the future that it never takes effect. The member then stays.
+    // A network is blocked if its newest version starts so far in the future that it never takes effect. A member that this version
+    // removes therefore never leaves.
     return isBlocked === true ? undefined : `until ${formatRoundStart(toRound + 1)}`
   }
   const startsInFuture = intervalMs !== undefined && fromRound * intervalMs > nowMs
@@ -227,16 +230,16 @@ function suggestNaming({ state, current, electors, own: localSigner }: Membershi
 
 /** Describes the newest network version if it has been signed but hasn't taken effect yet. */
 function describeUpcomingVersion(membership: MembershipView, nowMs: number): readonly string[] {
-  const { version, interval: intervalMs, before, current, isBlocked = false } = membership
+  const { version, interval: intervalMs, before: oldSettings, current: newSettings, isBlocked = false } = membership
   if (isBlocked) return ['', BLOCKED_NETWORK_MESSAGE]
-  if (version === undefined || intervalMs === undefined || current === undefined) return []
+  if (version === undefined || intervalMs === undefined || newSettings === undefined) return []
 
   const startMs = version.firstRound * intervalMs
   if (startMs <= nowMs) return []
   const time = `${formatUtcTime(startMs)}, in ${formatRoughDuration(startMs - nowMs)}`
-  if (before === undefined) return ['', `Its first round begins at ${time}.`]
+  if (oldSettings === undefined) return ['', `Its first round begins at ${time}.`]
 
-  const changes = [...describeChange(before, current), ...describeFaultTolerance(before, current)]
+  const changes = [...describeChange(oldSettings, newSettings), ...describeFaultTolerance(oldSettings, newSettings)]
   // A version without changes is the first version of a network that used to be statically configured.
   if (changes.length === 0) {
     return [
@@ -263,7 +266,7 @@ function describeFirstVersion(membership: MembershipView, { change }: PendingCha
   return lines
 }
 
-/** Suggests a command that adds the connected nodes, and one that dismisses the requests of the others. */
+/** Suggests a command that adds the requesting nodes that are connected, and one that dismisses the remaining requests. */
 function suggestRequestCommands(
   requests: readonly NamedSigner[],
   { membership, online }: MembersContext,
@@ -284,10 +287,10 @@ function suggestRequestCommands(
 
 function describePendingChange(membership: MembershipView, pendingChange: PendingChange): readonly string[] {
   const { id, change, approvedBy } = pendingChange
-  const { current, electors, needed, own: localSigner } = membership
+  const { current, electors, needed: requiredApprovals, own: localSigner } = membership
   const blockedLines = describeBlockingChange(membership, id)
 
-  let status = formatApprovalStatus(needed - approvedBy.length, blockedLines.length > 0)
+  let status = formatApprovalStatus(requiredApprovals - approvedBy.length, blockedLines.length > 0)
   if (approvedBy.length > 0) status += `; approved by ${formatMemberNames(membership, approvedBy)}`
 
   const details = [
@@ -303,9 +306,9 @@ function describePendingChange(membership: MembershipView, pendingChange: Pendin
   return ['', `Proposed change ${shortenId(id)}: ${status}`, ...details.map(indent)]
 }
 
-function formatApprovalStatus(missingApprovals: number, isWaiting: boolean): string {
+function formatApprovalStatus(missingApprovals: number, isBlockedByOtherChange: boolean): string {
   if (missingApprovals > 0) return `${formatCount(missingApprovals, 'approval')} missing`
-  return isWaiting ? 'approved, but waiting' : 'approved, and about to be signed'
+  return isBlockedByOtherChange ? 'approved, but waiting' : 'approved, and about to be signed'
 }
 
 function indent(line: string): string {

@@ -13,7 +13,7 @@ import { createIntegerParser } from '../../options/parsers.ts'
 import { addSubcommandHelp } from '../../output/help.ts'
 import { getLayout, printLines, printResult } from '../../output/terminal.ts'
 import { type ApprovalFlags, addApprovalFlags, approveChange, getLocalControl } from './approve-change.ts'
-import { formatMembership } from './members-output.ts'
+import { formatMembership, getSettingsInEffect } from './members-output.ts'
 import {
   addMembers,
   removeMembers,
@@ -158,9 +158,8 @@ function addQuorumFlags(command: Command): Command {
 async function listMembers(flags: ApprovalFlags): Promise<void> {
   // The invitation can contain the key of a private network, so it is left out of the output.
   const { invitation: _invitation, ...membership } = await readMembership(flags)
-  // `current` includes an approved change that hasn't taken effect yet. Until it does, `before` holds the settings that apply.
-  const active = membership.state === 'founding' ? undefined : (membership.before ?? membership.current)
-  const faultTolerance = active && getFaultTolerance(active.members.length, active.minimum)
+  const settings = membership.state === 'founding' ? undefined : getSettingsInEffect(membership)
+  const faultTolerance = settings && getFaultTolerance(settings.members.length, settings.minimum)
 
   const lines = formatMembership(membership, getLayout(process.stdout), systemClock.now().wallMs)
   printResult(flags, { ...membership, faultTolerance }, lines)

@@ -17,8 +17,8 @@ import { type ApprovalFlags, addApprovalFlags, approveChange, getLocalControl } 
 import { type SettingsFlags, adoptStaticSettings, changeSettings } from './propose-change.ts'
 
 export const HELP = `
-One node creates the network and prints an invitation. The others use it with "gossip-price join", and are then added with
-"gossip-price members add". See docs/node.md.
+One node creates the network and prints an invitation. The other nodes pass the invitation to "gossip-price join", and a member
+then adds them with "gossip-price members add". See docs/node.md.
 
 Examples:
   gossip-price network create acme-eth --name lagos
@@ -120,7 +120,10 @@ async function invite(flags: DataDirFlags): Promise<void> {
   printInvitation(invitation)
 }
 
-/** The output of a node may end up in a log file, so an invitation that contains a secret is only printed on a terminal. */
+/**
+ * Prints the invitation when a new network's first node starts. A node's output may end up in a log file, so an invitation that
+ * contains a secret is only printed on a terminal.
+ */
 function printInvitationAtStartup(encoded: string): void {
   const invitation = parseInvitation(encoded)
   const mayBeSecret = isErr(invitation) || invitation.networkKey !== undefined
@@ -164,6 +167,7 @@ function printInvitation(encoded: string): void {
 /** Prints the link to the browser peer page. On a terminal, a QR code follows if a phone could open the link. */
 async function printPeerPageLink(flags: NodeFlags): Promise<void> {
   const node = await findNode(flags)
+  // The pin is the network's fingerprint, which tells the page whose signatures to trust.
   const [{ pin }, { addresses }] = await Promise.all([
     node.get<{ readonly pin?: string | null }>('/v1/network'),
     node.get<{ readonly addresses: readonly string[] }>('/v1/peers'),

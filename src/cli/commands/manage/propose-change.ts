@@ -40,6 +40,8 @@ export interface SettingsFlags {
 }
 
 /**
+ * Builds a change that adds members.
+ *
  * @param args - refs of the nodes to add. An address may be followed by a name, which is then given to that new member.
  * @param quorum - by default, the current quorum is kept unless it would become unsafe
  */
@@ -62,7 +64,11 @@ export function addMembers(membership: Membership, args: readonly string[], quor
   return applyQuorum({ change, notes }, quorum)
 }
 
-/** @param quorum - by default, the current quorum is kept unless a price would then need all remaining members */
+/**
+ * Builds a change that removes members.
+ *
+ * @param quorum - by default, the current quorum is kept unless a price would then need the signatures of all remaining members
+ */
 export function removeMembers(membership: Membership, refs: readonly string[], quorum?: number): ChangeProposal {
   const current = getCurrentSettings(membership)
   const removed = new Set(refs.map((ref) => selectMember(ref, current.members).signer))
@@ -80,7 +86,11 @@ export function removeMembers(membership: Membership, refs: readonly string[], q
   return { change: { ...change, minimum: safeQuorum }, notes }
 }
 
-/** @param args - alternating refs and new names */
+/**
+ * Builds a change that renames members.
+ *
+ * @param args - alternating refs and new names
+ */
 export function renameMembers(membership: Membership, args: readonly string[]): ChangeProposal {
   const current = getCurrentSettings(membership)
   if (args.length % 2 !== 0) throw new CommandError('expected a new name after each member')
@@ -175,13 +185,17 @@ export function changeSettings(membership: Membership, flags: SettingsFlags): Ch
   const quietPeriod =
     parseOptionIfSet('--quiet-period', flags.quietPeriod, VARIABLES.quietPeriodMs) ?? current.quietPeriod
   const defaultDeviation = newSources === undefined ? undefined : getDefaultDeviation(current.source, source)
-  const deviation = parseOptionIfSet('--max-deviation', flags.maxDeviation ?? defaultDeviation, VARIABLES.maxDeviation)
+  const maxDeviation = parseOptionIfSet(
+    '--max-deviation',
+    flags.maxDeviation ?? defaultDeviation,
+    VARIABLES.maxDeviation,
+  )
   const change = {
     ...current,
     pairs: [...new Set(pairs)],
     source,
     quietPeriod,
-    deviation: Number(deviation ?? current.deviation),
+    deviation: Number(maxDeviation ?? current.deviation),
   }
 
   const isSourceSimulated = source === SIMULATED_SOURCE
@@ -199,20 +213,21 @@ export function changeSettings(membership: Membership, flags: SettingsFlags): Ch
   return applyQuorum({ change, notes: [] }, quorum)
 }
 
-/** Returns the members and settings that a change starts from. While a network is being created, only its creator has them. */
+/** Returns the members and settings that a change starts from. While a network is being created, only its creator knows them. */
 function getCurrentSettings({ current, network }: Membership): NetworkChange {
   if (current !== undefined) return current
   throw new CommandError(`only the creator of ${network} can add its first members, and this node is waiting for that`)
 }
 
+/** Parses the arguments of `members add`: a list of refs, in which each address may be followed by a name for that member. */
 function parseNewMembers(args: readonly string[], membership: Membership): readonly NamedSigner[] {
   const members: NamedSigner[] = []
   let index = 0
   while (index < args.length) {
-    const [ref = '', next] = args.slice(index, index + 2)
-    const isFollowedByName = next !== undefined && isAddressPrefix(ref) && !isAddressPrefix(next)
+    const [ref = '', nextArg] = args.slice(index, index + 2)
+    const isFollowedByName = nextArg !== undefined && isAddressPrefix(ref) && !isAddressPrefix(nextArg)
     const member = resolveNewMember(ref, membership)
-    members.push(assignName(member, isFollowedByName ? next : member.name, membership))
+    members.push(assignName(member, isFollowedByName ? nextArg : member.name, membership))
     index += isFollowedByName ? 2 : 1
   }
   return members
@@ -236,11 +251,11 @@ function resolveNewMember(ref: string, membership: Membership): NamedSigner {
  */
 function assignName(member: NamedSigner, name: string, { requests }: Membership): NamedSigner {
   const { signer } = member
-  const namesake = requests.find((request) => request.signer !== signer && isSameName(request.name, name))
+  const requestWithSameName = requests.find((request) => request.signer !== signer && isSameName(request.name, name))
   const isNewName = name !== '' && !isSameName(name, member.name)
-  if (namesake !== undefined && isNewName) {
+  if (requestWithSameName !== undefined && isNewName) {
     throw new CommandError(
-      `${formatMember(member)} cannot take the name of another node that asks to join: ${formatMember(namesake)}. To add both, list names before addresses`,
+      `${formatMember(member)} cannot take the name of another node that asks to join: ${formatMember(requestWithSameName)}. To add both, list names before addresses`,
     )
   }
   return { signer, name }

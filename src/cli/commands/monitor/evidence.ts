@@ -89,7 +89,7 @@ function addDirOption(command: Command): Command {
 
 async function listEvidence(flags: EvidenceFlags): Promise<void> {
   const directory = await findEvidenceDirectory(flags)
-  // The evidence directory is only created when it is needed, but its parent must exist.
+  // A node creates the evidence directory only when it finds an equivocation, so we check for the data directory above it.
   const dataDir = dirname(directory)
   if (statSync(dataDir, { throwIfNoEntry: false }) === undefined) {
     throw new CommandError(
@@ -150,7 +150,11 @@ async function readByPathOrName(file: string, flags: EvidenceFlags): Promise<str
   throw new CommandError(`${file} was not found here or in ${directory}: see gossip-price evidence list`)
 }
 
-/** Returns the equivocation that a file claims to prove, without checking its signatures. */
+/**
+ * Returns the equivocation that a file claims to prove, without checking its signatures.
+ *
+ * @param readText - is called inside this function, so that a file with an unknown encoding is returned as an error too
+ */
 function parseClaim(readText: () => string): Result<Equivocation> {
   try {
     return parseEvidence(readText())
@@ -164,8 +168,9 @@ function parseClaim(readText: () => string): Result<Equivocation> {
 function describeClaim(claim: Equivocation): string {
   const { signer, slot, statements } = claim
   const [firstPrice, secondPrice] = statements.map(({ statement }) => formatPrice(statement.price))
-  let action = `signed two statements by ${toChecksumAddress(slot.proposer)}`
-  if (isByProposer(claim)) action = 'made and signed two statements'
+  const action = isByProposer(claim)
+    ? 'made and signed two statements'
+    : `signed two statements by ${toChecksumAddress(slot.proposer)}`
   return `${toChecksumAddress(signer)} ${action} of ${slot.pair} in round ${slot.round} of ${slot.network}: ${firstPrice} and ${secondPrice}`
 }
 

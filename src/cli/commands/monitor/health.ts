@@ -7,9 +7,9 @@ import { type NodeFlags, addNodeFlags } from '../../options/flags.ts'
 import { type JsonFlag, printLines, printResult } from '../../output/terminal.ts'
 
 export const HELP = `
-A node is healthy when it is ready, no pair's newest price in its table is overdue, and its signatures count. The command
-prints "ready" if so, and otherwise one reason per line. Warnings that don't fail the check go to standard error. An uptime
-monitor gets the same result from /healthz.
+A node is healthy if it is ready, no price is overdue in its database, and the network accepts its signatures. The command
+prints "ready" for a healthy node, and otherwise one reason per line. Warnings that don't fail the check go to standard error. An
+uptime monitor gets the same result from /healthz.
 
 With --ready, only the node itself is checked, as in /readyz: its peers, price source, clock, disk, key and database.
 
@@ -22,7 +22,7 @@ Exit codes:
   0  The node is healthy (with --ready: the node is ready).
   1  It is not, or it does not respond.`
 
-/** The request for warnings is optional, so we don't wait long for a slow node. */
+/** The request to `/v1/network` only adds warnings and details, so we don't wait long for a slow node. */
 const DETAILS_TIMEOUT_MS = 1_000
 
 const PRICES_NOT_CHECKED =
@@ -40,6 +40,18 @@ interface Probe {
   readonly lines: readonly string[]
 }
 
+/** The output of `--json`. Scripts rely on these field names. */
+interface HealthJson {
+  readonly ready: boolean
+  /** Omitted if only readiness could be checked. */
+  readonly healthy: boolean | undefined
+  /** Why the check failed. */
+  readonly reasons: readonly string[]
+  /** Warnings for the operator, most of which request some action. They are unrelated to HTTP requests. */
+  readonly requests: readonly string[]
+  readonly url: string
+}
+
 /** `gossip-price health` runs a node's health checks. A URL that ends with `/readyz` or `/livez` selects just that check. */
 export function register(command: Command): void {
   command
@@ -55,36 +67,42 @@ async function checkHealth(flags: HealthFlags): Promise<void> {
   const isLivenessCheck = pathname.endsWith('/livez')
   const shouldCheckPrices = flags.ready !== true && !isLivenessCheck && !pathname.endsWith('/readyz')
 
-  const readiness = await probe(node, isLivenessCheck ? '/livez' : '/readyz')
-  const isNode = readiness.result !== 'foreign'
-  const health = isNode && shouldCheckPrices ? await probe(node, '/healthz') : undefined
+  const readinessProbe = await probe(node, isLivenessCheck ? '/livez' : '/readyz')
+  const isNode = readinessProbe.result !== 'foreign'
+  const healthProbe = isNode && shouldCheckPrices ? await probe(node, '/healthz') : undefined
   const network = isNode && !isLivenessCheck ? await fetchNetwork(node) : undefined
 
-  const ready = readiness.result === 'passed'
-  const healthReasons = health && findHealthReasons(health, network)
-  const isUnhealthy = healthReasons !== undefined && healthReasons.length > 0
-  const hasPassed = ready && !isUnhealthy
+  const isReady = readinessProbe.result === 'passed'
+  // Undefined if we skipped `/healthz`, or if its response gave no verdict. Readiness alone then decides the result.
+  const healthProblems = healthProbe && findHealthProblems(healthProbe, network)
+  const hasHealthVerdict = healthProblems !== undefined
+  const hasHealthProblems = hasHealthVerdict && healthProblems.length > 0
+  const isSuccess = isReady && !hasHealthProblems
 
-  // On success, the only line is the word "ready", which scripts compare with the output.
-  let lines = readiness.lines
-  if (isUnhealthy) lines = healthReasons
+  // On success, the only line is the word "ready", which scripts look for.
+  let lines = readinessProbe.lines
+  if (hasHealthProblems) lines = healthProblems
   if (!isNode) {
     lines = [
-      `unexpected response from ${url} (status ${readiness.status}): start the node, or specify it with --url URL`,
+      `unexpected response from ${url} (status ${readinessProbe.status}): start the node, or specify it with --url URL`,
     ]
   }
 
   const warnings = network === undefined ? [] : listWarnings(network)
-  const isHealthUnknown = health !== undefined && healthReasons === undefined
-  const isHiddenByProxy = isHealthUnknown && network === undefined && !isUnknownRoute(health)
+  const wasProbeInconclusive = healthProbe !== undefined && !hasHealthVerdict
+  const isHiddenByProxy = wasProbeInconclusive && network === undefined && !isUnknownRoute(healthProbe)
   if (isHiddenByProxy) warnings.push(PRICES_NOT_CHECKED)
 
-  const healthy = healthReasons === undefined ? undefined : hasPassed
-  // The JSON field for the warnings is called `requests`, after the field of `/v1/network` that most of them come from.
-  const json = { ready, healthy, reasons: hasPassed ? [] : lines, requests: warnings, url }
+  const json: HealthJson = {
+    ready: isReady,
+    healthy: hasHealthVerdict ? isSuccess : undefined,
+    reasons: isSuccess ? [] : lines,
+    requests: warnings,
+    url,
+  }
   printResult(flags, json, lines.map(escapeUnprintable))
   if (flags.json !== true) printLines(warnings.map(escapeUnprintable), process.stderr)
-  if (!hasPassed) process.exitCode = EXIT_CODES.failed
+  if (!isSuccess) process.exitCode = EXIT_CODES.failed
 }
 
 async function probe(node: NodeApi, path: '/livez' | '/readyz' | '/healthz'): Promise<Probe> {
@@ -95,7 +113,7 @@ async function probe(node: NodeApi, path: '/livez' | '/readyz' | '/healthz'): Pr
   // Check the body too: many programs listen on the default port, and some respond to every request with status 200.
   if (status === 200 && /^(?:live|ready|healthy)$/.test(body)) return { status, result: 'passed', lines }
 
-  // A node gives its reasons in plain text, while the error pages of proxies are HTML or JSON.
+  // A node lists its reasons in plain text, while the error pages of proxies are HTML or JSON.
   const isPlainText = /^[^<{]/.test(body)
   return { status, result: status === 503 && isPlainText ? 'failed' : 'foreign', lines }
 }
@@ -109,17 +127,16 @@ function fetchNetwork(node: NodeApi): Promise<NetworkResponse | undefined> {
  * Returns the reasons why the node is unhealthy, from `/healthz` or else from `/v1/network`. The result is empty for a healthy
  * node, and undefined if its health is unknown, as with a node of release 0.5 or earlier.
  */
-function findHealthReasons(health: Probe, network: NetworkResponse | undefined): readonly string[] | undefined {
-  if (health.result === 'passed') return []
-  if (health.result === 'failed') return health.lines
+function findHealthProblems(healthProbe: Probe, network: NetworkResponse | undefined): readonly string[] | undefined {
+  if (healthProbe.result === 'passed') return []
+  if (healthProbe.result === 'failed') return healthProbe.lines
 
-  // `sentences` are the reasons why the node isn't ready, and `problems` are the other reasons why it is unhealthy.
-  const { sentences = [], problems } = network?.health ?? {}
-  return problems && [...sentences, ...problems.map(({ sentence }) => sentence)]
+  const { sentences: notReadyReasons = [], problems: otherProblems } = network?.health ?? {}
+  return otherProblems && [...notReadyReasons, ...otherProblems.map(({ sentence }) => sentence)]
 }
 
 /**
- * Whether the response comes from a program of ours that doesn't have this route, rather than from a proxy. Nodes of release 0.5
+ * Whether the response comes from a gossip-price process without a `/healthz` route, rather than from a proxy. Nodes of release 0.5
  * and earlier respond with 404, or with 503 while their network is being created. `gossip-price push` responds with 404.
  */
 function isUnknownRoute({ status, lines: [firstLine = ''] }: Probe): boolean {

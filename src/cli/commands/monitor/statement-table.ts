@@ -15,8 +15,8 @@ interface MissingSigner {
 }
 
 /**
- * `leftOut` is set if a statement missed its quorum because it arrived late, or because its price was among the highest or
- * lowest of its round. That is normal, and not an error.
+ * One line of the table. `leftOut` is set if the statement missed its quorum because it arrived late, or because its price was
+ * among the highest or lowest of its round. That is normal, and not an error.
  */
 interface StatementRow extends Pick<Explanation, 'id' | 'phase' | 'statement' | 'leftOut'> {
   /** The time until the statement is written to the database, if it has a quorum. */
@@ -51,7 +51,7 @@ export function formatStatementTable(rows: readonly StatementRow[], { width, pai
   return layOutTable(columns, { rows, width, paint }).lines
 }
 
-/** Converts an item of `/v1/statements` into a table row. Signers that refused to sign come first among the missing ones. */
+/** Converts an item of `/v1/statements` into a table row. In the list of missing signers, those that refused to sign come first. */
 export function toPendingStatementRow({ signers, missing, refusals, ...statement }: PendingStatement): StatementRow {
   const refusalReasons = new Map(refusals.map(({ signer, reason }) => [signer, reason]))
   const missingSigners = new Set([...refusalReasons.keys(), ...missing])
@@ -62,7 +62,7 @@ export function toPendingStatementRow({ signers, missing, refusals, ...statement
   }
 }
 
-/** Returns the color for a statement's state. Left-out statements get none, and neither do phases that a later release adds. */
+/** Returns the color for a statement's state. Left-out statements are not colored, nor are unknown phases from newer releases. */
 export function getStateColor(
   paint: Paint,
   { phase, leftOut }: Pick<StatementRow, 'phase' | 'leftOut'>,
@@ -72,6 +72,7 @@ export function getStateColor(
   return paint[color]
 }
 
+/** Returns the statement's phase. During the quiet period, this returns a countdown to the database write instead. */
 export function formatStatementState(row: Pick<StatementRow, 'phase' | 'leftOut' | 'quietEndsInMs'>): string {
   const { phase, leftOut, quietEndsInMs = null } = row
   if (leftOut !== undefined) return `left out (${leftOut})`
@@ -84,7 +85,8 @@ function formatSignatureCount({ statement, leftOut }: StatementRow, paint: Paint
 
   const { signers, minimum: quorum = 0 } = statement
   if (signers.length >= quorum) return { text: `${signers.length}`, paint: paint.green }
-  return { text: `${signers.length} of ${quorum}`, paint: leftOut === undefined && paint.yellow }
+  const isWarning = leftOut === undefined
+  return { text: `${signers.length} of ${quorum}`, paint: isWarning && paint.yellow }
 }
 
 function formatMissingSigners({ missing, leftOut }: StatementRow): string {

@@ -48,12 +48,12 @@ export function formatNodeTable(network: NetworkResponse, { width, paint }: Layo
   return { lines: [...lines, ...noteLines.map(paint.yellow)], legend: formatLegend(droppedHeaders) }
 }
 
-/** Whether the queried node receives this node's status messages, but has no connection over which to receive its signatures. */
+/** Whether the queried node receives the given node's status through other peers, but has no connection to receive its signatures. */
 export function isUnconnected({ connection, state }: NodeStatus): boolean {
   return connection === 'none' && state !== 'gone'
 }
 
-/** Whether the queried node reports that this signer has stopped signing prices. */
+/** Whether the queried node reports that the given node has stopped signing prices. */
 export function isNotSigning(node: NodeStatus, { health }: NetworkResponse): boolean {
   return health.notSigning?.some(({ signer }) => signer === node.signer) === true
 }
@@ -80,12 +80,12 @@ function formatLegend(droppedHeaders: readonly string[]): string {
 }
 
 function createColumns(network: NetworkResponse, paint: Paint, nowMs: number): readonly TableColumn<NodeStatus>[] {
-  const { self, names = {} } = network
+  const { self: queriedSigner, names = {} } = network
   const highlight = (text: string): Cell => ({ text, paint: paint.yellow })
-  const isSelf = ({ signer }: NodeStatus): boolean => signer !== null && signer === self
+  const isQueriedNode = ({ signer }: NodeStatus): boolean => signer !== null && signer === queriedSigner
 
   function formatNode(node: NodeStatus): Cell {
-    if (isSelf(node)) return { text: `▸ ${formatNodeId(node)}`, paint: paint.bold }
+    if (isQueriedNode(node)) return { text: `▸ ${formatNodeId(node)}`, paint: paint.bold }
     return `  ${formatNodeId(node)}`
   }
 
@@ -97,7 +97,7 @@ function createColumns(network: NetworkResponse, paint: Paint, nowMs: number): r
   }
 
   function formatConnection(node: NodeStatus): Cell {
-    if (isSelf(node)) return { text: 'self', paint: paint.dim }
+    if (isQueriedNode(node)) return { text: 'self', paint: paint.dim }
     return isUnconnected(node) ? highlight('none') : node.connection
   }
 
@@ -151,6 +151,7 @@ function formatUptime({ uptimeMs }: NodeStatus): Cell {
   return uptimeMs === null ? null : formatRoughDuration(uptimeMs)
 }
 
+/** Formats the numbers of statements and signatures that a node has received, as in `12/36`. */
 function formatReceived({ received }: NodeStatus): Cell {
   if (received === null) return null
   const statements = received.reduce((total, counts) => total + counts.statements, 0)

@@ -32,7 +32,7 @@ interface OverviewLayout extends Layout {
   readonly nowMs: number
   /** A line that tells the user which keys they can press. */
   readonly keyHint?: string
-  /** Set if the node has stopped responding, so that the overview is out of date. */
+  /** An error message to display if the node has stopped responding. The rest of the overview is then out of date. */
   readonly problem?: string | undefined
 }
 
@@ -77,13 +77,15 @@ export function formatOverview(overview: Overview, layout: OverviewLayout): read
 
 function formatTitle({ network, url, fetchedAtMs }: Overview, { paint, width }: Layout): readonly string[] {
   const role = network.role === 'bootstrap' ? 'bootstrap node' : network.role
-  const viewer = network.self === null ? role : `${role} ${abbreviateAddress(network.self)}`
+  const queriedNode = network.self === null ? role : `${role} ${abbreviateAddress(network.self)}`
   const timeOfDay = new Date(fetchedAtMs).toISOString().slice(11, 19)
-  const name = network.network
-  const title = `${name}, as the ${viewer} sees it at ${url}, ${timeOfDay}Z`
+  const networkName = network.network
+  const title = `${networkName}, as the ${queriedNode} sees it at ${url}, ${timeOfDay}Z`
 
   const [firstLine = '', ...otherLines] = wrapToWidth(escapeUnprintable(title), { width, indent: '  ' })
-  return [firstLine.startsWith(name) ? firstLine.replace(name, paint.bold) : firstLine, ...otherLines]
+  // The name is shown in bold, unless escaping or wrapping has changed it.
+  if (!firstLine.startsWith(networkName)) return [firstLine, ...otherLines]
+  return [paint.bold(networkName) + firstLine.slice(networkName.length), ...otherLines]
 }
 
 function getHealthColor({ health }: NetworkResponse, paint: Paint): (text: string) => string {
@@ -97,25 +99,26 @@ function getHealthColor({ health }: NetworkResponse, paint: Paint): (text: strin
 /** Returns one summary line, followed by the reasons if the node is not ready or not healthy. */
 function formatHealth({ network, latest }: Overview, nowMs: number): readonly string[] {
   const { health, nodes, self } = network
-  const problems = (health.problems ?? []).map(({ sentence }) => sentence)
-  const reasons = [...health.sentences, ...problems].map((reason) => `  - ${reason}`)
+  const { sentences: notReadyReasons } = health
+  const unhealthyReasons = (health.problems ?? []).map(({ sentence }) => sentence)
+  const reasonLines = [...notReadyReasons, ...unhealthyReasons].map((reason) => `  - ${reason}`)
   if (!health.ready) {
     const uptimeMs = nodes.find(({ signer }) => signer === self)?.uptimeMs ?? Infinity
-    return [uptimeMs < STARTUP_GRACE_MS ? '● Starting:' : '● Not ready:', ...reasons]
+    return [uptimeMs < STARTUP_GRACE_MS ? '● Starting:' : '● Not ready:', ...reasonLines]
   }
 
   const signerCount = formatSignerCount(network, nowMs)
-  if (problems.length > 0) return [`● Unhealthy: ${signerCount}.`, ...reasons]
+  if (unhealthyReasons.length > 0) return [`● Unhealthy: ${signerCount}.`, ...reasonLines]
   if (typeof latest === 'string') return [`● Ready: ${signerCount}.`]
   return [`● Ready: ${signerCount}; ${formatPriceAge(latest, nowMs)}${formatNextPrice(network, nowMs)}.`]
 }
 
-/** A signer that is online but not signing is counted separately, because it adds nothing to a quorum. */
+/** Formats how many signers are online. Those that are online but not signing are counted separately: they don't help a quorum. */
 function formatSignerCount(network: NetworkResponse, nowMs: number): string {
   const roundSigners = findCurrentSigners(network, nowMs)
   // `listed` means that a node's key is on the list of signers, which can also contain former and future signers.
   const signerNodes = network.nodes.filter(({ listed, signer }) => listed && (roundSigners?.has(signer) ?? true))
-  // `network.nodes` doesn't include signers that have never sent a status.
+  // Prefer the round's list of signers for the total, because `network.nodes` omits signers that have never sent a status.
   const total = roundSigners?.size ?? signerNodes.length
   if (total === 0) return 'no status received from any signer'
 

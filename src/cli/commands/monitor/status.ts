@@ -19,7 +19,7 @@ import { type LatestPrice, type Overview, formatOverview } from './status-overvi
 
 export const HELP = `
 Shows the network as one node sees it: the node's health, how many signers are online and signing, the newest price of each
-pair, every known node, and the statements that are not in the table yet.
+pair, every known node, and the statements that are not in the database yet.
 
 On a terminal, the overview is refreshed every 2 seconds until you press q. In a pipe, it is printed once.
 
@@ -42,7 +42,7 @@ interface StatusFlags extends NodeFlags, JsonFlag {
 interface RenderOptions {
   /** A line that tells the user which keys they can press. */
   readonly keyHint?: string
-  /** What to show if the node doesn't respond. By default, that is the message of the request's error. */
+  /** The message to show if the node doesn't respond. It defaults to the error message of the failed request. */
   readonly errorMessage?: string
 }
 
@@ -127,7 +127,7 @@ async function fetchLatestPrices(node: NodeApi, signal?: AbortSignal): Promise<O
     const { latest } = await node.get<{ readonly latest: readonly LatestPrice[] }>('/v1/prices/latest', signal)
     return latest
   } catch (error) {
-    // The rest of the overview is still useful if the database is down, or if this is a bootstrap node, which has none.
+    // The rest of the overview is still useful if the database is down, or if this is a bootstrap node, which has no database.
     if (error instanceof CommandError) return error.message
     throw error
   }

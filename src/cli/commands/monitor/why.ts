@@ -13,8 +13,8 @@ import { formatStatementState, formatStatementTable, getStateColor } from './sta
 export const HELP = `
 Asks a running node what happened to a statement or a round: who signed, who did not and why, and whether the price was written.
 
-A node only knows about expired statements, and about which nodes were online, since it was started. If it was restarted recently,
-ask another node with --url.
+A node remembers expired statements, and which nodes were online, only for the time since it was started. If it was restarted
+recently, ask another node with --url.
 
 Examples:
   gossip-price why latest
@@ -50,7 +50,7 @@ async function explain(subject: string, flags: WhyFlags): Promise<void> {
   const node = await findNode(flags)
   const isRound = /^\d+$/.test(subject)
   const explanation = isRound ? await fetchRound(node, subject) : await fetchStatement(node, subject, flags)
-  const { known: isRoundKnown, sentences, statements } = explanation
+  const { known: isRoundKnown, sentences: roundMessages, statements } = explanation
   if (!isRoundKnown && statements.every(({ phase }) => phase === 'unknown')) process.exitCode = EXIT_CODES.failed
 
   if (flags.json === true) {
@@ -59,11 +59,11 @@ async function explain(subject: string, flags: WhyFlags): Promise<void> {
   }
 
   const layout = getLayout(process.stdout)
-  // Release 0.4 and earlier describe the proposals only in `sentences`, so there is nothing to put in a table.
+  // Release 0.4 and earlier describe the proposals only in prose, so there is nothing to put in a table.
   const hasTable = isRound && statements.some(({ statement }) => statement !== undefined)
   const sections = [
     hasTable ? formatStatementTable(statements, layout) : [],
-    sentences.flatMap((sentence) => wrapToWidth(escapeUnprintable(sentence), layout)),
+    roundMessages.flatMap((message) => wrapToWidth(escapeUnprintable(message), layout)),
     ...statements.map((statement) => formatExplanation(statement, layout)),
   ]
   const paragraphs = sections.filter((lines) => lines.length > 0).map((lines) => `${lines.join('\n')}\n`)
@@ -74,7 +74,7 @@ function fetchRound(node: NodeApi, round: string): Promise<RoundExplanation> {
   return node.get<ApiJson<'RoundStory'>>(`/v1/rounds/${round}/why`)
 }
 
-/** Returns the explanation of one statement in the same shape as that of a round. */
+/** Fetches the explanation of one statement, and wraps it in a {@link RoundExplanation} so that the same code can print it. */
 async function fetchStatement(node: NodeApi, ref: string, { pair }: WhyFlags): Promise<RoundExplanation> {
   const id = ref === 'latest' ? await fetchLatestId(node, pair) : ref
   const statement = await node.get<ApiJson<'Story'>>(`/v1/statements/${id}/why`)
@@ -90,7 +90,7 @@ async function fetchLatestId(node: NodeApi, pair: string | undefined): Promise<s
 
 /** Formats what happened to one statement, who didn't sign it and why, and what it would need to reach a quorum. */
 export function formatExplanation(explanation: ApiJson<'Story'>, { paint, width }: Layout): readonly string[] {
-  const { id, sentences, missing, wouldPass, leftOut } = explanation
+  const { id, sentences: messages, missing: missingSigners, wouldPass: quorumAdvice, leftOut } = explanation
   const state = escapeUnprintable(formatStatementState(explanation))
   const color = getStateColor(paint, explanation)
   const lines = [`${paint.bold(escapeUnprintable(id))}: ${color(state)}`]
@@ -99,12 +99,12 @@ export function formatExplanation(explanation: ApiJson<'Story'>, { paint, width 
     lines.push(...wrapToWidth(`${indent}${escapeUnprintable(text)}`, { width, indent }))
   }
 
-  for (const sentence of sentences) addWrapped(sentence, '  ')
+  for (const message of messages) addWrapped(message, '  ')
   // A statement is left out if it was late, or among the highest or lowest prices of its round. Nobody is expected to sign it.
-  if (leftOut === undefined && missing.length > 0) {
+  if (leftOut === undefined && missingSigners.length > 0) {
     lines.push('  Missing:')
-    for (const { sentence } of missing) addWrapped(sentence, '    ')
+    for (const { sentence: reason } of missingSigners) addWrapped(reason, '    ')
   }
-  if (wouldPass !== null) addWrapped(`What would make it pass: ${wouldPass}`, '  ')
+  if (quorumAdvice !== null) addWrapped(`What would make it pass: ${quorumAdvice}`, '  ')
   return lines
 }

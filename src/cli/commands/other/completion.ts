@@ -78,15 +78,15 @@ function formatSuggestion({ value, description }: Suggestion): string {
 
 /** Returns the possible completions of the last word. */
 function suggest(program: Command, words: readonly string[]): readonly Suggestion[] {
-  const current = words.at(-1) ?? ''
-  // Bash splits --rule=close into three words.
-  const previous = words.slice(0, -1).filter((word) => word !== '=')
-  const { command, pendingOption } = followWords(program, previous)
-  return listCandidates(command, pendingOption, current).filter(({ value }) => value.startsWith(current))
+  const currentWord = words.at(-1) ?? ''
+  // Bash splits --rule=close into three words, so we drop the equals sign.
+  const previousWords = words.slice(0, -1).filter((word) => word !== '=')
+  const { command, pendingOption } = parseTypedWords(program, previousWords)
+  return listCandidates(command, pendingOption, currentWord).filter(({ value }) => value.startsWith(currentWord))
 }
 
 /** Finds the command that the words select, and the option that is still waiting for its value, if any. */
-function followWords(
+function parseTypedWords(
   program: Command,
   words: readonly string[],
 ): { readonly command: Command; readonly pendingOption: Option | undefined } {
@@ -97,20 +97,25 @@ function followWords(
       pendingOption = undefined
       continue
     }
+    // In commander, `required` means that the option takes a value, not that the option is mandatory.
     pendingOption = command.options.find(({ long, required }) => long === word && required)
     command = command.commands.find((subcommand) => subcommand.name() === word) ?? command
   }
   return { command, pendingOption }
 }
 
-function listCandidates(command: Command, pendingOption: Option | undefined, current: string): readonly Suggestion[] {
+function listCandidates(
+  command: Command,
+  pendingOption: Option | undefined,
+  currentWord: string,
+): readonly Suggestion[] {
   if (pendingOption !== undefined) return listChoices(pendingOption)
 
   const help = command.createHelp()
   const options = help.visibleOptions(command)
-  const optionWithValue = options.find(({ long }) => current.startsWith(`${long}=`))
+  const optionWithValue = options.find(({ long }) => currentWord.startsWith(`${long}=`))
   if (optionWithValue !== undefined) return listChoices(optionWithValue, `${optionWithValue.long}=`)
-  if (current.startsWith('-')) return options.map(({ long = '', description }) => ({ value: long, description }))
+  if (currentWord.startsWith('-')) return options.map(({ long = '', description }) => ({ value: long, description }))
 
   const subcommands = help
     .visibleCommands(command)

@@ -27,6 +27,7 @@ export function register(command: Command): void {
 
 async function writeCheckPage(file: string, flags: NodeFlags): Promise<void> {
   const node = await findNode(flags)
+  // `client` contains the trust settings for verifying this network's prices: its fingerprint or its signers.
   const { network, client, stampRoots } = await node.get<ApiJson<'Network'>>('/v1/network')
   if (client === undefined) {
     throw new CommandError(`${node.url} does not report who signs its prices: upgrade that node`)

@@ -35,7 +35,8 @@ export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promi
 
   const origin = flags.url ?? 'the database'
   // `rivals` is set if the chain forks, which means that the members have signed two conflicting versions.
-  if (trusted.rivals !== undefined) throw new CommandError(`in ${origin}, ${trusted.error}`)
+  const isForked = trusted.rivals !== undefined
+  if (isForked) throw new CommandError(`in ${origin}, ${trusted.error}`)
 
   let advice = 'Check the hash'
   if (flags.url === undefined) advice += ', or specify a node that has them with --url'
@@ -43,10 +44,11 @@ export async function readPinnedVersions(pin: VersionId, flags: PinFlags): Promi
 }
 
 /**
- * Returns a function that resolves the pin for one proof file. Most files embed their network's versions. The function only reads
- * versions from a node or database if the embedded ones don't match the pin, or if the user has specified a node or database.
+ * Creates a resolver that turns the pin into the trust settings for one proof file. Most files embed their network's versions, and
+ * the resolver uses those if they match the pin. Otherwise it reads the versions from a node or database. It always does that if
+ * the user has specified a node or database.
  *
- * The function throws an {@link InvalidDataError} if the file belongs to a network with a different fingerprint.
+ * The resolver throws an {@link InvalidDataError} if the file belongs to a network with a different fingerprint.
  */
 export function createPinResolver(
   pin: VersionId,
@@ -108,6 +110,8 @@ async function fetchVersions(pin: VersionId, flags: PinFlags): Promise<unknown> 
 }
 
 /**
+ * Verifies that the versions form a chain which contains the pinned version.
+ *
  * @param json - an untrusted list of signed versions
  * @throws {CommandError} if the pin belongs to a network other than `expectedNetwork`
  */

@@ -32,7 +32,7 @@ import { writeOutputFile } from '../../output/write-files.ts'
 export const HELP = `
 By default, the proof is a JSON object with EIP-712 typed data and the signatures over it. The digest of the data is the id of the
 price. You can verify it with viem, ethers or cast, as described in docs/audit.md. Once the day is signed, the signedDay field
-also shows whether this was the price of its round.
+also shows whether this was the price of its round (the median), or one of the other proposals.
 
 "latest" means the price of the newest round. If the database has several networks or pairs, choose one with --network or --pair.
 
@@ -119,7 +119,11 @@ async function readSignedPrice(databaseUrl: string, id: StatementId): Promise<Si
   return { attestation: rowToAttestation(row), table: row.table }
 }
 
-/** @param reader - undefined for a disputed statement, which is not in the prices table */
+/**
+ * Creates the proof in the format that the flags select. With `--html`, it writes a receipt and returns the file's name.
+ *
+ * @param reader - undefined for a disputed statement, which is not in the prices table
+ */
 async function createProof(
   { attestation, table }: SignedPrice,
   reader: PriceReader | undefined,
@@ -138,14 +142,14 @@ async function createProof(
 /** Writes a receipt to the current directory, and returns the file's name. */
 async function writeReceipt(attestation: Attestation, reader: PriceReader | undefined): Promise<string> {
   const { id, statement } = attestation
-  // A price that isn't in the prices table, or is excluded there, is marked as disputed.
+  // The receipt marks a price as disputed if it isn't in the prices table, or if its row doesn't count toward its round's price.
   const html = createReceipt(attestation, {
     disputed: (await reader?.findPrice(id))?.excluded ?? true,
     signedDay: await reader?.findDayProof(attestation),
     versions: await reader?.listVersions(),
   })
 
-  // All prices of the same minute get the same name, so the id is added if another price's receipt is already there.
+  // The name contains the time only to the minute, so it may be taken by another price's receipt. In that case, we append the id.
   const name = formatReceiptName(statement)
   if (await canWriteReceiptTo(name, id)) return writeOutputFile(name, html)
   return writeOutputFile(name.replace('.html', `-${shortenId(id)}.html`), html)
@@ -155,7 +159,7 @@ async function writeReceipt(attestation: Attestation, reader: PriceReader | unde
 async function canWriteReceiptTo(name: string, id: StatementId): Promise<boolean> {
   try {
     const existing = await readFile(name, 'utf8')
-    // Match the element that shows the receipt's id. The id alone also occurs in the receipts of the round's other prices.
+    // Search for the HTML element that displays the receipt's id. The bare id also occurs in receipts for other prices of the round.
     return existing.includes(`id="id">${id}<`)
   } catch (error) {
     return getErrorCode(error) === 'ENOENT'

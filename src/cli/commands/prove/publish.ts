@@ -17,7 +17,7 @@ import { createProgressBar } from '../../output/progress-bar.ts'
 import { printLines, printNote } from '../../output/terminal.ts'
 import { resolveArchiveTrust } from './pinned-versions.ts'
 
-/** If the newest signed day ended longer ago than this, the network has stopped signing days, and the command fails. */
+/** If the newest signed day ended more than this many days ago, we assume that the network has stopped signing days, and fail. */
 const MAX_SIGNED_DAY_AGE_DAYS = 2
 const MAX_DOWNLOAD_ATTEMPTS = 5
 const FIRST_RETRY_DELAY_MS = 1_000
@@ -32,8 +32,8 @@ server, and clients can use its URL like a node's. The files are the same as tho
 Existing files are verified again, and only missing or invalid ones are downloaded. Each file is written atomically, so you can run
 this every hour or every day. To check an archive without changing it, run "gossip-price verify DIRECTORY".
 
-If --signers lists only the current signers, recent days that their predecessors signed are left out with a warning. They are added
-about a week later, when a newer day confirms them.
+If --signers lists only the current signers, recent days that former signers signed are left out with a warning. Those days are
+added about a week later, when the signed record of a newer day confirms them.
 
 Examples:
   gossip-price publish /var/www/prices --url https://prices.example.com \\
@@ -63,6 +63,7 @@ async function publish(directory: string, flags: PublishFlags): Promise<void> {
 
   const problems = [...result.problems]
   const newestDay = getNewestDay(result.sourceIndex)
+  // A day ends when the next one starts, hence the 1.
   const overdueAtMs = getDayStartMs(newestDay + 1 + MAX_SIGNED_DAY_AGE_DAYS, result.sourceIndex)
   if (systemClock.now().wallMs > overdueAtMs) {
     const name = formatDay(newestDay, result.index.network)

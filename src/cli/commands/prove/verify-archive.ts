@@ -17,8 +17,8 @@ const UNTRUSTED_ADVICE =
 const UNCONFIRMED_MEMBERS = 'the member list, which too few of your signers have signed (use --pin to check it)'
 
 /**
- * `gossip-price verify DIRECTORY` checks every file of an archive. The exit code is 1 if a file is invalid, and 2 if too few of the
- * trusted signers have signed some days.
+ * `gossip-price verify DIRECTORY` checks every file of an archive. The exit code is 1 if a file is invalid, and 2 if some days
+ * have too few signatures from the trusted signers.
  */
 export async function verifyArchive(directory: string, context: VerifyContext): Promise<void> {
   const archive = new ArchiveDirectory(directory)
@@ -65,26 +65,36 @@ interface IntactArchive {
   readonly areMembersConfirmed: boolean
 }
 
-/** Prints the verdict for an archive without invalid files. It is still NOT PROVEN if unknown signers have signed some days. */
+/** Prints the verdict for an archive whose files are all intact. It is NOT PROVEN if some days have too few trusted signatures. */
 function printIntactArchive({ directory, index, records, areMembersConfirmed }: IntactArchive, flags: JsonFlag): void {
   const { network, pairs, unrecognizedDays } = index
   const { summary, gaps } = describeDays(index)
-  const notProven = areMembersConfirmed ? gaps : [...gaps, UNCONFIRMED_MEMBERS]
-  const json = { network, pairs, days: getIndexDays(index).length, notProven, stamps: records.map(toTimestampJson) }
+  const unprovenClaims = areMembersConfirmed ? gaps : [...gaps, UNCONFIRMED_MEMBERS]
+  const json = {
+    network,
+    pairs,
+    days: getIndexDays(index).length,
+    notProven: unprovenClaims,
+    stamps: records.map(toTimestampJson),
+  }
   const name = escapeUnprintable(directory)
   const timestampLine = escapeUnprintable(describeRecordTimestamps(records).map(toSentence).join(' '))
 
   if (unrecognizedDays.length === 0) {
-    const verdict = `${name}: valid: ${summary}. It does not prove ${notProven.join('; ')}`
+    const verdict = `${name}: valid: ${summary}. It does not prove ${unprovenClaims.join('; ')}`
     printResult(flags, { file: directory, valid: true, ...json }, [verdict, timestampLine])
     return
   }
 
   process.exitCode ??= EXIT_CODES.notVerified
   const reason = `too few of your signers have signed ${formatDays(unrecognizedDays, network)}`
-  printResult(flags, { file: directory, valid: false, fault: reason, ...json, notProven: [reason, ...notProven] }, [
-    `${name}: NOT PROVEN: ${reason}. ${UNRECOGNIZED_DAYS_ADVICE}`,
-    `The archive has ${summary}. Its other days are valid. It also does not prove ${notProven.join('; ')}`,
-    timestampLine,
-  ])
+  printResult(
+    flags,
+    { file: directory, valid: false, fault: reason, ...json, notProven: [reason, ...unprovenClaims] },
+    [
+      `${name}: NOT PROVEN: ${reason}. ${UNRECOGNIZED_DAYS_ADVICE}`,
+      `The archive has ${summary}. Its other days are valid. It also does not prove ${unprovenClaims.join('; ')}`,
+      timestampLine,
+    ],
+  )
 }

@@ -10,7 +10,7 @@ export interface VerifyFlags extends DatabaseFlags, TimeRangeFlags, TrustFlags, 
   readonly table?: readonly string[]
 }
 
-/** What the three modes of `verify` (database, files and archive) share. */
+/** The options and state that the three modes of `verify` (database, files and archive) share. */
 export interface VerifyContext extends VerifyFlags {
   /** The settings from `--signers` and related options. Each mode resolves `--pin` for itself. */
   readonly trusted: TrustSettings

@@ -12,7 +12,7 @@ const ID_COLUMN_WIDTH = 66
 const TABLE_COLUMN_WIDTH = 'equivocations'.length
 /** A malformed id can have any length, so it is truncated. */
 const MAX_ID_LENGTH = 80
-/** Only the first problems with signed days are listed, because deleting a year of rows would cause 50,000 of them. */
+/** Only this many problems with signed days are listed, because deleting a year of rows would cause 50,000 of them. */
 const MAX_LISTED_DAY_PROBLEMS = 20
 
 interface FindingLayout {
@@ -21,7 +21,10 @@ interface FindingLayout {
   readonly width: number
 }
 
-/** The oldest signed days of a network, if all their rows have been deleted. That may be intended, so they get only one line. */
+/**
+ * The oldest signed days of a network, if all their rows have been deleted. The operator may have pruned them on purpose, so they
+ * are reported in a single line.
+ */
 interface RemovedDays {
   readonly count: number
   /** When the last of these days ends. */
@@ -29,15 +32,16 @@ interface RemovedDays {
 }
 
 /**
- * Counts and formats the invalid rows and day problems that `verify` finds in a database. Each finding is printed as soon as it is
- * found, so the columns have fixed widths. The methods return text that ends with a newline, or an empty string.
+ * Counts and formats what `verify` finds in a database: invalid rows, and problems with signed days, such as missing rows. Each
+ * finding is printed as soon as it is found, so the columns have fixed widths. The methods return text that ends with a newline, or
+ * an empty string.
  */
 export class FindingFormatter {
-  /** `codes` holds the codes of all findings, in the order in which they first occurred. */
+  /** The findings so far. `codes` holds their error codes, in the order in which each code first occurred. */
   readonly counts = { invalidRows: 0, dayProblems: 0, codes: new Set<string>() }
   readonly #layout: FindingLayout
   readonly #removedDaysByNetwork = new Map<string, RemovedDays>()
-  /** The first and last of the day problems that exceed {@link MAX_LISTED_DAY_PROBLEMS}. */
+  /** The first and last of the day problems that were not printed, because {@link MAX_LISTED_DAY_PROBLEMS} was reached. */
   #firstUnlisted: DayProblem | undefined
   #lastUnlisted: DayProblem | undefined
 
@@ -129,25 +133,25 @@ function identifyRow({ id, place: location }: RowLocation): string {
   return `${escapeUnprintable(id.slice(0, MAX_ID_LENGTH))} at ${location}`
 }
 
-/** A problem with `content` is about the rows of one round. Any other problem is about the day's record. */
-function describeDayProblem({ network, day, message, content }: DayProblem): string {
+/** A problem that has a `content` field concerns the rows of one round. Any other problem concerns the day's signed record. */
+function describeDayProblem({ network, day, message, content: affectedRound }: DayProblem): string {
   const networkName = escapeUnprintable(network)
-  if (content === undefined) {
+  if (affectedRound === undefined) {
     return `${networkName}, record of ${formatDay(day, network)}: ${escapeUnprintable(message)}`
   }
 
-  const { pair, round, startMs } = content
+  const { pair, round, startMs } = affectedRound
   return `${networkName}, ${escapeUnprintable(pair)}, round ${round} at ${formatUtcTime(startMs)}: ${message}`
 }
 
-function formatProblemTime({ network, day, content }: DayProblem): string {
-  return content === undefined ? formatDay(day, network) : formatUtcTime(content.startMs)
+function formatProblemTime({ network, day, content: affectedRound }: DayProblem): string {
+  return affectedRound === undefined ? formatDay(day, network) : formatUtcTime(affectedRound.startMs)
 }
 
-function toDayProblemJson({ code, network, day, message, content }: DayProblem): object {
+function toDayProblemJson({ code, network, day, message, content: affectedRound }: DayProblem): object {
   const json = { kind: 'signed-day', code, network, day: formatDay(day, network), message }
-  if (content === undefined) return json
+  if (affectedRound === undefined) return json
 
-  const { startMs, ...roundFields } = content
+  const { startMs, ...roundFields } = affectedRound
   return { ...json, ...roundFields, time: formatUtcTime(startMs) }
 }

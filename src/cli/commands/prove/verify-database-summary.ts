@@ -35,25 +35,27 @@ export interface NodeSignedDays {
   readonly days: readonly UndatedRecord[]
 }
 
-/** The result of `--rpc`. */
+/** The result of recomputing the rows' prices from the blockchain, with `--rpc`. */
 export interface ChainReport {
   readonly comparedCount: number
-  /** Set if some rows could not be compared. */
+  /** An error message, if some rows could not be compared. */
   readonly failure: string | undefined
 }
 
 /** The result of verifying a database. */
 export interface DatabaseReport extends VerifiedTables {
+  /** The number of invalid rows. */
   readonly invalidRows: number
+  /** The number of problems with signed days. */
   readonly dayProblems: number
   /** The codes of all findings, in the order in which they first occurred. */
   readonly codes: ReadonlySet<string>
-  /** Undefined if the table of signed days can't be read. */
+  /** A summary of each network's signed days, or undefined if the table of signed days can't be read. */
   readonly networks: readonly NetworkDaysSummary[] | undefined
   /** The day records with their verified timestamps, keyed by network. */
   readonly timestamps: ReadonlyMap<string, readonly DatedRecord[]>
-  /** Set with `--url`. It is an error if that node doesn't serve signed days. */
-  readonly node: Result<NodeSignedDays> | undefined
+  /** The signed days of the node at `--url`, or an error if that node doesn't serve them. Undefined without `--url`. */
+  readonly nodeSignedDays: Result<NodeSignedDays> | undefined
   /** Set with `--rpc`. */
   readonly chain: ChainReport | undefined
   /** Set if the user passed neither `--signers` nor `--pin`, and the rows were compared with a local node's signers instead. */
@@ -71,7 +73,7 @@ export function formatSummaryJson(report: DatabaseReport): string {
   const isValid = invalidRows + dayProblems === 0
   return formatJsonLine({
     kind: 'summary',
-    // The verdict really is in a field named "true".
+    // Scripts read the verdict from a field that is named "true".
     true: isValid,
     rows,
     falseRows: invalidRows,
@@ -137,7 +139,7 @@ function describeTrust({ signers, minimumSigners, versions }: TrustSettings): re
 
 /** Describes on which days missing rows would have been detected, and on which they wouldn't. */
 function describeSignedDays(report: DatabaseReport): readonly string[] {
-  const { networks, node } = report
+  const { networks, nodeSignedDays } = report
   if (networks === undefined) {
     return [
       'missing rows cannot be detected: this role cannot read the table signed_days, or gossip-price migrate has not run',
@@ -145,28 +147,28 @@ function describeSignedDays(report: DatabaseReport): readonly string[] {
   }
 
   const lines = networks.flatMap((days) => describeNetworkDays(days, report))
-  if (isErr(node)) lines.push(`signed days were not compared: ${node.error}`)
+  if (isErr(nodeSignedDays)) lines.push(`signed days were not compared: ${nodeSignedDays.error}`)
   return lines
 }
 
 function describeNetworkDays(
-  { network, signed, unsigned, lateRows }: NetworkDaysSummary,
-  { node, timestamps }: DatabaseReport,
+  { network, signed: signedDays, unsigned: unsignedDays, lateRows }: NetworkDaysSummary,
+  { nodeSignedDays, timestamps }: DatabaseReport,
 ): readonly string[] {
-  const firstDay = signed[0]
-  const newestDay = signed.at(-1)
+  const firstDay = signedDays[0]
+  const newestDay = signedDays.at(-1)
   if (firstDay === undefined || newestDay === undefined) {
     return [`${network} has no signed day yet, so missing rows cannot be detected`]
   }
 
   const lines = [
-    `${network} has ${formatCount(signed.length, 'signed day')}, from ${formatDay(firstDay, network)} to ${formatDay(newestDay, network)}`,
+    `${network} has ${formatCount(signedDays.length, 'signed day')}, from ${formatDay(firstDay, network)} to ${formatDay(newestDay, network)}`,
     'missing rows cannot be detected on other days, such as today',
   ]
-  if (unsigned.length > 0) {
-    const names = unsigned.slice(0, MAX_LISTED_UNSIGNED_DAYS).map((day) => formatDay(day, network))
-    if (unsigned.length > names.length) names.push('…')
-    lines.push(`${formatCount(unsigned.length, 'day')} in that range not signed: ${names.join(', ')}`)
+  if (unsignedDays.length > 0) {
+    const dayNames = unsignedDays.slice(0, MAX_LISTED_UNSIGNED_DAYS).map((day) => formatDay(day, network))
+    if (unsignedDays.length > dayNames.length) dayNames.push('…')
+    lines.push(`${formatCount(unsignedDays.length, 'day')} in that range not signed: ${dayNames.join(', ')}`)
   }
   if (lateRows > 0) {
     lines.push(
@@ -174,12 +176,13 @@ function describeNetworkDays(
     )
   }
 
-  if (node === undefined) {
+  if (nodeSignedDays === undefined) {
     lines.push(
       'anyone who can delete rows can also delete the newest signed days: use --url to compare them with a node',
     )
-  } else if (!isErr(node) && node.network === network && !node.days.some(({ day }) => day === newestDay)) {
-    lines.push('the node does not have the newest signed day yet')
+  } else if (!isErr(nodeSignedDays) && nodeSignedDays.network === network) {
+    const isNodeUpToDate = nodeSignedDays.days.some(({ day }) => day === newestDay)
+    if (!isNodeUpToDate) lines.push('the node does not have the newest signed day yet')
   }
 
   const records = timestamps.get(network) ?? []
@@ -191,13 +194,14 @@ function toSignedDaysJson(
   { network, signed, unsigned, lateRows }: NetworkDaysSummary,
   records: readonly DatedRecord[] = [],
 ): object {
-  const toName = (day: DayNumber | undefined): string | null => (day === undefined ? null : formatDay(day, network))
+  const formatOptionalDay = (day: DayNumber | undefined): string | null =>
+    day === undefined ? null : formatDay(day, network)
   const timestampedInTime = records.filter(({ stamp, isLate }) => stamp !== undefined && !isLate)
   return {
     network,
     signed: signed.length,
-    first: toName(signed[0]),
-    newest: toName(signed.at(-1)),
+    first: formatOptionalDay(signed[0]),
+    newest: formatOptionalDay(signed.at(-1)),
     unsigned: unsigned.length,
     lateRows,
     stamped: timestampedInTime.length,

@@ -48,13 +48,14 @@ const SignedDaysSchema = v.object({
 export async function verifyDatabase(context: VerifyContext): Promise<void> {
   const trusted = context.pin === undefined ? context.trusted : await readPinnedVersions(context.pin, context)
 
-  // Query the node first. It may write to this database, and a day that it signs during the check would look like a missing one.
-  const node = context.url === undefined ? undefined : await fetchNodeSignedDays(context.url)
-  // With --pin, a node without signed days is not an error, because --url also selects where the network versions are read from.
-  if (isErr(node) && context.pin === undefined) throw new CommandError(node.error)
+  // Query the node before reading the database. If the node writes to this database and signs a day during the check, a later
+  // query would include that day, and we would report it as missing from the database.
+  const nodeSignedDays = context.url === undefined ? undefined : await fetchNodeSignedDays(context.url)
+  // With --pin, a node without signed days is not an error, because the user may have passed --url only for the network versions.
+  if (isErr(nodeSignedDays) && context.pin === undefined) throw new CommandError(nodeSignedDays.error)
 
   const report = await queryDatabase(context, (url) =>
-    withRowReader(url, (reader) => new DatabaseVerification(url, reader, { ...context, trusted }).run(node)),
+    withRowReader(url, (reader) => new DatabaseVerification(url, reader, { ...context, trusted }).run(nodeSignedDays)),
   )
 
   const hasFindings = report.invalidRows + report.dayProblems > 0
@@ -66,14 +67,14 @@ export async function verifyDatabase(context: VerifyContext): Promise<void> {
 }
 
 /**
- * Returns an error if the node doesn't serve a list of signed days.
+ * Fetches the list of signed days from the node at `url`. Returns an error if the node doesn't serve such a list.
  *
  * @throws {CommandError} if the request fails, or the response is malformed
  */
 async function fetchNodeSignedDays(url: string): Promise<Result<NodeSignedDays>> {
   const node = await findNode({ url })
   const { status } = await node.request(SIGNED_DAYS_PATH)
-  // Older releases respond with 400, because they read the end of the path as a malformed price id.
+  // Older releases respond with 400, because they mistake "signed-days" in the path for a malformed price id.
   if (status === 400 || status === 404) {
     return { error: `${url} has no list of signed days: it is a bootstrap node, or runs an older release` }
   }
@@ -93,8 +94,8 @@ class DatabaseVerification {
   readonly #range: RowRange
   readonly #findings: FindingFormatter
   readonly #progressBar = createProgressBar(process.stderr)
-  /** The ids of rows that were tampered with. Without them, the check of signed days would report those rows as missing. */
-  readonly #changedRows = new Set<string>()
+  /** Tampered rows are already reported as invalid. The check of signed days needs their ids, so as not to report them as missing too. */
+  readonly #tamperedRowIds = new Set<string>()
   /** The rows whose prices are recomputed from the blockchain. They are only collected with `--rpc`. */
   readonly #chainRows: ChainRow[] = []
 
@@ -106,16 +107,16 @@ class DatabaseVerification {
     this.#findings = new FindingFormatter({ json: context.json ?? false, width: getOutputWidth(process.stdout) })
   }
 
-  async run(node: Result<NodeSignedDays> | undefined): Promise<DatabaseReport> {
+  async run(nodeSignedDays: Result<NodeSignedDays> | undefined): Promise<DatabaseReport> {
     const { rpc, trusted, recordComparison } = this.#context
     const startMs = performance.now()
-    const threads = chooseThreadCount(await this.#reader.countBlocks())
+    const threadCount = chooseThreadCount(await this.#reader.countBlocks())
     const { curve, fallback } = loadSecp256k1()
     if (fallback !== undefined) {
       process.stderr.write(`signatures are verified without libsecp256k1, about 30 times slower: ${fallback.reason}\n`)
     }
 
-    const pool = new ValidationPool({ threads, trusted })
+    const pool = new ValidationPool({ threads: threadCount, trusted })
     try {
       const records = await loadSignedRecords({ source: this.#reader.days, curve, expected: trusted })
       const localSigners = await LocalSignerCheck.open(this.#url, this.#context)
@@ -126,12 +127,12 @@ class DatabaseVerification {
           if (rpc !== undefined) this.#collectChainRows(page)
           const invalidRows = await pool.validate(page)
           localSigners?.checkRows(page, invalidRows)
-          // A row whose only problem is its signers is accepted if its day's signed record includes it.
+          // A row whose only problem is untrusted signers is accepted anyway if the signed record of its day includes it.
           return excludeProvenRows(invalidRows, page, records)
         },
         range: this.#range,
         // Keep two pages in flight per thread, so that no thread has to wait for the database.
-        concurrency: 2 * threads,
+        concurrency: 2 * threadCount,
         onInvalidRow: (row) => this.#reportInvalidRow(row),
         onProgress: (rowCount, fraction) => {
           this.#progressBar.update(fraction, (elapsedMs) => formatProgress(rowCount, fraction, elapsedMs))
@@ -139,7 +140,8 @@ class DatabaseVerification {
       })
       const chain = rpc && (await this.#compareWithChain(rpc))
 
-      const networks = records && (await this.#verifySignedDays(records, isErr(node) ? undefined : node))
+      const daysToCompare = isErr(nodeSignedDays) ? undefined : nodeSignedDays
+      const networks = records && (await this.#verifySignedDays(records, daysToCompare))
       this.#print(this.#findings.finish())
 
       const timestamps = new Map<string, readonly DatedRecord[]>()
@@ -157,7 +159,7 @@ class DatabaseVerification {
         codes,
         networks,
         timestamps,
-        node,
+        nodeSignedDays,
         chain,
         local,
         trusted,
@@ -197,11 +199,11 @@ class DatabaseVerification {
   /** Compares each network's rows with its signed day records (hashes of a day's prices), and the records with those at `--url`. */
   async #verifySignedDays(
     records: readonly SignedRecords[],
-    node: NodeSignedDays | undefined,
+    nodeSignedDays: NodeSignedDays | undefined,
   ): Promise<readonly NetworkDaysSummary[]> {
-    if (node !== undefined && !records.some(({ network }) => network === node.network)) {
+    if (nodeSignedDays !== undefined && !records.some(({ network }) => network === nodeSignedDays.network)) {
       throw new CommandError(
-        `the node belongs to ${node.network}, but no prices of that network were verified: specify a node of the right network`,
+        `the node belongs to ${nodeSignedDays.network}, but no prices of that network were verified: specify a node of the right network`,
       )
     }
 
@@ -210,8 +212,8 @@ class DatabaseVerification {
       const summary = await verifyDays(networkRecords, {
         source: this.#reader.days,
         range: this.#range,
-        changedRows: this.#changedRows,
-        nodeRecords: node?.network === networkRecords.network ? node.days : [],
+        changedRows: this.#tamperedRowIds,
+        nodeRecords: nodeSignedDays?.network === networkRecords.network ? nodeSignedDays.days : [],
         onProblem: (problem) => this.#print(this.#findings.formatDayProblem(problem)),
       })
       summaries.push(summary)
@@ -226,18 +228,18 @@ class DatabaseVerification {
     const days = records.days.filter((day) => getDayStartMs(day, rules) < to && getDayStartMs(day + 1, rules) > from)
     const recordIds = Object.fromEntries(days.map((day) => [day, records.getRecordId(day) as DayRecordId]))
 
-    let datedRecords: readonly DatedRecord[] = []
+    let recordsWithTimestamps: readonly DatedRecord[] = []
     if (days.length > 0) {
-      datedRecords = await withPriceReader({ database: this.#url, network }, (prices) =>
+      recordsWithTimestamps = await withPriceReader({ database: this.#url, network }, (prices) =>
         recordComparison.verifyTimestamps(recordIds, prices.getReader(network).timestamps, rules),
       )
     }
-    await recordComparison.addRecords(`${network} in the database`, datedRecords, rules)
-    return datedRecords
+    await recordComparison.addRecords(`${network} in the database`, recordsWithTimestamps, rules)
+    return recordsWithTimestamps
   }
 
   #reportInvalidRow(invalid: InvalidRow): void {
-    if (invalid.row.id !== null && isTampered(invalid)) this.#changedRows.add(invalid.row.id)
+    if (invalid.row.id !== null && isTampered(invalid)) this.#tamperedRowIds.add(invalid.row.id)
     this.#print(this.#findings.formatInvalidRow(invalid))
   }
 

@@ -45,12 +45,12 @@ function printInvalidFile(file: string, { code, message }: InvalidFile, { flags 
  * differ from the page that we would generate, or some of its days may have no proof.
  */
 function printSignedFile(file: string, result: SignedFile, { flags, tables }: OutputOptions): void {
-  const { records, difference, nameStatus, info } = result
+  const { records, difference: htmlDifference, nameStatus, info } = result
   const list = result.kind === 'price' ? undefined : result.list
   const isTableWrong = tables?.isRight === false
   const reason = findFailureReason(result, isTableWrong)
 
-  // The signed prices follow the verdict on the same line, which is why a failure ends with "; signed".
+  // The signed prices follow the verdict on the same line, as in "INVALID: reason; signed: ETH-USD …".
   let verdict = 'valid'
   if (isTableWrong) {
     verdict = `INVALID: ${reason}; signed`
@@ -70,7 +70,7 @@ function printSignedFile(file: string, result: SignedFile, { flags, tables }: Ou
   ])
   const lines = [headline, ...formatTableComparison(tables)]
   // If the HTML page was modified, list the signed prices, so that the user can compare them with what the page displays.
-  if (difference !== undefined) {
+  if (htmlDifference !== undefined) {
     for (const { texts } of list?.prices ?? []) lines.push(`  ${texts.join('  ')}`)
   }
 
@@ -108,7 +108,7 @@ function summarizePrice({ price, verdict, rules }: SignedFile & { readonly kind:
   const amount = formatPrice(price.statement.price)
   const observedTime = new Date(observedAt).toISOString()
 
-  // `role` is set if the price's day is signed. It says whether this is the price of its round, or just one of the proposals.
+  // `role` is set if the price's day is signed. It tells whether this is its round's price (the median) or another proposal.
   let text = `${pair} ${amount} at ${observedTime} in ${network}`
   if (role === undefined) {
     text += `, signed by ${describeSigners(signers.length, rules)}`
@@ -128,18 +128,19 @@ function summarizeList(file: SignedListFile): PriceSummary {
   const { minSignerCount, results, notes } = file.verdict
   const entries = toListEntriesJson(file)
   const provenCount = prices.filter((entry, index) => entry.prices.length > 0 && results[index] !== 'unproven').length
-  const evidence = `in ${network}, each confirmed by at least ${describeSigners(minSignerCount, file.rules)}`
+  const confirmation = `in ${network}, each confirmed by at least ${describeSigners(minSignerCount, file.rules)}`
 
-  // `about` holds the first and last day for daily closes, and the time zone for payments.
+  // For daily closes, `about` holds the first and last day. For payments, it holds the time zone.
   if (file.kind === 'closes') {
-    const text = joinPhrases([`${provenCount} closes of ${pair} from ${about.join(' to ')} ${evidence}`, ...notes])
+    const dayRange = about.join(' to ')
+    const text = joinPhrases([`${provenCount} closes of ${pair} from ${dayRange} ${confirmation}`, ...notes])
     return { text, json: { network, pair, notes, closes: entries } }
   }
-  const text = joinPhrases([`${formatCount(provenCount, 'price')} of ${pair} ${evidence}`, ...notes])
+  const text = joinPhrases([`${formatCount(provenCount, 'price')} of ${pair} ${confirmation}`, ...notes])
   return { text, json: { network, pair, timeZone: about[0], offsets, notes, prices: entries } }
 }
 
-/** Entries without a price are left out. */
+/** Converts the entries of a price list for `--json`. Entries without a price are left out. */
 function toListEntriesJson({ list, verdict }: SignedListFile): readonly object[] {
   const entries: object[] = []
   for (const [index, { at, rule, texts, prices }] of list.prices.entries()) {

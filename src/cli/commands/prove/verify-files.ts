@@ -30,7 +30,7 @@ as ADDRESS@-ROUND.`
 
 /**
  * `gossip-price verify FILE...` prints a verdict for each proof file. The exit code is 1 if a file is invalid, or else 2 if a file
- * is not proven or unreadable.
+ * is not proven or can't be read.
  */
 export async function verifyFiles(paths: readonly string[], context: VerifyContext): Promise<void> {
   const { url, pin, table: tablePaths } = context
@@ -123,7 +123,7 @@ async function compareWithTables(
   if (firstProof === undefined) throw new CommandError('--table needs a valid proof from gossip-price value')
 
   const tables = await Promise.all(tablePaths.map(async (name) => ({ name, bytes: await readInput(name, name) })))
-  // With a single proof, the comparison itself explains why a table doesn't belong to it.
+  // With a single proof there is nothing to match. If a table doesn't belong to that proof, the comparison reports why.
   if (proofs.length === 1) return new Map([[firstProof, await compareTables(tables, firstProof)]])
 
   const { comparisons, unmatched } = await matchTables(tables, proofs)
@@ -134,7 +134,7 @@ async function compareWithTables(
   return comparisons
 }
 
-/** Returns the prices in a proof of payments (the kind `moments`), or undefined for any other file. */
+/** Returns the prices in a proof of payments, whose file kind is called `moments`. Returns undefined for any other file. */
 function getPaymentPrices(result: FileResult): PriceList | undefined {
   return result.status !== 'invalid' && result.kind === 'moments' ? result.list : undefined
 }

@@ -17,7 +17,7 @@ import { readPinnedVersions } from './pinned-versions.ts'
 export interface LocalComparison {
   readonly dataDir: string
   readonly network: string
-  /** The node's current number of signers. */
+  /** The number of signers that the node's network currently has. */
   readonly signers: number
   readonly quorum: number
   readonly matchingRows: number
@@ -33,7 +33,7 @@ interface LocalSigners extends Pick<LocalComparison, 'dataDir' | 'network' | 'si
 
 /**
  * When `verify` runs without `--signers` or `--pin`, this compares the database with the signers of the local node that writes to
- * it. The result is printed, but never affects the exit code, which scripts expect to depend only on the options and the data.
+ * it. The result is printed, but never affects the exit code: scripts expect that to depend only on the options and the data.
  */
 export class LocalSignerCheck {
   readonly #local: LocalSigners
@@ -45,7 +45,7 @@ export class LocalSignerCheck {
     this.#getRules = createPriceRulesLookup(local.trusted)
   }
 
-  /** Returns undefined if the user has specified the trusted signers, or if no local node that knows them writes to the database. */
+  /** Returns undefined if the user has specified the trusted signers, or if there is no local node whose signers we could use. */
   static async open(databaseUrl: string, flags: DatabaseFlags & TrustFlags): Promise<LocalSignerCheck | undefined> {
     const hasTrustFlags = [flags.signers, flags.threshold, flags.interval, flags.pin].some((flag) => flag !== undefined)
     if (hasTrustFlags) return undefined
@@ -66,8 +66,9 @@ export class LocalSignerCheck {
     }
   }
 
-  /** Compares a page of rows. The invalid ones are skipped, because they have already been reported. */
+  /** Checks a page of rows against the local signers. Invalid rows are skipped, because they have already been reported. */
   checkRows(rows: readonly RawRow[], invalidRows: readonly InvalidRow[]): void {
+    // `place` is a row's physical location in its table.
     const invalidLocations = new Set(invalidRows.map(({ row }) => row.place))
     for (const row of rows) {
       if (invalidLocations.has(row.place)) continue
@@ -81,7 +82,7 @@ export class LocalSignerCheck {
   }
 
   /**
-   * Compares the signed days, and returns the complete result.
+   * Checks the signed days against the local signers, and returns the result for both rows and days.
    *
    * @param validRecords - the signed days that passed the main verification, which accepted any signer
    */
@@ -120,7 +121,7 @@ export function describeLocalComparison(comparison: LocalComparison): readonly s
   return lines
 }
 
-/** Returns undefined while the network is still being created. */
+/** Queries a local node for its network's signers. Returns undefined while the network is still being created. */
 async function readLocalSigners(
   { directory, network }: LocalNode,
   databaseUrl: string,

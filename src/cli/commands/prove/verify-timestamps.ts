@@ -46,7 +46,7 @@ type Conflict = readonly [FoundRecord, ...FoundRecord[]]
 /**
  * Detects that signers have rewritten history, which `verify` reports as ANOTHER PAST. The signers sign one record per day, a hash
  * of that day's prices. This class collects the records from everything that the command verifies, and from the timestamps in
- * `--stamps`, and looks for days that have more than one.
+ * `--stamps`, and looks for days that have more than one record.
  */
 export class DayRecordComparison {
   readonly timestampTrust: TimestampVerifierOptions
@@ -81,7 +81,8 @@ export class DayRecordComparison {
   }
 
   /**
-   * Adds records that the trusted signers have signed. With `--stamps`, it also prints how many of them the saved timestamps cover.
+   * Adds records that the trusted signers have signed. With `--stamps`, it also prints how many of these records are covered by the
+   * saved timestamps.
    *
    * @param origin - where the records come from, such as a file name
    */
@@ -150,12 +151,14 @@ export class DayRecordComparison {
       printNote(`${directory}: no valid timestamp for ${formatList(names)}: ${problem}`)
     }
 
-    // An archive's index also lists the record ids of days without a timestamp file. The index is not signed, so we only accept
-    // such an id if a later, timestamped record includes it in its history.
+    // An archive's index also lists the record ids of days without a timestamp file. The index is not signed, so we accept such an
+    // id only if a later record has a timestamp and its history hash covers that id.
     const indexEntries = Object.entries(await source.readHistory())
-    const otherIds = Object.fromEntries(indexEntries.filter(([day]) => !days.includes(Number(day) as DayNumber)))
-    const otherRecords = await this.verifyTimestamps(otherIds, source, rules)
-    const coveredRecords = otherRecords.filter(({ stamp }) => stamp !== undefined)
+    const idsWithoutTimestampFile = Object.fromEntries(
+      indexEntries.filter(([day]) => !days.includes(Number(day) as DayNumber)),
+    )
+    const recordsWithoutTimestampFile = await this.verifyTimestamps(idsWithoutTimestampFile, source, rules)
+    const coveredRecords = recordsWithoutTimestampFile.filter(({ stamp }) => stamp !== undefined)
 
     this.#collect(directory, records, network)
     this.#collect(join(directory, DAY_INDEX_PATH), coveredRecords, network)
@@ -192,7 +195,7 @@ export class DayRecordComparison {
   }
 }
 
-/** Returns phrases that report how early the timestamps prove that the records existed, and any problems with the timestamps. */
+/** Returns phrases that report by when the records existed according to their timestamps, and any problems with the timestamps. */
 export function describeRecordTimestamps(records: readonly DatedRecord[]): readonly string[] {
   const { findings, problems } = describeTimestamps(records, {
     singular: 'the record',
@@ -217,7 +220,7 @@ function describeCoverage(coveredCount: number, dayCount: number): string {
   return `${coveredCount} of its ${formatCount(dayCount, 'signed day')}`
 }
 
-/** The same record can be found in several places. This keeps only the copy with the earliest timestamp. */
+/** The same record can be found in several files. For each distinct record, this keeps the copy with the earliest timestamp. */
 function keepEarliestCopies(records: readonly FoundRecord[]): Conflict {
   const earliestById = new Map<string, FoundRecord>()
   for (const record of records) {

@@ -35,8 +35,8 @@ and pass --interval, so that their keys are not accepted for newer prices.
 
 With a directory, verifies every file of an archive that publish has written. This requires --signers or --pin.
 
-A timestamp proves since when a price has existed, but a price is valid without one. If two different records of the same day turn
-up among the files or in --stamps, the command reports ANOTHER PAST.
+A timestamp proves that a price existed by a certain time, but a price is valid without one. If the files or --stamps contain two
+different signed records of the same day, the signers have rewritten history, and the command reports ANOTHER PAST.
 
 Examples:
   gossip-price verify
@@ -96,7 +96,7 @@ async function verify(paths: readonly string[], flags: VerifyFlags): Promise<voi
 
   const context = { ...flags, trusted: parseTrustFlags(flags), recordComparison: new DayRecordComparison(flags) }
   if (paths.length === 0) {
-    // This mode reports conflicting records itself, because its summary includes them.
+    // `verifyDatabase` calls `reportConflicts` itself, because its summary includes the number of conflicting records.
     await verifyDatabase(context)
     return
   }

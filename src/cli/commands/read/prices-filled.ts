@@ -34,7 +34,7 @@ interface PlannedRow {
   readonly networkRow: JsonObject | undefined
   /** The start of the round whose price the row needs. */
   readonly startMs: number
-  /** Builds the row from the computed price, which is null if the chain has none either. */
+  /** Builds the row from the computed price. Its argument is null if the price couldn't be computed either. */
   readonly createRow: (price: string | null) => JsonObject
 }
 
@@ -100,7 +100,7 @@ async function createFillContext(
   return { database, networkReader, intervalMs, newestStartMs: newestRound * intervalMs }
 }
 
-/** Returns the round length. The reader doesn't expose it, so we derive it from the default maximum age, which is two rounds. */
+/** Returns the network's round length. The reader doesn't expose it, but a lookup reports the default maximum age of two rounds. */
 async function readNetworkIntervalMs(reader: PriceReader): Promise<number | undefined> {
   const { maxAgeMs } = await reader.getPriceAt({ pair: PAIR, timeMs: 0 })
   return maxAgeMs === undefined ? undefined : maxAgeMs / 2
@@ -117,7 +117,7 @@ async function planRows(
   return { columns: ROUND_COLUMNS, plannedRows: await planRoundRows(context, flags) }
 }
 
-/** Adds the columns `origin` and `block`, which tell signed prices from computed ones. */
+/** Builds the final row. It gets the extra columns `origin` and `block`, which distinguish computed prices from signed ones. */
 function completeRow({ networkRow, createRow }: PlannedRow, computed: ComputedPrice | undefined): JsonObject {
   if (networkRow !== undefined) return { ...networkRow, origin: 'network', block: null }
   if (computed?.price === undefined) return { ...createRow(null), origin: null, block: null }
@@ -177,7 +177,7 @@ function getLastRoundBefore(timeMs: number, intervalMs: number): number {
   return Math.ceil(timeMs / intervalMs) - 1
 }
 
-/** The row's time is when nodes would have observed this price, which is shortly after the round starts. */
+/** Builds the row for a computed price. Its `time` is when nodes would have observed the price, shortly after the round starts. */
 function createComputedRoundRow(price: string | null, startMs: number, intervalMs: number): JsonObject {
   return { time: formatApiTime(startMs + UNISWAP.delayMs), pair: PAIR, price, round: startMs / intervalMs }
 }
@@ -194,7 +194,7 @@ async function planDayRows(
   const [openingTime, closingTime] = hours ?? ['00:00', '24:00']
   const range = getRangeDays(flags, '--daily')
 
-  // Here, a date is represented by its midnight in UTC, whatever the time zone is.
+  // The next lines only count calendar dates, so each date is represented by its midnight in UTC, regardless of `timezone`.
   const lastDateMs = Math.min(to - DAY_MS, Date.parse(formatLocalDay(newestStartMs, timezone)))
   const dayCount = Math.min(limit, (lastDateMs - from) / DAY_MS + 1)
   const days = Array.from({ length: dayCount }, (_, index) => formatLocalDay(lastDateMs - index * DAY_MS, 'UTC'))
@@ -207,16 +207,16 @@ async function planDayRows(
     const closingRoundStartMs = getLastRoundBefore(closingTimeMs, intervalMs) * intervalMs
     // If the day hasn't ended yet, its newest round stands in for the closing round.
     const startMs = Math.min(closingRoundStartMs, newestStartMs)
-    const hasRound = startMs >= getTimeOnDay(day, openingTime, timezone)
-    if (!hasRound) continue
+    const hasRoundWithinHours = startMs >= getTimeOnDay(day, openingTime, timezone)
+    if (!hasRoundWithinHours) continue
 
     const networkEntries = networkDays.filter((entry) => entry.day === day)
     // Until the network's day is final, a signed close can still replace the computed one.
-    const final = startMs === closingRoundStartMs && networkEntries.every((entry) => entry.final)
+    const isFinal = startMs === closingRoundStartMs && networkEntries.every((entry) => entry.final)
     rows.push({
       networkRow: networkEntries.find(({ close }) => close !== null),
       startMs,
-      createRow: (close) => ({ day, pair: PAIR, close, final, signed: false }),
+      createRow: (close) => ({ day, pair: PAIR, close, final: isFinal, signed: false }),
     })
   }
   return rows

@@ -45,8 +45,11 @@ export interface FormatFlags extends JsonFlag {
 export interface PriceListFormat<Item> {
   /** The fields for CSV and Excel. */
   readonly columns: readonly string[]
-  /** The fields for the terminal table, in order. If it is too wide, the highest numbers are dropped first; 0 is never dropped. */
-  readonly terminalColumns: Readonly<Record<string, number>>
+  /**
+   * The fields of the terminal table, in order, each with its drop priority. If the table is too wide, the column with the highest
+   * priority is dropped first. A column with priority 0 is never dropped.
+   */
+  readonly dropPriorityByField: Readonly<Record<string, number>>
   /** Returns an object with a field for each column. */
   readonly toRow: (item: Item) => JsonObject
   /** Returns the object that `--json` prints. By default, that is the row. */
@@ -56,7 +59,17 @@ export interface PriceListFormat<Item> {
 /** One line per round, with the round's price. */
 export const ROUND_FORMAT: PriceListFormat<CommittedRound> = {
   columns: [...ROUND_COLUMNS, 'signerCount', 'proposals', 'network'],
-  terminalColumns: { time: 0, pair: 0, price: 0, round: 2, signerCount: 5, proposals: 4, final: 3, id: 1, network: 6 },
+  dropPriorityByField: {
+    time: 0,
+    pair: 0,
+    price: 0,
+    round: 2,
+    signerCount: 5,
+    proposals: 4,
+    final: 3,
+    id: 1,
+    network: 6,
+  },
   toRow(round) {
     const { statement, signatures } = round.price.attestation
     return {
@@ -68,10 +81,10 @@ export const ROUND_FORMAT: PriceListFormat<CommittedRound> = {
   },
 }
 
-/** One line per row of the prices table, which has a row for each signer's proposal. */
+/** One line per row of the prices table. That table has a row for each signer's proposal. */
 export const ROW_FORMAT: PriceListFormat<CommittedRow> = {
   columns: PRICE_COLUMNS,
-  terminalColumns: {
+  dropPriorityByField: {
     observedTime: 0,
     pair: 0,
     price: 0,
@@ -88,13 +101,13 @@ export const ROW_FORMAT: PriceListFormat<CommittedRow> = {
 
 /** Creates the format for items that already have a field for each column. A narrow terminal drops columns from the right. */
 export function createRowFormat(columns: readonly string[]): PriceListFormat<JsonObject> {
-  const terminalColumns: Record<string, number> = {}
+  const dropPriorityByField: Record<string, number> = {}
   for (const [index, name] of columns.entries()) {
     // With `--rpc`, the column `origin` shows which prices are computed rather than signed, so it must always be visible.
     const isEssential = index < KEY_COLUMN_COUNT || name === 'origin'
-    terminalColumns[name] = isEssential ? 0 : index
+    dropPriorityByField[name] = isEssential ? 0 : index
   }
-  return { columns, terminalColumns, toRow: (row) => row }
+  return { columns, dropPriorityByField, toRow: (row) => row }
 }
 
 /**
@@ -147,7 +160,7 @@ async function printToStdout<Item>(
   try {
     await pipeline(generateText, process.stdout, { end: false })
   } catch (error) {
-    // A closed pipe (`| head`) is not an error, and program.ts reports all other errors of standard output.
+    // Write errors are ignored here: a closed pipe (`| head`) is harmless, and program.ts reports any other write error.
     const isWriteError = error instanceof Error && 'syscall' in error && error.syscall === 'write'
     if (!isWriteError) throw error
   }
@@ -161,13 +174,13 @@ async function printToStdout<Item>(
  * The option `width` defaults to the width of standard output.
  */
 export function createListFormatter<Item>(
-  { columns, terminalColumns, toRow, toJson = toRow }: PriceListFormat<Item>,
+  { columns, dropPriorityByField, toRow, toJson = toRow }: PriceListFormat<Item>,
   { json, csv, width = getOutputWidth(process.stdout) }: FormatFlags & { readonly width?: number },
 ): (items: readonly Item[]) => string {
   if (json === true) return (items) => items.map((item) => formatJsonLine(toJson(item))).join('')
 
   let isFirstBatch = true
-  let tableColumns = createTableColumns(terminalColumns)
+  let tableColumns = createTableColumns(dropPriorityByField)
   return (items) => {
     const rows = items.map(toRow)
     const hasHeader = isFirstBatch
@@ -181,8 +194,8 @@ export function createListFormatter<Item>(
   }
 }
 
-function createTableColumns(dropPriorities: Readonly<Record<string, number>>): readonly TableColumn<JsonObject>[] {
-  return Object.entries(dropPriorities).map(([field, dropPriority]) => ({
+function createTableColumns(dropPriorityByField: Readonly<Record<string, number>>): readonly TableColumn<JsonObject>[] {
+  return Object.entries(dropPriorityByField).map(([field, dropPriority]) => ({
     header: HEADERS[field] ?? field,
     align: RIGHT_ALIGNED_FIELDS.has(field) ? 'right' : undefined,
     dropPriority,

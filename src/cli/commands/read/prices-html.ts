@@ -15,9 +15,9 @@ import type { PriceFilterFlags, TimeRangeFlags } from '../../options/flags.ts'
 import { writeOutputFile } from '../../output/write-files.ts'
 import { getRangeDays } from './prices-past.ts'
 
-/** Without `--from`, the file covers at most a leap year. */
+/** Without `--from`, the file covers at most this many days, which is enough for a leap year. */
 const DEFAULT_DAY_COUNT = 366
-/** The largest value of a Postgres integer column. */
+/** Stands for "no upper limit" in a query. It is the largest value of a Postgres integer column. */
 const MAX_DAY_NUMBER = 2 ** 31 - 1
 
 /**
@@ -61,7 +61,8 @@ async function readRange(reader: PriceReader, pair: string, flags: TimeRangeFlag
   const last = endDay - 1
   if (first > last) throw new CommandError('no day in this range has ended yet (days are in UTC)')
 
-  // Each record lists the earlier records, with a delay. So later records can prove that a day within the range was never signed.
+  // Each record includes a hash of the records that are at least HISTORY_DELAY_DAYS older. We also read records from after the
+  // range, because they can prove that a day within it was never signed.
   const lastRecordDay = last + 2 * HISTORY_DELAY_DAYS
   const records = await reader.listDayRecords({ first, last: lastRecordDay, limit: lastRecordDay - first + 1 })
   const closeIds = new Map(dailyPrices.map(({ day, closeId }) => [toDayNumber(day), closeId]))
@@ -106,9 +107,9 @@ function dropTrailingUnprovenDays(proof: ClosesProof): ClosesProof {
   return { ...proof, days: proof.days.slice(0, keptCount) }
 }
 
-/** Whether a close is unproven. The status `signed` isn't enough: the price is signed, but may not be the day's last one. */
-function isUnproven({ shown }: ListedPrice): boolean {
-  return shown === 'unproven' || shown === 'signed'
+/** Whether a close is unproven. The level `signed` isn't enough: it shows that the price is genuine, not that it was the day's last. */
+function isUnproven({ shown: proofLevel }: ListedPrice): boolean {
+  return proofLevel === 'unproven' || proofLevel === 'signed'
 }
 
 function getDayName({ texts: [dayName] }: ListedPrice): string {

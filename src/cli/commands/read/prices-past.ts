@@ -26,11 +26,11 @@ const DOTTED_DATE = /^(?<day>\d\d)\.(?<month>\d\d)\.(?<year>\d{4})/
 export interface PastPricesFlags extends PriceFilterFlags, TimeRangeFlags, FormatFlags {
   /** Each value is a time, `@FILE` for a file with one time per line, or `-` for standard input. */
   readonly at?: readonly string[]
-  /** In seconds. */
+  /** How old a price may be at the requested time, in seconds. */
   readonly maxAge?: number
   readonly daily?: boolean
   readonly hours?: DailyHours
-  /** Infinity if there is no limit. */
+  /** The maximum number of rounds or days to print, or Infinity. */
   readonly limit: number
 }
 
@@ -102,13 +102,17 @@ export async function readRequestedTimes({ at = [], timezone }: PastPricesFlags)
   return texts.map((text) => parseRequestedTime(text, timezone))
 }
 
-/** Looks up the price at a time. `priceJson` is undefined if there is none, and includes the signed day's proof with `--json`. */
+/**
+ * Looks up the price at a time. `priceJson` is undefined if there is no such price. With `--json`, it includes the proof that the
+ * price belongs to a signed day.
+ */
 export async function readPriceAt(
   reader: PriceReader,
   { pair, timeMs, maxAge, json }: PastPricesFlags & { readonly pair: string; readonly timeMs: number },
 ): Promise<{ readonly lookup: PriceAtTime; readonly priceJson: JsonObject | undefined }> {
   const lookup = await reader.getPriceAt({ pair, timeMs, maxAgeMs: maxAge && maxAge * 1_000 })
-  const attestation = lookup.price?.price.attestation
+  const roundPrice = lookup.price
+  const attestation = roundPrice?.price.attestation
   const needsProof = json === true && attestation !== undefined
   const dayProof = needsProof ? await reader.findDayProof(attestation) : undefined
   return { lookup, priceJson: toPriceAtJson(lookup, dayProof) }
@@ -118,7 +122,7 @@ export async function readPriceAt(
  * Returns `--from` and `--to` as dates.
  *
  * @param option - the option that requires whole days, for the error message
- * @throws {CommandError} if one of them has a time of day
+ * @throws {CommandError} if `--from` or `--to` includes a time of day
  */
 export function getRangeDays({ from, to }: TimeRangeFlags, option: string): DateRange {
   function requireDate(ms: number | undefined): string | undefined {
@@ -161,7 +165,7 @@ function parseRequestedTime(text: string, timezone: string | undefined): number 
   const isDateOnly = isoText.length <= 'YYYY-MM-DD'.length
   if (absoluteMs !== undefined && !isDateOnly) return absoluteMs
 
-  // A local time has no match if daylight saving time skipped it, and two matches if the clocks were set back.
+  // A local time doesn't exist if daylight saving time skipped it, and occurs twice if the clocks were set back.
   const [firstMs, secondMs] = parseLocalTime(isoText, timezone)
   if (firstMs === undefined) {
     throw new CommandError(`there is no time "${text}" in ${timezone}: use the format 2026-01-31 14:05`)

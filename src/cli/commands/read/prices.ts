@@ -52,7 +52,7 @@ const CONFLICTS: Readonly<Record<string, readonly string[]>> = {
   csv: ['json'],
 }
 
-/** A round's price excludes disputed rows, so computing it requires access to more than the prices table. */
+/** Disputed rows don't count toward a round's price, so computing that price requires access to more than the prices table. */
 const PERMISSION_ADVICE = 'let this role read equivocations, networks and undisputed_prices'
 
 export const HELP = `
@@ -64,10 +64,10 @@ With --at, you get the last price that was observed at or before each time. Pass
 in the --timezone.
 
 With --follow, a round is printed about a second after its first proposal is written. It is printed again if a later proposal
-changes its price, so the last line of a round is the one that counts.
+changes its price, so use the last line that is printed for each round.
 
 With --rpc, ETH-USDC prices that the network is missing are computed from Uniswap's pool (for a day, only the close). Nobody has
-signed them, and the origin column says so. Prices older than two hours need an archive node.
+signed them, and the origin column says so. For prices older than two hours, the RPC endpoint must be an Ethereum archive node.
 
 Examples:
   gossip-price prices
@@ -120,8 +120,8 @@ export function register(command: Command): void {
   })
 }
 
-function applyDefaults({ year, ...given }: RawPricesFlags): PricesFlags {
-  const flags = year === undefined ? given : { ...given, from: Date.UTC(year), to: Date.UTC(year + 1) }
+function applyDefaults({ year, ...givenFlags }: RawPricesFlags): PricesFlags {
+  const flags = year === undefined ? givenFlags : { ...givenFlags, from: Date.UTC(year), to: Date.UTC(year + 1) }
   const wantsWholeRange = flags.from !== undefined || flags.xlsx !== undefined
   return { ...flags, limit: flags.limit ?? (wantsWholeRange ? Infinity : DEFAULT_LIMIT) }
 }
@@ -185,7 +185,10 @@ async function printSelectedList(prices: MultiNetworkReader, flags: PricesFlags)
   return printPriceList(prices.streamRounds(filter), ROUND_FORMAT, flags)
 }
 
-/** Falls back to listing every row, with a warning, if the database role isn't allowed to compute the prices of rounds. */
+/**
+ * Chooses between listing every row (each signer's proposal) and listing one price per round. It falls back to rows, with a
+ * warning, if the database role can't read the tables that are needed to compute a round's price.
+ */
 function chooseListKind({ all, json }: PricesFlags, prices: MultiNetworkReader): 'rows' | 'rounds' {
   if (all === true || json === true) return 'rows'
   if (prices.canReadAllTables) return 'rounds'
@@ -194,7 +197,11 @@ function chooseListKind({ all, json }: PricesFlags, prices: MultiNetworkReader):
   return 'rows'
 }
 
-/** @param knownNetworks - the networks that have prices in the database */
+/**
+ * Explains why no prices were printed.
+ *
+ * @param knownNetworks - the networks that have prices in the database
+ */
 function explainEmptyList({ network, pair, from, to }: PricesFlags, knownNetworks: readonly string[]): string {
   let noPrices = 'no prices'
   if (pair !== undefined) noPrices += ` of ${pair}`
@@ -215,7 +222,7 @@ async function followPrices(flags: PricesFlags): Promise<void> {
   if (to !== undefined) throw new CommandError('--follow cannot be combined with --to')
 
   const logger = createCommandLogger()
-  // Without this, the command would keep running after its reader has closed the pipe (`| head`).
+  // Exit when the program that reads our output closes the pipe (`| head`). Otherwise we would keep running forever.
   process.stdout.on('error', () => process.exit())
 
   let hasPrinted = false

@@ -14,8 +14,8 @@ import { createCommandLogger } from '../../runtime.ts'
 const COMPOSE_COMMAND = 'docker compose exec postgres psql -U postgres prices'
 
 export const HELP = `
-Runs psql, which must be installed, and passes all other options and arguments on to it. If psql has an option with the same name
-as one above, put -- before it.
+Runs psql, which must be installed, and passes all other options and arguments on to it. To pass psql an option that is also
+listed above, such as --help, put -- before that option.
 
 With Docker Compose, use the psql in the Postgres container instead: ${COMPOSE_COMMAND}
 

@@ -29,8 +29,8 @@ const MAX_LISTED_RANGES = 8
 type RuleResult = CheckedPrices['rules'][number]
 
 /**
- * `gossip-price value --check` compares the prices that a ledger already contains with the network's prices under each rule, and
- * writes a copy of the ledger with those prices added. A rule "explains" a row if their prices match.
+ * `gossip-price value --check` compares the prices that a ledger already contains with the network's prices under each valuation
+ * rule, and writes a copy of the ledger with the network's prices added. A rule "explains" a row if it yields the row's price.
  */
 export async function checkLedger(
   opened: OpenedPayments,
@@ -40,39 +40,44 @@ export async function checkLedger(
   requirePayments(opened)
   const { files, pair } = opened
   const [ledger] = files
-  const [table, ...otherTables] = files.flatMap(({ tables }) => tables)
-  if (ledger === undefined || table === undefined || otherTables.length > 0) {
+  const [sheet, ...otherSheets] = files.flatMap(({ tables }) => tables)
+  if (ledger === undefined || sheet === undefined || otherSheets.length > 0) {
     throw new CommandError('--check compares one table: pass one file, and select its sheet with --sheet')
   }
 
-  const checked = await checkPrices(table, column, { pair, client, decimal: answers.decimal })
-  const content = await ledger.file.write(new Map([[table.table, checked.added]]), checked.decimalMark)
+  const checked = await checkPrices(sheet, column, { pair, client, decimal: answers.decimal })
+  const { rules, areValues: columnHoldsTotalValues, lines: checkedRows, added: cellsToAppend, decimalMark } = checked
+
+  // `file.write` only serializes the ledger with the extra cells. `writeSiblingFiles` saves the result to disk.
+  const cellsByTable = new Map([[sheet.table, cellsToAppend]])
+  const content = await ledger.file.write(cellsByTable, decimalMark)
   const [outputFile = ''] = await writeSiblingFiles(ledger.name, [{ suffix: '-checked', content }])
 
-  const { rules, areValues, lines: rows } = checked
-  const unexplainedRows = rows.filter(({ explainedBy }) => explainedBy.length === 0)
-  if (unexplainedRows.length > 0 || rows.length === 0) process.exitCode = EXIT_CODES.failed
+  const unexplainedRows = checkedRows.filter(({ explainedBy }) => explainedBy.length === 0)
+  if (unexplainedRows.length > 0 || checkedRows.length === 0) process.exitCode = EXIT_CODES.failed
 
   const json = {
     pair,
-    timeZone: table.timeZone,
+    timeZone: sheet.timeZone,
     column,
-    areValues,
+    areValues: columnHoldsTotalValues,
     rules,
-    lines: rows.map(toRowJson),
+    // Scripts read the ledger's rows under this field name.
+    lines: checkedRows.map(toRowJson),
     groups: createGroupsJson(files),
     file: outputFile,
   }
-  const lines = [
-    // `--check` opens the table with the rule `close` as a placeholder. Describe it with the rule `moment`, so that the output
-    // doesn't claim that daily closes were used.
-    ...describeFile({ ...ledger, tables: [{ ...table, rule: 'moment' }] }),
-    `${formatCount(rows.length, 'line')} with ${areValues ? 'values' : 'prices'} in "${column}"    ${outputFile}`,
-    ...formatRuleTable(checked),
-    ...describeExceptions(checked, unexplainedRows),
+  const columnContent = columnHoldsTotalValues ? 'values' : 'prices'
+  const report = [
+    // `--check` opens the table with the rule `close` as a placeholder. Describe it with the rule `moment` (the price at the time
+    // of each payment), so that the output doesn't claim that daily closes were used.
+    ...describeFile({ ...ledger, tables: [{ ...sheet, rule: 'moment' }] }),
+    `${formatCount(checkedRows.length, 'line')} with ${columnContent} in "${column}"    ${outputFile}`,
+    ...formatRuleTable(rules, checkedRows.length),
+    ...describeExceptions(rules, checkedRows, unexplainedRows),
     ...formatRowGroups(files),
   ]
-  printResult(flags, json, lines.map(escapeUnprintable))
+  printResult(flags, json, report.map(escapeUnprintable))
 }
 
 /** The output counts rows from 1, as spreadsheets do. */
@@ -80,13 +85,14 @@ function toRowJson({ row, ...fields }: CheckedRow): object {
   return { ...fields, row: row + 1 }
 }
 
-function formatRuleTable({ rules, lines: rows }: CheckedPrices): readonly string[] {
+/** Formats a table that shows how well each rule matches the ledger. */
+function formatRuleTable(rules: readonly RuleResult[], rowCount: number): readonly string[] {
   const columns: readonly TableColumn<RuleResult>[] = [
     { header: '', cell: ({ rule }) => RULE_NAMES[rule] },
     {
       header: `matches within ${formatPercentage(PRICE_TOLERANCE)}`,
       align: 'right',
-      cell: ({ explained }) => `${explained} of ${rows.length}`,
+      cell: ({ explained }) => `${explained} of ${rowCount}`,
     },
     {
       header: 'median difference',
@@ -104,9 +110,11 @@ function formatRuleTable({ rules, lines: rows }: CheckedPrices): readonly string
 
 /** Describes the rows that the best-matching rule doesn't explain, and the rows that couldn't be compared. */
 function describeExceptions(
-  { rules, lines: rows }: CheckedPrices,
+  rules: readonly RuleResult[],
+  rows: readonly CheckedRow[],
   unexplainedRows: readonly CheckedRow[],
 ): readonly string[] {
+  // The rules are sorted by how many rows they explain, best first.
   const bestRule = rules[0]?.rule
   const exceptions = rows.filter(({ explainedBy }) => !explainedBy.some((rule) => rule === bestRule))
 
@@ -116,8 +124,8 @@ function describeExceptions(
   }
   if (unexplainedRows.length > 0) messages.push(`no rule explains ${formatRowRanges(unexplainedRows)}`)
 
-  for (const { rule, compared } of rules) {
-    const skippedCount = rows.length - compared
+  for (const { rule, compared: comparedCount } of rules) {
+    const skippedCount = rows.length - comparedCount
     if (skippedCount <= 0) continue
     messages.push(
       `${formatCount(skippedCount, 'line')} could not be compared with the ${RULE_NAMES[rule]}: there is none, or it is not known yet`,

@@ -23,7 +23,7 @@ export interface ValueFlags extends PriceSourceFlags, JsonFlag, Answers {
 
 /**
  * Opens the input files of `gossip-price value`, finds a source of prices, and passes both to `processFiles`. If the files can't be
- * interpreted without more information, this throws an error with the questions, and with a command that the user can complete.
+ * interpreted without more information, this throws an error that lists the open questions and a command for answering them.
  *
  * @throws {CommandError}
  */
@@ -89,10 +89,11 @@ function formatRetryCommand(questions: QuestionError['questions']): string {
   const openOptions = new Set(questions.map(({ option }) => formatOption(option)))
   const replacedOptions = [...openOptions].filter((option) => option !== '--treat')
   const treatQuestions = questions.filter(({ option }) => option === 'treat')
-  // Questions about the same type of row offer the same answers, and need only one --treat.
+  // Questions about the same type of row need only one --treat. We recognize them by their first suggested answer, which is the same.
   const treatCount = new Set(treatQuestions.map(({ answers }) => answers[0])).size
 
   const args = process.argv.slice(2)
+  // Drop each replaced option, and the argument after it, which is its old value.
   const keptArgs = args.filter((arg, index) => {
     const previous = args[index - 1] ?? ''
     return !replacedOptions.includes(arg) && !replacedOptions.includes(previous)
@@ -125,7 +126,7 @@ async function writeMappingFile(path: string, content: string): Promise<void> {
   try {
     await readMappingFile(path)
   } catch (cause) {
-    // Any other error usually means that the file doesn't exist yet.
+    // A TableError means that the file exists, but isn't a mapping. Any other error usually means that it doesn't exist yet.
     if (cause instanceof TableError) {
       throw new CommandError(`${path} exists and is not a mapping file. Pass another name to --save-mapping`, { cause })
     }

@@ -46,7 +46,7 @@ function listGroups(files: readonly PaymentFile[]): readonly RowGroup[] {
   return files.flatMap(({ tables }) => tables.flatMap(groupRows))
 }
 
-/** If there is a special reason for the treatment, the row numbers are listed, so that the user can check those rows. */
+/** Describes how a group's rows were treated. If there was a special reason, it lists the row numbers for the user to check. */
 function describeGroup(group: RowGroup): string {
   const treatment = describeTreatment(group)
   if (group.reason === undefined) return treatment

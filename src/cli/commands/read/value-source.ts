@@ -25,12 +25,12 @@ export interface PaymentPriceSource extends Pick<ValueRequest, 'pairs' | 'client
   readonly versions: readonly unknown[]
 }
 
-/** The starting point if no node is running, so that `--rpc` has to compute all prices. */
-const NO_NODE: PaymentPriceSource = { pairs: [UNISWAP.pair], client: { nodes: [], signers: [] }, versions: [] }
+/** The price source to use if no node is running. It provides no prices, so all of them are computed with `--rpc`. */
+const EMPTY_SOURCE: PaymentPriceSource = { pairs: [UNISWAP.pair], client: { nodes: [], signers: [] }, versions: [] }
 
 /**
- * By default, prices come from the node in this directory, and that node's signers are trusted. With `--rpc`, missing prices are
- * computed from the chain, and no node is required.
+ * Finds the source of prices. By default, that is the node in the working directory, whose signers are trusted. With `--rpc`,
+ * missing prices are computed from the chain, and no node is required.
  *
  * @throws {CommandError}
  */
@@ -38,7 +38,7 @@ export async function findPaymentPriceSource(flags: PriceSourceFlags): Promise<P
   const { rpc } = flags
   if (rpc === undefined) return findNodeSource(flags)
 
-  let source = NO_NODE
+  let source = EMPTY_SOURCE
   try {
     source = await findNodeSource(flags)
   } catch (error) {
@@ -75,6 +75,7 @@ async function findNodeSource(flags: PriceSourceFlags): Promise<PaymentPriceSour
     throw error
   })
 
+  // Without trust flags, use the signers or the fingerprint that the local node reports in `client`.
   const trustOptions = hasTrustFlags ? toClientTrustOptions(flags) : network?.client
   if (trustOptions === null || trustOptions === undefined) {
     throw new CommandError(`${node.url} does not report who signs its prices: specify the signers with --signers @FILE`)

@@ -96,7 +96,7 @@ function addMappingOptions(command: Command): void {
 
 /** Adds the options that select the prices and exchange rates. */
 function addPriceOptions(command: Command): void {
-  const ownPricesHelp = "continue even if the file's own prices or values disagree with the network's"
+  const ownPricesHelp = "continue even if prices or values that are already in the file disagree with the network's"
   command
     .option(
       '--pair <pair>',
@@ -126,11 +126,12 @@ async function runValue(paths: readonly string[], flags: ValueFlags): Promise<vo
     const outputFiles = await writeOutputFiles(opened, result, request)
     if (flags.json === true) process.stdout.write(formatJsonLine(toResultJson(result, outputFiles)))
     else printSummary(result, outputFiles)
-    if (result.summary.refused.length > 0) process.exitCode = EXIT_CODES.failed
+    const hasUnpricedPayments = result.summary.refused.length > 0
+    if (hasUnpricedPayments) process.exitCode = EXIT_CODES.failed
   })
 }
 
-/** Writes each valued table next to its input file. There is one proof for all of them, which goes next to the first. */
+/** Writes each valued table next to its input file. A single proof covers all tables, and is written next to the first file. */
 async function writeOutputFiles(
   opened: OpenedPayments,
   { valued, contents }: ValuedFiles,
@@ -151,21 +152,22 @@ async function writeOutputFiles(
 }
 
 function printSummary({ files, summary }: ValuedFiles, outputFiles: OutputFiles): void {
-  const { source, value, proof, counts, withoutAmount, refused } = summary
+  const { source: sourceLines, value: totalLine, proof: proofLine, counts: countLine } = summary
+  const { withoutAmount: noAmountLines, refused: noPriceLines } = summary
   // The names of the output files are aligned in a column, four spaces to the right of the totals and the proof summary.
-  const fileColumn = Math.max(value.length, proof.length) + 4
+  const fileColumn = Math.max(totalLine.length, proofLine.length) + 4
   const lines = [
-    ...source,
-    `${value.padEnd(fileColumn)}${outputFiles.tables.join(', ')}`,
-    `${proof.padEnd(fileColumn)}${outputFiles.proof ?? ''}`.trimEnd(),
-    counts,
+    ...sourceLines,
+    `${totalLine.padEnd(fileColumn)}${outputFiles.tables.join(', ')}`,
+    `${proofLine.padEnd(fileColumn)}${outputFiles.proof ?? ''}`.trimEnd(),
+    countLine,
     ...formatRowGroups(files),
-    ...withoutAmount.map((line) => `  ${line}`),
+    ...noAmountLines.map((line) => `  ${line}`),
   ]
   printLines(lines.map(escapeUnprintable))
 
-  if (refused.length > 0) printNote('Without a price:')
-  for (const line of refused) printNote(`  ${line}`)
+  if (noPriceLines.length > 0) printNote('Without a price:')
+  for (const line of noPriceLines) printNote(`  ${line}`)
 }
 
 /** Converts the result for `--json`. The fields `rule`, `timeZone`, `columns` and `file` describe only the first table. */
@@ -194,7 +196,7 @@ function toResultJson({ files, valued, pair, summary }: ValuedFiles, { tables, p
   }
 }
 
-/** Returns the names of the columns that were read. */
+/** Returns the names of the columns that were read. `clock` is a separate column with the time of day. */
 function toColumnsJson(table: PaymentFile['tables'][number] | undefined): object {
   const amounts = table?.amounts.filter(isMainAmount) ?? []
   return {
@@ -205,7 +207,7 @@ function toColumnsJson(table: PaymentFile['tables'][number] | undefined): object
   }
 }
 
-/** Groups the rows without a value by reason. `missing` are payments that should have a value, and `others` are all other rows. */
+/** Groups the unvalued rows by reason. `missing` lists payments that got no price, and `others` lists all remaining rows. */
 function groupUnvaluedRows(valued: ValuedFiles['valued']): { readonly missing: object[]; readonly others: object[] } {
   const missing: object[] = []
   const others: object[] = []

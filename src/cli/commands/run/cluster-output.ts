@@ -20,7 +20,7 @@ const IS_INSTALLED = basename(dirname(PACKAGE_DIRECTORY)) === 'node_modules'
 const PROGRAM_COMMAND = IS_INSTALLED ? 'gossip-price' : 'npm run gossip-price --'
 const START_COMMAND = IS_INSTALLED ? 'gossip-price cluster' : 'npm start --'
 
-/** The state of a cluster, as far as the screen shows it. */
+/** The parts of a cluster's state that the screen displays. */
 export interface ClusterState {
   /** How many signing nodes have started. Undefined until Postgres is running. */
   readonly startedNodes?: number
@@ -31,7 +31,7 @@ export interface ClusterState {
   readonly isStopping?: boolean
 }
 
-/** Returns the label for a process's log lines. Each signing node gets its own color. */
+/** Returns the label for a process's log lines, padded to the longest name. Each signing node gets its own color. */
 export function getLogPrefix(name: string, { nodes }: ClusterOptions): FormatOptions['prefix'] {
   const nodeIndex = getNodeNames(nodes).indexOf(name)
   const color = PREFIX_COLORS[nodeIndex % PREFIX_COLORS.length] ?? 'white'
@@ -68,7 +68,7 @@ export function formatClusterScreen(
   return lines
 }
 
-/** Formats the banner that is printed among the log lines after startup, if there is no live screen. */
+/** Formats the banner that is printed after startup if the terminal shows the log instead of the live screen. */
 export function formatClusterBanner(cluster: Cluster, options: ClusterOptions, paint: Paint): string {
   const { constants, dashboardUrl, isSimulated, sourceWarning } = cluster
   const warnings: string[] = []
@@ -116,7 +116,7 @@ function formatTiming({ constants: { intervalMs, quietPeriodMs } }: Cluster): st
   return `   timing     a round every ${intervalMs / 1_000} s, quiet period ${quietPeriodMs / 1_000} s`
 }
 
-/** Formats a command to copy, with `--data-dir` if the command needs it to find the cluster. */
+/** Formats a command that the user can copy. It includes `--data-dir` if the cluster isn't in the default directory. */
 function formatCommand(name: string, { dataDir }: ClusterOptions): string {
   const command = `${PROGRAM_COMMAND} ${name}`
   if (dataDir === DEFAULT_CLUSTER_DIR) return command

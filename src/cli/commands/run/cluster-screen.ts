@@ -72,7 +72,7 @@ class ClusterView {
   readonly #options: ClusterOptions
   readonly #appendToLog: (text: string) => void
   readonly #screen: LiveScreen
-  /** Warnings that nodes log at every start. They are not worth showing, even when a node restarts later. */
+  /** Warnings that were logged during startup. Nodes log them at every start, so the screen hides them after a restart too. */
   readonly #startupWarnings = new Set<string>()
   #state: ClusterState = {}
   #overview: LiveOverview | undefined
@@ -98,7 +98,7 @@ class ClusterView {
     this.#screen.draw()
   }
 
-  /** Writes a process's log line to the file, and shows it on the screen if it is an unusual warning or error. */
+  /** Writes a process's log line to the file. Warnings and errors also appear on the screen, except the startup warnings. */
   recordLogLine(processName: string, jsonLine: string): void {
     const text = formatLine(jsonLine, { color: false, prefix: getLogPrefix(processName, this.#options) })
     this.#appendToLog(`${text}\n`)
@@ -114,7 +114,7 @@ class ClusterView {
     this.update({ warning: text })
   }
 
-  /** Shows the network as the node at `url` sees it, and keeps that up to date until the screen is closed. */
+  /** Shows the network as the node at `url` sees it, and refreshes that overview until the screen is closed. */
   async showOverview(url: string): Promise<void> {
     const overview = new LiveOverview(new NodeApi(url))
     this.#overview = overview

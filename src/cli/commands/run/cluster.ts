@@ -120,13 +120,13 @@ async function runClusterWithLog(
 
 /**
  * At startup, all nodes log the same lines about their network. This returns a function that detects whether another node has
- * already logged a line. Errors never count as repeated.
+ * already logged the same line. Errors are never treated as repeats, so that each node's errors are shown.
  */
 export function createRepeatFilter(): (nodeName: string, line: string) => boolean {
   const firstNodeByLine = new Map<string, string>()
   return (nodeName, line) => {
     const record = parseRecord(line)
-    // `part` is the component that logged the line. The lines about the network come from the component `node`.
+    // The field `part` identifies the component that logged the line. Lines about the network come from the component `node`.
     if (record?.part !== 'node' || record.level === 'error') return false
 
     const lineWithoutTime = JSON.stringify({ ...record, time: undefined })

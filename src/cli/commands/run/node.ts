@@ -9,8 +9,8 @@ import { type DataDirFlags, addDataDirFlag } from '../../options/flags.ts'
 import { createProcessLogger, runUntilStopped } from '../../runtime.ts'
 
 export const HELP = `
-Runs until you stop it. If the data directory has joined or created a network, the node continues in that network. Otherwise it
-is configured by GP_* variables, from the environment or from a .env file. Run "gossip-price config table" to list them.
+Runs until you stop it. If a node with this data directory has joined or created a network, it continues in that network.
+Otherwise it is configured by GP_* variables, from the environment or from a .env file. Run "gossip-price config table" to list them.
 
 With GP_BOOTSTRAP=true, this is a bootstrap node: it signs nothing, and helps the other nodes find each other. A signing node
 starts its own Postgres unless GP_DATABASEURL is set.
@@ -33,12 +33,12 @@ export function register(command: Command): void {
 /**
  * Runs a node until it is stopped.
  *
- * @param entry - set by `join` and `network create`, for a node that doesn't belong to a network yet
+ * @param entry - how to enter a network. It is set by `join` and `network create`, for a node that doesn't belong to one yet.
  */
 export async function runNode({ dataDir }: DataDirFlags, entry?: EntryOptions): Promise<void> {
   if (dataDir !== undefined) process.env['GP_DATADIR'] = dataDir
 
-  // The logger depends on the configuration, so warnings about the configuration have to wait for it.
+  // The logger can't be created until the configuration is read, so we buffer the warnings about the configuration until then.
   const warnings: string[] = []
   const config = requireConfig(readEnvironment((warning) => warnings.push(warning)))
   const logger = createProcessLogger({ level: config.logLevel, format: config.logFormat })
@@ -67,7 +67,7 @@ export async function runNode({ dataDir }: DataDirFlags, entry?: EntryOptions): 
     measureProcess(metrics.registry)
     const { counters, gauges, histograms } = metrics
 
-    // Other commands find this node through http.json.
+    // Other commands find this node by reading its URL from http.json in the data directory.
     const onFileError = (error: unknown): void => logger.warn('failed to update http.json in GP_DATADIR', { error })
     const onHttp = (url: string): Promise<void> => httpAddressFile.write(config.dataDir, url).catch(onFileError)
 

@@ -81,7 +81,7 @@ function barOf({ columns = 120, isTTY = true } = {}) {
   const written: string[] = []
   const clock = new ManualClock()
   const stream = { columns, isTTY, write: (text: string) => written.push(stripVTControlCharacters(text)) }
-  return { written, clock, bar: createProgressBar(stream, { lines: true, clock }) }
+  return { written, clock, bar: createProgressBar(stream, { logIfNotTerminal: true, clock }) }
 }
 
 describe('a progress bar', () => {
