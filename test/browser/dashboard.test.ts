@@ -72,7 +72,7 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
     await t.test('marks a refused proposal, and lets keyboard users open the reason', async () => {
       const refused = world.propose(third)
       world.refuse(refused, first)
-      await findSigner(third, 'unsigned').waitFor()
+      await findSigner(third, 'no-quorum').waitFor()
       await round.getByRole('button', { name: /proposed .*, not signed$/ }).press('Enter')
       await page.locator('dialog[open]').getByText('saw 3,076.02').waitFor()
       assert.deepEqual(await accessibilityProblems(page), [])

@@ -17,7 +17,7 @@ export interface CheckedProof {
   readonly name: string
   readonly file: File
   readonly result: FileResult
-  /** For a proof of payments, the result of comparing it with the tables that belong to it. */
+  /** For a proof of payments, the result of comparing it with the user's spreadsheets (tables) that were valued with it. */
   readonly tables?: ComparedTables | undefined
   /** A day record from any checked file that differs from this file's record of the same day. Both have valid signatures. */
   readonly conflict?: FoundRecord | undefined

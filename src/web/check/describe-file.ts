@@ -38,7 +38,7 @@ export interface FileDescription extends Verdict {
   readonly notes?: readonly string[]
 }
 
-/** The text in the table's "Proof" column. `no-price` gets a check mark because the absence of a price is proven too. */
+/** The text in the "Proof" column for each row's outcome. `no-price` gets a check mark because the absence of a price is proven too. */
 const RESULT_LABELS: Readonly<Record<ListedResult, string>> = {
   proven: '✓',
   'no-price': '✓',
@@ -53,18 +53,19 @@ const TIMESTAMP_WORDING = { singular: 'the prices', plural: 'the prices', format
 
 export function describeFile(file: CheckedFile, trust: PageTrust): FileDescription {
   if (!isCheckedProof(file)) return { state: 'unknown', title: 'Not checked', explanation: toSentence(file.reason) }
-  const { result } = file
-  if (result.status === 'invalid') return describeInvalidFile(result, trust)
+  const checked = file.result
+  if (checked.status === 'invalid') return describeInvalidFile(checked, trust)
 
-  const verdict = findProblem(file, result) ?? findCaveat(result, trust) ?? { state: 'good', title: 'Genuine' }
-  const results = result.kind === 'price' ? undefined : result.verdict.results
-  const pricePrefix = verdict.state === 'good' ? '' : 'Signed: '
+  const headline = findProblem(file, checked) ?? findCaveat(checked, trust) ?? { state: 'good', title: 'Genuine' }
+  // Only a file with several prices has a table, in which each row has its own outcome.
+  const rowOutcomes = checked.kind === 'price' ? undefined : checked.verdict.results
+  const pricePrefix = headline.state === 'good' ? '' : 'Signed: '
   return {
-    ...verdict,
-    price: describePrices(result, pricePrefix),
-    rows: listRows(result, results),
-    evidence: describeEvidence(result, trust),
-    notes: listNotes(result),
+    ...headline,
+    price: describePrices(checked, pricePrefix),
+    rows: listRows(checked, rowOutcomes),
+    evidence: describeEvidence(checked, trust),
+    notes: listNotes(checked),
   }
 }
 
@@ -103,7 +104,8 @@ function describeInvalidFile({ code, message, prices }: InvalidFile, trust: Page
 /** Finds a problem that makes a file unusable even though its signatures are valid. */
 function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Verdict | undefined {
   if (conflict !== undefined) {
-    const explanation = `The signers signed two different records for ${spellOutDates(conflict.name)}. The other one is in ${conflict.place}. Don't rely on either file, keep both as evidence, and tell the members of the network.`
+    const { name: day, place: otherFile } = conflict
+    const explanation = `The signers signed two different records for ${spellOutDates(day)}. The other one is in ${otherFile}. Don't rely on either file, keep both as evidence, and tell the members of the network.`
     return { state: 'bad', title: 'Invalid: the signers signed two histories', explanation }
   }
   if (tables?.isRight === false) {
@@ -111,7 +113,7 @@ function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Ve
     return { state: 'bad', title: "Invalid: the table doesn't match its proof", explanation }
   }
 
-  // A `difference` means that the file's HTML is not the page that its signed data would produce.
+  // A proof file is an HTML page with embedded signed data. A `difference` means that the HTML doesn't match that data.
   const { difference } = result
   if (difference !== undefined) {
     const finding = toSentence(describeDifference(difference))
@@ -120,7 +122,7 @@ function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Ve
       return { state: 'warn', title: 'Not proven: newer file format', explanation }
     }
     const explanation = `${finding} Mail gateways and other programs can cause this. Rely on the signed values below.`
-    return { state: 'warn', title: 'Not proven: the page has other content', explanation }
+    return { state: 'warn', title: "Not proven: the file's content differs from its signed data", explanation }
   }
 
   if (result.kind === 'price' || result.verdict.unproven === undefined) return undefined
@@ -132,7 +134,7 @@ function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Ve
 function findCaveat(result: SignedFile, trust: PageTrust): Verdict | undefined {
   if (trust.source === 'none') {
     const explanation = "Anyone can sign a price. Paste the network's fingerprint or list of signers below."
-    return { state: 'warn', title: 'Unchanged, but the signers are unconfirmed', explanation }
+    return { state: 'warn', title: 'The file is intact, but its signers are unconfirmed', explanation }
   }
   if (result.kind === 'price' && result.price.record?.role === 'proposal') {
     const explanation = 'The network settled on another proposal for this time. Ask for that receipt instead.'
@@ -162,7 +164,7 @@ function describePrices(prices: FilePrices, prefix: string): FileDescription['pr
     return { before: `${subject} was`, amount, after: `${atSource}on ${formatReadableTime(observedAt)}` }
   }
 
-  // The first text of each entry is its day or time.
+  // In each entry, `texts` contains the displayed cells. The first cell is the entry's day or time.
   const entries = prices.list.prices
   const firstDate = formatDatePart(entries[0]?.texts[0])
   const lastDate = formatDatePart(entries.at(-1)?.texts[0])
@@ -182,21 +184,22 @@ function formatDatePart(time = ''): string {
 /**
  * Builds the table for a file with several prices.
  *
- * @param results - the verification result of each row. If they are given, the table gets a column for them.
+ * @param rowOutcomes - whether each row's price is proven. If this is given, the table gets a "Proof" column.
  */
-function listRows(prices: FilePrices, results?: readonly ListedResult[]): FileDescription['rows'] {
+function listRows(prices: FilePrices, rowOutcomes?: readonly ListedResult[]): FileDescription['rows'] {
   if (prices.kind === 'price') return undefined
   const { pair, about, prices: entries } = prices.list
   const [, quote = ''] = pair.split('-')
+  // In a proof of payments, `about` contains the time zone of the listed times.
   const [timeZone] = about
 
   let header = [`Time (${timeZone})`, quote, 'Observed']
   if (prices.kind === 'closes') header = ['Day', quote, 'Time (UTC)']
-  if (results !== undefined) header.push('Proof')
+  if (rowOutcomes !== undefined) header.push('Proof')
 
   const rows = entries.map(({ texts: [dayOrTime, price, observedTime = ''] }, index) => {
     const cells = [dayOrTime, formatReadableNumber(price), observedTime]
-    if (results !== undefined) cells.push(RESULT_LABELS[results[index] ?? 'invalid'])
+    if (rowOutcomes !== undefined) cells.push(RESULT_LABELS[rowOutcomes[index] ?? 'invalid'])
     return cells
   })
   return [header, ...rows]
@@ -209,8 +212,9 @@ function listRows(prices: FilePrices, results?: readonly ListedResult[]): FileDe
 function describeEvidence(result: SignedFile, trust: PageTrust): string {
   const network = getNetwork(result)
   if (result.kind !== 'price') {
-    const { signers, results } = result.verdict
-    const hasProvisionalPrices = results.includes('signed')
+    const { signers, results: rowOutcomes } = result.verdict
+    // The outcome `signed` means that a price has valid signatures, but no day record confirms it.
+    const hasProvisionalPrices = rowOutcomes.includes('signed')
     const claim = hasProvisionalPrices ? 'in' : 'as the prices of'
     return `Signed by ${describeSigners(signers, result, trust)} ${claim} the network ${network}.`
   }

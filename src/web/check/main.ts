@@ -15,12 +15,12 @@ import { type PageTrust, createBuiltInTrust, parsePastedTrust } from './trust.ts
 
 /** The node embeds the description of its network in the page. */
 const pageNetwork = JSON.parse(getElement('network').textContent) as CheckPageNetwork
-const results = getElement('results')
+const resultList = getElement('results')
 const summary = getElement('summary')
 const trustInput = getElement('list', HTMLTextAreaElement)
 const minimumInput = getElement('minimum', HTMLInputElement)
 
-/** Undefined while the pasted text is invalid, because falling back to the page's own signers would mislead the user. */
+/** Undefined while the pasted list of signers is invalid. Falling back to the page's built-in signers would mislead the user. */
 let session: CheckSession | undefined
 /** The files that are being checked or displayed. */
 let currentFiles: readonly File[] = []
@@ -57,7 +57,7 @@ async function checkFiles(files: readonly File[], { isNewDrop }: { readonly isNe
   const checkId = ++latestCheckId
   const activeSession = session
   currentFiles = files
-  results.replaceChildren()
+  resultList.replaceChildren()
   summary.className = ''
   if (files.length === 0) return
   if (activeSession === undefined) {
@@ -96,7 +96,7 @@ async function checkFiles(files: readonly File[], { isNewDrop }: { readonly isNe
 function showResults(files: readonly CheckedFile[], { trust }: CheckSession): void {
   const described = files.map((file) => ({ file, description: describeFile(file, trust) }))
   const overall = summarizeVerdicts(described)
-  results.replaceChildren(...described.map(renderFile))
+  resultList.replaceChildren(...described.map(renderFile))
   setText(summary, formatTitle(overall))
   // A single result needs no visible summary, but screen readers still need the announcement.
   summary.className = described.length === 1 ? 'visually-hidden' : overall.state

@@ -62,10 +62,10 @@ function renderComparison(tables: ComparedTables | undefined, proofName: string)
 
   // `false` sorts before `true`, so the rows that are right come last.
   const incorrectFirst = tables.rows.toSorted((a, b) => Number(a.state === 'right') - Number(b.state === 'right'))
-  const rows = incorrectFirst.map(({ state, place, text }) => {
+  const rows = incorrectFirst.map(({ state, place: rowLocation, text }) => {
     // A no-break space keeps the symbol and the word together.
     const status = state === 'right' ? '✓\u{a0}correct' : `✕\u{a0}${state}`
-    return [status, place, text]
+    return [status, rowLocation, text]
   })
   const table = renderTable(rows, { label: `Rows compared with ${proofName}`, hasHeader: false })
   return el('div', { class: 'tables' }, el('p', {}, tables.sentence), table)

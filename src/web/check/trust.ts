@@ -31,10 +31,10 @@ export function isMissingVersionsError(error: unknown): error is CodedError<'mis
 }
 
 /** Trusts the network that the node embedded in the page, which is identified by a fingerprint or by a list of signers. */
-export function createBuiltInTrust({ network, client, versions }: CheckPageNetwork): PageTrust {
-  if (client === null) return { source: 'none', resolveTrust: () => trustSigners({}, network) }
+export function createBuiltInTrust({ network, client: trustOptions, versions }: CheckPageNetwork): PageTrust {
+  if (trustOptions === null) return { source: 'none', resolveTrust: () => trustSigners({}, network) }
 
-  const { pin, signers = [], minimum = 1, intervalMs } = client
+  const { pin, signers = [], minimum = 1, intervalMs } = trustOptions
   if (pin === undefined) {
     const entries = signers.map(parseSignerEntry).filter((entry): entry is SignerEntry => !isErr(entry))
     const trust = trustSigners({ signers: createSignerSet(entries), minimumSigners: minimum, intervalMs }, network)
@@ -44,7 +44,7 @@ export function createBuiltInTrust({ network, client, versions }: CheckPageNetwo
   return {
     source: 'page',
     resolveTrust(fileVersions) {
-      // The file's versions let an old copy of the page verify newer files. If they conflict with the page's, they are ignored.
+      // A saved copy of this page may be older than the file, so the file's versions are used too, unless they conflict with the page's.
       const chain = findChain([...versions, ...fileVersions], pin) ?? findChain(versions, pin)
       if (chain === undefined) throw new Error("the page doesn't include the versions of its network")
       return trustChain(chain)

@@ -33,7 +33,7 @@ import { SECOND_MS, formatDateTime } from './ui/time-format.ts'
 const REFRESH_INTERVAL_MS = 30_000
 /** To avoid layout shifts, the page stays hidden until its data has loaded, but no longer than this. */
 const MAX_LOADING_MS = 1_000
-/** Data is loaded once the event stream is open, so that no event is missed. If opening takes longer than this, it is loaded anyway. */
+/** To miss no event, the page loads its data after the event stream has opened. It waits at most this long for the stream. */
 const MAX_STREAM_WAIT_MS = 300
 
 const store = createStore(parsePageLink(), render)
@@ -51,7 +51,7 @@ function getCurrentPage(): Page {
 
 function render(): void {
   const page = getCurrentPage()
-  const { network, pair, isShown } = page
+  const { network, pair, isPageRevealed } = page
   renderHeader(page)
   dialog.update()
   if (network === null) return
@@ -62,16 +62,16 @@ function render(): void {
   // A bootstrap node has no prices, so it always shows the network page.
   const isNetworkPage = network.role === 'bootstrap' || page.isNetworkPage
   markCurrentPage(isNetworkPage ? 'network' : 'price')
-  getElement('loading').hidden = isShown
-  getElement('price').hidden = !isShown || isNetworkPage
-  getElement('network').hidden = !isShown || !isNetworkPage
+  getElement('loading').hidden = isPageRevealed
+  getElement('price').hidden = !isPageRevealed || isNetworkPage
+  getElement('network').hidden = !isPageRevealed || !isNetworkPage
 
-  if (isShown && pair !== null && pendingLinkTimeMs !== undefined) {
+  if (isPageRevealed && pair !== null && pendingLinkTimeMs !== undefined) {
     if (linkError === undefined) openPriceAtTime(page, pendingLinkTimeMs)
     pendingLinkTimeMs = undefined
   }
 
-  // This also sets the tab's title, so it runs on both pages.
+  // `renderPrice` also sets the tab's title, so it runs on both pages.
   renderPrice(page)
   if (isNetworkPage) renderNetworkPage(page, network)
   else renderPricePage(page)
@@ -170,7 +170,7 @@ watchEvents((message) => {
   announceNewPrice(message)
 })
 setInterval(store.refresh, REFRESH_INTERVAL_MS)
-setTimeout(() => store.update({ isShown: true }), MAX_LOADING_MS)
+setTimeout(() => store.update({ isPageRevealed: true }), MAX_LOADING_MS)
 renderEverySecond()
 setTimeout(() => {
   if (store.getState().connection !== 'live') store.loadAll()

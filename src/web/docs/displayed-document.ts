@@ -30,7 +30,7 @@ export type ExampleValues = Readonly<Record<string, string | number | undefined>
 export function adaptDocument(document: OpenApiDocument, serverUrl: string, examples: ExampleValues): OpenApiDocument {
   const paths = Object.entries(document.paths).map(([path, { get }]) => {
     const parameters = get.parameters.map((parameter) => withExample(parameter, examples))
-    return [path, { get: { ...get, parameters, responses: mergeProblems(get.responses) } }] as const
+    return [path, { get: { ...get, parameters, responses: mergeErrorResponses(get.responses) } }] as const
   })
   return { ...document, servers: [{ url: serverUrl }], paths: Object.fromEntries(paths) }
 }
@@ -40,25 +40,25 @@ export function adaptDocument(document: OpenApiDocument, serverUrl: string, exam
  * example, because a filter such as `from` would hide all prices.
  */
 function withExample(parameter: Parameter, examples: ExampleValues): Parameter {
-  // Drop the schema's examples, and also `anyOf`: it lists a time's formats, and would display as "string | (string | string)".
+  // Drop the schema's examples. Also drop `anyOf`, which lists the accepted time formats, and would display as "string | string".
   const { examples: _examples, anyOf: _formats, ...schema } = parameter.schema
   const example = parameter.required ? examples[parameter.name] : undefined
   if (example === undefined) return { ...parameter, schema }
   return { ...parameter, schema, example }
 }
 
-/** Merges a route's error responses into a single default response. Every route has about ten, all with the same schema. */
-function mergeProblems(responses: Operation['responses']): Operation['responses'] {
+/** Merges a route's error responses into a single default response. Every route has about ten of them, all with the same schema. */
+function mergeErrorResponses(responses: Operation['responses']): Operation['responses'] {
   const entries = Object.entries(responses)
-  const problems = entries.filter(([, response]) => isProblem(response))
-  const otherResponses = entries.filter(([, response]) => !isProblem(response))
-  const statuses = problems.map(([status, { description }]) => `${status} ${description}`).join(', ')
+  const errorResponses = entries.filter(([, response]) => isErrorResponse(response))
+  const otherResponses = entries.filter(([, response]) => !isErrorResponse(response))
+  const statuses = errorResponses.map(([status, { description }]) => `${status} ${description}`).join(', ')
   const description = `An error: ${statuses}. After a 429 or 503, wait for the number of seconds in \`Retry-After\`.`
-  const [, firstProblem] = problems[0] ?? []
-  const content = firstProblem?.content ?? {}
+  const [, firstErrorResponse] = errorResponses[0] ?? []
+  const content = firstErrorResponse?.content ?? {}
   return { ...Object.fromEntries(otherResponses), default: { description, content } }
 }
 
-function isProblem({ content = {} }: ResponseDescription): boolean {
+function isErrorResponse({ content = {} }: ResponseDescription): boolean {
   return 'application/problem+json' in content
 }

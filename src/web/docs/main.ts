@@ -31,7 +31,7 @@ async function startSwaggerUi(container: HTMLElement): Promise<void> {
   const [openApiDocument, examples] = await Promise.all([fetchDocument(), findExampleValues()])
   translateOperationLink(openApiDocument)
   addEventListener('hashchange', () => {
-    // Swagger UI follows such a link only when it starts.
+    // Swagger UI reads the operation from the URL only at startup, so a rewritten link needs a reload.
     const wasRewritten = translateOperationLink(openApiDocument)
     if (wasRewritten) location.reload()
   })

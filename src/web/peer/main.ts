@@ -38,7 +38,7 @@ async function start(): Promise<void> {
   const render = (): void => {
     renderPeerPage({ pinnedNetwork, constants, store, peers }, Date.now())
     if (network.versionConflict === undefined) return
-    // The conflict's message ends with advice on how to resolve it, which is what "until then" refers to.
+    // `versionConflict` ends with advice on how to resolve the conflict. "Until then" means until it has been resolved.
     showProblem(
       `Some members have signed conflicting versions of this network: ${network.versionConflict}. ` +
         'Until then, this page keeps using the version that it verified first.',
@@ -96,8 +96,8 @@ function getHostProtocol(host: string): 'ip4' | 'ip6' | 'dns' {
 }
 
 /**
- * Compares the trusted network with what the node reports now. New signed versions are verified and applied. A statically
- * configured network changes without any signatures, so only the user can decide to accept such a change.
+ * Compares the trusted network with what the node reports now. New network versions (signed lists of members) are verified and
+ * applied. A statically configured network changes without any signatures, so only the user can decide to accept such a change.
  */
 async function checkForNetworkChanges({ pin }: PinnedNetwork, network: TrustedNetwork): Promise<void> {
   try {

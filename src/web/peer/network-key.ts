@@ -2,7 +2,7 @@ import { fromHex } from '../../protocol/hex.ts'
 import { getElement, setText } from '../dashboard/ui/dom.ts'
 
 const STORAGE_KEY = 'gossip-price-network-key'
-/** The key's digits come last, so the user can also paste a whole line such as `GP_NETWORKKEY=0x…`. */
+/** Matches the key at the end of the input, so that the user can also paste a whole line such as `GP_NETWORKKEY=0x…`. */
 const KEY_PATTERN = /(?<digits>[0-9a-f]{64})\s*$/i
 
 const RETRY_NOTE = 'Cannot connect. Either the key is wrong, or no node is reachable.'

@@ -60,7 +60,7 @@ function drawPriceTable(
     ]
     return { key: String(statement.round), cells, signatures: { count: signatures.size, signerCount } }
   })
-  const columns = { [`Time ${formatTimeZone(nowMs)}`]: '', Price: 'number strong', 'Signed by': 'signed' }
+  const columns = { [`Time ${formatTimeZone(nowMs)}`]: '', Price: 'number strong', 'Signed by': 'signature-count' }
   return createSection('rounds', 'Prices', createTable('rounds', columns, rows))
 }
 
@@ -72,6 +72,7 @@ function formatSignatureCount(count: number, signerCount: number): string {
 function drawConnectionTable(peers: readonly ConnectedPeer[]): HTMLElement {
   const rows = peers.map(({ peerId, connection, addresses }): TableRow => {
     const address = connection === 'relayed' ? 'relayed by another node' : formatHostAndPort(addresses[0] ?? '')
+    // The stylesheet colors the state `here` (online) green.
     return { key: peerId, state: 'here', cells: [shortenPeerId(peerId), address] }
   })
   return createSection('nodes', 'Connections', createTable('nodes', { Node: 'hex', Address: 'state' }, rows))

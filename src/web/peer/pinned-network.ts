@@ -1,6 +1,6 @@
 /**
  * Decides which network the browser peer trusts, and remembers that decision across visits. The network is identified by its
- * fingerprint (`pin`), which is the hash of its settings or of a network version, a signed list of its members.
+ * fingerprint (`pin`). That is the hash of a network version (a signed list of members), or of a static network's settings.
  */
 
 import { isErr } from '../../lib/result.ts'
@@ -30,7 +30,7 @@ export async function resolvePinnedNetwork(database: PeerDatabase): Promise<Pinn
     const versionIds: readonly Hex[] = stored.versions.map(({ version }) => getVersionId(version))
     const isSameNetwork = linkFingerprint === stored.pin || versionIds.includes(linkFingerprint)
     if (isSameNetwork) {
-      // Prefer the fingerprint of the newer version, because it rules out any versions that conflict with its predecessors.
+      // Keep the fingerprint of the newer version, because it identifies all earlier versions too, and so rules out more forks.
       const isLinkNewer = versionIds.indexOf(linkFingerprint) > versionIds.indexOf(stored.pin)
       if (stored.from === 'link' && !isLinkNewer) return stored
 
@@ -41,7 +41,7 @@ export async function resolvePinnedNetwork(database: PeerDatabase): Promise<Pinn
     }
   }
 
-  // This network is new. Store only the versions that match its fingerprint, and drop the prices of any other network.
+  // The browser hasn't seen this network before. Store only the versions that match the fingerprint, and drop all old prices.
   const fetched = await fetchPinnedNetwork(linkFingerprint)
   const { versions } = new TrustedNetwork(fetched)
   await database.clear()

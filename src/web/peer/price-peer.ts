@@ -44,6 +44,7 @@ const logger: Logger = {
   child: () => logger,
 }
 
+/** The dependencies that nearly every component needs. */
 const components = { clock, counters: noopMetrics.counters, logger, random: Math.random }
 
 type PeerHost = Awaited<ReturnType<typeof createHost>>
@@ -157,7 +158,7 @@ function createEngineDriver(engine: Engine, store: PriceStore): (event: EngineEv
 
   function handleEvent(event: EngineEvent): void {
     for (const effect of engine.handle(event, clock.now())) {
-      // A statement is displayed as soon as it has a quorum, and is written again whenever it gains signatures.
+      // `keep` reports a statement that has just reached a quorum or gained signatures. Storing it displays it immediately.
       if (effect.kind === 'keep') void store.write([effect.row])
       if (effect.kind === 'commit') void commit(effect.row)
     }
@@ -177,8 +178,8 @@ function createEngineDriver(engine: Engine, store: PriceStore): (event: EngineEv
 }
 
 /**
- * Accepts new network versions (signed lists of members) from nodes. Supporting this protocol also lets the peer use relays,
- * because a relay serves only peers that support one of the network's protocols.
+ * Accepts new network versions (signed lists of members) from nodes over the members protocol. Supporting that protocol also lets
+ * the peer use relays, because a relay serves only peers that support one of the network's protocols.
  */
 function serveMembersProtocol(host: PeerHost, network: TrustedNetwork, onNewVersions: () => void): void {
   const networkName = network.constants.network

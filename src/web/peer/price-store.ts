@@ -14,7 +14,10 @@ import { selectMedianStatement } from '../../protocol/median-statement.ts'
 import { type Attestation, type StatementId, getSlotKey } from '../../protocol/statement.ts'
 import type { PeerDatabase } from './database.ts'
 
-/** An in-memory store of the statements (signed prices) that have a quorum. It hashes them by day so that peers can compare histories. */
+/**
+ * An in-memory store of the statements (signed prices) that have a quorum. It hashes them by day, so that peers can compare
+ * histories. A leaf is one statement's input to that hash: its id, and whether it is disputed.
+ */
 export class StatementHistory implements PriceHistory {
   readonly #rows = new Map<StatementId, Attestation>()
   /**
@@ -85,7 +88,7 @@ export class StatementHistory implements PriceHistory {
     return this.all.filter(({ statement }) => statement.observedAt >= fromMs && statement.observedAt < untilMs)
   }
 
-  /** Computes the same hash as a node does for its table: SHA-256 over each statement's id and a byte that marks it as disputed. */
+  /** Computes the same hash as a node does for its table: SHA-256 over each statement's id and a byte that is 1 if it is disputed. */
   #hashDay(day: UtcDay, rows: readonly Attestation[]): UtcDayHash {
     const hash = sha256.create()
     for (const { id, disputed } of this.#toSortedLeaves(rows)) {

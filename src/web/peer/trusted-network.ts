@@ -85,7 +85,7 @@ export class TrustedNetwork {
   }
 
   #addVersions(versions: readonly SignedVersionJson[]): Err | undefined {
-    // First build the chain without preferring the known versions, because preferring them would hide a conflict.
+    // First build the chain without giving the known versions priority, because that would hide a conflict with them.
     let chain = this.#buildChain(versions, [])
     if (isErr(chain) && chain.rivals !== undefined) {
       // `rivals` are validly signed versions that contradict each other. Report them, and stay on the known chain.

@@ -17,7 +17,7 @@ export function initDropZone(zone: HTMLElement, onFiles: (files: readonly File[]
     input.value = ''
   })
 
-  // The whole page accepts drops. If a file missed the zone, the browser would leave the page and open the file instead.
+  // The whole page accepts drops. Otherwise, a file that was dropped outside the zone would make the browser navigate to it.
   for (const type of ['dragover', 'dragleave', 'drop'] as const) {
     document.addEventListener(type, (event) => {
       const isForZone = !isFileInput(event.target)

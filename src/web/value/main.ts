@@ -43,18 +43,17 @@ const networkResponse = fetchJson<NetworkResponse>('/v1/network')
 
 let chosenFiles: readonly File[] = []
 let loadedMapping: MappingFile | undefined
-/** The undo stack of the changes in the review. The last mapping is in effect, and undo returns to the one before it. */
+/** The undo stack for changes that the user makes in the review. The last mapping is in effect. */
 let mappingHistory: readonly MappingFile[] = []
 /** The payments that the review shows. Undefined while there is no review that can be confirmed. */
-let reviewed: OpenedPayments | undefined
+let reviewedPayments: OpenedPayments | undefined
 /** Identifies the user's latest action, so that the outcome of an earlier action is never shown after it. */
 let latestActionId = 0
 
 /** A function that displays the outcome of a step. */
 type ShowOutcome = () => void
 
-/** `open` means that the page is still working. */
-function showResult(state: 'good' | 'bad' | 'open', ...paragraphs: readonly Content[]): void {
+function showResult(state: 'good' | 'bad' | 'working', ...paragraphs: readonly Content[]): void {
   result.dataset['state'] = state
   result.replaceChildren(...paragraphs.map((content) => el('p', {}, content)))
 }
@@ -87,7 +86,7 @@ function showError(error: unknown): void {
 }
 
 function hideReview(): void {
-  reviewed = undefined
+  reviewedPayments = undefined
   review.hidden = true
   continueButton.hidden = chosenFiles.length === 0
 }
@@ -133,14 +132,14 @@ async function readPayments(): Promise<void> {
   if (chosenFiles.length === 0) return
   const focusedKey = document.activeElement?.getAttribute('data-key')
   // The old review stays visible to keep the page from jumping, but it can't be confirmed anymore.
-  reviewed = undefined
+  reviewedPayments = undefined
   result.replaceChildren()
 
   await runStep(async () => {
     try {
       const files = await Promise.all(chosenFiles.map(readFile))
-      const opened = await openPayments(files, await createRequest())
-      return () => showReview(opened, focusedKey)
+      const payments = await openPayments(files, await createRequest())
+      return () => showReview(payments, focusedKey)
     } catch (error) {
       hideReview()
       throw error
@@ -149,11 +148,11 @@ async function readPayments(): Promise<void> {
 }
 
 /** `focusedKey` identifies the dropdown that had the focus in the previous review, and that should get it back. */
-function showReview(opened: OpenedPayments, focusedKey: string | null | undefined): void {
+function showReview(payments: OpenedPayments, focusedKey: string | null | undefined): void {
   const wasHidden = review.hidden
-  reviewed = opened
-  getElement('review-tables').replaceChildren(...toNodes(createReview(opened.files, changeMapping)))
-  // The history needs an earlier mapping besides the current one.
+  reviewedPayments = payments
+  getElement('review-tables').replaceChildren(...toNodes(createReview(payments.files, changeMapping)))
+  // Undo is possible only if the history has an earlier mapping besides the current one.
   getElement('undo').hidden = mappingHistory.length < 2
   review.hidden = false
   continueButton.hidden = true
@@ -169,15 +168,15 @@ function showReview(opened: OpenedPayments, focusedKey: string | null | undefine
 
 /** Applies a change from the review, and reads the files again with the new mapping. */
 function changeMapping(changedTable: PaymentTable, mapping: Mapping): void {
-  if (reviewed === undefined) return
-  const changedFiles = reviewed.files.map((file) => ({
+  if (reviewedPayments === undefined) return
+  const changedFiles = reviewedPayments.files.map((file) => ({
     ...file,
     tables: file.tables.map((table) => (table === changedTable ? { ...table, mapping } : table)),
   }))
-  // Undo must restore what the review showed. That can differ from the last history entry, if the user has answered questions
-  // or changed settings since then, so that entry is replaced.
+  // Undo must restore the mapping that the review showed. The last history entry is outdated if the user has since answered
+  // questions or changed settings, so it is replaced with that mapping.
   const olderMappings = mappingHistory.slice(0, -1)
-  const mappingBeforeChange = createMappingFile(reviewed.files)
+  const mappingBeforeChange = createMappingFile(reviewedPayments.files)
   const mappingAfterChange = createMappingFile(changedFiles)
   mappingHistory = [...olderMappings, mappingBeforeChange, mappingAfterChange]
 
@@ -198,30 +197,30 @@ function addSuffix(name: string, suffix: string, newExtension?: string): string 
 }
 
 /** Values the payments exactly as the review shows them, and creates the files to download. */
-async function valueReviewedPayments(opened: OpenedPayments): Promise<ShowOutcome> {
-  showResult('open', 'Fetching prices…')
+async function valueReviewedPayments(payments: OpenedPayments): Promise<ShowOutcome> {
+  showResult('working', 'Fetching prices…')
   const request = await createRequest()
-  const { valued, summary, contents } = await valueFiles(opened, request)
+  const { valued, summary, contents } = await valueFiles(payments, request)
 
-  const links = opened.files.map(({ name }, index) =>
+  const links = payments.files.map(({ name }, index) =>
     createDownloadLink(addSuffix(name, '-valued'), contents[index] as BlobPart, chosenFiles[index]?.type ?? ''),
   )
   if (valued.proof !== undefined) {
     const versions = await fetchJson<readonly unknown[]>('/v1/network/versions').catch(() => [])
     const proofPage = createMomentsPage(valued.proof, { nowMs: request.nowMs, versions })
-    links.push(createDownloadLink(addSuffix(opened.files[0]?.name ?? '', '-proof', '.html'), proofPage, 'text/html'))
+    links.push(createDownloadLink(addSuffix(payments.files[0]?.name ?? '', '-proof', '.html'), proofPage, 'text/html'))
   }
 
-  const refusals = summary.refused.map(createRefusalMessage)
+  const unpricedRowMessages = summary.refused.map(createUnpricedRowMessage)
   return () => {
     const details = [summary.proof, summary.counts, ...valued.notes].map(toSentence).join(' ')
     const total = el('strong', {}, summary.value)
     const downloads = el('span', { class: 'actions' }, links)
-    if (refusals.length === 0) {
+    if (unpricedRowMessages.length === 0) {
       showResult('good', total, details, downloads)
     } else {
       const warning = 'This total leaves out the following rows, which have no price:'
-      showResult('bad', total, warning, ...refusals, details, downloads)
+      showResult('bad', total, warning, ...unpricedRowMessages, details, downloads)
     }
     confirmButton.classList.remove('primary')
     result.scrollIntoView({ block: 'nearest' })
@@ -229,14 +228,14 @@ async function valueReviewedPayments(opened: OpenedPayments): Promise<ShowOutcom
 }
 
 /** Creates the message about rows that could not be valued. */
-function createRefusalMessage(message: string): HTMLElement {
+function createUnpricedRowMessage(message: string): HTMLElement {
   // Remove the advice about command-line options, because the review offers the same remedies.
   const withoutAdvice = message.replace(/\. Use --.*/, '')
   return el('span', { class: 'bad' }, toSentence(replaceFlagsWithLabels(withoutAdvice)))
 }
 
 /** Starts over with other files or another saved mapping. Earlier answers and changes are discarded, since they may not apply. */
-async function restart(files: readonly File[]): Promise<void> {
+async function startOver(files: readonly File[]): Promise<void> {
   const mappingFile = files.find(({ name }) => name.toLowerCase().endsWith('.json'))
   const paymentFiles = files.filter((file) => file !== mappingFile)
   if (paymentFiles.length > 0) setChosenFiles(paymentFiles)
@@ -283,31 +282,31 @@ form.addEventListener('change', ({ target }) => {
   if (!isFileChoice && !review.hidden) void readPayments()
 })
 confirmButton.addEventListener('click', () => {
-  const opened = reviewed
-  if (opened !== undefined) void runStep(async () => valueReviewedPayments(opened))
+  const payments = reviewedPayments
+  if (payments !== undefined) void runStep(async () => valueReviewedPayments(payments))
 })
 getElement('undo').addEventListener('click', () => {
   mappingHistory = mappingHistory.slice(0, -1)
   void readPayments()
 })
 getElement('save-mapping').addEventListener('click', () => {
-  if (reviewed === undefined) return
-  const content = formatMappingFile(createMappingFile(reviewed.files, loadedMapping))
-  const name = addSuffix(reviewed.files[0]?.name ?? '', '-mapping', '.json')
+  if (reviewedPayments === undefined) return
+  const content = formatMappingFile(createMappingFile(reviewedPayments.files, loadedMapping))
+  const name = addSuffix(reviewedPayments.files[0]?.name ?? '', '-mapping', '.json')
   createDownloadLink(name, content, 'application/json').click()
 })
 getElement('load-mapping').addEventListener('click', () => mappingInput.click())
 mappingInput.addEventListener('change', () => {
   const files = Array.from(mappingInput.files ?? [])
   mappingInput.value = ''
-  if (files.length > 0) void restart(files)
+  if (files.length > 0) void startOver(files)
 })
 getElement('remove-mapping').addEventListener('click', () => {
   setLoadedMapping(undefined)
-  void restart([])
+  void startOver([])
 })
 initThemeButton()
-initDropZone(getElement('drop'), (files) => void restart(files))
+initDropZone(getElement('drop'), (files) => void startOver(files))
 
 const timeZones = ['UTC', Intl.DateTimeFormat().resolvedOptions().timeZone, ...Intl.supportedValuesOf('timeZone')]
 getElement('zones').append(...timeZones.map((name) => el('option', { value: name })))

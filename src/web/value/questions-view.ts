@@ -10,7 +10,7 @@ import { type Content, el, getElement } from '../dashboard/ui/dom.ts'
 const section = getElement('questions')
 const list = getElement('question-list')
 
-/** The labels of the fixed answers, keyed by option and value. Other answers come from the user's file and are shown as they are. */
+/** The labels of the predefined answers, keyed by `option value`. Other answers, such as column names, are shown unchanged. */
 const ANSWER_LABELS: Readonly<Record<string, string>> = {
   'rule moment': 'The price at that time',
   'rule close': "The day's last price",
@@ -26,7 +26,8 @@ const ANSWER_LABELS: Readonly<Record<string, string>> = {
   'ownPrices ignore': 'Continue anyway',
   'treat in': 'Received',
   'treat out': 'Sent',
-  'treat signed': 'As signed',
+  // Positive amounts were received, and negative amounts were sent.
+  'treat signed': 'By sign (+ or −)',
   'treat skip': 'Skip',
 }
 
@@ -39,7 +40,7 @@ const OPTION_LABELS: Readonly<Record<string, string>> = {
 
 /** The options that select a column. */
 const COLUMN_OPTIONS = new Set(['time', 'amount', 'out', 'asset'])
-/** The option `treat` sets how one type of row is treated. It gets a field for each type, whose name starts with this prefix. */
+/** The option `treat` sets how a type of row is treated. The form has one field per type, and their names start with this prefix. */
 const TREAT_FIELD_PREFIX = 'treat '
 
 /** Adapts a message that was written for the command line, by replacing each flag with the label of the matching field. */
@@ -86,8 +87,8 @@ function createInputs(name: string, questions: readonly Question[]): Content {
   const answers = new Set(questions.flatMap((question) => question.answers))
   if (option === 'sent') answers.add('none')
 
-  // If several tables ask for a column, the user may need to pick a different one for each. A question with only one answer
-  // gets a checkbox too, because a radio button can't be deselected.
+  // Checkboxes allow several answers. If several tables need a column, the user may have to pick a different column for each.
+  // A question with only one possible answer gets a checkbox too, because a radio button can't be deselected.
   const isColumnPerTable = questions.length > 1 && COLUMN_OPTIONS.has(option)
   const usesCheckboxes = kind === 'several' || isColumnPerTable || answers.size === 1
   const type = usesCheckboxes ? 'checkbox' : 'radio'

@@ -18,12 +18,16 @@ export type MappingListener = (table: PaymentTable, mapping: Mapping) => void
 const TREATMENT_LABELS: Readonly<Record<Treatment, string>> = {
   in: 'Received',
   out: 'Sent',
-  'as signed': 'As signed',
+  // Positive amounts were received, and negative amounts were sent.
+  'as signed': 'By sign (+ or −)',
   skip: 'Skipped',
 }
 
-/** A mapping's keyword for a row that is treated like the other rows of its type, even if it is hidden or looks like a total. */
+/** Hidden rows and totals are not normally valued. In a mapping, this keyword treats such a row like the other rows of its type. */
 const TREAT_LIKE_OTHER_ROWS = 'count'
+
+/** Marks rows that may be payments, but can't be valued until the user decides how to interpret them. */
+const UNDECIDED = 'refused'
 
 /**
  * Creates the review on the payments page. It groups each table's rows by asset and type, shows how each group will be treated
@@ -69,25 +73,25 @@ function createGroupRow(group: RowGroup, onChange: MappingListener): HTMLElement
   ])
 }
 
+/** Creates the note that explains why a group's rows get no price. It is red if the user still has to decide how to treat them. */
 function createReason({ reason, rows, treatment }: RowGroup): Content {
   if (!reason) return null
   const message = toSentence(`${formatRowNumbers(rows)}: ${replaceFlagsWithLabels(reason)}`)
-  return el('small', { class: treatment === 'refused' ? 'bad' : 'soft' }, message)
+  return el('small', { class: treatment === UNDECIDED ? 'bad' : 'soft' }, message)
 }
 
 /**
- * Creates a group's dropdown, which normally selects the treatment. If the group's asset may not be the one that is being
- * priced, the dropdown instead lets the user choose between "same asset" and "another asset".
+ * Creates a group's dropdown, which normally selects the treatment. If the group's asset may not be the base asset, which is the
+ * one being priced, the dropdown instead lets the user choose between "same asset" and "another asset".
  */
 function createTreatmentDropdown(group: RowGroup, onChange: MappingListener): HTMLElement {
   const { table, asset, label, rows, treatment } = group
-  const isAssetUnclear = treatment === 'refused' && asset !== '' && matchAsset(asset, table.base) === 'unclear'
+  const isAssetUnclear = treatment === UNDECIDED && asset !== '' && matchAsset(asset, table.base) === 'unclear'
   const selectsAsset = treatment === 'other asset' || isAssetUnclear
 
   const assetLabels = { 'other asset': 'Another asset', base: `Same as ${table.base}` }
   const choices = selectsAsset ? Object.entries(assetLabels) : listTreatmentChoices()
-  // `refused` means that the rows can't be interpreted until the user decides.
-  if (treatment === 'refused') choices.unshift(['refused', 'Undecided'])
+  if (treatment === UNDECIDED) choices.unshift([UNDECIDED, 'Undecided'])
 
   const groupName = [asset, label].filter(Boolean).join(' ')
   const attributes = {
@@ -114,14 +118,15 @@ function listTreatmentChoices(): [value: string, label: string][] {
 
 /** Creates the form for correcting a single row. If a row could not be interpreted, the form starts out open with that row. */
 function createOverrideForm(table: PaymentTable, onChange: MappingListener): HTMLElement {
-  const refused = table.others.find(({ kind }) => kind === 'refused')
+  const { table: spreadsheet, others: unpricedRows } = table
+  const firstUndecided = unpricedRows.find(({ kind }) => kind === UNDECIDED)
   const rowInput = el('input', {
     type: 'number',
     min: 1,
-    max: table.table.rows.length,
+    max: spreadsheet.rows.length,
     required: true,
     // Users see row numbers that start at 1.
-    value: refused && refused.row + 1,
+    value: firstUndecided && firstUndecided.row + 1,
   })
   const treatmentDropdown = el('select', {}, [
     el('option', { value: TREAT_LIKE_OTHER_ROWS }, 'According to its type'),
@@ -132,7 +137,7 @@ function createOverrideForm(table: PaymentTable, onChange: MappingListener): HTM
   const preview = el('p', { class: 'soft' })
 
   function previewAndValidate(): void {
-    const cells = formatRowCells(table.table.rows[rowInput.valueAsNumber - 1])
+    const cells = formatRowCells(spreadsheet.rows[rowInput.valueAsNumber - 1])
     preview.textContent = cells.join(' · ')
 
     const isAmountValid = amountInput.value === '' || OVERRIDE_AMOUNT_PATTERN.test(amountInput.value.trim())
@@ -162,5 +167,5 @@ function createOverrideForm(table: PaymentTable, onChange: MappingListener): HTM
   })
 
   previewAndValidate()
-  return el('details', { open: refused !== undefined }, el('summary', {}, 'Correct a single row'), form)
+  return el('details', { open: firstUndecided !== undefined }, el('summary', {}, 'Correct a single row'), form)
 }

@@ -5,7 +5,7 @@ import type { RoundJson } from '../state/api-types.ts'
 import { chooseDecimals, formatDisplayPrice } from '../ui/price-format.ts'
 import { DAY_MS, HOUR_MS } from '../ui/time-format.ts'
 
-/** The time ranges that the user can select. A `spanMs` of null means that there is no limit. */
+/** The time ranges that the user can select. `label` is the button's text, and `name` its long form. A null `spanMs` is unlimited. */
 export const TIME_RANGES = [
   { id: '1h', label: '1 h', name: '1 hour', spanMs: HOUR_MS },
   { id: '6h', label: '6 h', name: '6 hours', spanMs: 6 * HOUR_MS },
@@ -45,8 +45,8 @@ const MIN_VISIBLE_ROUNDS = 3
 const MARGIN_FRACTION = 0.02
 
 /**
- * Computes the time window for a range. It ends now, or at the newest price if the clock is behind. If the prices don't fill
- * the range, it starts at the oldest price.
+ * Computes the time window for a range. The window ends at `nowMs`, or at the newest price if that is later.
+ * If the prices don't fill the range, the window starts at the oldest price.
  *
  * @param rounds - newest first
  */

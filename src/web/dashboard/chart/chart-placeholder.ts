@@ -6,14 +6,15 @@ import { type PageState, getConstants, hasTooFewPricesForChart } from '../state/
 import { getElement, setText } from '../ui/dom.ts'
 import { MINUTE_MS, formatDurationRoundedUp } from '../ui/time-format.ts'
 
-/** Replaces the chart with a message about the next price for as long as there are too few prices to draw a line. */
+/** Shows a message about the next price instead of the chart, while there are too few prices to draw a line. */
 export function renderChartPlaceholder(state: PageState, round: LiveRound): void {
-  const isNeeded = hasTooFewPricesForChart(state)
-  getElement('chart').hidden = isNeeded
-  getElement('chart-tools').hidden = isNeeded
-  getElement('placeholder').hidden = !isNeeded || state.connection === 'lost'
-  if (!isNeeded) return
+  const showsPlaceholder = hasTooFewPricesForChart(state)
+  getElement('chart').hidden = showsPlaceholder
+  getElement('chart-tools').hidden = showsPlaceholder
+  getElement('placeholder').hidden = !showsPlaceholder || state.connection === 'lost'
+  if (!showsPlaceholder) return
 
+  // A round is blocked if too few signers are online for a quorum.
   const isBlocked = round.phase === 'blocked'
   const message = isBlocked ? describeMissingQuorum(state) : describeNextPrice(state, round)
   setText(getElement('placeholder-message'), message)

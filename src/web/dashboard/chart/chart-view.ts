@@ -1,6 +1,6 @@
 import { openRoundByNumber } from '../price/price-dialog.ts'
 import type { RoundJson } from '../state/api-types.ts'
-import { describeGap, getLastVisibleRound } from '../state/missing-rounds.ts'
+import { describeGap, getLastPastDueRoundInWindow } from '../state/missing-rounds.ts'
 import { toZoomChanges } from '../state/page-link.ts'
 import { type Page, type PageState, findUnloadedBeforeMs, getConstants, getVisibleRounds } from '../state/page-state.ts'
 import { announce, el, getElement, patchChildren, setAttributes, setText, svg } from '../ui/dom.ts'
@@ -67,18 +67,18 @@ export function createChartView(initialPage: Page) {
 
   function render(nextPage: Page): void {
     const rounds = getVisibleRounds(nextPage)
-    const lastRound = getLastVisibleRound(nextPage)
-    const hasNewData = rounds !== getVisibleRounds(page) || lastRound !== getLastVisibleRound(page)
+    const lastPastDueRound = getLastPastDueRoundInWindow(nextPage)
+    const hasNewData = rounds !== getVisibleRounds(page) || lastPastDueRound !== getLastPastDueRoundInWindow(page)
     page = nextPage
 
     for (const input of rangeInputs) input.checked = page.zoom === null && input.value === page.range
     getElement('zoom-reset').hidden = page.zoom === null
 
-    if (hasNewData) points = computeChartPoints(rounds, lastRound)
+    if (hasNewData) points = computeChartPoints(rounds, lastPastDueRound)
     if (hasNewData || hasWindowMoved()) {
       draw()
     } else {
-      // The reason for the selected gap may have arrived since the last render.
+      // Refresh the selection's tooltip, because the node's explanation of a gap may have arrived since the last render.
       select(selected)
     }
   }
@@ -257,7 +257,7 @@ export function createChartView(initialPage: Page) {
 
     let bounds = getVisibleWindow({ ...page, zoom: null })
     if (page.zoom !== null) {
-      // A zoomed chart may also go back beyond the selected range, by one window width at a time.
+      // Zooming out of an already zoomed chart may reach further back than the selected range, by up to one window width.
       const widthMs = toMs - fromMs
       bounds = { ...bounds, fromMs: Math.min(bounds.fromMs, fromMs - widthMs) }
     }
@@ -290,7 +290,8 @@ function createRangeInputs(onSelect: (range: RangeId) => void): readonly HTMLInp
 function getVisibleWindow(state: PageState): TimeWindow {
   if (state.zoom !== null) return state.zoom.window
   const { intervalMs, quietPeriodMs } = getConstants(state)
-  // Prices from the last quiet period can't have been written yet. Including that time would make the chart end in a gap.
+  // A price is written only after the quiet period, a wait for late signatures. The window ends that much earlier than now,
+  // or the chart would always end in a gap.
   return computeWindow(state.range, state.rounds, state.nowMs - quietPeriodMs, intervalMs)
 }
 
@@ -314,8 +315,8 @@ function describeExtent(state: PageState, extent: PriceExtent | undefined): stri
 }
 
 function describeLowAndHigh(state: PageState, extent: PriceExtent | undefined): string {
-  const areRoundsMissing = !state.isLoaded || findUnloadedBeforeMs(state) !== undefined
-  if (areRoundsMissing) return state.roundsError === null ? 'loading…' : 'low and high unavailable'
+  const hasUnloadedRounds = !state.isLoaded || findUnloadedBeforeMs(state) !== undefined
+  if (hasUnloadedRounds) return state.roundsError === null ? 'loading…' : 'low and high unavailable'
   if (extent === undefined) return 'no prices'
 
   const lowAndHigh = `low ${toPriceLevel(state, extent.low).label}, high ${toPriceLevel(state, extent.high).label}`

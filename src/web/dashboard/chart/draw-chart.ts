@@ -29,8 +29,9 @@ export interface ChartGeometry {
   readonly newestLevel: PriceLevel
 }
 
-// These lengths are in em.
-/** This leaves room for the upper half of a price label. */
+// The following lengths are in em.
+
+/** Leaves room for the upper half of the topmost price label. */
 const TOP_MARGIN = 0.7
 /** The top margin plus the height of the time axis. */
 const VERTICAL_MARGINS = 3
@@ -45,12 +46,12 @@ const TIME_LABEL_BOTTOM_MARGIN = 0.6
 const MIN_PRICE_LABEL_DISTANCE = 1.4
 /** Lowering a label's baseline by this much centers the label on its grid line. */
 const BASELINE_SHIFT = 0.35
-/** How far a time label may extend beyond the plot without touching the time zone. */
+/** How far a time label may extend beyond the plot without touching the time zone's label. */
 const MAX_TIME_LABEL_OVERHANG = 0.5
 
 /** The empty space above and below the line, as a fraction of the price range. */
 const PRICE_MARGIN_FRACTION = 0.12
-/** The minimum of that space, as a fraction of the price. It keeps a change of one cent from looking like a crash. */
+/** The minimum space above and below the line, as a fraction of the price. It keeps a change of one cent from looking like a crash. */
 const MIN_PRICE_MARGIN_FRACTION = 0.0001
 
 /**
@@ -74,7 +75,7 @@ export function drawChart(
   const priceTicks = computePriceTicks(low, high, plotHeight / (MIN_PRICE_TICK_SPACING * em))
   const priceLabels = formatPriceTicks(priceTicks.values, priceTicks.step)
 
-  // The plot gets the width that the longest price label leaves.
+  // The plot fills the width that remains next to the longest price label.
   const maxLabelLength = Math.max(newestLevel.label.length, ...priceLabels.map((label) => label.length))
   const width = clientWidth - em * (2 * PRICE_LABEL_PADDING + CHARACTER_WIDTH * maxLabelLength)
   const spanMs = window.toMs - window.fromMs

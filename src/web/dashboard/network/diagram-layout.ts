@@ -66,20 +66,20 @@ export function layOutNodes(state: PageState): readonly PlacedNode[] {
   })
 }
 
-/** Lists the silent peers to show. This node and the bootstrap nodes always qualify, and so do the most often reported peers. */
+/** Lists the silent peers to show: this node and the bootstrap nodes if they are silent, plus the peers with the most links. */
 function listSilentPeers(state: PageState): readonly string[] {
   const peersWithStatus = new Set(Array.from(state.nodes.values(), ({ node }) => node.peerId))
   const alwaysShown = new Set(state.bootstraps.keys())
   if (state.selfPeerId !== null) alwaysShown.add(state.selfPeerId)
 
-  const mostReported = rankPeersByReports(state)
+  const mostLinked = rankPeersByLinkCount(state)
     .filter((peerId) => !peersWithStatus.has(peerId) && !alwaysShown.has(peerId))
     .slice(0, MAX_SILENT_PEERS)
-  return [...mostReported, ...alwaysShown].filter((peerId) => !peersWithStatus.has(peerId)).toSorted()
+  return [...mostLinked, ...alwaysShown].filter((peerId) => !peersWithStatus.has(peerId)).toSorted()
 }
 
-/** Lists the peer ids in the network's links, starting with those that the most links mention. */
-function rankPeersByReports({ network, selfPeerId }: PageState): readonly string[] {
+/** Lists the peers that appear in the links (connections) that nodes have reported, starting with the peer that has the most. */
+function rankPeersByLinkCount({ network, selfPeerId }: PageState): readonly string[] {
   const links = network?.links ?? []
   const scores = new Map<string, number>()
   for (const { from, to } of links) {
@@ -119,7 +119,7 @@ function isRelayedLink(from: PlacedNode, to: PlacedNode): boolean {
 
 /**
  * Selects the nodes that get a label. In a large network, these are the nodes with a problem, this node and the bootstrap
- * nodes. If two labels would overlap, the one that comes first in that order wins.
+ * nodes, in order of priority. If two labels would overlap, the label with the lower priority is omitted.
  */
 export function selectLabeledNodes(nodes: readonly PlacedNode[]): readonly PlacedNode[] {
   if (nodes.length <= MAX_NODES_WITH_LABELS) return nodes

@@ -34,7 +34,7 @@ export function getHeaderStatus(state: PageState): HeaderStatus {
 
   const priceProblems = getPriceProblems(state)
   const overduePairs = priceProblems.filter(({ code }) => code === 'overdue').flatMap(({ pairs }) => pairs)
-  // If the node is not ready because too few signers are online, the signer count below is more informative than "overdue".
+  // "Overdue" is shown only if the node is ready. Otherwise signers are probably offline, and the count below explains more.
   if (overduePairs.length > 0 && network.health.ready) {
     const subject = overduePairs.length === 1 ? overduePairs[0] : formatCount(overduePairs.length, 'pair')
     return { text: `${subject} overdue`, isHealthy: false }

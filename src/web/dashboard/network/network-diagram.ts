@@ -26,7 +26,7 @@ const MAX_NODE_RADIUS = 9
 const NODE_RADIUS_TO_SPACING = 0.34
 /** The distance between a node and the ring that marks it as the node that serves the page. */
 const SELF_RING_GAP = 4.5
-/** The size of a peer that sends no status messages, relative to other nodes. */
+/** The size of a peer that sends no status messages (a silent peer), relative to other nodes. */
 const SILENT_PEER_SCALE = 0.55
 const LINE_HEIGHT = 15
 /** The distance from the top of a line to its baseline. */
@@ -100,11 +100,11 @@ function computeViewBox(nodes: readonly PlacedNode[]): string {
 }
 
 function drawLink({ from, to, isRelayed }: PlacedLink): SVGElement {
-  const isDead = from.node?.state === 'gone' || to.node?.state === 'gone'
+  const hasOfflineEnd = from.node?.state === 'gone' || to.node?.state === 'gone'
   const controlX = pullTowardsCenter((from.x + to.x) / 2)
   const controlY = pullTowardsCenter((from.y + to.y) / 2)
   return svg('path', {
-    class: ['link', isDead && 'dead', !isDead && isRelayed && 'relayed'],
+    class: ['link', hasOfflineEnd && 'dead', !hasOfflineEnd && isRelayed && 'relayed'],
     'data-key': `${from.key} ${to.key}`,
     d: `M${from.x} ${from.y}Q${controlX} ${controlY} ${to.x} ${to.y}`,
   })
@@ -151,9 +151,11 @@ function drawNodeShapes({ node, bootstrap, x, y, isSelf }: PlacedNode, radius: n
 
   const condition = node && getNodeCondition(node)
   if (condition === 'behind') {
+    // A lagging node is half filled.
     const halfCircle = `M${x} ${y - radius}a${radius} ${radius} 0 0 1 0 ${2 * radius}z`
     shapes.push(svg('path', { class: 'half', d: halfCircle }))
   } else if (condition === 'gone') {
+    // An offline node is marked with a cross.
     const arm = 0.45 * radius
     const cross = `M${x - arm} ${y - arm}l${2 * arm} ${2 * arm}m0 ${-2 * arm}l${-2 * arm} ${2 * arm}`
     shapes.push(svg('path', { d: cross, stroke: 'var(--bad)', 'stroke-width': 1.8 }))
@@ -183,7 +185,7 @@ function drawLabel(placed: PlacedNode, names: SignerNames = {}): SVGElement {
 }
 
 function getTextAnchor(cos: number): 'start' | 'middle' | 'end' {
-  // This is within about 7 degrees of the vertical.
+  // A cosine below 0.12 is within about 7 degrees of the vertical.
   const isAtTopOrBottom = Math.abs(cos) < 0.12
   if (isAtTopOrBottom) return 'middle'
   return cos > 0 ? 'start' : 'end'

@@ -102,13 +102,14 @@ function renderHealth(state: PageState, network: Network): void {
   const { headline, problems, warnings } = getHealthReport(state, network)
   const hasProblems = problems.length > 0
   const verdict = hasProblems ? createParagraph(headline, 'bad strong') : drawHealthyMessage(network)
+  const messagesForOperator = network.requests
   setAttributes(getElement('health'), { class: hasProblems && 'verdict' })
   patchChildren(
     getElement('health'),
     verdict,
     createList(problems),
     warnings.map((warning) => createParagraph(warning, 'warn strong')),
-    createList(network.requests),
+    createList(messagesForOperator),
   )
 }
 
@@ -169,8 +170,9 @@ function drawFooter(network: Network, { selfPeerId }: PageState): HTMLElement {
 }
 
 /**
- * Draws a link to this page with the network's fingerprint in its `pin` parameter. Opened with that link, the page verifies
- * prices against the network version with this fingerprint and its successors, instead of trusting the node's list of signers.
+ * Draws a link to this page with the network's fingerprint in its `pin` parameter. The fingerprint is the hash of a signed list
+ * of members. A page that is opened with this link verifies prices against that list and its signed successors, instead of
+ * trusting the signers that the node reports.
  */
 function drawPinLink({ version }: Network): Content {
   if (version === null) return null

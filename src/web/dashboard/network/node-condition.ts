@@ -7,11 +7,12 @@ import { formatSigner, shortenPeerId } from '../ui/format.ts'
 
 /**
  * The API reports a node as `here` (online and up to date), `behind` (online but lagging) or `gone` (offline). The page adds
- * two conditions: `unconnected` for a running node from which only status messages arrive, and `unknown` for a signer that has
- * not been seen yet.
+ * two conditions: `unconnected` for a running node whose status messages arrive but whose prices can't, and `unknown` for a signer
+ * that has not been seen yet.
  */
 export type NodeCondition = SeenNode['state'] | 'unconnected' | 'unknown'
 
+/** The state of this node's connection to a bootstrap node. `gone` means disconnected. */
 export type BootstrapState = 'connected' | 'gone'
 
 export const CONDITION_LABELS: Readonly<Record<NodeCondition, string>> = {
@@ -48,7 +49,8 @@ export function describeCondition(node: SeenNode): string {
 }
 
 /**
- * Summarizes the network, for example as `3 of 4 nodes online, 1 offline`. Observers are counted only while they are online.
+ * Summarizes the network, for example as `3 of 4 nodes online, 1 offline`. Observers (nodes that don't sign) are included only
+ * while they are online and up to date.
  *
  * @param signerConditions - the same conditions that the site header uses, so that both show the same numbers
  */

@@ -36,10 +36,10 @@ export function getNodeDialog(state: PageState, key: string): DialogContent | un
   return { title: `Bootstrap node ${shortenPeerId(key)}`, body: createFactList(getBootstrapFacts(bootstrap, state)) }
 }
 
-/** Lists the facts from a node's latest status message. Durations are advanced by the time since the page received it. */
+/** Lists the facts from a node's latest status message. The time since the page received the message is added to its durations. */
 export function getNodeFacts({ node, receivedAtMs }: NodeSnapshot, state: PageState): Facts {
   const { network, nowMs } = state
-  const { signer, connection, uptimeMs, clockOffsetMs, outbox, lastCommittedTime, peers } = node
+  const { signer, connection, uptimeMs, clockOffsetMs, outbox: unwrittenRowCount, lastCommittedTime, peers } = node
   const isSelf = signer === network?.self
   const elapsedMs = nowMs - receivedAtMs
   const condition = describeCondition(node)
@@ -55,7 +55,7 @@ export function getNodeFacts({ node, receivedAtMs }: NodeSnapshot, state: PageSt
     'Last seen': isSelf ? null : formatAge(node.heardAgoMs + elapsedMs),
     Uptime: uptimeMs === null ? null : formatDuration(uptimeMs + elapsedMs),
     Clock: clockOffsetMs === null ? null : `${formatClockOffset(clockOffsetMs)}, compared with other nodes`,
-    'Unwritten rows': outbox?.toLocaleString('en') ?? null,
+    'Unwritten rows': unwrittenRowCount?.toLocaleString('en') ?? null,
     'Latest price': lastCommittedTime && `observed ${formatTime(Date.parse(lastCommittedTime), nowMs)}`,
     'History root': node.historyRoot,
     Peers: peers && formatPeerNames(peers, state),

@@ -27,7 +27,7 @@ export function drawNodeTable(state: PageState, network: Network, openNode: Open
     ...snapshots.map((snapshot) => toNodeRow(snapshot, state, openNode)),
     ...Array.from(state.bootstraps.values(), (bootstrap) => toBootstrapRow(bootstrap, network, openNode)),
   ]
-  // The classes `from-tablet` and `from-laptop` hide a column on narrower screens. A node's dialog shows all values.
+  // Each header maps to its column's CSS classes. `from-tablet` and `from-laptop` hide a column on screens narrower than that device.
   const columns = {
     Node: 'who',
     Role: '',
@@ -50,6 +50,7 @@ function toNodeRow(snapshot: NodeSnapshot, state: PageState, openNode: OpenNode)
   const condition = getNodeCondition(node)
   const isConnected = condition !== 'unconnected' && condition !== 'gone'
 
+  // `listed` is true if the node's address is on the network's list of signers.
   let role = node.listed ? 'signer' : 'observer'
   if (node.signer === state.network?.self) role = 'this node'
 
@@ -76,14 +77,14 @@ export function formatNodeCells(
   { node, receivedAtMs }: NodeSnapshot,
   { network, nowMs }: PageState,
 ): readonly string[] {
-  const { clockOffsetMs, lastCommittedTime, uptimeMs, received } = node
+  const { clockOffsetMs, lastCommittedTime, uptimeMs, received, outbox: unwrittenRowCount } = node
   const elapsedMs = nowMs - receivedAtMs
   const messageCount = received?.reduce((sum, { statements, signatures }) => sum + statements + signatures, 0)
   return [
     node.signer === network?.self ? NO_VALUE : formatAge(node.heardAgoMs + elapsedMs),
     clockOffsetMs === null ? NO_VALUE : formatClockOffset(clockOffsetMs),
     String(node.peers?.length ?? NO_VALUE),
-    String(node.outbox ?? NO_VALUE),
+    String(unwrittenRowCount ?? NO_VALUE),
     messageCount?.toLocaleString('en') ?? NO_VALUE,
     lastCommittedTime === null ? NO_VALUE : formatTableTime(Date.parse(lastCommittedTime), nowMs),
     uptimeMs === null ? NO_VALUE : formatDuration(uptimeMs + elapsedMs),

@@ -3,7 +3,7 @@
 import { formatCount } from '../../../lib/text.ts'
 import { getStatementDialog } from '../price/price-dialog.ts'
 import { CHECK_LABELS } from '../price/price-tables.ts'
-import { hasQuorum, isPassedOver } from '../round/live-round.ts'
+import { hasQuorum, isRefusedOrIgnored } from '../round/live-round.ts'
 import type { PendingStatement, PriceJson } from '../state/api-types.ts'
 import {
   LISTED_ROUNDS,
@@ -45,7 +45,7 @@ export function groupStatements(state: PageState): readonly StatementGroup[] {
   const pendingByRound = Map.groupBy(unwritten, ({ round }) => round)
   const writtenByRound = Map.groupBy(prices, ({ round }) => round)
   const rounds = [...new Set([...pendingByRound.keys(), ...writtenByRound.keys()])].toSorted((a, b) => b - a)
-  // If the list of rows has reached its limit, some rows of its oldest round have probably been cut off.
+  // If `prices` has reached its size limit, some rows of the oldest round have probably been cut off.
   const isListFull = prices.length >= getPricesLimit(state)
   const oldestWrittenRound = Math.min(...writtenByRound.keys())
 
@@ -122,23 +122,24 @@ function getWrittenEntry(page: Page, price: PriceJson, isExpanded: boolean): Sta
 }
 
 function getPendingEntry(state: PageState, statement: PendingStatement, roundHasQuorum: boolean): StatementEntry {
-  const { phase, leftOut, minimum, signers } = statement
+  const { phase, leftOut, minimum: minimumSigners, signers } = statement
+  // Signers deliberately don't sign a proposal that is late or far from the others, which leaves it out of the round.
   if (leftOut !== undefined) {
     const status = leftOut === 'late' ? 'left out: too late' : 'left out: outlier'
     return { statement, state: phase, status, category: 'left out' }
   }
-  // The node parks a statement that the database has rejected, and tries to write it again later.
+  // `parked` means that the database has rejected the statement. The node tries to write it again later.
   if (phase === 'parked') {
     return { statement, state: 'failed', status: 'rejected by the database', category: 'rejected' }
   }
 
-  const missingSignatures = minimum - signers.length
+  const missingSignatures = minimumSigners - signers.length
   if (missingSignatures <= 0) {
     const quietLeftMs = getQuietLeftMs(state, statement)
     const status = quietLeftMs > 0 ? `quiet period, ${formatCountdown(quietLeftMs)}` : 'being written'
     return { statement, state: phase, status, category: 'with a quorum' }
   }
-  if (isPassedOver(statement, roundHasQuorum, state.nowMs)) {
+  if (isRefusedOrIgnored(statement, roundHasQuorum, state.nowMs)) {
     return { statement, state: 'failed', status: 'not signed', category: 'not signed' }
   }
   const status = `needs ${formatCount(missingSignatures, 'more signature')}`
@@ -159,6 +160,7 @@ function summarizePrices({ pending, written }: StatementGroup): string {
   return low === high ? low : `${low} to ${high}`
 }
 
+/** The CSS classes that highlight a category in a round's summary. */
 const CATEGORY_CLASSES: Readonly<Record<string, string>> = {
   invalid: 'bad strong',
   disputed: 'bad strong',
@@ -212,7 +214,7 @@ function drawTable(page: Page, id: string, entries: readonly StatementEntry[]): 
     Price: 'number strong',
     Signatures: 'number',
     Observed: 'number from-tablet',
-    Status: 'check',
+    Status: 'price-status',
   }
   return createTable(id, columns, rows)
 }

@@ -103,8 +103,8 @@ async function fetchMonths(
   const mayHaveEarlierDays = oldest?.day === from
   if (oldest === undefined || mayHaveEarlierDays) return { loadedDays: days, mayHaveEarlierDays }
 
-  // The response starts later than requested, so its oldest day is the network's first day. The rounds before the first
-  // price are not missing.
+  // The response starts later than requested, so its oldest day is the network's first day. The network didn't exist for the
+  // first part of that day, so don't report those rounds as missing.
   const firstDay = { ...oldest, missing: 0 }
   return { loadedDays: [...days.slice(0, -1), firstDay], mayHaveEarlierDays }
 }
@@ -134,21 +134,25 @@ export function getDayWindow(date: string): TimeWindow {
   return { fromMs: start.getTime(), toMs: end.getTime() }
 }
 
-/** Returns whether the signers have signed the record of a day, may still sign it (`waiting`), or have not signed it in time. */
-export function getDayState({ day, signed, final }: Day, state: PageState): DayState {
-  if (signed) return 'signed'
-  if (!final) return 'waiting'
+/**
+ * After a day ends, the signers sign a record of all its prices. Returns whether they have signed this day's record, may still
+ * sign it (`waiting`), or have not signed it in time (`unsigned`).
+ */
+export function getDayState({ day, signed: isSigned, final: isFinal }: Day, state: PageState): DayState {
+  if (isSigned) return 'signed'
+  if (!isFinal) return 'waiting'
+  // A network without a list of signers never signs days.
   const isOpenNetwork = state.network?.signers === null
   if (isOpenNetwork) return 'unsigned'
 
   const dayEndMs = getDayWindow(day).toMs
-  const endsBy = (time: string | undefined): boolean => time !== undefined && dayEndMs <= Date.parse(time)
+  const hasEndedBy = (time: string | undefined): boolean => time !== undefined && dayEndMs <= Date.parse(time)
 
   // If the signers have already signed a later day, they have skipped this one.
   const [newestSignedDay] = state.signedDays
-  if (endsBy(newestSignedDay?.endTime)) return 'unsigned'
-  // The node reports a day as overdue if its record is late. The records of all earlier days are then late too.
-  if (endsBy(state.overdueDay?.endTime)) return 'unsigned'
+  if (hasEndedBy(newestSignedDay?.endTime)) return 'unsigned'
+  // The node reports a day as overdue if its record is late. Any earlier day that is still unsigned is then late too.
+  if (hasEndedBy(state.overdueDay?.endTime)) return 'unsigned'
   return 'waiting'
 }
 
@@ -182,7 +186,7 @@ function createDayButton(day: Day, state: PageState, isSelected: boolean, onclic
   return el('button', attributes, String(date.getDate()))
 }
 
-/** Creates the summary of the selected day, with buttons to show it in the chart and to save its closing receipt. */
+/** Creates the summary of the selected day, with buttons to show the day in the chart and to save a receipt for its closing price. */
 function createDayDetails(day: Day, page: Page): readonly HTMLElement[] {
   const { open, high, low, close, rounds, missing, closeId } = day
   const window = getDayWindow(day.day)

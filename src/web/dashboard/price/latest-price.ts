@@ -58,6 +58,7 @@ function renderLatestRound(page: Page, round: RoundJson, freshness: Freshness): 
   showPrice(priceState, { currency, amount, age })
 
   const signerCount = getSignersAt(page, Date.parse(round.startTime))?.length
+  // During a database outage, `unstored` contains the signed prices that the node has not written yet.
   const isStored = round.unstored === undefined
   showProof(describeProof(check, signerCount, freshness, isStored), checkState, freshness)
   showText('spread', describeSpread(round, decimals))
@@ -128,7 +129,7 @@ function getProofClasses(checkState: CheckState, freshness: Freshness): string {
 /**
  * Describes the verification result, for example as `✓ Signed by 3 of 4, verified in your browser`.
  *
- * @param signerCount - how many signers the price's round has, or undefined in an open network
+ * @param signerCount - how many signers were allowed to sign the price, or undefined in an open network, where anyone may sign
  */
 export function describeProof(
   check: RowCheck,
@@ -136,7 +137,7 @@ export function describeProof(
   freshness: Freshness = 'current',
   isStored = true,
 ): string {
-  if (check.kind === 'failed') return 'Proof unavailable'
+  if (check.kind === 'unverifiable') return 'Proof unavailable'
   if (check.kind === 'waiting') return 'Verifying signatures…'
   if (check.result.invalidReason !== undefined) return '✕ Invalid: do not use this price'
 

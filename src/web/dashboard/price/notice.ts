@@ -1,6 +1,6 @@
 import type { LiveRound } from '../round/live-round.ts'
 import { describeMissingQuorum, getPriceProblems } from '../signers/signer-status.ts'
-import { findFailedRound } from '../state/missing-rounds.ts'
+import { findLatestMissedRound } from '../state/missing-rounds.ts'
 import { describeClockOffset } from '../state/network-time.ts'
 import { type Page, hasTooFewPricesForChart } from '../state/page-state.ts'
 import { describeDatabaseOutage } from '../state/unstored-rounds.ts'
@@ -19,22 +19,22 @@ export function getNotice(page: Page, round: LiveRound): string {
 }
 
 function describeMissingPrice(page: Page, { phase }: LiveRound): string {
-  // The round is blocked if too few signers are online. The node's health report is not used for this, because it lags
-  // behind: signatures arrive before the node notices that their signers are back online.
+  // The round is blocked if too few signers are online. This doesn't use the node's health report, which is slower to recover:
+  // signatures arrive before the node notices that their signers are back online.
   if (phase === 'blocked') {
     // If there is no chart yet, its placeholder already shows this message.
     if (hasTooFewPricesForChart(page)) return ''
     return describeMissingQuorum(page)
   }
 
-  const failedRound = findFailedRound(page)
-  const reason = failedRound === undefined ? '' : page.getFailureReason(failedRound)
+  const missedRound = findLatestMissedRound(page)
+  const reason = missedRound === undefined ? '' : page.getFailureReason(missedRound)
   if (reason !== '') {
     const since = formatTimeToMinute(Date.parse(page.rounds[0]?.time ?? ''), page.nowMs)
     return `No new price since ${since}: ${localizeMessage(reason)}.`
   }
 
-  // The node can report an overdue price before the page shows the round as missing, and also if the pair has never had a price.
+  // Fall back to the node's health report, which can notice an overdue price earlier, and also covers a pair without any price.
   const pair = page.pair ?? ''
   const overdue = getPriceProblems(page).find(({ code, pairs }) => code === 'overdue' && pairs.includes(pair))
   if (overdue === undefined) return ''

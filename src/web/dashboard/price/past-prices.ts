@@ -27,7 +27,7 @@ export function openPastPrices(page: Page): void {
   })
 }
 
-/** Creates the time field. It starts at the current time, so that the user only has to change the part that differs. */
+/** Creates the time field. It is prefilled with the current time, so that the user has less to type. */
 function createTimeInput(page: Page): HTMLInputElement {
   // If the round interval isn't a whole number of minutes, the user needs seconds to pick a specific round.
   const hasSeconds = getConstants(page).intervalMs % MINUTE_MS !== 0

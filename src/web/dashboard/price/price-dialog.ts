@@ -1,4 +1,4 @@
-/** The dialogs that show a round's price with its proposals, or a single statement with its proof. */
+/** The dialogs that show a round's price with its proposals, or a single statement (one signer's proposal) with its proof. */
 
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { formatCount, formatUtcTime, toSentence } from '../../../lib/text.ts'
@@ -27,7 +27,7 @@ import { drawPriceDetails, drawVerificationResult } from './proof-details.ts'
 
 /** The user is waiting for the response, so retry only once. */
 const MAX_ATTEMPTS = 2
-/** The limit for requesting a round's proposals. It is more than even the largest networks produce. */
+/** How many of a round's proposals the dialog requests. Even the largest networks produce fewer. */
 const MAX_PROPOSALS = 500
 const FEWER_PROPOSALS_NOTE =
   'A round has fewer proposals than signers if a signer is offline, or if a proposal is left out. That is normal for late proposals, and for the highest and the lowest if they are more than 0.1% from the others. It keeps any single signer from choosing the price.'
@@ -56,7 +56,7 @@ export function openPriceAtTime({ pair, openDialog, navigate }: Page, timeMs: nu
     try {
       const path = buildPath('/v1/prices/at', { pair, time: formatLinkTime(timeMs) })
       round = await fetchJson<ApiJson<'PriceAt'>>(path, MAX_ATTEMPTS)
-      // Now that `round` is set, the view switches to the price dialog, which has more to load.
+      // Now that `round` is set, the callback below returns the price dialog. This text is only a placeholder until then.
       return createParagraph('Loading…')
     } catch (error) {
       return drawLookupError(error, navigate)
@@ -140,7 +140,7 @@ async function loadRoundDetails(page: Page, round: RoundPrice, shareUrl: string)
 
 /** Loads the proposals that reached a quorum in a round, sorted by price. */
 async function loadProposals(page: Page, { pair, round, unstored }: RoundPrice): Promise<readonly PriceJson[]> {
-  // During a database outage, the round already contains its proposals.
+  // During a database outage, the proposals are not in the database, and the page has attached them to the round as `unstored`.
   let proposals: readonly PriceJson[] | undefined = unstored
   if (proposals === undefined) {
     const { intervalMs } = getConstants(page)
@@ -182,7 +182,7 @@ async function verifyAndDrawProposal(
     el('span', { class: isValid ? 'good' : 'bad' }, verdict),
     el('span', { class: 'soft' }, remark),
   ])
-  // For the price of the round, the top of the dialog already shows the receipt link or the reason why it is invalid.
+  // The round's own price needs no receipt link or error message here, because the top of the dialog already shows them.
   if (isPriceOfRound) return el('details', { open: true }, summary, drawPriceDetails(page, check))
 
   return el('details', {}, [

@@ -4,7 +4,7 @@ import { type Gap, computeChartPoints, getTimeRange, isGap } from '../chart/char
 import { getSignersAt } from '../signers/signer-status.ts'
 import { buildPath } from '../state/api-client.ts'
 import type { RoundJson } from '../state/api-types.ts'
-import { describeGap, findFailedRound, getLastVisibleRound } from '../state/missing-rounds.ts'
+import { describeGap, findLatestMissedRound, getLastPastDueRoundInWindow } from '../state/missing-rounds.ts'
 import { formatLinkTime } from '../state/page-link.ts'
 import { type Page, type PageState, getConstants, getVisibleRounds } from '../state/page-state.ts'
 import { type Content, el } from '../ui/dom.ts'
@@ -22,7 +22,7 @@ export const CHECK_LABELS = {
   unstored: 'not written',
   invalid: '✕ invalid',
   waiting: 'verifying…',
-  failed: 'no proof',
+  unverifiable: 'no proof',
 } as const
 
 /** How many rows the "Show older prices" button adds. */
@@ -40,11 +40,14 @@ export function drawRecentPrices(page: Page): HTMLElement {
   const rows = entries
     .slice(0, tableRowCount)
     .map((entry) => (isGap(entry) ? toGapRow(page, entry) : toPriceRow(page, entry)))
+  // Each header maps to its column's CSS classes.
   const columns = {
     [`Time (${formatTimeZone(page.nowMs)})`]: '',
     Price: 'number strong',
-    'Signed by': 'signed',
-    Signatures: 'check',
+    // For example `3 of 4`.
+    'Signed by': 'signature-count',
+    // Whether the signatures are valid, for example `✓ verified`.
+    Signatures: 'price-status',
   }
 
   const hasOlderEntries = entries.length > tableRowCount
@@ -57,7 +60,10 @@ export function drawRecentPrices(page: Page): HTMLElement {
   ])
 }
 
-/** Draws a button that shows up to when prices are final. It opens the calendar, or the invalid price if one was found. */
+/**
+ * Draws a button whose label states which prices can no longer change. Clicking it opens the calendar, or the dialog of an
+ * invalid price if the page has found one.
+ */
 function drawSignedDaysButton(page: Page): Content {
   const status = findSignedDayStatus(page)
   if (status === undefined) return null
@@ -81,7 +87,7 @@ export function listTableEntries(state: PageState): readonly (RoundJson | Gap)[]
   const maxEntries = state.tableRowCount + 1
 
   const rounds = getVisibleRounds(state).filter(({ startTime }) => Date.parse(startTime) < toMs)
-  const points = computeChartPoints(rounds.slice(0, maxEntries), getLastVisibleRound(state))
+  const points = computeChartPoints(rounds.slice(0, maxEntries), getLastPastDueRoundInWindow(state))
 
   const entries: (RoundJson | Gap)[] = []
   for (const { entry } of points.slice(-maxEntries).toReversed()) {
@@ -130,8 +136,8 @@ function toGapRow(page: Page, gap: Gap): TableRow {
 
 function formatGapCells(state: PageState, gap: Gap): readonly string[] {
   const { intervalMs } = getConstants(state)
-  const isOngoing = gap.last === findFailedRound(state)
-  if (isOngoing) {
+  const continuesUntilNow = gap.last === findLatestMissedRound(state)
+  if (continuesUntilNow) {
     // Use the time of the latest price, so that it matches the row below.
     const latestPriceMs = Date.parse(state.rounds[0]?.time ?? '')
     return [`no price since ${formatRoundTime(latestPriceMs, intervalMs, state.nowMs)}`]
@@ -148,26 +154,26 @@ function toPriceRow(page: Page, round: RoundJson): TableRow {
 
   const price = formatDisplayPrice(round.price, chooseDecimalsForRounds(page.rounds))
   const time = formatRoundTime(Date.parse(round.time), getConstants(page).intervalMs, page.nowMs)
-  const count = check.result?.signers.length ?? 0
+  const signatureCount = check.result?.signers.length ?? 0
   // Former signers may no longer be listed, so a row can have more signatures than its round has known signers.
-  const signerCount = Math.max(count, getSignersAt(page, Date.parse(round.startTime))?.length ?? 0)
+  const signerCount = Math.max(signatureCount, getSignersAt(page, Date.parse(round.startTime))?.length ?? 0)
 
   return {
     key: String(round.round),
-    cells: [time, price, check.result && `${count} of ${signerCount}`, status],
+    cells: [time, price, check.result && `${signatureCount} of ${signerCount}`, status],
     state,
     button: {
       label: `${time}, ${price}, ${status}. Show proposals and proofs`,
       open: () => openPriceDialog(page, round),
     },
-    signatures: { count, signerCount },
+    signatures: { count: signatureCount, signerCount },
   }
 }
 
 /**
  * Draws the table with the latest price from each of this node's sources.
  *
- * @param notice - the warning at the top of the page. A problem that it mentions is not repeated in the table.
+ * @param notice - the warning at the top of the page. The table doesn't repeat a source's problem if this warning includes it.
  */
 export function drawSourceTable({ network, pair, rounds, nowMs }: PageState, notice: string): Content {
   const sources = network?.sources.filter((source) => source.pair === pair) ?? []
@@ -177,7 +183,7 @@ export function drawSourceTable({ network, pair, rounds, nowMs }: PageState, not
     if (problem !== null && !notice.includes(problem)) return { key: name, state: 'missing', cells: [name, problem] }
     const formattedPrice = price === null ? '–' : formatDisplayPrice(price, chooseDecimalsForRounds(rounds))
     const age = time && formatAge(nowMs - Date.parse(time))
-    // The state `behind` gives the row a warning color.
+    // The stylesheet gives the state `behind` a warning color. It is borrowed from the table of nodes, where it means lagging.
     const state = problem === null ? 'received' : 'behind'
     return { key: name, state, cells: [name, formattedPrice, age] }
   })

@@ -1,4 +1,4 @@
-/** Displays the outcome of verifying a row, for the dialogs in `price-dialog.ts`. */
+/** Displays the outcome of verifying a row (one signed price), for the dialogs in `price-dialog.ts`. */
 
 import { formatCount } from '../../../lib/text.ts'
 import { formatSource } from '../../../sources/exchanges.ts'
@@ -14,7 +14,7 @@ import { describeFinality } from './signed-days.ts'
 
 /** Draws the verdict about a row, and explains whose signatures were accepted and whether the price can still change. */
 export function drawVerificationResult(page: Page, check: CompletedCheck): Content {
-  if (check.kind === 'failed') return createParagraph(check.reason)
+  if (check.kind === 'unverifiable') return createParagraph(check.reason)
   const { invalidReason, signers, needsRecord = false, note } = check.result
   if (invalidReason !== undefined) {
     return [createParagraph('✕ This price is invalid.', 'verification bad'), createParagraph(invalidReason)]
@@ -25,7 +25,11 @@ export function drawVerificationResult(page: Page, check: CompletedCheck): Conte
   return [createParagraph(verdict, 'verification good'), remarks.map((remark) => remark && createParagraph(remark))]
 }
 
-/** Explains why the page accepts a price's signers. `needsRecord` is true if only the signed record of its day vouches for it. */
+/**
+ * Explains why the page accepts a price's signers.
+ *
+ * @param needsRecord - true if some of the signers are not trusted, so the price relies on the signed record of its day
+ */
 function describeSignerTrust({ network, checker }: Page, needsRecord: boolean): string {
   if (needsRecord) {
     return 'Some of the signers have left the network. The price still counts, because the current signers have signed the record of its day.'
@@ -37,7 +41,7 @@ function describeSignerTrust({ network, checker }: Page, needsRecord: boolean): 
 
 /** Draws a row's fields, its signers if it is valid, and its proof. */
 export function drawPriceDetails({ network }: Page, check: CompletedCheck): Content {
-  if (check.kind === 'failed') return createParagraph(check.reason)
+  if (check.kind === 'unverifiable') return createParagraph(check.reason)
   const { row, result } = check
   const proposerName = network?.names[row.proposer]
   const facts = createFactList({

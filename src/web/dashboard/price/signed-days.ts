@@ -55,8 +55,8 @@ function formatDayBoundary(time: string, { nowMs }: PageState): string {
 }
 
 /**
- * Returns the day whose record is late, or null. It is always null in a network that has never signed a day, because its nodes
- * may run a release that can't sign days.
+ * Returns the day whose record is late, or null. A network that has never signed a day is never late, because its nodes may
+ * run a release that can't sign days.
  */
 function findOverdueDay({ overdueDay, signedDays }: PageState): SignedDaysJson['overdue'] {
   if (signedDays.length === 0) return null

@@ -38,15 +38,15 @@ function quoteSqlString(text: string): string {
 /** Loads the example programs that verify signatures. */
 async function loadVerifyingExamples(
   nodeUrl: string,
-  { network, signers, constants, client }: Network,
+  { network, signers, constants, client: trustOptions }: Network,
   pair: string,
 ): Promise<Content> {
   // An open network has no list of signers to verify against.
-  if (!signers || client === null) return []
+  if (!signers || trustOptions === null) return []
   const codeByFile = await fetchJson<Readonly<Record<string, string>>>('/examples.json')
   const { intervalMs = 0, minimumSigners = 0, pairs = [] } = constants ?? {}
 
-  const clientOptions = JSON.stringify({ nodes: [nodeUrl], ...client }, undefined, 2)
+  const clientOptions = JSON.stringify({ nodes: [nodeUrl], ...trustOptions }, undefined, 2)
   const clientSnippet = [
     "import { latestPrice } from 'gossip-price/client'",
     '',
@@ -78,7 +78,7 @@ async function loadVerifyingExamples(
   ]
 }
 
-/** Loads a link and a QR code for the browser peer page. The section is empty if the network's fingerprint is unknown. */
+/** Loads a link and a QR code for `/peer`, the page that joins the network from a browser. It requires the network's fingerprint (`pin`). */
 async function loadPhoneSection(nodeUrl: string, { pin }: Network): Promise<Content> {
   if (typeof pin !== 'string') return []
   const { addresses } = await fetchJson<{ readonly addresses: readonly string[] }>('/v1/peers')

@@ -11,20 +11,24 @@ import { localizeMessage } from '../ui/format.ts'
  */
 export async function loadExplanation(path: string): Promise<Content> {
   const explanation = await fetchJson<Explanation>(path)
-  const { sentences, failures = [], wouldPass = null } = explanation
+  const { sentences: messages, failures = [], wouldPass: neededForQuorum = null } = explanation
   const missingSignatures = describeMissingSignatures(explanation)
   return [
     failures.map(({ pair, reason }) => createParagraph(localizeMessage(`${pair}: ${reason}.`), 'verification')),
     el('h3', {}, 'Details from this node'),
-    createList(sentences.map((message) => localizeMessage(message))),
+    createList(messages.map((message) => localizeMessage(message))),
     missingSignatures.length > 0 && [el('h3', {}, 'Missing signatures'), createList(missingSignatures)],
-    wouldPass !== null && [el('h3', {}, 'Needed for a quorum'), createParagraph(localizeMessage(wouldPass))],
+    neededForQuorum !== null && [
+      el('h3', {}, 'Needed for a quorum'),
+      createParagraph(localizeMessage(neededForQuorum)),
+    ],
   ]
 }
 
 /** Returns one message per missing signer, since a signer usually misses all statements of a round for the same reason. */
 function describeMissingSignatures(explanation: Explanation): readonly string[] {
   const messageBySigner = new Map<string, string>()
+  // The explanation of a statement lists the missing signers itself. That of a round lists them under each of its statements.
   for (const { missing = [], leftOut } of [explanation, ...(explanation.statements ?? [])]) {
     // Nobody is expected to sign a statement that was left out for being late or an outlier.
     if (leftOut) continue

@@ -1,4 +1,4 @@
-/** Puts the live round into words, for the round panel and its dialogs. */
+/** Provides the labels and messages that describe the live round (the round being signed), for the round panel and its dialogs. */
 
 import { formatCount } from '../../../lib/text.ts'
 import { CONDITION_LABELS, NOT_SIGNING_LABEL } from '../network/node-condition.ts'
@@ -15,7 +15,7 @@ const STATUS_LABELS: Readonly<Record<Exclude<SignerStatus, 'offline'>, string>> 
   written: 'signed and written',
   'co-signed': 'co-signed',
   'left-out': 'left out',
-  unsigned: 'not signed',
+  'no-quorum': 'not signed',
   disputed: 'disputed',
   rejected: 'not written',
   'no-proposal': 'no proposal',
@@ -52,7 +52,10 @@ export interface RoundStep {
   readonly state: 'done' | 'current' | 'upcoming'
 }
 
-/** For each phase, the index of the step in `listSteps` that is in progress. All earlier steps are done. */
+/**
+ * For each phase, the index of the step in `listSteps` that is in progress. All earlier steps are done. Step 2 (the quorum) takes
+ * no time, so it is never in progress, and 5 means that all steps are done.
+ */
 const CURRENT_STEPS: Readonly<Record<Exclude<RoundPhase, 'blocked'>, number>> = {
   waiting: 0,
   proposed: 1,
@@ -93,7 +96,7 @@ function formatWriteTime({ phase, result }: LiveRound, { prices }: PageState): s
   if (phase !== 'written') return 'not yet'
   const row = prices.find(({ id }) => id === result?.id)
   if (row === undefined) return 'done'
-  // Passing the write time as the current time omits the date. The panel's heading shows it if the round wasn't today.
+  // `formatTableTime` omits the date if both arguments are on the same day. The panel's heading already shows the date if needed.
   const writtenAtMs = Date.parse(row.createdTime)
   return formatTableTime(writtenAtMs, writtenAtMs)
 }
@@ -120,7 +123,7 @@ export function describePhase(round: LiveRound, state: PageState): string {
 
 function describeSigning({ phase, signers, signatureCount }: LiveRound, minimumSigners: number): string {
   const statuses = new Set(signers.map(({ status }) => status))
-  if (statuses.has('unsigned') && !statuses.has('proposed')) return 'No proposal has enough signatures.'
+  if (statuses.has('no-quorum') && !statuses.has('proposed')) return 'No proposal has enough signatures.'
   if (phase === 'proposed') return 'Signers are checking the proposals.'
   return `A quorum needs ${formatCount(minimumSigners - signatureCount, 'more signature')}.`
 }

@@ -22,11 +22,16 @@ import { type PageState, getConstants, getQuietLeftMs } from '../state/page-stat
 export type RoundPhase = 'waiting' | 'blocked' | 'proposed' | 'signing' | 'quiet' | 'writing' | 'written'
 
 /**
- * The state of a signer's proposal. `unsigned` means that it failed to reach a quorum. `left-out` means that it was late or an
- * outlier, which is normal in a fast market. `disputed` means that the signer also signed a different price for the round, and
- * `rejected` that the database refused the row.
+ * The state of a signer's proposal:
+ * - `proposed`: it is collecting signatures
+ * - `quorum`: it has enough signatures, and is waiting to be written
+ * - `written`: it is in the database
+ * - `left-out`: it was late or an outlier, which is normal in a fast market
+ * - `no-quorum`: the other signers have refused or ignored it
+ * - `disputed`: the signer also signed a different price for the round
+ * - `rejected`: the database refused the row
  */
-type ProposalStatus = 'proposed' | 'quorum' | 'written' | 'left-out' | 'unsigned' | 'disputed' | 'rejected'
+type ProposalStatus = 'proposed' | 'quorum' | 'written' | 'left-out' | 'no-quorum' | 'disputed' | 'rejected'
 
 /** `co-signed` means that the signer has signed other proposals, but has not made one itself. */
 export type SignerStatus = ProposalStatus | 'waiting' | 'co-signed' | 'no-proposal' | 'not-signing' | 'offline'
@@ -55,7 +60,7 @@ export interface LiveRound {
   readonly result: RoundJson | undefined
   /** The time until the quiet period ends. Zero outside the phase `quiet`. */
   readonly quietLeftMs: number
-  /** The time until the signers fetch the price again. Zero or less while their proposals are awaited. */
+  /** The time until the signers fetch the price again. Zero or negative if that time has passed but no proposal has arrived. */
   readonly nextRoundInMs: number
 }
 
@@ -74,7 +79,7 @@ const PROPOSAL_PRIORITY: readonly ProposalStatus[] = [
   'rejected',
   'quorum',
   'proposed',
-  'unsigned',
+  'no-quorum',
   'left-out',
 ]
 
@@ -86,10 +91,10 @@ export function getLiveRound(state: PageState): LiveRound | null {
   const availability = getSignerAvailability(state)
 
   // Choose the round to show.
-  const isBlocked = availability.onlineCount < minimumSigners
+  const hasTooFewOnline = availability.onlineCount < minimumSigners
   const dueRound = getRoundAt(state.nowMs - sourceDelayMs - GRACE_MS, intervalMs)
   const knownStatements = listKnownStatements(state)
-  const number = chooseRound(state, knownStatements, { dueRound, isBlocked })
+  const number = chooseRound(state, knownStatements, { dueRound, hasTooFewOnline })
 
   // Work out how far it has progressed.
   const statements = knownStatements.filter(({ round }) => round === number)
@@ -98,7 +103,7 @@ export function getLiveRound(state: PageState): LiveRound | null {
   const leading = findLeadingStatement(state, statements)
   const coSigners = new Set([...statements.flatMap(listSigners), ...(result?.signers ?? [])])
   const proposers = new Set([...statements.map(({ proposer }) => proposer), ...(result?.proposers ?? [])])
-  // A signer that has gone offline after signing still counts towards the quorum.
+  // Unlike `hasTooFewOnline`, this includes a signer that went offline after signing, because its signature is still valid.
   const possibleSigners = availability.signers.filter(
     (address) => coSigners.has(address) || !availability.offline.includes(address),
   )
@@ -118,7 +123,8 @@ export function getLiveRound(state: PageState): LiveRound | null {
     toSignerInRound(state, address, condition, facts),
   )
 
-  // After a written round, the page waits for the round that follows it, even if that round has already started.
+  // The countdown normally ends when the next round starts. If the displayed round is written, the page waits for the round right
+  // after it, even if that round has already started.
   const currentRound = getRoundAt(state.nowMs - sourceDelayMs, intervalMs)
   const awaitedRound = phase === 'written' ? number + 1 : currentRound + 1
 
@@ -159,7 +165,7 @@ function listKnownStatements({ statements, settledStatements, pair }: PageState)
 function chooseRound(
   state: PageState,
   statements: readonly PendingStatement[],
-  { dueRound, isBlocked }: { readonly dueRound: number; readonly isBlocked: boolean },
+  { dueRound, hasTooFewOnline }: { readonly dueRound: number; readonly hasTooFewOnline: boolean },
 ): number {
   const lastPricedRound = state.rounds[0]?.round ?? -1
   const unwritten = statements.filter(({ round }) => round > lastPricedRound)
@@ -171,8 +177,8 @@ function chooseRound(
 
   // Otherwise, show the newest round that is due, has a statement or has a price.
   const newestActiveRound = Math.max(dueRound, lastPricedRound, ...unwritten.map(({ round }) => round))
-  // A blocked network shows the round that it is stuck in, instead of the last round that succeeded.
-  if (isBlocked && newestActiveRound === lastPricedRound) return lastPricedRound + 1
+  // If too few signers are online, show the round that the network is stuck in, instead of the last round that succeeded.
+  if (hasTooFewOnline && newestActiveRound === lastPricedRound) return lastPricedRound + 1
   return newestActiveRound
 }
 
@@ -200,7 +206,7 @@ function getPhase(
   return leading.signers.length > 1 ? 'signing' : 'proposed'
 }
 
-/** Whether missing proposals are a problem. They aren't in a network that has just started. */
+/** Whether proposals should be arriving by now. They aren't expected if the node is starting, or before the first price is due. */
 function expectsPrices(state: PageState): boolean {
   return !isStarting(state) && (state.rounds.length > 0 || getPriceProblems(state).length > 0)
 }
@@ -245,7 +251,7 @@ function findProposal(address: string, facts: RoundFacts): Proposal | undefined 
     .toSorted((a, b) => PROPOSAL_PRIORITY.indexOf(a.status) - PROPOSAL_PRIORITY.indexOf(b.status))
   if (result === undefined || !result.proposers.includes(address)) return pending
 
-  // The proposal is part of the round's result, which is more recent than the list of statements.
+  // The round's result includes this signer's proposal. Prefer the result, because it is more recent than the list of statements.
   const price = result.prices[result.proposers.indexOf(address)]
   const isWritten = result.unstored === undefined
   return { statement: pending?.statement, price, status: isWritten ? 'written' : 'quorum' }
@@ -256,9 +262,9 @@ function getProposalStatus(statement: PendingStatement, facts: RoundFacts): Prop
   if (statement.phase === 'parked') return 'rejected'
   if (hasQuorum(statement)) return 'quorum'
   if (statement.leftOut !== undefined) return 'left-out'
-  if (statement.refusals.length > facts.tolerableRefusals) return 'unsigned'
+  if (statement.refusals.length > facts.tolerableRefusals) return 'no-quorum'
   const roundHasQuorum = facts.result !== undefined || facts.statements.some(hasQuorum)
-  return isPassedOver(statement, roundHasQuorum, facts.nowMs) ? 'unsigned' : 'proposed'
+  return isRefusedOrIgnored(statement, roundHasQuorum, facts.nowMs) ? 'no-quorum' : 'proposed'
 }
 
 /**
@@ -266,7 +272,7 @@ function getProposalStatus(statement: PendingStatement, facts: RoundFacts): Prop
  *
  * @param roundHasQuorum - whether another proposal in the same round has a quorum
  */
-export function isPassedOver(statement: PendingStatement, roundHasQuorum: boolean, nowMs: number): boolean {
+export function isRefusedOrIgnored(statement: PendingStatement, roundHasQuorum: boolean, nowMs: number): boolean {
   const { phase, refusals, observedTime } = statement
   if (phase === 'expired') return true
   return roundHasQuorum && (refusals.length > 0 || nowMs - Date.parse(observedTime) > GRACE_MS)

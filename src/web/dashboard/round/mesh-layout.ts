@@ -11,7 +11,7 @@ const TOP_ANGLE = -90
 
 /** With more signers than this, labels show only the name, and point away from the center like spokes. */
 const MAX_SIGNERS_WITH_DETAILS = 8
-/** With more signers than this, even those labels would overlap, so only signers with a problem get a label. */
+/** With more signers than this, even name-only labels would overlap, so only signers with a problem get a label. */
 const MAX_SIGNERS_WITH_LABELS = 48
 /** In a large mesh, a node's radius is limited to this fraction of the distance to its neighbor, so that they don't touch. */
 const NODE_RADIUS_TO_SPACING = 0.37
@@ -26,6 +26,7 @@ export interface MeshPoint {
 
 export interface MeshLayout {
   readonly viewBox: string
+  /** `detailed` labels have a name and a price or status. `radial` labels have only a name. `problems-only` omits healthy signers. */
   readonly labels: 'detailed' | 'radial' | 'problems-only'
   readonly nodeRadius: number
   readonly points: readonly MeshPoint[]
@@ -48,7 +49,7 @@ export function layOutMesh(count: number): MeshLayout {
   const isEven = count % 2 === 0
   const halfStepDegrees = 180 / count
   const firstAngle = isEven ? TOP_ANGLE - halfStepDegrees : TOP_ANGLE
-  // Four signers form a square, which is narrower than its circle and can therefore be larger.
+  // Four signers form a square, which doesn't reach the sides of its circle, so the circle can be larger.
   const radius = count === 4 ? 108 : 88
   const points = placeOnCircle(count, radius, firstAngle)
 

@@ -6,9 +6,11 @@ import { formatProposedPrice, getStatusLabel, needsAttention, summarizeSigner } 
 import type { LiveRound, SignerInRound, SignerStatus } from './live-round.ts'
 import { type MeshConnection, type MeshLayout, type MeshPoint, layOutMesh, listConnections } from './mesh-layout.ts'
 
+// SVG paths for the symbols inside a node.
 const CHECK = 'M-4.2 0.3L-1.3 3.2L4.3-3'
 const CROSS = 'M-3.4-3.4L3.4 3.4M3.4-3.4L-3.4 3.4'
 const EXCLAMATION_MARK = 'M0-4.5V1M0 4.4v0.1'
+const DASH = 'M-4 0H4'
 
 /** A node's shapes are drawn at this radius, and then scaled to the layout's size. */
 const BASE_RADIUS = 10
@@ -20,8 +22,8 @@ const SYMBOLS: Readonly<Record<SignerStatus, string>> = {
   'co-signed': CHECK,
   quorum: CHECK,
   written: CHECK,
-  'left-out': 'M-4 0H4',
-  unsigned: EXCLAMATION_MARK,
+  'left-out': DASH,
+  'no-quorum': EXCLAMATION_MARK,
   disputed: EXCLAMATION_MARK,
   rejected: EXCLAMATION_MARK,
   'no-proposal': EXCLAMATION_MARK,
@@ -32,8 +34,9 @@ const SYMBOLS: Readonly<Record<SignerStatus, string>> = {
 /** The space between a node and its label. */
 const LABEL_GAP = 9
 const LINE_HEIGHT = 17
-/** These offsets move a label's baseline so that it lines up beside its node, or clears the node when it is below it. */
+/** Shifts the baseline of a label that is beside its node, so that the two line up. */
 const SIDE_LABEL_OFFSET_Y = -3
+/** Shifts the baseline of a label that is below its node, so that the two don't overlap. */
 const BOTTOM_LABEL_OFFSET_Y = 12
 /** How many characters of a name fit next to the mesh, for each style of label. */
 const MAX_NAME_LENGTHS = { detailed: 11, radial: 8, 'problems-only': 8 } as const
@@ -114,15 +117,15 @@ function getProgress({ status, statement }: SignerInRound, minimumSigners: numbe
 
 /** Draws all connections as a single path, because a large network has hundreds of them. */
 function drawConnections(connections: readonly MeshConnection[], { points, labels }: MeshLayout): SVGElement {
-  // In a large mesh, connections curve towards the center so that they don't run through neighboring nodes.
-  // A factor of 1 leaves the control point halfway between the nodes, which gives a straight line.
-  const bend = labels === 'detailed' ? 1 : 0.55
+  // Each curve's control point is the midpoint of its ends, scaled towards the center. A scale of 1 gives a straight line.
+  // In a large mesh, connections curve inwards so that they don't run through neighboring nodes.
+  const midpointScale = labels === 'detailed' ? 1 : 0.55
   const segments = connections.map(([fromIndex, toIndex]) => {
     const from = points[fromIndex]
     const to = points[toIndex]
     if (from === undefined || to === undefined) return ''
-    const controlX = (bend * (from.x + to.x)) / 2
-    const controlY = (bend * (from.y + to.y)) / 2
+    const controlX = (midpointScale * (from.x + to.x)) / 2
+    const controlY = (midpointScale * (from.y + to.y)) / 2
     return `M${from.x} ${from.y}Q${controlX.toFixed(1)} ${controlY.toFixed(1)} ${to.x} ${to.y}`
   })
   // The more connections there are, the thinner they are drawn, within limits that keep them visible but unobtrusive.

@@ -31,7 +31,7 @@ function getSignerDialog(page: Page, address: string): DialogContent | undefined
   const [status = '', ...reasons] = explainStatus(signer, page)
   const history = computeSignerHistory(page, address)
   const missedRuns = listMissedRuns(history)
-  const failedThisRound = signer.status === 'unsigned' || signer.status === 'no-proposal'
+  const failedThisRound = signer.status === 'no-quorum' || signer.status === 'no-proposal'
   const load = async (): Promise<Content> => {
     const missingSignatures = failedThisRound ? await loadMissingSignatures(signer, round.number) : []
     return [
@@ -87,7 +87,7 @@ function explainStatus(signer: SignerInRound, state: PageState): readonly string
       return [`${proposed}, which has a quorum and is waiting to be written.`, ...refusals]
     case 'written':
       return [`${proposed}, which reached a quorum and was written to the database.`]
-    case 'unsigned':
+    case 'no-quorum':
       return [`${proposed}, which received only ${signatures}.`, ...refusals]
     case 'left-out':
       return [`${proposed}, which was left out of this round.`, explainLeftOut(statement), ...refusals]
@@ -142,14 +142,14 @@ function explainNotSigning(address: string, { network, nowMs }: PageState): read
 }
 
 /**
- * Loads the node's explanations for missing signatures. If the signer made a proposal, they explain why other signers didn't
- * sign it. Otherwise, they explain why this signer didn't sign the other proposals.
+ * Loads the node's explanations for missing signatures. If this signer made a proposal, the result explains why other signers
+ * didn't sign that proposal. Otherwise, it explains why this signer didn't sign the other proposals.
  */
 async function loadMissingSignatures({ address, statement }: SignerInRound, round: number): Promise<string[]> {
   if (statement === undefined) {
     const { statements = [] } = await fetchJson<Explanation>(`/v1/rounds/${round}/why`)
-    const absence = statements.flatMap(({ missing }) => missing).find(({ signer }) => signer === address)
-    return absence === undefined ? [] : [absence.sentence]
+    const missingSignature = statements.flatMap(({ missing }) => missing).find(({ signer }) => signer === address)
+    return missingSignature === undefined ? [] : [missingSignature.sentence]
   }
 
   const { missing = [] } = await fetchJson<Explanation>(`/v1/statements/${encodeURIComponent(statement.id)}/why`)

@@ -15,7 +15,7 @@ import { getSignersAt } from './signer-status.ts'
  * - `signed`: its signature is on the round's price
  * - `missed`: the round has a price without its signature
  * - `no-price`: the round has no price at all
- * - `not-counted`: it was not a signer in that round, or the round is older than the loaded rounds
+ * - `not-counted`: the address was not on the list of signers in that round, or the page has not loaded the round
  */
 type RoundState = 'signed' | 'missed' | 'no-price' | 'not-counted'
 
@@ -131,7 +131,7 @@ export async function explainMissedRounds(
   return Promise.all(runs.map(explainRun))
 }
 
-/** Fetches the reason why a signer didn't sign the last round of a run. The page assumes that it applies to the whole run. */
+/** Fetches the reason why a signer didn't sign the last round of a run. The page shows that reason for the whole run. */
 async function fetchRunReason(run: MissedRun, signer: string, { pair, rounds }: PageState): Promise<string> {
   if (run.state === 'no-price') return `no price: ${await fetchFailureReason(pair, run.last)}.`
 

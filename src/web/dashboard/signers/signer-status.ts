@@ -30,7 +30,7 @@ interface SignerAvailability {
   readonly conditions: ReadonlyMap<string, NodeCondition>
 }
 
-/** A signer counts as online for this long after it has signed, because its next status message can take that long to arrive. */
+/** A signer is treated as online for this long after it has signed, because its next status message can take that long to arrive. */
 const RECENT_SIGNATURE_MS = 15_000
 
 export function getSignerAvailability(state: PageState): SignerAvailability {
@@ -74,7 +74,7 @@ export function isStarting({ network, nodes, nowMs }: PageState): boolean {
   return uptimeMs < STARTUP_PERIOD_MS
 }
 
-/** These readiness problems are not necessarily this node's: other nodes may be offline, or not discovered yet. */
+/** The codes of readiness problems that other nodes can cause, by being offline or not yet discovered. */
 const PEER_PROBLEM_CODES: ReadonlySet<string> = new Set(['signers', 'peers', 'mesh'])
 
 interface ReadinessProblems {
@@ -87,7 +87,7 @@ interface ReadinessProblems {
 /** Returns the messages that explain why this node is not ready, split by their cause. */
 export function getReadinessProblems({ network, selfPeerId }: PageState): ReadinessProblems {
   const { sentences: messages = [], codes = [] } = network?.health ?? {}
-  // If this node has no connections at all, it may be the one that is cut off, so all problems count as local.
+  // If this node has no connections at all, it may be the one that is cut off, so all problems are reported as local.
   const isConnected = network?.links.some(({ from }) => from === selfPeerId) === true
 
   const local: string[] = []

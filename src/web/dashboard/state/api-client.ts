@@ -7,7 +7,7 @@ const MAX_RETRY_DELAY_SECONDS = 30
  * Fetches JSON from the node that serves this page, and retries if the node is overloaded.
  *
  * @param path - for example `/v1/network`. It is resolved relative to the page, which a proxy may serve under a path prefix.
- * @param maxAttempts - pass 1 if the caller displays the error and retries by itself
+ * @param maxAttempts - pass 1 to disable retries, for a caller that displays the error and has its own retry schedule
  * @throws {Error} if the node doesn't respond or returns an error. If the response is a problem document (RFC 9457), its
  * `detail` becomes the error's message, and the whole document becomes the error's `cause`.
  */

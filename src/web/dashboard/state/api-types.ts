@@ -18,7 +18,7 @@ export type RoundPrice = Pick<RoundJson, 'pair' | 'round' | 'price' | 'id' | 'ti
 /** One page of rounds, newest first. `next` is null on the last page. */
 export type RoundPage = ApiJson<'RoundPage'>
 
-/** A statement that has not been written to the database yet. */
+/** A statement (one signer's proposed price, with its signatures so far) that has not been written to the database yet. */
 export type PendingStatement = ApiJson<'Statement'>
 /** The response of a `/why` route, which explains the outcome of a statement or of a whole round. */
 export type Explanation = Pick<ApiJson<'Story'>, 'sentences'> &
@@ -28,7 +28,7 @@ export type Explanation = Pick<ApiJson<'Story'>, 'sentences'> &
 export type SignedDaysJson = ApiJson<'SignedDays'>
 
 export type Network = ApiJson<'Network'>
-/** A node of the network, as this page's node sees it from its status messages. */
+/** A node of the network, as described by the status messages that the page's node has received from it. */
 export type SeenNode = ApiJson<'Node'>
 export type Peers = ApiJson<'Peers'>
 export type Peer = Peers['peers'][number]

@@ -8,12 +8,12 @@ const MAX_SILENCE_MS = 20_000
 const SILENCE_CHECK_INTERVAL_MS = 1_000
 const LIVENESS_TIMEOUT_MS = 5_000
 
-/** An event from the node, or a change of the connection. After `open`, earlier events may have been missed. */
+/** An event from the node, or a change in the connection. `open` means that the stream has (re)connected, and may have missed events. */
 export type StreamMessage = LiveEvent | { readonly kind: 'open' | 'lost'; readonly data?: undefined }
 
 type StreamListener = (message: StreamMessage) => void
 
-/** A tab of release 0.4 may have started the shared worker. That release's worker wraps each event in another object. */
+/** A tab that was opened before an upgrade may still be running release 0.4's shared worker, which wraps each event in an object. */
 type WorkerMessage = StreamMessage | { readonly kind: 'event'; readonly event: LiveEvent }
 
 /**

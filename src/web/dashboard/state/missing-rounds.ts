@@ -13,26 +13,27 @@ export interface NextRound {
 }
 
 /**
- * Returns the round that yields the next price, or null on a bootstrap node. It starts from the round that the node reported in
- * `/v1/network`, and skips the rounds that have become overdue or received a price since then.
+ * Returns the round that yields the next price, or null on a bootstrap node. The node reports this round in `/v1/network`, but
+ * that response may be several rounds old, so this function brings it up to date.
  */
 export function getNextRound({ network, rounds, nowMs }: PageState): NextRound | null {
   if (!network?.nextPrice || !network.constants) return null
   const { intervalMs } = network.constants
   const reportedRound = network.nextPrice.round
-  const reportedMs = Date.parse(network.nextPrice.time)
+  const reportedDueMs = Date.parse(network.nextPrice.time)
 
-  const overdueRoundCount = Math.floor((nowMs - reportedMs) / intervalMs) + 1
+  // One more round becomes due with each interval that passes.
+  const newestDueRound = reportedRound + Math.floor((nowMs - reportedDueMs) / intervalMs)
   const newestPricedRound = rounds[0]?.round ?? 0
-  const pricedRoundCount = newestPricedRound - reportedRound + 1
-  const skippedRounds = Math.max(0, overdueRoundCount, pricedRoundCount)
-  return { round: reportedRound + skippedRounds, expectedMs: reportedMs + skippedRounds * intervalMs }
+  // The next round is neither due nor priced yet, and is never earlier than the reported round.
+  const round = Math.max(reportedRound, newestDueRound + 1, newestPricedRound + 1)
+  return { round, expectedMs: reportedDueMs + (round - reportedRound) * intervalMs }
 }
 
 /** The page waits this many extra rounds for a late price before it shows the price as missing. */
 const GRACE_ROUNDS = 1
 
-/** Returns the newest round whose price is past due, even allowing for a delay. Returns 0 on a bootstrap node. */
+/** Returns the newest round that should have a price by now, even allowing for a delay. Returns 0 on a bootstrap node. */
 export function getLastPastDueRound(state: PageState): number {
   const next = getNextRound(state)
   if (next === null) return 0
@@ -40,8 +41,8 @@ export function getLastPastDueRound(state: PageState): number {
   return lastDueRound - GRACE_ROUNDS
 }
 
-/** Like {@link getLastPastDueRound}, but limited to the time window that the chart is zoomed to. */
-export function getLastVisibleRound(state: PageState): number {
+/** Like {@link getLastPastDueRound}, but if the chart is zoomed, the result is no later than the end of the zoomed window. */
+export function getLastPastDueRoundInWindow(state: PageState): number {
   const windowEndMs = state.zoom?.window.toMs ?? Infinity
   const lastRoundInWindow = Math.ceil(windowEndMs / getConstants(state).intervalMs) - 1
   return Math.min(lastRoundInWindow, getLastPastDueRound(state))
@@ -51,7 +52,7 @@ export function getLastVisibleRound(state: PageState): number {
  * If prices have stopped, returns the newest round whose price is past due. Returns undefined if prices are up to date, or if
  * the pair has never had a price.
  */
-export function findFailedRound(state: PageState): number | undefined {
+export function findLatestMissedRound(state: PageState): number | undefined {
   const [newest] = state.rounds
   const lastPastDueRound = getLastPastDueRound(state)
   if (newest !== undefined && newest.round < lastPastDueRound) return lastPastDueRound

@@ -27,10 +27,10 @@ export function updateClockOffset({ nodes, self, clockOffsetMs }: Network, reque
   // The node's clock can be wrong too, so correct it by the offset that the node has measured against the other nodes.
   const respondedAtMs = Date.parse(localNode?.sentTime ?? '') + (clockOffsetMs ?? 0)
 
-  // If the clocks agree, the response's time lies between the request and now. The offset is how far it lies outside that span.
-  const beforeRequestMs = Math.max(0, requestedAtMs - respondedAtMs)
-  const afterNowMs = Math.max(0, respondedAtMs - Date.now())
-  const offsetMs = afterNowMs - beforeRequestMs
+  // If the clocks agree, `respondedAtMs` lies between the time of the request and now. The offset is its distance from that span.
+  const distanceBeforeSpanMs = Math.max(0, requestedAtMs - respondedAtMs)
+  const distanceAfterSpanMs = Math.max(0, respondedAtMs - Date.now())
+  const offsetMs = distanceAfterSpanMs - distanceBeforeSpanMs
   networkAheadMs = Math.abs(offsetMs) > TOLERANCE_MS ? offsetMs : 0
 }
 

@@ -12,7 +12,7 @@ export interface PageLink {
   readonly window: TimeWindow | undefined
   /** The time whose price is shown in the dialog, from the parameter `at`. */
   readonly atMs: number | undefined
-  /** The fingerprint of a network version that the user trusts. If it is set, prices are verified against it. */
+  /** The fingerprint (hash) of a signed list of members that the user trusts. If it is set, prices are verified against that list. */
   readonly pin: string | null
 }
 

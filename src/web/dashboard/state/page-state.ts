@@ -13,7 +13,7 @@ export interface PageState {
   /** The current time according to the nodes' clocks. */
   readonly nowMs: number
   /** False while the page still shows its loading message. */
-  readonly isShown: boolean
+  readonly isPageRevealed: boolean
   /** The state of the event stream. */
   readonly connection: 'connecting' | 'live' | 'lost'
 
@@ -28,19 +28,19 @@ export interface PageState {
 
   /** The statements (proposed prices) that have not been written to the database yet. */
   readonly statements: readonly PendingStatement[]
-  /** When `statements` was loaded. Their countdowns are relative to this time. */
+  /** When `statements` was loaded. Each statement's `quietEndsInMs` is relative to this time. */
   readonly statementsLoadedAtMs: number
   /**
    * The selected pair's most recently committed, disputed or expired statements, as described by their last event. The node
-   * removes a statement from `statements` shortly before it reports the new row. Without this list, it would briefly vanish.
+   * removes a statement from `statements` shortly before it reports the new row. This list keeps the statement visible in between.
    */
   readonly settledStatements: readonly PendingStatement[]
   /** The newest rows of the `prices` table, for all pairs, newest first. */
   readonly prices: readonly PriceJson[]
 
-  /** The most recent signed days, newest first. Empty in a network that doesn't sign days. */
+  /** The most recent days whose list of prices (record) the signers have signed, newest first. Empty if the network doesn't sign days. */
   readonly signedDays: SignedDaysJson['days']
-  /** The last day, if its record should have been signed by now but hasn't been. */
+  /** The most recently ended day, if its record should have been signed by now but hasn't been. */
   readonly overdueDay: SignedDaysJson['overdue']
 
   /** The selected pair. */
@@ -111,7 +111,7 @@ export const NO_ROUNDS = {
 
 export const EMPTY_STATE: PageState = {
   nowMs: 0,
-  isShown: false,
+  isPageRevealed: false,
   connection: 'connecting',
   network: null,
   networkError: null,
@@ -138,7 +138,7 @@ export function getConstants({ network }: PageState) {
   return { pairs: [], intervalMs: 1, quietPeriodMs: 0, minimumSigners: 0, ...network?.constants }
 }
 
-/** Returns the time until a statement's quiet period ends, or Infinity if the statement has no quorum. */
+/** Returns the time until a statement's quiet period (the wait for late signatures) ends, or Infinity if it has no quorum yet. */
 export function getQuietLeftMs(state: PageState, { signers, minimum, quietEndsInMs }: PendingStatement): number {
   if (signers.length < minimum) return Infinity
   const quietEndMs = state.statementsLoadedAtMs + (quietEndsInMs ?? 0)
@@ -163,8 +163,8 @@ const MIN_PRICES = 20
 const MAX_PRICES = 250
 
 /**
- * Returns how many rows to keep in `prices`. The network page lists whole rounds. It loads one extra row, because only a row of
- * an earlier round proves that the oldest listed round is complete.
+ * Returns how many rows to keep in `prices`. The network page needs all rows of the rounds that it lists, plus one extra row,
+ * because only a row of an earlier round proves that the oldest listed round is complete.
  */
 export function getPricesLimit({ isNetworkPage, network, nodes }: PageState): number {
   if (!isNetworkPage) return MIN_PRICES
@@ -173,8 +173,8 @@ export function getPricesLimit({ isNetworkPage, network, nodes }: PageState): nu
 }
 
 /**
- * Finds out whether older rounds still have to be loaded. The zoomed window is filled first. After that, the page needs the
- * selected range, or 24 hours if the range is shorter, so that it can show the daily change.
+ * Finds where to continue loading older rounds. The zoomed window is filled first. After that, the page loads the selected range,
+ * but at least 24 hours, so that it can show the daily change.
  *
  * @returns the time before which the next page of rounds should be loaded, or undefined if nothing is missing
  */

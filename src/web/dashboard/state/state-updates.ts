@@ -13,7 +13,7 @@ import {
   getPricesLimit,
 } from './page-state.ts'
 
-/** A statement in one of these phases has reached its outcome. See `settledStatements` in `PageState`. */
+/** A statement in one of these phases is no longer pending. See `settledStatements` in `PageState`. */
 const SETTLED_PHASES: ReadonlySet<string> = new Set(['committed', 'disputed', 'expired'])
 /** This is enough for two rounds of a large network. */
 const MAX_SETTLED_STATEMENTS = 128
@@ -122,7 +122,7 @@ export function withRounds(state: PageState, rounds: RoundPage['rounds']): PageS
   const nextState = { ...state, rounds: mergeRounds(validRounds, state.rounds) }
   if (zoom === null) return nextState
 
-  // A round after the window is left out. The rounds in between may not be loaded, and the chart would draw them as a gap.
+  // Rounds after the window are not added to it. The rounds in between may not be loaded, and the chart would draw them as a gap.
   const roundsForZoom = validRounds.filter(({ startTime }) => Date.parse(startTime) < zoom.window.toMs)
   if (roundsForZoom.length === 0) return nextState
   return withZoomedRounds(nextState, roundsForZoom, zoom.isLoaded)

@@ -22,7 +22,7 @@ const RETRY_DELAY_MS = 3_000
 /** Events often arrive in bursts, so the reloads that they trigger are delayed and combined. */
 const NETWORK_RELOAD_DELAY_MS = 1_000
 const STATEMENTS_RELOAD_DELAY_MS = 200
-/** How many signed days the store loads. The calendar loads older days on its own. */
+/** How many days back the store looks for signed days. The calendar loads older days separately. */
 const RECENT_DAYS = 8
 
 const STATEMENT_EVENT_KINDS: ReadonlySet<string> = new Set(['statement', 'signature', 'refusal', 'price'])
@@ -78,7 +78,7 @@ export function createStore(link: PageLink, render: () => void) {
   /** Reloads the data that no event reports, such as the nodes' measurements and rows that were modified in the database. */
   function refresh(): void {
     const roundCount = state.isLoaded ? state.tableRowCount : ROUNDS_PER_PAGE
-    void didSucceed(loadState(roundCount))
+    void runIgnoringErrors(loadState(roundCount))
   }
 
   /** Switches to the pair, range and zoom of a link, and loads the rounds that they need. */
@@ -92,13 +92,13 @@ export function createStore(link: PageLink, render: () => void) {
     const baseState = isNewPair ? { ...state, ...NO_ROUNDS } : state
     update(withZoom({ ...baseState, pair, range }, window))
     const newestRoundsLoaded = isNewPair ? loadNewestRounds(pair) : Promise.resolve()
-    void didSucceed(newestRoundsLoaded.then(() => loadOlderRounds(pair)))
+    void runIgnoringErrors(newestRoundsLoaded.then(() => loadOlderRounds(pair)))
   }
 
   /** Returns why a round has no price. The first call requests the reason, and the result is empty until it arrives. */
   function getFailureReason(round: number): string {
     const key = `${state.pair} ${round}`
-    if (!requestedReasons.has(key)) void didSucceed(loadFailureReason(key, round))
+    if (!requestedReasons.has(key)) void runIgnoringErrors(loadFailureReason(key, round))
     return failureReasons.get(key) ?? ''
   }
 
@@ -110,20 +110,20 @@ export function createStore(link: PageLink, render: () => void) {
 
   /** Loads the whole state, starting with the newest `roundCount` rounds. */
   async function loadState(roundCount: number): Promise<void> {
-    checker.forgetFailures()
+    checker.forgetUnverifiableChecks()
     // A reason can change, because signatures and refusals may arrive late.
     requestedReasons.clear()
     await loadNetwork()
 
     const { pair, network } = state
     if (network?.role === 'bootstrap' || pair === null) {
-      update({ isShown: true })
+      update({ isPageRevealed: true })
       return
     }
 
     await Promise.all([loadStatements(), loadNewestRounds(pair, roundCount)])
-    update({ isShown: true })
-    await Promise.all([loadOlderRounds(pair), didSucceed(loadSignedDays())])
+    update({ isPageRevealed: true })
+    await Promise.all([loadOlderRounds(pair), runIgnoringErrors(loadSignedDays())])
   }
 
   async function loadNetwork(): Promise<void> {
@@ -181,7 +181,7 @@ export function createStore(link: PageLink, render: () => void) {
     }
   }
 
-  /** Loads the recent days whose price records the signers have signed, unless yesterday is already known to be signed. */
+  /** Loads the recent signed days, whose prices are final. Nothing is requested if yesterday is already known to be signed. */
   async function loadSignedDays(): Promise<void> {
     const { network, signedDays } = state
     // An open network has no list of signers, and doesn't sign day records.
@@ -218,7 +218,7 @@ function coalesceLoads(load: () => Promise<void>, { delayMs, retryDelayMs }: Coa
     while (isRequested) {
       await sleep(delayMs)
       isRequested = false
-      const succeeded = await didSucceed(load())
+      const succeeded = await runIgnoringErrors(load())
       if (!succeeded && retryDelayMs !== undefined) {
         isRequested = true
         await sleep(retryDelayMs)
@@ -237,8 +237,8 @@ function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms))
 }
 
-/** Waits for a task and swallows its error. The loaders have already put the errors that users should see in the state. */
-async function didSucceed(task: Promise<unknown>): Promise<boolean> {
+/** Waits for a task without throwing, and returns whether it succeeded. Errors that users should see are already in the state. */
+async function runIgnoringErrors(task: Promise<unknown>): Promise<boolean> {
   const [{ status }] = await Promise.allSettled([task])
   return status === 'fulfilled'
 }

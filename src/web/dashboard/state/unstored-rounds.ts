@@ -69,7 +69,8 @@ function listUnstoredPrices(state: PageState): readonly ProvedPrice[] {
     const { id, pair, price, round, observedTime, source, proposer, proof, quietEndsInMs } = statement
     if (pair !== state.pair || proof === undefined || isPriceParseError(parsePrice(price))) continue
 
-    // Someone who opens the page during an outage has no other price to see, so don't make them wait for the quiet period.
+    // A price is normally shown only after its quiet period, the wait for late signatures. If the page was opened during the
+    // outage, it has no other price to show, so it doesn't wait.
     const isQuietPeriodOver = (quietEndsInMs ?? 0) <= elapsedMs
     if (!isQuietPeriodOver && state.rounds.length > 0) continue
 

@@ -36,7 +36,7 @@ export function createDialog<State>(getState: () => State, onClose: () => void) 
     // The event is asynchronous, so the dialog may have been reopened in the meantime.
     if (dialog.open) return
     currentView = undefined
-    // The browser can't restore the focus if the row that opened the dialog has left its table.
+    // The browser can't restore the focus if the element that opened the dialog, such as a table row, has since been removed.
     if (previouslyFocused?.isConnected !== true) document.querySelector<HTMLElement>('main:not([hidden])')?.focus()
     onClose()
   })

@@ -97,8 +97,8 @@ function patchNode(existing: Node, desired: Node): void {
   if (!isElement(existing) || !isElement(desired)) return
 
   Object.assign(existing, { onclick: desired.onclick })
-  // Skip an element that has not changed, like most table cells. This is safe only without child elements, because
-  // `isEqualNode` ignores their click handlers.
+  // Skip an element that has not changed, like most table cells. An element with child elements is never skipped, because
+  // `isEqualNode` doesn't notice if their click handlers have changed.
   if (desired.childElementCount === 0 && existing.isEqualNode(desired)) return
 
   for (const name of [...existing.getAttributeNames(), ...desired.getAttributeNames()]) {

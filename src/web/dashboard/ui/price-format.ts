@@ -18,8 +18,8 @@ export function isDecimal(text: string): boolean {
 }
 
 /**
- * Chooses one number of decimals for displaying several prices together. It is enough to show `SIGNIFICANT_DIGITS` of the
- * smallest price, but no more than the prices actually have. It is at least 2, or 0 if all prices are integers.
+ * Chooses one number of decimals for displaying several prices together. The result shows `SIGNIFICANT_DIGITS` of the smallest
+ * price, unless the prices have fewer decimals than that. It is at least 2, except that it is 0 if all prices are integers.
  */
 export function chooseDecimals(prices: readonly string[]): number {
   let availableDecimals = 0
@@ -89,7 +89,8 @@ export function formatPercent(fraction: number): string {
 
 /** Formats the labels on the chart's price axis. They get as many decimals as `step` has, so that none is rounded. */
 export function formatPriceTicks(ticks: readonly number[], step: number): string[] {
-  // For example, a step of 0.025 is `2.50e-2`, and needs 1 + 2 decimals. Rounding to three digits removes floating-point noise.
+  // For example, a step of 0.025 is `2.50e-2`. It needs 3 decimals: 1 for the mantissa 2.5, and 2 for the exponent.
+  // Rounding the mantissa removes floating-point noise.
   const [mantissa = '', exponent = '0'] = step.toExponential(2).split('e')
   const [, mantissaFraction = ''] = mantissa.replace(/0+$/, '').split('.')
   const decimals = Math.max(0, mantissaFraction.length - Number(exponent))

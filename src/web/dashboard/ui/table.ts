@@ -10,7 +10,7 @@ export interface TableRow {
   readonly state?: string
   /** Makes the row clickable. Its first cell becomes a button with this label, for keyboards and screen readers. */
   readonly button?: { readonly label: string; readonly open: () => void }
-  /** How many of the signers have signed. The stylesheet draws this as dots in the column with the class `signed`. */
+  /** How many of the signers have signed. The stylesheet draws this as dots in the column with the class `signature-count`. */
   readonly signatures?: { readonly count: number; readonly signerCount: number }
 }
 

@@ -49,7 +49,7 @@ export function formatInterval(intervalMs: number): string {
   return `${intervalMs / unit.ms} ${unit.name}s`
 }
 
-/** Formats an age, for example as `9 min ago`. An age below 5 s is `just now`, as is a negative age caused by clock skew. */
+/** Formats an age, for example as `9 min ago`. Ages below 5 s are `just now`, including negative ages caused by clock skew. */
 export function formatAge(ageMs: number): string {
   if (ageMs < 5 * SECOND_MS) return 'just now'
   return `${formatDuration(ageMs)} ago`

@@ -11,15 +11,15 @@ export type DisplayedRow = Pick<PriceJson, 'id' | 'pair' | 'price' | 'round' | '
   Partial<ProvedPrice> &
   Pick<RowToVerify, 'isPriceOfRound'>
 
-/** `checked` means that the row was found to be valid or invalid. `failed` means that it could not be verified at all. */
+/** `checked` means that the row was found to be valid or invalid. A row is `unverifiable` if, for example, its proof didn't load. */
 export type CompletedCheck =
   | { readonly kind: 'checked'; readonly row: ProvedPrice; readonly result: RowResult }
-  | { readonly kind: 'failed'; readonly reason: string; readonly result?: undefined }
+  | { readonly kind: 'unverifiable'; readonly reason: string; readonly result?: undefined }
 
 export type RowCheck = CompletedCheck | { readonly kind: 'waiting'; readonly result?: undefined }
 
 /** The outcome of a check in one word. The stylesheet uses the same values. */
-export type CheckState = 'valid' | 'invalid' | 'waiting' | 'failed'
+export type CheckState = 'valid' | 'invalid' | 'waiting' | 'unverifiable'
 
 export function getCheckState(check: RowCheck): CheckState {
   if (check.kind !== 'checked') return check.kind
@@ -40,8 +40,8 @@ export type RowChecker = ReturnType<typeof createRowChecker>
  * Creates the row checker, which fetches the proofs of the displayed rows and verifies them in a worker. Rows are verified
  * one at a time, in the order in which they are first displayed, and the results are cached.
  *
- * @param pin - the fingerprint of a network version that the user trusts. If it is null, the signers that the node reports
- * are trusted.
+ * @param pin - the fingerprint of a network version (a signed list of members) that the user trusts. If it is null, the page
+ * trusts the signers that the node reports.
  * @param onChecked - called whenever a check has completed
  */
 export function createRowChecker(pin: string | null, getNetwork: () => Network | null, onChecked: () => void) {
@@ -50,8 +50,8 @@ export function createRowChecker(pin: string | null, getNetwork: () => Network |
   const runSerially = createSerialQueue()
   let queue: CacheEntry[] = []
   /**
-   * The id of the node's newest network version (its signed list of members) when the versions were last sent to the worker.
-   * Undefined if they have to be sent again.
+   * The id of the newest network version that has been loaded from the node and sent to the worker. It is null if the node
+   * reported no version, and undefined if the versions still have to be sent.
    */
   let loadedVersionId: string | null | undefined
 
@@ -78,11 +78,11 @@ export function createRowChecker(pin: string | null, getNetwork: () => Network |
     }
   }
 
-  /** Drops failed checks so that they are retried. The next check also reloads the network versions, which may have changed. */
-  function forgetFailures(): void {
+  /** Drops unverifiable checks so that they are retried. The next check also reloads the network versions, which may have changed. */
+  function forgetUnverifiableChecks(): void {
     loadedVersionId = undefined
     for (const [key, entry] of cache) {
-      if (entry.check.kind === 'failed') cache.delete(key)
+      if (entry.check.kind === 'unverifiable') cache.delete(key)
     }
   }
 
@@ -103,7 +103,7 @@ export function createRowChecker(pin: string | null, getNetwork: () => Network |
     const entry = queue.shift()
     if (entry === undefined) return
     entry.check = await verify(entry.row).catch((error: unknown): CompletedCheck => {
-      return { kind: 'failed', reason: `The proof could not be loaded: ${formatError(error)}.` }
+      return { kind: 'unverifiable', reason: `The proof could not be loaded: ${formatError(error)}.` }
     })
     entry.completion.resolve(entry.check)
     onChecked()
@@ -140,7 +140,7 @@ export function createRowChecker(pin: string | null, getNetwork: () => Network |
     })
   }
 
-  return { pin, check, checkNow, forgetChecksWithoutRecord, forgetFailures }
+  return { pin, check, checkNow, forgetChecksWithoutRecord, forgetUnverifiableChecks }
 }
 
 function getReportedConstants(network: Network | null): ReportedConstants | null {
@@ -158,7 +158,7 @@ async function loadProof(row: DisplayedRow): Promise<RowToVerify> {
   return { ...fetched, ...row }
 }
 
-/** Only prices that are not in the database yet come with their proof. */
+/** A row already includes its proof only during a database outage, when the page builds rows from pending statements. */
 function hasProof<Row extends object>(row: Row): row is Row & ProvedPrice {
   return 'proof' in row
 }
@@ -169,7 +169,10 @@ export function roundToRow({ id, pair, price, round, time, unstored }: RoundPric
   return { ...unstoredRow, id, pair, price, round, observedTime: time, isPriceOfRound: true }
 }
 
-/** Returns the fields of a price that the page's lists display. The signers are omitted, since more can sign until the round is final. */
+/**
+ * Returns the fields of a price that the page's lists display. The signers are omitted, because more signatures can arrive until
+ * the round is final.
+ */
 export function priceToRow(row: PriceJson | ProvedPrice): DisplayedRow {
   if (hasProof(row)) return row
   const { id, pair, price, round, observedTime, proposer } = row

@@ -1,4 +1,7 @@
-/** Verifies rows in the browser, so that the user doesn't have to trust the node. This code runs in `verify-worker.ts`. */
+/**
+ * Verifies rows of the `prices` table in the browser, so that the user doesn't have to trust the node. Besides signatures, a row's
+ * proof can include a day record, the signed list of all prices of its day. This code runs in `verify-worker.ts`.
+ */
 
 import { isInvalidData } from '../../../lib/errors.ts'
 import { type Result, isErr } from '../../../lib/result.ts'
@@ -42,7 +45,7 @@ export interface RowResult {
    * contains no trusted record.
    */
   readonly role?: PriceRole | undefined
-  /** True if some of the row's signers are not trusted, so that only the signed record of its day vouches for them. */
+  /** True if some of the row's signers are not trusted, so the row is valid only because the signed record of its day lists it. */
   readonly needsRecord?: boolean
   /** A caveat to display with a valid row. */
   readonly note?: string | undefined

@@ -149,8 +149,8 @@ describe('the live round', () => {
         .split(' ')
         .at(-1)
     assert.equal(summarizeWith(createStatement([D])), 'proposed')
-    assert.equal(summarizeWith(createStatement([D], refusedBy(A))), 'unsigned')
-    assert.equal(summarizeWith(createStatement([D]), 20_000), 'unsigned')
+    assert.equal(summarizeWith(createStatement([D], refusedBy(A))), 'no-quorum')
+    assert.equal(summarizeWith(createStatement([D]), 20_000), 'no-quorum')
     assert.equal(summarizeWith(createStatement([D], { ...refusedBy(A), leftOut: 'edge' })), 'left-out')
     assert.equal(summarizeWith(createStatement([D], { phase: 'disputed' })), 'disputed')
   })
@@ -158,7 +158,7 @@ describe('the live round', () => {
   it('reports when no proposal can reach a quorum anymore', () => {
     assert.match(summarize(createState(500, { statements: [createStatement([A], refusedBy(B))] })), /: proposed /)
     const state = createState(500, { statements: [createStatement([A], refusedBy(B, C))] })
-    assert.match(summarize(state), /: unsigned /)
+    assert.match(summarize(state), /: no-quorum /)
     assert.match(describePhase(getLiveRound(state) ?? assert.fail(), state), /^No proposal has enough/)
   })
 

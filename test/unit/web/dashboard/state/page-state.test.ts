@@ -17,7 +17,11 @@ import {
   getSignerAvailability,
 } from '../../../../../src/web/dashboard/signers/signer-status.ts'
 import type { LiveEvent, RoundJson } from '../../../../../src/web/dashboard/state/api-types.ts'
-import { describeGap, findFailedRound, getNextRound } from '../../../../../src/web/dashboard/state/missing-rounds.ts'
+import {
+  describeGap,
+  findLatestMissedRound,
+  getNextRound,
+} from '../../../../../src/web/dashboard/state/missing-rounds.ts'
 import {
   EMPTY_STATE,
   type PageState,
@@ -265,8 +269,8 @@ describe('rounds without a price', () => {
   it('count as missing once their quiet period could have ended', () => {
     const state = withRounds(known(own), [late])
     const dueMs = (newest + 2) * INTERVAL_MS + QUIET_MS
-    assert.equal(findFailedRound(atTime(state, dueMs - 1)), undefined)
-    assert.equal(findFailedRound(atTime(state, dueMs)), newest + 1)
+    assert.equal(findLatestMissedRound(atTime(state, dueMs - 1)), undefined)
+    assert.equal(findLatestMissedRound(atTime(state, dueMs)), newest + 1)
   })
 
   it('have a reason', () => {
