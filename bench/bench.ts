@@ -22,7 +22,7 @@ interface Section {
   /** An optional section runs only if `--only` lists it. */
   readonly optional?: boolean
   /**
-   * @param measureOthers - runs the remaining sections. A section that has to wait for minutes calls it to use that time.
+   * @param measureOthers - runs the remaining sections. A section that has to wait for minutes calls it in the meantime.
    */
   readonly measure: (workbench: Workbench, measureOthers: () => Promise<void>) => Promise<readonly Measurement[]>
 }
@@ -47,16 +47,17 @@ const SECTIONS: Readonly<Record<string, Section>> = {
   start: { description: 'CPU time to start a signing node', measure: measureStart },
   'prices-4': {
     description: 'cost and latency of a price with 4 signers',
-    measure: (workbench) => measurePrices(workbench, { signers: 4, targetCpuMs: 80, targetMs: 150 }),
+    measure: (workbench) => measurePrices(workbench, { signers: 4, targetCpuMs: 80, targetLatencyMs: 150 }),
   },
   'prices-9': {
     description: 'cost and latency of a price with 9 signers',
-    measure: (workbench) => measurePrices(workbench, { signers: 9, targetCpuMs: 250, targetMs: 150 }),
+    measure: (workbench) => measurePrices(workbench, { signers: 9, targetCpuMs: 250, targetLatencyMs: 150 }),
   },
   'pairs-50': {
     description: 'cost and latency of a price with 4 signers and 50 pairs',
     optional: true,
-    measure: (workbench) => measurePrices(workbench, { signers: 4, pairs: 50, targetCpuMs: 10, targetMs: 1_000 }),
+    measure: (workbench) =>
+      measurePrices(workbench, { signers: 4, pairs: 50, targetCpuMs: 10, targetLatencyMs: 1_000 }),
   },
   ...Object.fromEntries(COST_NETWORK_SIZES.map((signers) => [`cost-${signers}`, createCostSection(signers)])),
   'together-19': {
@@ -172,7 +173,7 @@ async function run(): Promise<void> {
   }
 
   try {
-    // Warm up the compile caches. Without them, nodes use more CPU time and memory.
+    // Start one node and stop it again, to fill Node.js's compile cache. With an empty cache, nodes use more CPU and memory.
     await withNetworks(workbench, { signers: 1, intervalSeconds: 86_400 }, async () => undefined)
     await measureRemaining()
   } finally {
@@ -195,7 +196,7 @@ function selectSections(only: string | undefined): readonly string[] {
   return names
 }
 
-/** A failure is part of the result, so that the other sections still run. */
+/** Measures one section. An error is returned in the result instead of thrown, so that the other sections still run. */
 async function measureSection(
   workbench: Workbench,
   section: string,

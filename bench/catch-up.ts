@@ -22,8 +22,7 @@ interface CatchUpResult {
 
 interface Progress {
   readonly rows: number
-  /** The observation time of the newest row, or null if the table is empty. */
-  readonly newest: string | null
+  readonly newestObservedTime: string | null
 }
 
 /** Measures how fast a new node copies two weeks of history from three peers that share a database. */
@@ -45,6 +44,7 @@ async function runCatchUp(workbench: Workbench, version: Version): Promise<Catch
   const emptyDatabaseUrl = await workbench.createDatabase(version)
   await insertSignedRows(fullDatabaseUrl, { signers: SIGNERS, rounds: ROUNDS, untilMs: Date.now() - 5 * INTERVAL_MS })
 
+  // The bootstrap node and each signer get a port. One more port stays unused, and serves as an unreachable price source.
   const firstPort = await workbench.findPorts(SIGNERS.length + 2)
   const unusedPort = firstPort + SIGNERS.length + 1
   const directory = workbench.createDirectoryPath()
@@ -99,10 +99,10 @@ async function watchCatchUp(workbench: Workbench, newNode: NewNode): Promise<Cat
   let newestRowMs: number | undefined
 
   for (;;) {
-    const { rows, newest } = await readProgress(databaseUrl)
+    const { rows, newestObservedTime } = await readProgress(databaseUrl)
     const elapsedMs = performance.now() - startedAtMs
     if (rows > 0) baseline ??= { elapsedMs, rows, cpuMs: node.readCpuMs() }
-    if (newest === expected.newest) newestRowMs ??= elapsedMs
+    if (newestObservedTime === expected.newestObservedTime) newestRowMs ??= elapsedMs
 
     if (baseline !== undefined && newestRowMs !== undefined && rows === expected.rows) {
       const copiedRows = rows - baseline.rows
@@ -118,7 +118,7 @@ async function watchCatchUp(workbench: Workbench, newNode: NewNode): Promise<Cat
 }
 
 async function readProgress(databaseUrl: string): Promise<Progress> {
-  const sql = 'SELECT count(*)::integer AS rows, max(observed_time)::text AS newest FROM prices'
+  const sql = 'SELECT count(*)::integer AS rows, max(observed_time)::text AS "newestObservedTime" FROM prices'
   const [progress] = await query<Progress>(databaseUrl, sql)
-  return progress ?? { rows: 0, newest: null }
+  return progress ?? { rows: 0, newestObservedTime: null }
 }

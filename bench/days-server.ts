@@ -16,7 +16,7 @@ export const CONSTANTS = { network: statement().network, intervalMs: INTERVAL_MS
 export const PAIR = 'ETH-USD'
 export const attest = attestBy(loadSecp256k1().curve)
 
-/** The most days that one response of `/v1/rounds/signed` contains. */
+/** The maximum number of days in one response of `/v1/rounds/signed`. */
 const MAX_DAYS_PER_PAGE = 34
 
 export type SampleDays = ReturnType<typeof sampleDays>
@@ -76,7 +76,7 @@ function createPageRenderer(files: ReadonlyMap<string, string>): (query: URLSear
   const daysNewestFirst = (Object.keys(index.days).map(Number) as DayNumber[]).toReversed()
 
   const renderDay = (day: DayNumber): string => {
-    // A day is either signed itself, or proven by a Merkle path to the first signed record.
+    // A day's record either has signatures of its own, or is proven by a Merkle path to the first record in `index.signed`.
     const signedIndex = index.signed.findIndex(({ record }) => record.day === day)
     const isSignedItself = signedIndex !== -1
     const signedBy = isSignedItself ? signedIndex : 0

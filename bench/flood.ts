@@ -17,7 +17,7 @@ export async function measureFlood(): Promise<Measurement[]> {
   const receive = priceMessage.createDecoder()
   let messageCount = 0
 
-  /** Returns the heap size afterwards, in MB. */
+  /** Sends messages for the given time, and returns the memory in use afterwards, in MB. */
   const floodFor = async (durationMs: number): Promise<number> => {
     const endMs = performance.now() + durationMs
     while (performance.now() < endMs) {

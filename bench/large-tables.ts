@@ -19,7 +19,7 @@ import { type Workbench, logger } from './workbench.ts'
 /** The network name that the documented queries use. */
 const NETWORK = 'gossip-price'
 
-/** Each query is repeated until both minimums are reached. */
+/** Each query is run at least this many times, and for at least this long in total. */
 const MIN_RUNS = 21
 const MIN_DURATION_MS = 5_000
 
@@ -80,7 +80,7 @@ async function timeAlternately(queries: readonly Query[]): Promise<readonly numb
 /**
  * Creates the queries from the source code of the given version.
  *
- * @param connections - takes ownership of the database connections that this opens
+ * @param connections - the caller's stack, to which every database connection is added so that the caller closes it
  */
 async function createQueries(
   version: Version,
@@ -146,7 +146,7 @@ async function importSource<Module>({ directory }: Version, file: string): Promi
   return (await import(pathToFileURL(path).href)) as Module
 }
 
-/** Makes the methods of an older release's object available under today's names. */
+/** Makes the methods of an older release's object available under their current names. */
 function addCurrentMethodNames<T extends object>(instance: T): T {
   const methods = instance as Record<string, unknown>
   for (const [currentName, formerName] of Object.entries(FORMER_METHOD_NAMES)) {

@@ -13,7 +13,7 @@ const PHASE_MS = 60_000
 /** Usage is read this long before a round starts, while the nodes are idle. */
 const BEFORE_ROUND_MS = 700
 /** How long to wait after the last round for its rows to be written. */
-const LAST_ROWS_MS = 5_000
+const LAST_ROWS_WAIT_MS = 5_000
 const HOUR_MS = 3_600_000
 
 interface NetworkSize {
@@ -36,7 +36,7 @@ interface Usage {
 
 interface ColdStartResult {
   /** The percentage of rounds that have at least one row. */
-  readonly pricedPercent: number
+  readonly roundsWithPricePercent: number
   /** The percentage of the expected rows (one per signer and round) that were written. */
   readonly rowsPercent: number
   readonly cpuMs: number
@@ -50,7 +50,7 @@ export async function measureColdStart(workbench: Workbench, plan: ColdStartPlan
 
   const collect = (key: keyof ColdStartResult): number[] => results.map((result) => result[key])
   return [
-    { name: 'rounds with a price', unit: '%', values: collect('pricedPercent'), target: 100, atLeast: true },
+    { name: 'rounds with a price', unit: '%', values: collect('roundsWithPricePercent'), target: 100, atLeast: true },
     { name: 'rows written', unit: '%', values: collect('rowsPercent'), target: 100, atLeast: true },
     { name: 'CPU time per node and round', unit: 'CPU ms', values: collect('cpuMs'), note: 'including idle time' },
     { name: 'warnings of all nodes since the launch', unit: '', values: collect('warnings') },
@@ -75,10 +75,10 @@ async function runColdStart(workbench: Workbench, version: Version, plan: ColdSt
     await workbench.sleep(untilMs - BEFORE_ROUND_MS - Date.now())
     const cpuMs = readAverageCpuMs(network) - cpuMsBefore
 
-    await workbench.sleep(LAST_ROWS_MS)
+    await workbench.sleep(LAST_ROWS_WAIT_MS)
     const written = await summarizeRows(network, fromMs, untilMs)
     return {
-      pricedPercent: (100 * written.rounds) / rounds,
+      roundsWithPricePercent: (100 * written.rounds) / rounds,
       rowsPercent: (100 * written.rows) / (signers * rounds),
       cpuMs: cpuMs / rounds,
       warnings: network.signers.reduce((total, node) => total + node.countWarnings(), 0),
@@ -89,13 +89,13 @@ async function runColdStart(workbench: Workbench, version: Version, plan: ColdSt
 /** Measures what one node costs once its network is connected: first without prices, and then with them. */
 export async function measureNodeCost(workbench: Workbench, size: NetworkSize): Promise<Measurement[]> {
   const results: NodeCost[] = []
-  for (const version of workbench.versions) results.push(await runConnected(workbench, version, size))
+  for (const version of workbench.versions) results.push(await runNodeCost(workbench, version, size))
 
   const rounds = PHASE_MS / (size.intervalSeconds * 1_000)
-  const computeUsagePerIdleHour = (key: keyof Usage, unitSize: number): number[] =>
-    results.map(({ idle }) => (idle[key] * HOUR_MS) / PHASE_MS / unitSize)
-  const computeExtraUsagePerRound = (key: keyof Usage, unitSize = 1): number[] =>
-    results.map(({ idle, busy }) => (busy[key] - idle[key]) / rounds / unitSize)
+  const computeUsagePerIdleHour = (key: keyof Usage, divisor: number): number[] =>
+    results.map(({ idle }) => (idle[key] * HOUR_MS) / PHASE_MS / divisor)
+  const computeExtraUsagePerRound = (key: keyof Usage, divisor = 1): number[] =>
+    results.map(({ idle, busy }) => (busy[key] - idle[key]) / rounds / divisor)
   return [
     {
       name: 'CPU time per node and round',
@@ -130,16 +130,17 @@ interface NodeCost {
   readonly written: WrittenRows
 }
 
-async function runConnected(workbench: Workbench, version: Version, size: NetworkSize): Promise<NodeCost> {
+async function runNodeCost(workbench: Workbench, version: Version, size: NetworkSize): Promise<NodeCost> {
   const intervalMs = size.intervalSeconds * 1_000
   let pricesFromMs = Number.POSITIVE_INFINITY
-  const getOutageSeconds = (): number => {
+  // Until `pricesFromMs`, the price source is off, and tells the nodes to retry when the next round starts.
+  const getSourceOffSeconds = (): number => {
     const nowMs = Date.now()
     if (nowMs >= pricesFromMs) return 0
     const nextRoundMs = roundUp(nowMs + 1, intervalMs)
     return Math.ceil((nextRoundMs - nowMs) / 1_000)
   }
-  return withNetworks(workbench, { ...planNetwork(version, size), getOutageSeconds }, async ([network]) => {
+  return withNetworks(workbench, { ...planNetwork(version, size), getSourceOffSeconds }, async ([network]) => {
     if (network === undefined) throw new Error('the network did not start')
     const idleFromMs = roundUp(Date.now() + WARM_UP_MS, intervalMs)
     pricesFromMs = idleFromMs + PHASE_MS
@@ -148,7 +149,7 @@ async function runConnected(workbench: Workbench, version: Version, size: Networ
     // The first round with prices is not measured, because V8 is still compiling the signing code.
     const busyFromMs = pricesFromMs + intervalMs
     const busy = await measurePhase(workbench, network, busyFromMs)
-    await workbench.sleep(LAST_ROWS_MS)
+    await workbench.sleep(LAST_ROWS_WAIT_MS)
     return { idle, busy, written: await summarizeRows(network, busyFromMs, busyFromMs + PHASE_MS) }
   })
 }

@@ -12,17 +12,17 @@ export interface NetworkPlan {
   readonly intervalSeconds: number
   readonly pairs?: number
   /**
-   * Lets a measurement switch prices off. While it returns more than 0, the price source of the network with this index
-   * responds with an error, and tells the nodes to retry after that many seconds.
+   * Lets a measurement switch a network's price source off. While this returns more than 0, the source responds with an error,
+   * and tells the nodes to retry after that many seconds.
    */
-  readonly getOutageSeconds?: (networkIndex: number) => number
+  readonly getSourceOffSeconds?: (networkIndex: number) => number
   /** Additional variables for the signing nodes. */
   readonly settings?: Settings
   /** The versions to start. By default, all versions of the workbench. */
   readonly versions?: readonly Version[]
   /**
-   * If this is set, all signing nodes are launched at the same time, and the measurement doesn't wait for them to connect.
-   * It is called when their processes have been created.
+   * If this callback is set, all signing nodes are launched at the same time, and the measurement doesn't wait for them to
+   * connect. The callback runs as soon as their processes have been created.
    */
   readonly onLaunchedTogether?: () => void
 }
@@ -57,7 +57,7 @@ export async function withNetworks<T>(
     const networks: StartingNetwork[] = []
     const quotes = Array.from({ length: plan.pairs ?? 1 }, (_, index) => `Q${index + 1}`)
     for (const [index, version] of (plan.versions ?? workbench.versions).entries()) {
-      const priceServer = await startPriceServer(quotes, () => plan.getOutageSeconds?.(index) ?? 0)
+      const priceServer = await startPriceServer(quotes, () => plan.getSourceOffSeconds?.(index) ?? 0)
       cleanups.push(priceServer.close)
       const settings = {
         GP_FETCHPRICEINTERVAL: String(plan.intervalSeconds),
@@ -185,13 +185,13 @@ export async function readMetrics(httpUrls: readonly string[]): Promise<(name: s
 }
 
 /** Serves a constant ETH price for each quote currency, in Coinbase's format. */
-function startPriceServer(quotes: readonly string[], getOutageSeconds: () => number): Promise<LocalServer> {
+function startPriceServer(quotes: readonly string[], getSourceOffSeconds: () => number): Promise<LocalServer> {
   const rates = Object.fromEntries(quotes.map((quote) => [quote, '3000.25']))
   const body = JSON.stringify({ data: { currency: 'ETH', rates } })
   const server = createServer((_, response) => {
-    const outageSeconds = getOutageSeconds()
-    const status = outageSeconds > 0 ? 503 : 200
-    response.writeHead(status, { 'content-type': 'application/json', 'retry-after': `${outageSeconds}` })
+    const offSeconds = getSourceOffSeconds()
+    const status = offSeconds > 0 ? 503 : 200
+    response.writeHead(status, { 'content-type': 'application/json', 'retry-after': `${offSeconds}` })
     response.end(body)
   })
   return serveLocally(server)

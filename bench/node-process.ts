@@ -135,7 +135,7 @@ function readCpuTimes(pid: number | 'self' | undefined): { readonly processMs: n
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
   // Field 2 is the program's name in parentheses. It can contain spaces, so split after it, starting with field 3.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  // Fields 14 to 17.
+  // Fields 14 to 17 are the user and system time of the process, and then those of its children.
   const [utime = 0, stime = 0, cutime = 0, cstime = 0] = fields.slice(11, 15).map(Number)
   return { processMs: TICK_MS * (utime + stime), childrenMs: TICK_MS * (cutime + cstime) }
 }

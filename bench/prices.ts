@@ -28,7 +28,7 @@ interface PricesPlan {
   readonly pairs?: number
   readonly targetCpuMs: number
   /** The target for the time from the fetch to the last signature. */
-  readonly targetMs: number
+  readonly targetLatencyMs: number
 }
 
 /** What all nodes of a network used during one phase. */
@@ -67,15 +67,18 @@ class PhaseSchedule {
 
   hasPrices(networkIndex: number, phase: number): boolean {
     if (phase < this.firstPhase) {
-      // Each network gets one phase with prices to warm up, just before the measurement.
-      return phase === this.firstPhase - this.#networkCount + networkIndex
+      // Just before the measurement, the networks warm up one after the other, each with one phase that has prices.
+      const firstWarmUpPhase = this.firstPhase - this.#networkCount
+      const warmUpPhaseOfNetwork = firstWarmUpPhase + networkIndex
+      return phase === warmUpPhaseOfNetwork
     }
     // The second network follows the inverse pattern, so that the two never compete for the CPU.
     const firstNetworkHasPrices = PHASE_PATTERN[(phase - this.firstPhase) % PHASE_PATTERN.length] === true
     return networkIndex === 0 ? firstNetworkHasPrices : !firstNetworkHasPrices
   }
 
-  getOutageSeconds(networkIndex: number): number {
+  /** Returns how much longer a network's price source stays off: 0 in a phase with prices, and otherwise the rest of the phase. */
+  getSourceOffSeconds(networkIndex: number): number {
     const phase = Math.floor(Date.now() / PHASE_MS)
     if (this.hasPrices(networkIndex, phase)) return 0
     const phaseEndMs = (phase + 1) * PHASE_MS
@@ -90,10 +93,11 @@ export async function measurePrices(workbench: Workbench, plan: PricesPlan): Pro
     ...plan,
     intervalSeconds: INTERVAL_SECONDS,
     settings: SETTINGS,
-    getOutageSeconds: (networkIndex: number) => schedule.getOutageSeconds(networkIndex),
+    getSourceOffSeconds: (networkIndex: number) => schedule.getSourceOffSeconds(networkIndex),
   }
 
   return withNetworks(workbench, networkPlan, async (networks) => {
+    // Leave room for one warm-up phase per network.
     schedule.firstPhase = Math.ceil(Date.now() / PHASE_MS) + networkCount
     const endPhase = schedule.firstPhase + (networkCount === 1 ? PHASE_COUNT : COMPARISON_PHASE_COUNT)
     const phasesByNetwork = await measurePhases(workbench, networks, schedule, endPhase)
@@ -158,7 +162,7 @@ function toMeasurements(costs: readonly PriceCost[], plan: PricesPlan): Measurem
       name: 'from the fetch to the last signature',
       unit: 'ms',
       values: collect('medianLatencyMs'),
-      target: plan.targetMs,
+      target: plan.targetLatencyMs,
       note: `median; ${collect('fullySignedPrices').join(' and ')} prices with all signatures`,
     },
     { name: 'SQL statements per price', unit: '', values: collect('sqlStatements') },
@@ -178,15 +182,15 @@ function computeExtraUsage(phases: readonly Phase[], key: 'cpuMs' | 'tcpSegments
 }
 
 /**
- * Estimates the cost of one DHT search by least squares, comparing only phases of the same kind. Nodes search for peers at
- * random times, and one search takes as many TCP segments as four prices, so searches would otherwise distort the result.
+ * Estimates the cost of one DHT search by least squares. Phases with and without prices are compared separately. Nodes search
+ * for peers at random times, and one search costs as many TCP segments as four prices, which would distort the result.
  */
 function estimateSearchCost(phases: readonly Phase[], key: 'cpuMs' | 'tcpSegments'): number {
   let covariance = 0
   let variance = 0
   for (const phase of phases) {
-    const sameKind = phases.filter(({ hasPrices }) => hasPrices === phase.hasPrices)
-    const meanSearches = sum(sameKind.map(({ peerSearches }) => peerSearches)) / sameKind.length
+    const comparablePhases = phases.filter(({ hasPrices }) => hasPrices === phase.hasPrices)
+    const meanSearches = sum(comparablePhases.map(({ peerSearches }) => peerSearches)) / comparablePhases.length
     const deviation = phase.peerSearches - meanSearches
     covariance += deviation * phase[key]
     variance += deviation ** 2

@@ -39,6 +39,7 @@ function simulatePrices(): readonly Price[] {
   let logPrice = Math.log(3_000)
   for (let round = 0; round < ROUNDS; round++) {
     logPrice += (VOLATILITY / Math.sqrt(ROUNDS)) * drawNormal()
+    // Round to six decimals, and then scale to the 18 decimals of a `Price`.
     const microDollars = BigInt(Math.round(Math.exp(logPrice) * 1e6))
     prices.push((microDollars * 10n ** 12n) as Price)
   }
@@ -46,15 +47,15 @@ function simulatePrices(): readonly Price[] {
 }
 
 function countPushes(prices: readonly Price[], rules: Pick<FeedOptions, 'heartbeatMs' | 'deviation'>): number {
-  let stored: FeedPrice | undefined
+  let priceOnChain: FeedPrice | undefined
   let pushes = 0
   for (const [index, price] of prices.entries()) {
     const timeMs = index * INTERVAL_MS
     const latest = { price, round: index as Round }
     // The heartbeat can expire at any time while this price is the latest, so check just before the next one arrives.
     const nowMs = timeMs + INTERVAL_MS + PUSH_DELAY_MS - 1
-    if (getDueReason(stored, latest, { ...rules, nowMs }) === undefined) continue
-    stored = { ...latest, timeMs }
+    if (getDueReason(priceOnChain, latest, { ...rules, nowMs }) === undefined) continue
+    priceOnChain = { ...latest, timeMs }
     pushes++
   }
   return pushes
@@ -64,7 +65,8 @@ const yearOfPrices = simulatePrices()
 const headers = HEARTBEAT_HOURS.map((hours) => `heartbeat ${hours} h`)
 process.stdout.write(`| deviation | ${headers.join(' | ')} |\n`)
 for (const percent of DEVIATION_PERCENTAGES) {
-  const deviation = (DEVIATION_SCALE * BigInt(percent * 10)) / 1_000n
+  const tenthsOfPercent = BigInt(percent * 10)
+  const deviation = (DEVIATION_SCALE * tenthsOfPercent) / 1_000n
   const counts = HEARTBEAT_HOURS.map((hours) => countPushes(yearOfPrices, { heartbeatMs: hours * HOUR_MS, deviation }))
   process.stdout.write(`| ${percent}% | ${counts.map((count) => count.toLocaleString('en')).join(' | ')} |\n`)
 }

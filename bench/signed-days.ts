@@ -27,7 +27,7 @@ const WARM_UP_PASSES = 100
 const MEASURED_PASSES = 200
 /** Keeps the requests below the node's rate limit. */
 const PAUSE_BETWEEN_PASSES_MS = 75
-/** How often each version's client reads the year. The mean is reported. */
+/** How many times each version's client reads the year. The mean is reported. */
 const CLIENT_RUNS = 8
 const CACHED_DAYS = 60
 const CACHE_CLIENTS = 2
@@ -190,7 +190,7 @@ async function insertSample(url: string, { days, statements }: SampleDays): Prom
 
 /** @returns the CPU time that each node needs to serve one signed day, in milliseconds */
 async function measureNodes(nodes: readonly DaysNode[], { days, statements }: SampleDays): Promise<readonly number[]> {
-  // After startup, a node audits all rows in the background. Wait for that, or it would count as the cost of the requests.
+  // After startup, a node audits all rows in the background. Wait until it is done, so that the audit is not measured too.
   for (const { url } of nodes) {
     while ((await readAuditedRowCount(url)) < statements.size) await sleep(1_000)
   }

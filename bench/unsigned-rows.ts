@@ -1,6 +1,6 @@
 import { Client } from 'pg'
 
-/** The number of rows per round. {@link INSERT_ROWS} contains this number too. */
+/** The number of rows per round. The SQL in {@link INSERT_ROWS} hard-codes the same number. */
 const PROPOSERS = 5
 
 export interface LargeTableOptions {

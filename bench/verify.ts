@@ -15,7 +15,7 @@ export async function measureVerify(workbench: Workbench): Promise<Measurement[]
     const url = await workbench.createDatabase(version)
     await insertSignedRows(url, { signers: SIGNERS, rounds: ROUNDS, untilMs: OBSERVED_AT })
     const args = ['verify', '--database', url]
-    // No rows are this new, so this run measures only the cost of starting the command.
+    // No row is from the year 2100, so this run verifies nothing, and measures only the cost of starting the command.
     const startupCpuMs = await runCommand(version, [...args, '--from', '2100-01-01'])
     const totalCpuMs = await runCommand(version, args)
     values.push((ROWS * 1_000) / (totalCpuMs - startupCpuMs))

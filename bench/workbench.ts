@@ -18,7 +18,7 @@ export class Workbench {
   readonly #stopping: AbortSignal
   readonly #directory = mkdtempSync(join(tmpdir(), 'gossip-price-bench-'))
   #postgres: ReturnType<typeof startEmbeddedPostgres> | undefined
-  /** Numbers the directories and databases. */
+  /** A counter that gives each directory and database a unique name. */
   #lastId = 0
   /** Starts below the system's ephemeral ports, and away from the nodes' default ports. */
   #nextPort = 18_000

@@ -68,7 +68,7 @@ export class DeferredRows<Row> {
     this.#components.logger.warn(reason, { id })
   }
 
-  /** Removes a row that has an outcome. The cause has probably been fixed, so all remaining rows are retried next. */
+  /** Removes a row that is no longer rejected. The cause has probably been fixed, so all remaining rows are retried next. */
   remove(id: StatementId): void {
     const wasDeferred = this.#entries.delete(id)
     if (!wasDeferred) return

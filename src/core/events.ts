@@ -24,7 +24,10 @@ export type NodeActivity =
 
 export type NodeEvents = Emitter<NodeActivity>
 
-/** A statement that is known to be in the database, either as a committed row or as a disputed one. */
+/**
+ * A statement that is known to be stored in the database. It is either *committed* to the table `prices`, or *disputed*: a
+ * different statement already occupied its slot there, so it was stored in the table `equivocations` instead.
+ */
 export interface KnownRow {
   readonly id: StatementId
   /** Undefined if another node wrote the row and this node never received its statement. */
@@ -33,9 +36,12 @@ export interface KnownRow {
 
 /** What a node learns about its database table, including rows that other nodes wrote. */
 export type TableEvent =
-  /** The database responded for the first time, or may have different rows than before, for example after a failover. */
-  | { readonly kind: 'server' }
-  /** These statements are in the table (`committed`), or lost their slot to another (`disputed`). Each is reported once. */
+  /**
+   * Anything that the node has cached about the table must be read again. Emitted after the database's first response, and
+   * whenever the database may have lost rows, for example in a failover.
+   */
+  | { readonly kind: 'invalidated' }
+  /** These statements are now known to be committed or disputed (see {@link KnownRow}). Each is reported once. */
   | { readonly kind: 'committed' | 'disputed'; readonly rows: readonly KnownRow[] }
   /** A write got no response, so its rows may or may not be in the table. */
   | { readonly kind: 'unanswered'; readonly rows: readonly PriceRow[] }

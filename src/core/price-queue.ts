@@ -21,7 +21,7 @@ interface PollOptions {
   readonly pairs: () => readonly string[]
   /** The backoff between this caller's attempts. */
   readonly retry: BackoffOptions
-  /** The minimum time since the queue's previous request, whichever caller that was for. */
+  /** The minimum time between the next request and the previous one, even if the previous one was sent for another caller. */
   readonly spacingMs: number
   readonly signal: AbortSignal
 }
@@ -100,7 +100,7 @@ export class PriceQueue {
     void this.#waitForResponse({ pairs: () => [pair], spacingMs: 0, signal }, 0)
   }
 
-  /** Returns why the last request brought no price for a pair. The reason is cleared when the next request is sent. */
+  /** Explains why the last request returned no price for a pair. The reason is cleared when the next request is sent. */
   getFailureReason(pair: string): string | undefined {
     return this.#lastFailures.find((failure) => failure.pair === pair)?.reason
   }

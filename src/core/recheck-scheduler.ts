@@ -5,8 +5,8 @@ import { ScheduledTask } from '../lib/scheduled-task.ts'
 /** The time before the first recheck of a pair, and between further ones. Sources cache their prices for a few seconds. */
 export const PAIR_INTERVAL_MS = 5_000
 /**
- * The minimum time between any two rechecks. Most exchanges need one request per pair. Kraken allows one request per second.
- * Gemini allows 120 per minute, of which rechecks use at most 48, which leaves room for 64 regular requests.
+ * The minimum time between any two rechecks. Most exchanges need one request per pair, and limit the rate of requests. Kraken
+ * allows one per second. Gemini allows 120 per minute: rechecks use at most 48, which leaves room for 64 regular requests.
  */
 export const REQUEST_SPACING_MS = 1_250
 

@@ -40,10 +40,10 @@ export class Reconciliation {
     const dayStart = Math.max(remaining.from, remaining.before - this.#roundsPerDay) as Round
     const { lost } = await compare({ from: dayStart, before: remaining.before })
 
-    // If the query hit its limit, the day has to be compared again. Corrupt rows are filtered out after the limit is
-    // applied, so only a result far below the limit is known to be complete.
+    // If the query for lost rows hit its limit, the day has to be compared again. `lost` can be shorter than the limit even
+    // then, because corrupt rows are removed from it afterwards. So only a result far below the limit counts as complete.
     const isDayComplete = lost.length < MAX_LOST_ROWS_PER_QUERY / 2
-    // The comparison itself may have revealed another failover.
+    // If the comparison revealed another failover, `restart` has replaced the range, which must not be overwritten here.
     const wasRestarted = remaining !== this.#remaining
     if (isDayComplete && !wasRestarted) this.#remaining = { from: remaining.from, before: dayStart }
   }

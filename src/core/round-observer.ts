@@ -16,7 +16,7 @@ const CLOCK_CHECK_MS = 30_000
 
 interface RoundObserverComponents extends Pick<Components, 'clock' | 'logger' | 'counters'> {
   readonly prices: Pick<LocalPrices, 'getQueue'>
-  /** Called with each price to propose. That is once per pair and round, and once more after the clock has jumped. */
+  /** Called with each price to propose: once per pair and round, and again if the wall clock jumps during the round. */
   readonly onObservation: (observation: Observation, round: Round) => void
   /** Called for each pair that is still without a price after an attempt. */
   readonly onFailure?: (failure: PairFailure & { readonly round: Round }) => void
@@ -130,7 +130,7 @@ export class RoundObserver {
       if (this.#getCurrentRound() !== round) break
       if (missingPairs.size === 0) this.#logRecovery(base, pairs)
 
-      // A pair can be missing without a failure, if the request was sent for another caller and didn't include it.
+      // Requests are shared with other callers, so a response may not mention some of the missing pairs at all.
       const failures = response.failures.filter(({ pair }) => missingPairs.has(pair))
       if (failures.length === 0) continue
       this.#reportFailedAttempt(base, { failures, round, retryInMs: Math.ceil(response.retryInMs), logLevel })

@@ -44,7 +44,7 @@ export class TableOutage {
   }
 
   /**
-   * @param waiting - the number of rows that are waiting to be written, for the log
+   * @param waiting - the number of rows that are waiting to be written, which is included in the log line
    * @returns the delay before the next attempt, or Infinity if the error is fatal
    */
   recordFailure(error: unknown, waiting: number): number {

@@ -42,11 +42,17 @@ export const BATCH_SIZE = 200
 export const STOP_TIMEOUT_MS = 3_000
 /** How often the table is polled while there is nothing to write. */
 export const POLL_INTERVAL_MS = 60_000
-/** The delay of {@link TableWriter.pollSoon}. By then, the node with the first turn has usually written, and no other has yet. */
+/**
+ * The delay of {@link TableWriter.pollSoon}. It is long enough for the node with the first turn to write a row, and ends
+ * before the second turn begins.
+ */
 const POLL_DELAY_MS = 400
 /** Each poll covers at least this many rounds: the current one, and the previous ones whose rows may still be written. */
 export const RECENT_ROUNDS = 3
-/** This must exceed the number of rows that one poll returns, or they would be reported again. It takes about two megabytes. */
+/**
+ * How many reported rows are remembered. The limit must exceed the number of rows that one poll returns, or those rows would
+ * be reported again. This many rows take about two megabytes.
+ */
 const MAX_REPORTED_ROWS = 16_384
 /** While this many rows are deferred, no old rows are loaded from the disk or from peers, which limits memory use. */
 export const MAX_DEFERRED_ROWS = 2_000
@@ -77,7 +83,7 @@ export class TableWriter {
   /** On the monotonic clock. It is Infinity after a fatal error. */
   #nextPollAtMs = 0
   #running: Promise<void> | undefined
-  #sleep = new AbortController()
+  #sleepController = new AbortController()
   #stopping: Promise<void> | undefined
 
   constructor(options: TableWriterOptions) {
@@ -158,7 +164,8 @@ export class TableWriter {
   }
 
   /**
-   * Counts the rows in a range of rounds that this node has and the database doesn't. Lost rows are queued to be rewritten.
+   * Counts the rows in a range of rounds that this node still has to write. That includes any rows that the database has lost,
+   * which this call finds and queues.
    *
    * @throws {TableUnavailableError}
    */
@@ -168,7 +175,7 @@ export class TableWriter {
     return queuedRounds.filter((round) => round >= rounds.from && round < rounds.before).length
   }
 
-  /** Returns how the database stores a statement according to its recent responses, or undefined if that is not known. */
+  /** Returns whether the database has recently reported a statement as committed or as disputed, and undefined if neither. */
   findRow(id: StatementId): 'committed' | 'disputed' | undefined {
     return this.#reported.get(id)
   }
@@ -201,7 +208,7 @@ export class TableWriter {
   async #stop(): Promise<void> {
     const { clock, logger } = this.#options
     this.#state = 'stopping'
-    this.#sleep.abort()
+    this.#sleepController.abort()
     await waitAtMost(clock, STOP_TIMEOUT_MS, this.#running)
     this.#state = 'stopped'
 
@@ -230,7 +237,7 @@ export class TableWriter {
 
   /** Makes the main loop reconsider when its next step is due, and starts the loop if it isn't running. */
   #wake(): void {
-    this.#sleep.abort()
+    this.#sleepController.abort()
     if (this.#running === undefined && this.#getNextStepAtMs() !== undefined) this.#running = this.#run()
   }
 
@@ -240,8 +247,8 @@ export class TableWriter {
       if (delayMs <= 0) {
         await this.#step()
       } else {
-        this.#sleep = new AbortController()
-        await this.#options.clock.sleep(delayMs, this.#sleep.signal).catch(() => undefined)
+        this.#sleepController = new AbortController()
+        await this.#options.clock.sleep(delayMs, this.#sleepController.signal).catch(() => undefined)
       }
     }
     this.#running = undefined
@@ -253,8 +260,9 @@ export class TableWriter {
     if (hasFailedFatally) return undefined
 
     if (this.#state === 'stopping') {
-      const isAvailable = this.#outage.reason === undefined || !this.#mustPollFirst
-      return isAvailable && this.#queue.scheduledCount > 0 ? 0 : undefined
+      // A successful poll clears `#mustPollFirst`, even though the outage counts as over only after a successful write.
+      const mayBeAvailable = this.#outage.reason === undefined || !this.#mustPollFirst
+      return mayBeAvailable && this.#queue.scheduledCount > 0 ? 0 : undefined
     }
     if (this.#state !== 'started') return undefined
 
@@ -410,7 +418,7 @@ export class TableWriter {
   #startReconciliation(): void {
     this.#reconciliation.restart(this.#getNextRound())
     this.#reported.clear()
-    this.#options.onEvent?.({ kind: 'server' })
+    this.#options.onEvent?.({ kind: 'invalidated' })
   }
 
   // Reporting outcomes

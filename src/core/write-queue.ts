@@ -72,7 +72,7 @@ export class WriteQueue {
     this.deferred.remove(id)
   }
 
-  /** Schedules the deferred rows that are up for a retry, so that they are written immediately. */
+  /** Schedules the deferred rows whose retry is due, so that they are written immediately. */
   retryDeferred(): void {
     for (const queued of this.deferred.startRetry()) {
       queued.turnAtMs = this.#clock.now().monoMs

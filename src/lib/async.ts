@@ -95,7 +95,8 @@ export async function mapInParallel<T, Mapped>(
   mapItem: (item: T, index: number) => Promise<Mapped>,
 ): Promise<Mapped[]> {
   const results: Mapped[] = []
-  // The workers share a generator rather than an array iterator, because a loop that throws closes it for all of them.
+  // The workers share a generator and not an array iterator. If one worker's loop throws, it closes the generator, which stops
+  // the other workers too.
   const remaining = iterateEntries(items)
   const runWorker = async (): Promise<void> => {
     for (const [index, item] of remaining) results[index] = await mapItem(item, index)
@@ -108,23 +109,23 @@ export async function mapInParallel<T, Mapped>(
 const MAX_SLICE_MS = 1_000
 
 /**
- * Splits a long task into time slices, so that it doesn't block the event loop. A busy event loop can't starve the task: each
- * slice lasts as long as the other tasks ran before it, so the task gets about half of the time.
+ * Splits a long task into time slices, so that it doesn't block the event loop. A busy event loop can't starve the task: after
+ * yielding to other tasks for some time, the task gets an equally long slice, and therefore about half of the CPU time.
  *
- * @param nextTurn - resolves when the event loop has run other tasks
+ * @param yieldToEventLoop - resolves when the event loop has run other tasks
  * @param minSliceMs - how long the task runs before it yields to an idle event loop
  * @returns a function that yields when the time slice is over, and resolves immediately otherwise
  */
 export function createTimeSlice(
   clock: Pick<Clock, 'now'>,
-  nextTurn: () => Promise<unknown>,
+  yieldToEventLoop: () => Promise<unknown>,
   minSliceMs = 8,
 ): () => Promise<void> {
   let sliceEndMs = clock.now().monoMs + minSliceMs
   return async () => {
     const yieldedAtMs = clock.now().monoMs
     if (yieldedAtMs < sliceEndMs) return
-    await nextTurn()
+    await yieldToEventLoop()
     const resumedAtMs = clock.now().monoMs
     const sliceMs = Math.max(minSliceMs, Math.min(MAX_SLICE_MS, resumedAtMs - yieldedAtMs))
     sliceEndMs = resumedAtMs + sliceMs

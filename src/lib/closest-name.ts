@@ -1,6 +1,6 @@
 /**
- * Finds the name that `text` is most likely a misspelling of. Case, underscores and hyphens are ignored. Up to two characters
- * may differ, or up to a quarter of a long name.
+ * Finds the name that the user most likely meant when they typed `text`. Case, underscores and hyphens are ignored. Up to two
+ * characters may differ, or up to a quarter of the characters in a long name.
  */
 export function findClosestName(text: string, names: readonly string[]): string | undefined {
   const [best] = names

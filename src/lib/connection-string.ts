@@ -52,7 +52,10 @@ export function parseConnectionString(text: string): ConnectionSettings {
   return assertValidSettings(Object.fromEntries(normalized))
 }
 
-/** Other programs use spellings such as `ssl_mode` or `sslRootCert`. Ignoring those would silently turn off a protection. */
+/**
+ * Converts other programs' spellings of SSL parameters, such as `ssl_mode` or `sslRootCert`, to libpq's. If they were treated as
+ * unknown parameters, the connection would silently be less secure than the user intended.
+ */
 function normalizeName(name: string): string {
   return /^ssl/i.test(name) ? name.toLowerCase().replace(/[_-]/g, '') : name
 }
@@ -97,7 +100,7 @@ function parseUrl(text: string): ConnectionSettings {
   const { username, password, pathname, searchParams, hash } = new URL(`${prefix}host${rest}`)
   const { ssl, ...parameters } = Object.fromEntries(searchParams)
 
-  // These are the signs of an unescaped special character in the password.
+  // An unescaped /, ? or # in a password ends the user info early, so the @ appears in the path, the query or the fragment.
   const hasStrayAtSign = pathname.includes('@') || Object.keys(parameters).some((name) => name.includes('@'))
   if (hash !== '' || hasStrayAtSign) {
     throw new ConnectionStringError(`${EXPECTED_URL}, without # or a second @; ${PASSWORD_HINT}`)
@@ -131,8 +134,8 @@ function parseHosts(text: string): ConnectionSettings {
 /** Parses `HOST:PORT` or `[IPV6]:PORT`. Both the host and the port are optional. */
 function parseHost(text: string): { readonly host: string; readonly port: string } {
   const { ipv6, name = '', port = '' } = HOST_PATTERN.exec(text)?.groups ?? {}
-  const hasNoParts = ipv6 === undefined && name === '' && port === ''
-  if (hasNoParts && text !== '') {
+  const hasNeitherHostNorPort = ipv6 === undefined && name === '' && port === ''
+  if (hasNeitherHostNorPort && text !== '') {
     throw new ConnectionStringError(
       `${EXPECTED_URL}, followed by HOST or HOST:PORT, with any IPv6 address in brackets; ${PASSWORD_HINT}`,
     )

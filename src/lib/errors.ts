@@ -23,7 +23,7 @@ export class CodedError<Code extends string> extends Error {
 
 /**
  * Signed data, or a file that contains it, is malformed or fails verification. Deeply nested parsers and verifiers throw
- * this error instead of passing a `Result` up through every level. The message can follow a colon.
+ * this error instead of passing a `Result` up through every level. The message starts in lower case, to follow a colon.
  */
 export class InvalidDataError<Code extends string = string> extends CodedError<Code | 'invalid'> {
   override readonly name: string = 'InvalidDataError'
@@ -34,10 +34,10 @@ export class InvalidDataError<Code extends string = string> extends CodedError<C
 }
 
 /**
- * Returns an error that was caught while reading untrusted data as an {@link InvalidDataError}. That includes a
+ * Converts an error that was caught while reading untrusted data to an {@link InvalidDataError}. It also accepts a
  * `RangeError`, which built-ins such as `BigInt` and `Date` throw for a value that is out of range.
  *
- * @throws any other error, because it says nothing about the data
+ * @throws any other error, because such an error doesn't mean that the data is invalid
  */
 export function toInvalidDataError(error: unknown): InvalidDataError {
   if (error instanceof InvalidDataError) return error

@@ -26,12 +26,12 @@ interface AtomicWriteOptions {
 export async function writeFileAtomically(
   file: string,
   content: string | Uint8Array,
-  { draft = `${file}.new`, ...options }: AtomicWriteOptions = {},
+  { draft: temporaryFile = `${file}.new`, ...options }: AtomicWriteOptions = {},
 ): Promise<void> {
-  // A temporary file that was left by a crash would keep its old permissions if it were overwritten.
-  await rm(draft, { force: true })
-  await writeFile(draft, content, { ...options, flag: 'wx', flush: true })
-  await rename(draft, file)
+  // Delete any temporary file that a crash left behind, because overwriting it would keep its old permissions.
+  await rm(temporaryFile, { force: true })
+  await writeFile(temporaryFile, content, { ...options, flag: 'wx', flush: true })
+  await rename(temporaryFile, file)
   await syncToDisk(dirname(file))
 }
 

@@ -21,7 +21,7 @@ export function followFile(logger: Logger, { path, initial, read }: FollowedFile
   let lastProblem: string | undefined
   return () => {
     try {
-      // A pipe, such as a shell's `<(command)`, can be read only once.
+      // Don't reread a pipe, such as a shell's `<(command)`: its content can be read only once.
       if (!statSync(path).isFile()) return value
       const current = read()
       if (current !== value) logger.info(`${path} has changed, and its new content is used from now on`)

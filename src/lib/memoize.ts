@@ -1,4 +1,4 @@
-/** Returns the value for a key, and creates and inserts it first if it is missing. Node.js 24 has no `getOrInsertComputed`. */
+/** Returns a key's value, and creates it first if it is missing. This stands in for `Map.getOrInsertComputed` on Node.js 24. */
 export function getOrInsert<Key, Value>(
   map: { get(key: Key): Value | undefined; set(key: Key, value: Value): unknown },
   key: Key,

@@ -59,7 +59,10 @@ export interface LenientlyDecoded<T> {
   readonly differences: ReadonlySet<EncodingDifference>
 }
 
-/** A status, which is limited to 8 KiB, can't contain this many nested messages. Each repeated field also has its own limit. */
+/**
+ * A limit on the work that one message can cause. No valid status message reaches it, because a status is limited to 8 KiB.
+ * Each repeated field also has a limit of its own.
+ */
 const MAX_NESTED_MESSAGES = 4_096
 const MAX_VARINT32_BYTES = 5
 
@@ -197,15 +200,18 @@ export const bytes: FieldType<Uint8Array> = {
   write: (output, value) => output.bytes(value),
 }
 
-interface Conversion<Wire, T> {
+interface Conversion<Encoded, T> {
   readonly absent: NoInfer<T>
   /** If this throws, the message is malformed. */
-  read(this: void, value: Wire): T
-  write(this: void, value: NoInfer<T>): Wire
+  read(this: void, value: Encoded): T
+  write(this: void, value: NoInfer<T>): Encoded
 }
 
 /** Derives a field type that converts values to and from the type in which they are encoded. */
-export function converted<Wire, T>(type: FieldType<Wire>, { absent, read, write }: Conversion<Wire, T>): FieldType<T> {
+export function converted<Encoded, T>(
+  type: FieldType<Encoded>,
+  { absent, read, write }: Conversion<Encoded, T>,
+): FieldType<T> {
   return {
     wireType: type.wireType,
     absent,

@@ -1,4 +1,4 @@
-/** The reason why input was rejected: a message that can follow a colon, or a code. */
+/** The reason why input was rejected. It is either a code, or a lower-case message that callers can append after a colon. */
 export interface Err<E = string> {
   readonly error: E
 }

@@ -1,6 +1,6 @@
 import type { Clock } from './clock.ts'
 
-/** Coalesces requests to run a task. The task runs once for all pending requests, at the earliest time that any of them set. */
+/** Coalesces requests to run a task. Each request sets a deadline, and the task runs once, at the earliest of them. */
 export class ScheduledTask {
   readonly #clock: Clock
   readonly #task: () => void

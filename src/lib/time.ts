@@ -128,7 +128,10 @@ export interface ZoneOffset {
   readonly offset: number
 }
 
-/** Either a zone's name, or its offsets during some period, oldest first. Stored offsets stay valid if the zone's rules change. */
+/**
+ * Either a zone's name, or the list of its offsets during some period, oldest first. A stored list keeps giving the same local
+ * times even if the zone's rules are changed later.
+ */
 export type TimeZone = string | readonly ZoneOffset[]
 
 /** Lists the offsets that a time zone has during a period, oldest first. */
@@ -138,7 +141,7 @@ export function listZoneOffsets(timeZone: string, fromMs: number, toMs: number):
     const offset = getZoneOffsetMs(ms, timeZone)
     if (offset === offsets.at(-1)?.offset) continue
 
-    // Find the change within the past day. Clocks only ever change on a whole minute.
+    // The offset changed within the past day, so search for the exact time. Clocks only ever change on a whole minute.
     const hasNewOffset = (minute: number): boolean => getZoneOffsetMs(minute * MINUTE_MS, timeZone) === offset
     const changedAtMs = findFirstInteger((ms - DAY_MS) / MINUTE_MS, ms / MINUTE_MS, hasNewOffset) * MINUTE_MS
     offsets.push({ from: offsets.length === 0 ? ms : changedAtMs, offset })
@@ -146,9 +149,10 @@ export function listZoneOffsets(timeZone: string, fromMs: number, toMs: number):
   return offsets
 }
 
-/** Whether a time zone has this offset at any time since 1970. */
+/** Whether a time zone has used this UTC offset, in milliseconds, at any time since 1970. */
 export function hasEverHadOffset(timeZone: string, offset: number): boolean {
-  // Daylight saving time always lasts longer than two weeks, and the time zone data has no new offsets after 2037.
+  // Checking every two weeks is enough, because daylight saving time always lasts longer. The time zone data introduces no new
+  // offsets after 2037.
   for (let ms = 0; ms < Date.UTC(2038); ms += 14 * DAY_MS) {
     if (getZoneOffsetMs(ms, timeZone) === offset) return true
   }
@@ -221,5 +225,7 @@ export function getTimeOnDay(day: string, time: string, timeZone: string): numbe
 
   const matches = parseLocalTime(`${day} ${time}`, timeZone)
   if (matches.length > 0) return Math.max(...matches)
+
+  // The clocks skip this time. The offset from before the change is the smaller one, so it gives the later timestamp.
   return Math.max(...getCandidateTimes(Date.parse(`${day}T${time}Z`), timeZone))
 }

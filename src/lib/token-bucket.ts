@@ -52,7 +52,8 @@ export class TokenBucket {
 
 /**
  * A separate token bucket for each key, for up to `limit` keys. Beyond that, the least recently used bucket is evicted, and its
- * key starts over with a full one. So if anyone can create keys, as with peer ids, you also need one bucket for all keys together.
+ * key starts over with a full one. If anyone can create new keys, as with peer ids, the caller therefore also needs one
+ * bucket that all keys share.
  */
 export class TokenBuckets<Key> {
   readonly #options: BucketOptions

@@ -33,8 +33,8 @@ export class LateSignatures {
   }
 
   /**
-   * Records a late signature that was not verified, and attributes it to the signer whose peer sent it. That is safe, because
-   * late signatures are never forwarded. They come straight from their signer, so a dishonest one can only make itself look late.
+   * Records a late signature that was not verified, and attributes it to the signer whose peer sent it. Late signatures are never
+   * forwarded, so the sender is also the signer. A dishonest sender gains nothing: it can only make itself look late.
    */
   recordUnverified(id: StatementId, peerId: string): void {
     const { findPeerSigner, pool } = this.#components

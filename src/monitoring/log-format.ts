@@ -40,23 +40,23 @@ const BARE_VALUE = /^[\p{L}\p{N}_.,:;/@%+*#()[\]<>|~^&?!$'…-]+$/u
 const HASH = /^0x[0-9a-f]{64}$/
 
 /**
- * Formats a record as text, in the form `HH:MM:SS LEVEL component  message  key=value …` with the local time. If an error in it
- * has a stack trace, that follows on separate lines. Control characters are escaped.
+ * Formats a record as text, in the form `HH:MM:SS LEVEL component  message  key=value …` with the local time. If a field contains
+ * an error with a stack trace, the trace follows on separate lines. Control characters are escaped.
  */
 export function formatRecord(record: LogRecord, options: FormatOptions): string {
   const colors = pc.createColors(options.color)
-  const { level, time, part, msg, ...fields } = record
+  const { level, time, part: component, msg, ...fields } = record
   const colorLevel = colors[LEVEL_COLORS[level]]
 
   const columns = [colors.dim(formatTimeOfDay(time)), colorLevel(level.toUpperCase().padEnd(LEVEL_WIDTH))]
-  if (part !== undefined) columns.push(colors.dim(escapeUnprintable(part).padEnd(COMPONENT_WIDTH)))
+  if (component !== undefined) columns.push(colors.dim(escapeUnprintable(component).padEnd(COMPONENT_WIDTH)))
   const message = escapeUnprintable(msg)
   columns.push(level === 'warn' || level === 'error' ? colorLevel(message) : message)
   let line = formatPrefix(options) + columns.join(' ')
 
   const entries = Object.entries(fields).filter(([, value]) => value !== undefined)
-  const pairs = entries.map(([name, value]) => ` ${escapeUnprintable(name)}=${formatFieldValue(value)}`)
-  if (pairs.length > 0) line += ` ${colors.dim(pairs.join(''))}`
+  const formattedFields = entries.map(([name, value]) => ` ${escapeUnprintable(name)}=${formatFieldValue(value)}`)
+  if (formattedFields.length > 0) line += ` ${colors.dim(formattedFields.join(''))}`
 
   for (const frame of entries.flatMap(([, value]) => getStackFrames(value))) {
     line += `\n    ${colors.dim(escapeUnprintable(frame))}`

@@ -21,15 +21,17 @@ export interface FlushableLogger extends Logger {
 }
 
 const LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error']
-/** How much output may wait for a slow reader. This is on the order of ten thousand lines. */
+/** How much output is buffered if the reader of the log is slow. This is on the order of ten thousand lines. */
 const MAX_BUFFERED_BYTES = 4 * 1024 * 1024
 const FLUSH_TIMEOUT_MS = 2_000
 
-/** The values of fields with such a name are redacted. */
+/** A field's value is redacted if the field's name matches this pattern. */
 const SECRET_FIELD_NAME = /password(?!_?file)|passphrase|private_?key|secret|network_?key|mnemonic/i
 /** Every record uses these names itself, so a data field with one of them gets an underscore appended. */
 const RESERVED_FIELD_NAMES: ReadonlySet<string> = new Set(['level', 'time', 'part', 'msg'])
+/** Values that are nested more deeply than this are replaced by an ellipsis. */
 const MAX_DEPTH = 4
+/** Longer byte arrays are truncated. */
 const MAX_LOGGED_BYTES = 128
 
 /**

@@ -11,7 +11,7 @@ export interface Metrics extends MetricsExporter, Pick<Components, 'counters' | 
   readonly registry: Registry
 }
 
-/** Label values can come from peers, such as the signers in an open network, and must not be able to exhaust memory. */
+/** Limits memory use, because peers control some label values, such as the addresses of the signers in an open network. */
 const MAX_SERIES_PER_METRIC = 1_000
 /** Series beyond the limit are merged into one, in which every label has this value. */
 const OVERFLOW_LABEL_VALUE = 'other'

@@ -5,7 +5,11 @@ import type { Address } from '../protocol/address.ts'
 import { type ConstantsByRound, formatSignerLabel } from '../protocol/network.ts'
 import { formatPrice } from '../protocol/price.ts'
 import type { PriceStatement, StatementId } from '../protocol/statement.ts'
-import { REFUSAL_DESCRIPTIONS, formatAbsences, describeRefusal } from './refusal-descriptions.ts'
+import { REFUSAL_DESCRIPTIONS, formatMissingSigners, describeRefusal } from './refusal-descriptions.ts'
+
+/** How many characters of an address are shown for a signer that has no name. */
+const PROPOSER_ADDRESS_LENGTH = 8
+const SIGNER_ADDRESS_LENGTH = 10
 
 const GENERAL_ADVICE = 'check that enough nodes are running and observe the same price'
 
@@ -23,7 +27,7 @@ interface MissedQuorumContext {
 
 /** Formats a statement for the log, for example `ETH-USD 3021.455 by 0x12ab34`. */
 export function describeStatement({ pair, price, proposer }: PriceStatement, constants: ConstantsByRound): string {
-  return `${pair} ${formatPrice(price)} by ${formatSignerLabel(constants, proposer, 8)}`
+  return `${pair} ${formatPrice(price)} by ${formatSignerLabel(constants, proposer, PROPOSER_ADDRESS_LENGTH)}`
 }
 
 /**
@@ -33,15 +37,15 @@ export function describeStatement({ pair, price, proposer }: PriceStatement, con
 export function logMissedQuorums(missed: readonly MissedQuorum[], context: MissedQuorumContext): void {
   const { logger } = context
   for (const [round, statements] of Map.groupBy(missed, ({ statement }) => statement.round)) {
-    const closest = statements.reduce((best, next) => (next.signatures.size > best.signatures.size ? next : best))
-    const fields = { ...getLogFields(closest), round }
+    const mostSigned = statements.reduce((best, next) => (next.signatures.size > best.signatures.size ? next : best))
+    const fields = { ...getLogFields(mostSigned), round }
     if (statements.length === 1) {
-      logger.warn(explainStatement(closest, context), fields)
+      logger.warn(explainStatement(mostSigned, context), fields)
       continue
     }
 
     for (const statement of statements) logger.debug(explainStatement(statement, context), getLogFields(statement))
-    logger.warn(explainRound(statements, closest, context), fields)
+    logger.warn(explainRound(statements, mostSigned, context), fields)
   }
 }
 
@@ -51,36 +55,36 @@ function getLogFields({ id, signatures, refusals }: MissedQuorum): Record<string
 
 function explainStatement({ statement, signatures, refusals }: MissedQuorum, context: MissedQuorumContext): string {
   const { constants } = context
-  const refused = Array.from(refusals.values(), ({ signer, refusal }) => ({
-    did: describeRefusal(refusal, statement, constants),
-    name: formatSignerLabel(constants, signer, 10),
+  const refusingSigners = Array.from(refusals.values(), ({ signer, refusal }) => ({
+    explanation: describeRefusal(refusal, statement, constants),
+    name: formatSignerLabel(constants, signer, SIGNER_ADDRESS_LENGTH),
   }))
   const count = `${signatures.size} of ${constants.at(statement.round).minimumSigners} signers`
-  const causes = formatCauses(formatAbsences(refused), context)
+  const causes = formatCauses(formatMissingSigners(refusingSigners), context)
   return `no quorum for ${describeStatement(statement, constants)}: ${count}; ${causes}`
 }
 
-/** @param closest - the statement with the most signatures */
-function explainRound(missed: readonly MissedQuorum[], closest: MissedQuorum, context: MissedQuorumContext): string {
+/** Explains why several statements of one round missed their quorum. `mostSigned` is the one with the most signatures. */
+function explainRound(missed: readonly MissedQuorum[], mostSigned: MissedQuorum, context: MissedQuorumContext): string {
   const { constants } = context
-  const { round } = closest.statement
-  const formatName = (signer: Address): string => formatSignerLabel(constants, signer, 10)
+  const { round } = mostSigned.statement
+  const formatName = (signer: Address): string => formatSignerLabel(constants, signer, SIGNER_ADDRESS_LENGTH)
 
   const pairs = formatDistinct(missed.map(({ statement }) => statement.pair))
   const proposers = formatDistinct(missed.map(({ statement }) => formatName(statement.proposer)))
-  const count = `at most ${closest.signatures.size} of ${constants.at(round).minimumSigners} signers`
+  const count = `at most ${mostSigned.signatures.size} of ${constants.at(round).minimumSigners} signers`
 
   // Refusals are grouped by reason and not by price, so that the line stays short in a large network.
   const refusals = missed.flatMap((statement) => [...statement.refusals.values()])
   const refusalsByReason = Map.groupBy(refusals, ({ refusal }) => refusal.reason)
-  const absences = Array.from(refusalsByReason, ([reason, group]) => {
+  const reasonClauses = Array.from(refusalsByReason, ([reason, group]) => {
     return `${REFUSAL_DESCRIPTIONS[reason]}: ${formatDistinct(group.map(({ signer }) => formatName(signer)))}`
   })
   const silent = findSilentSigners(missed, constants.signers.getSignersAt(round))
-  if (silent.length > 0) absences.push(`no response: ${formatDistinct(silent.map(formatName))}`)
+  if (silent.length > 0) reasonClauses.push(`no response: ${formatDistinct(silent.map(formatName))}`)
 
   const subject = `${missed.length} statements of ${pairs} in round ${round}, proposed by ${proposers}`
-  const causes = formatCauses(absences.join('; '), context)
+  const causes = formatCauses(reasonClauses.join('; '), context)
   return `no quorum for ${subject}: ${count}; ${causes}. For details, run "gossip-price why ${round}"`
 }
 
@@ -99,8 +103,11 @@ function findSilentSigners(missed: readonly MissedQuorum[], signers: readonly Ad
   })
 }
 
-/** Lists a connection problem first, because it is the likelier cause. Its message includes advice, so none is added. */
-function formatCauses(absences: string, { connectionProblem }: MissedQuorumContext): string {
-  const causes = connectionProblem === undefined ? [absences, GENERAL_ADVICE] : [connectionProblem, absences]
+/**
+ * Lists why signers didn't sign, followed by general advice. If there is a connection problem, it comes first, because it is
+ * the likelier cause. Its message includes specific advice, which replaces the general advice.
+ */
+function formatCauses(signerReasons: string, { connectionProblem }: MissedQuorumContext): string {
+  const causes = connectionProblem === undefined ? [signerReasons, GENERAL_ADVICE] : [connectionProblem, signerReasons]
   return causes.filter((cause) => cause !== '').join('; ')
 }

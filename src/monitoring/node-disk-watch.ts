@@ -8,7 +8,7 @@ import type { Components } from '../lib/components.ts'
 const CHECK_INTERVAL_MS = 15_000
 /** Test writes are less frequent than the other checks, because each one wears an SD card by a few kilobytes. */
 const TEST_WRITE_INTERVAL_MS = 60_000
-/** A disk with less free space counts as full. A node's signatures take this much within a few hours. */
+/** A disk with less free space than this counts as full, because a node fills that space with signatures within a few hours. */
 const MIN_FREE_BYTES = 1_048_576
 
 export interface DiskWatch {

@@ -130,14 +130,14 @@ export function measureStatements(
   )
   const recordPrice = createLastEventGauge(options, 'gp_last_price_timestamp_seconds')
   const recordQuorum = createLastEventGauge(options, 'gp_last_quorum_timestamp_seconds')
-  let initializedFor: NetworkConstants | undefined
+  let initializedConstants: NetworkConstants | undefined
 
   /** New network settings can bring new pairs and signers, which need counters of their own. */
   function initializeCountersIfNeeded(): void {
     const { wallMs } = clock.now()
     const current = getConstantsAtTime(constants, wallMs)
-    if (current === initializedFor) return
-    initializedFor = current
+    if (current === initializedConstants) return
+    initializedConstants = current
     const signers = constants.signers.getSignersAt(getRoundAt(wallMs, constants.intervalMs))
     initializeCounters(counters, current.pairs, signers)
   }
@@ -178,7 +178,8 @@ function recordFinalSignatures(snapshot: StatementSnapshot, { counters, constant
   const hasQuorum = signatures.size >= constants.at(statement.round).minimumSigners
   for (const signer of constants.signers.getSignersAt(statement.round)) {
     if (signatures.has(signer)) continue
-    // Older nodes have no range check, so they can give a quorum to a proposal that this signer correctly refused.
+    // Don't count a correct refusal of a price at the edge of the round's proposals. Such a price can still reach a quorum
+    // through older nodes, which have no range check (see honest-range.ts).
     const refusal = refusals.get(signer)?.refusal
     const isExcused = hasQuorum && refusal !== undefined && isEdgeRefusal(refusal, statement, constants)
     if (!isExcused) counters.add('gp_signatures_missing_total', { signer })

@@ -6,7 +6,7 @@ import { type ConstantsByRound, type NetworkConstants, getConstantsAtTime } from
 import { getMaxPriceAgeMs } from '../protocol/price-rules.ts'
 import type { PriceStatement } from '../protocol/statement.ts'
 
-/** Extra time for write turns and a busy machine. It only makes a difference with short rounds. */
+/** Extra time for a node to wait for its turn to write, and for a busy machine. It only makes a difference with short rounds. */
 export const WRITE_ALLOWANCE_MS = 10_000
 /** A node needs this long to find its peers, however short the rounds are. */
 const STARTUP_MS = 60_000
@@ -32,7 +32,7 @@ export interface OverduePricesOptions {
 }
 
 export interface RefreshOptions {
-  /** Allows relying on the rows that the writer has confirmed instead of querying the table, unless they are in doubt. */
+  /** Allows skipping the query and using the rows that the writer has confirmed, as long as nothing suggests they are wrong. */
   readonly mayUseConfirmations?: boolean
 }
 
@@ -85,7 +85,7 @@ export class OverduePrices {
   recordRow({ pair, observedAt }: Pick<PriceStatement, 'pair' | 'observedAt'>): void {
     if (observedAt <= (this.#newestAtMs.get(pair) ?? -Infinity)) return
     this.#newestAtMs.set(pair, observedAt)
-    if (this.#isReported(pair)) this.#nextRefreshAtMs = 0
+    if (this.#isListedAsOverdue(pair)) this.#nextRefreshAtMs = 0
   }
 
   /** Records a row that another node wrote, and whose statement this node hasn't received. */
@@ -93,10 +93,10 @@ export class OverduePrices {
     this.#hasUnknownRows = true
   }
 
-  /** Whether the last result may be out of date. Call it every few seconds: it also notices new pairs. */
+  /** Whether the last result may be out of date. Call this every few seconds, because it also starts watching new pairs. */
   needsRefresh(): boolean {
     this.#updatePairs()
-    const isNewlyOverdue = this.#findOverdue().some(({ pair }) => !this.#isReported(pair))
+    const isNewlyOverdue = this.#findOverdue().some(({ pair }) => !this.#isListedAsOverdue(pair))
     const isRefreshDue = this.#options.clock.now().monoMs >= Math.min(this.#nextRefreshAtMs, this.#nextReadAtMs)
     return isNewlyOverdue || isRefreshDue
   }
@@ -123,9 +123,9 @@ export class OverduePrices {
       if (!isTableDown()) {
         this.#hasUnknownRows = false
         const latest = await prices.getLatestRounds({})
-        const expectedOverdue = new Set(this.#findOverdue().map(({ pair }) => pair))
+        const overdueBeforeQuery = new Set(this.#findOverdue().map(({ pair }) => pair))
         this.#newestAtMs = new Map(latest.map(({ pair, price }) => [pair, price.attestation.statement.observedAt]))
-        this.#areConfirmationsWrong ||= this.#findOverdue().some(({ pair }) => !expectedOverdue.has(pair))
+        this.#areConfirmationsWrong ||= this.#findOverdue().some(({ pair }) => !overdueBeforeQuery.has(pair))
       }
       this.#readError = undefined
     } catch (error) {
@@ -133,7 +133,7 @@ export class OverduePrices {
     }
   }
 
-  #isReported(pair: string): boolean {
+  #isListedAsOverdue(pair: string): boolean {
     return this.#overdue.some((price) => price.pair === pair)
   }
 
@@ -153,8 +153,10 @@ export class OverduePrices {
     for (const [pair, watchedSinceMonoMs] of this.#watchedSinceMs) {
       const watchedSinceMs = wallMs - (monoMs - watchedSinceMonoMs)
       const newestAtMs = this.#newestAtMs.get(pair)
+      // A pair that has had no price since it was first watched gets a grace period, however old its newest price is.
+      const graceEndMs = watchedSinceMs + Math.max(maxAgeMs, STARTUP_MS)
       const hasPriceSinceWatched = newestAtMs !== undefined && newestAtMs >= watchedSinceMs
-      const dueAtMs = hasPriceSinceWatched ? newestAtMs + maxAgeMs : watchedSinceMs + Math.max(maxAgeMs, STARTUP_MS)
+      const dueAtMs = hasPriceSinceWatched ? newestAtMs + maxAgeMs : graceEndMs
       if (wallMs > dueAtMs) overdue.push({ pair, newestAtMs, watchedSinceMs })
     }
     return overdue

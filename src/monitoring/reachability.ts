@@ -16,7 +16,7 @@ const CHECK_SIGNERS =
 const OPEN_A_PORT =
   "open the port of one node to all the others and set that node's GP_ANNOUNCEADDR to its public address"
 
-/** Whether a node is a signer that this node can exchange messages with. */
+/** Whether a node is a signer that this node can exchange messages with. `listed` means that it is in the signer set. */
 export function isReachableSigner({ listed, state, connection }: ApiJson<'Node'>): boolean {
   return listed && state !== 'gone' && connection !== 'none'
 }
@@ -45,14 +45,14 @@ export interface ReachabilityOptions {
 /** This node's connections to the other signers, at a time when they aren't enough for a quorum. */
 interface Connectivity {
   /** How many other signers a quorum requires. */
-  readonly required: number
+  readonly requiredOtherSigners: number
   readonly hasConnections: boolean
   readonly hasTopicPeers: boolean
   /** The signers that are connected directly or through other nodes. */
   readonly reached: readonly KnownNode[]
-  /** The signers that have sent a status, but to which there is no path. */
+  /** The signers that have sent a status, but that this node can't reach, either directly or through other nodes. */
   readonly unconnected: readonly KnownNode[]
-  /** The signers from which there is no status. */
+  /** The signers that have sent no status. */
   readonly offline: readonly Address[]
 }
 
@@ -63,10 +63,13 @@ export function createReachCheck(options: ReachabilityOptions): () => ReachProbl
   return () => {
     const round = getRoundAt(clock.now().wallMs, intervalMs)
     const { minimumSigners } = constants.at(round)
-    const required = signers.allows(localSigner, round) ? minimumSigners - 1 : minimumSigners
+    const requiredOtherSigners = signers.allows(localSigner, round) ? minimumSigners - 1 : minimumSigners
     const hasTopicPeers = topicPeers() > 0
-    // Connections are of no use as long as no peer receives this node's prices.
-    const isEnough = (reachable: readonly KnownNode[]): boolean => (hasTopicPeers ? reachable.length : 0) >= required
+    const isEnough = (reachable: readonly KnownNode[]): boolean => {
+      // Connections are of no use as long as no peer receives this node's prices.
+      const usableCount = hasTopicPeers ? reachable.length : 0
+      return usableCount >= requiredOtherSigners
+    }
 
     // Usually enough signers are connected directly, so there is no need to search for indirect paths.
     const connected = new Set(connectedPeers())
@@ -84,7 +87,10 @@ export function createReachCheck(options: ReachabilityOptions): () => ReachProbl
     const hasConnections = connected.size > 0
     return {
       about: [hasConnections, hasTopicPeers, reached.length, unconnected.length, offline.length].join(' '),
-      reason: explainConnectivity({ required, hasConnections, hasTopicPeers, reached, unconnected, offline }, options),
+      reason: explainConnectivity(
+        { requiredOtherSigners, hasConnections, hasTopicPeers, reached, unconnected, offline },
+        options,
+      ),
     }
   }
 }
@@ -114,12 +120,12 @@ function explainOfflineSigners({ reached, offline }: Connectivity, { constants }
 }
 
 function explainUnconnectedSigners(connectivity: Connectivity, options: ReachabilityOptions): string {
-  const { required, reached, unconnected, offline } = connectivity
+  const { requiredOtherSigners, reached, unconnected, offline } = connectivity
   const { constants, allowedPeers = [] } = options
 
   const unconnectedSigners = unconnected.map(({ signer }) => signer)
   let cause = describeSigners(constants, unconnectedSigners, 'known but not connected')
-  const areOfflineSignersNeeded = reached.length + unconnected.length < required
+  const areOfflineSignersNeeded = reached.length + unconnected.length < requiredOtherSigners
   if (areOfflineSignersNeeded && offline.length > 0) {
     cause += `, and ${describeSigners(constants, offline, 'not online')}`
   }

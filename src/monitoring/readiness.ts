@@ -9,7 +9,7 @@ import type { MonitoredNode } from './monitored-node.ts'
 const GRACE_MS = 60_000
 /** If rounds are shorter than {@link GRACE_MS}, a price counts as missing after two rounds plus this margin. */
 const SHORT_ROUND_MARGIN_MS = 10_000
-/** A row that has waited this long is a problem. Write turns and the longest retry delay are both much shorter. */
+/** A row that has waited this long is a problem. Waiting for a turn to write, or for a retry, takes much less time. */
 const MAX_ROW_WAIT_MS = 300_000
 
 type PeerProblemCode = 'peers' | 'mesh' | 'signers'
@@ -18,7 +18,10 @@ type LocalProblemCode = 'price' | 'clock' | 'disk' | 'signer' | 'shared-key' | '
 /** A reason why a node can't do its work right now. */
 export interface ReadinessProblem {
   readonly code: PeerProblemCode | LocalProblemCode
-  /** Distinguishes problems with the same code. `reason` can't be used for that, because it contains changing measurements. */
+  /**
+   * A key for detecting that a problem has changed although its code is the same. `reason` can't serve as that key, because it
+   * may contain measurements that change all the time.
+   */
   readonly about?: string | number
   readonly reason: string
 }

@@ -39,19 +39,19 @@ export function describeRefusal(refusal: Refusal, statement: PriceStatement, con
   return `${observed} (deviation ${formatDeviation(statement.price, ownPrice)})`
 }
 
-/** A signer that didn't sign a statement. */
-interface Absence {
+/** A signer that didn't sign a statement, because it either refused or didn't respond. */
+interface MissingSigner {
   readonly name: string
-  /** What the signer did instead of signing. */
-  readonly did: string
+  /** Why its signature is missing, for example `no response`. */
+  readonly explanation: string
 }
 
-/** Groups signers by what they did, for example `had no price of its own: 0x12… and 0x34…; no response: 0x56…`. */
-export function formatAbsences(absences: readonly Absence[]): string {
+/** Groups signers by their explanation, for example `had no price of its own: 0x12… and 0x34…; no response: 0x56…`. */
+export function formatMissingSigners(missingSigners: readonly MissingSigner[]): string {
   const clauses: string[] = []
-  for (const [action, group] of Map.groupBy(absences, ({ did }) => did)) {
+  for (const [explanation, group] of Map.groupBy(missingSigners, (signer) => signer.explanation)) {
     const names = formatList(group.map(({ name }) => name))
-    clauses.push(`${action}: ${names}`)
+    clauses.push(`${explanation}: ${names}`)
   }
   return clauses.join('; ')
 }

@@ -2,10 +2,13 @@ import { getOrInsert } from '../lib/memoize.ts'
 import type { PriceStatement, Round } from '../protocol/statement.ts'
 
 const RECENT_ROUNDS = 20
-/** A single outage causes only one gap, however long it is. This many gaps mean that prices keep stopping. */
+/** A pair is reported after this many gaps. One outage causes only one gap however long it lasts, so it is never reported here. */
 const MIN_REPORTED_GAPS = 5
 
-/** Notices pairs that keep missing rounds, even if each gap ends before the price is overdue or before anyone checks. */
+/**
+ * Notices pairs that keep missing rounds. A *gap* is a run of rounds without a price. Short gaps would otherwise go unnoticed,
+ * because each one ends before the price counts as overdue, or before anyone checks.
+ */
 export class RoundGaps {
   /** For each pair, the recent rounds that have a row. */
   readonly #writtenRounds = new Map<string, Set<number>>()

@@ -12,8 +12,8 @@ import {
 const MAX_WARNINGS = 4
 
 /**
- * Warns about online signers whose network settings differ from this node's. Such a node can look fine to itself: if it is
- * missing a pair, for example, it never learns that the others are signing that pair without it.
+ * Warns about online signers whose network settings differ from this node's. A misconfigured node may not notice any problem
+ * otherwise: if it is missing a pair, for example, it never learns that the others are signing that pair without it.
  */
 export function listSettingsMismatches(nodes: readonly KnownNode[], constants: ConstantsByRound): readonly string[] {
   const signerNodes = nodes.filter(({ listed }) => listed)

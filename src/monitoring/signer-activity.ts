@@ -4,7 +4,7 @@ import type { Attestation, Round, StatementId } from '../protocol/statement.ts'
 
 /** A signer is reported after at least this many rounds without its signature. */
 export const MIN_MISSED_ROUNDS = 5
-/** A signer is reported only if a working signer would miss as many statements by chance with less than this probability. */
+/** A working signer can miss statements by chance. A signer is reported only if its streak is less likely than this. */
 const MAX_FALSE_ALARM_PROBABILITY = 1e-6
 
 /** A run of statements for one pair that reached a quorum without a signer's signature. */
@@ -47,8 +47,9 @@ export class SignerActivity {
 
   /** Records a statement that has a quorum and accepts no more signatures. */
   recordQuorum({ id, statement: { pair, round }, signatures }: Attestation): void {
-    const possibleSigners = Math.max(this.#streaks.size, signatures.size + 1)
-    const chanceOfBeingLeftOut = 1 - signatures.size / possibleSigners
+    // The chance only matters for a signer that didn't sign, so there is at least one more candidate than there are signatures.
+    const candidateCount = Math.max(this.#streaks.size, signatures.size + 1)
+    const chanceOfBeingLeftOut = 1 - signatures.size / candidateCount
     for (const [signer, streaks] of this.#streaks) {
       if (signatures.has(signer)) {
         streaks.delete(pair)

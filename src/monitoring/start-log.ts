@@ -97,7 +97,7 @@ function logObserverRole({ logger, signer }: StartLogOptions, constants: Network
 /** Tells the founder what the settings of a new network mean, while they are still easy to change. */
 export function logPlannedNetwork(logger: Logger, { network, interval, pairs, minimum }: NetworkVersion): void {
   logger.info(formatPlannedFaultTolerance(minimum))
-  // Assume the smallest network in which one member can be offline.
+  // The number of members isn't known yet, so assume the smallest network that still has a quorum with one member offline.
   const sizeWarning = getRecordSizeWarning({ network, intervalMs: interval, pairs, signerCount: minimum + 1 })
   if (sizeWarning !== undefined) logger.warn(sizeWarning)
 }
@@ -111,7 +111,7 @@ export function logFirstStart(
   { directory, isNewKey }: { readonly directory: string; readonly isNewKey: boolean },
 ): void {
   const newKeyNote = isNewKey ? ' and a new signing key' : ''
-  // An open network is the default. Any other network was chosen deliberately, with variables or an invitation.
+  // An open network is the default, so it suggests that the node's settings are missing. Any other was chosen deliberately.
   const level = signers.open ? 'warn' : 'info'
   logger[level](
     `first start in the network ${network}, with the directory ${resolve(directory)}${newKeyNote}. If this node has run before, check the working directory, GP_DATADIR and GP_NETWORK`,

@@ -20,7 +20,7 @@ export interface NodeComponents extends Components {
   readonly onFatal: (error: Error) => void
   /** Called with the URL of each HTTP server that the node starts. */
   readonly onHttp?: (url: string) => Promise<void>
-  /** Aborts when the node should stop. It also interrupts startup, which may be waiting for a new network's first version. */
+  /** Aborts when the node should stop. That also interrupts startup, which can wait indefinitely while a network is created. */
   readonly stopping?: AbortSignal | undefined
 }
 
@@ -65,7 +65,7 @@ export interface TableBackend {
   readonly name: string
   /** Whether other nodes may write to the same database, in which case they take turns. */
   readonly isShared: boolean
-  /** The committed rows, in the form in which they are compared with those of peers. */
+  /** The hashes of the committed rows, by day, which nodes compare to find the rows that they are missing. */
   readonly history: PriceHistory
   /** Must be called with every event that the table writer emits. */
   readonly onEvent?: ((event: TableEvent) => void) | undefined

@@ -25,11 +25,14 @@ import { Shutdown } from './shutdown.ts'
 
 export interface NodeKey {
   readonly key: TypedDataSigner
-  /** The path of the keystore, if it is in the data directory. A keystore that the operator specified is never modified. */
+  /** The keystore's path, if the node manages it in its data directory. A keystore that the operator specified is never modified. */
   readonly managedKeystore?: string | undefined
 }
 
-/** The context of a node that knows its network. Its `config` reflects the invitation and the signed network versions. */
+/**
+ * The context of a node that knows its network. Its `config` includes the settings from the node's invitation and from the
+ * network's *versions*, which are the member lists and settings that the members have signed.
+ */
 export interface EnteredContext extends NodeContext, NetworkContext {
   /** Undefined in an open network, which has no members. */
   readonly ledger: NetworkLedger | undefined
@@ -186,6 +189,7 @@ async function waitForFirstVersion(
 }
 
 function describeNextStep({ draft }: SavedNetwork): string {
+  // Only the node that is creating the network has a draft of its first version.
   const isFounder = draft !== undefined
   if (isFounder) {
     return 'list the join requests with gossip-price members, and choose the first members with gossip-price members add'

@@ -6,7 +6,7 @@ import { type UtcDayHash, computeHistoryRoot } from '../protocol/history.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import type { TableBackend } from './components.ts'
 
-/** A root that couldn't be confirmed for this long is no longer reported. */
+/** A cached root is no longer reported if it couldn't be checked against the table for this long. */
 const MAX_ROOT_AGE_MS = 600_000
 /** To limit the load on the database, each read is followed by a pause that is this many times as long as the read took. */
 const READ_PAUSE_FACTOR = 20
@@ -26,8 +26,8 @@ interface CachedRoot {
 }
 
 /**
- * Provides the history root for this node's status messages: the Merkle root of all statements in its table. That needs no
- * query while the history is in memory. Otherwise the history is read in the background, in time for a later call.
+ * Provides the history root for this node's status messages: the Merkle root of all statements in its table. If the hashes of
+ * all days are cached, the root is computed immediately. Otherwise they are read in the background, for a later call.
  *
  * @returns a function that returns the root, or undefined if it is not known or the node keeps no history
  */

@@ -9,9 +9,9 @@ import type { NodeContext, RunningNode } from './components.ts'
 
 /** How many consecutive ports are tried if the configuration asks for the first free one. */
 const PORTS_TO_TRY = 200
-const HTTP_STOP_MS = 1_500
+const HTTP_STOP_TIMEOUT_MS = 1_500
 
-/** Serves health checks, metrics and a waiting page while the node waits for its network's first version. */
+/** Serves health checks, metrics and a waiting page while a new network is being created, and has no signed settings yet. */
 export async function serveWaitingRoom(
   context: NodeContext,
   waitingRoom: Pick<WaitingRoomComponents, 'reason' | 'membership'>,
@@ -44,7 +44,7 @@ export async function serveNode(
     { ...context, logger, view, prices, files },
     { address: toListenAddress(config.httpAddress), hosts: config.httpHosts, bootId: randomBytes(6).toString('hex') },
   )
-  shutdown.add('HTTP server', () => server.close(), { atMostMs: HTTP_STOP_MS })
+  shutdown.add('HTTP server', () => server.close(), { atMostMs: HTTP_STOP_TIMEOUT_MS })
 
   await context.onHttp?.(server.url)
   server.forwardWebSockets(network.acceptWebSockets(server.url))

@@ -21,8 +21,9 @@ type SignedTrustRoot = Exclude<TrustRoot, { readonly kind: 'configured' }>
 /** The network that a key belongs to. */
 const KeyNetworkSchema = v.object({
   network: v.string(),
-  // The root distinguishes networks with the same name. It is missing in older keystores and in statically configured networks.
-  // Any value is accepted, because a malformed root must not make the key look as if it belonged to no network.
+  // The trust root is the network's founder or one of its versions, and distinguishes networks with the same name. It is missing
+  // in older keystores and in statically configured networks. Any value is accepted, because a malformed root must not make the
+  // key look as if it belonged to no network.
   root: v.optional(v.custom<SignedTrustRoot>(() => true)),
 })
 
@@ -59,7 +60,7 @@ export function requireNewNetwork(keystore: string, network: string, dataDir: st
  * Call this before saving a network. A signature covers only the network's name, so whatever the key signed in one network
  * would also be valid in another with the same name.
  *
- * @throws {ConfigError} if the key belongs to a different network with this name. The invitation that led here is deleted
+ * @throws {ConfigError} if the key belongs to a different network with this name. The saved invitation is deleted first
  */
 export async function requireSameNetwork(keystore: string, network: SavedNetwork, dataDir: string): Promise<void> {
   const recorded = readKeyNetwork(keystore)

@@ -19,10 +19,10 @@ import type { ConnectOptions, PeerNetwork } from './peers.ts'
 
 /** Other nodes connect to a bootstrap node on their own. It needs only a few connections to rejoin after a restart. */
 const BOOTSTRAP_GOAL: PeerGoal = { targetPeers: 4, requiredPeers: [] }
-/** The goal for commands that connect without knowing the signers. */
+/** The connections to keep if the caller doesn't know the signers, as in a resync. */
 const DEFAULT_GOAL: PeerGoal = { targetPeers: MIN_TARGET_PEERS, requiredPeers: [] }
 /** How long shutdown waits for peers to acknowledge that their connections are closing. */
-const HOST_STOP_MS = 2_000
+const HOST_STOP_TIMEOUT_MS = 2_000
 
 /** The real implementation of {@link PeerNetwork}, with the additional protocols that the simulator doesn't need. */
 export interface Libp2pNetwork extends PeerNetwork {
@@ -30,7 +30,7 @@ export interface Libp2pNetwork extends PeerNetwork {
   readonly addresses: readonly string[]
   readonly peerList: PeerList
   readonly syncStreams: RequestStreams
-  /** The connection for the network ledger. Its `getOnlineSigners` returns nobody, so a gossip node replaces that method. */
+  /** The connection for the membership protocol. Its `getOnlineSigners` is a stub, which a gossip node replaces. */
   readonly members: LedgerConnection
   /** The streams for requests about signed days. */
   readonly dayStreams: RequestStreams
@@ -64,7 +64,7 @@ export async function openLibp2pNetwork(context: NodeContext, options: Libp2pOpt
       metrics: metrics && createGossipsubMetrics(metrics.registry),
     },
   })
-  shutdown.add('libp2p node', () => host.stop(), { atMostMs: HOST_STOP_MS })
+  shutdown.add('libp2p node', () => host.stop(), { atMostMs: HOST_STOP_TIMEOUT_MS })
 
   const peerList = host.services.connectedPeers
   const getComponents = (loggerName: string) => ({ ...withChildLogger(context, loggerName), host })

@@ -23,7 +23,7 @@ const RETRY_DELAY_MS = 2_000
 /** We give up on a peer after this many interrupted sessions. A session that brings new rows restarts the count. */
 const MAX_ATTEMPTS = 3
 
-/** The final outcome for one peer, with row counts that are summed over all of its sessions. */
+/** The final outcome for one peer. A *session* is one attempt to sync with it, and the row counts are summed over all sessions. */
 export interface PeerResult extends Omit<HistorySyncResult, 'outcome'> {
   /** `lied` means that the peer sent a provably invalid response. `reason` has the details. */
   readonly outcome: HistorySyncResult['outcome'] | 'lied'
@@ -77,9 +77,11 @@ export async function resync(
     const writer = new TableWriter({ ...components, constants, table, onEvent })
 
     // This queries an empty range of rounds, just to throw if the database is unavailable.
-    const checkDatabase = (): Promise<unknown> => writer.countMissing({ from: 0 as Round, before: 0 as Round })
-    // The first query also creates the tables in an empty database, and identifies the server to peers that share it.
-    await checkDatabase()
+    const assertDatabaseAvailable = (): Promise<unknown> =>
+      writer.countMissing({ from: 0 as Round, before: 0 as Round })
+    // The first query also creates the tables in an empty database. And it reads the server's identity, by which peers can tell
+    // whether they share this database.
+    await assertDatabaseAvailable()
 
     const dishonestPeers = new Set<string>()
     const access = { isBanned: (peerId: string) => dishonestPeers.has(peerId) }
@@ -105,13 +107,16 @@ export async function resync(
     const sync = async (peerId: string): Promise<PeerResult> => {
       const result = await historySync.sync(new SyncPeer(syncComponents, peerId, signal), { onProgress })
       signal.throwIfAborted()
-      if (result.reason === 'table') await checkDatabase()
+      // If the database is still unavailable, end the whole resync with its error, instead of trying the next peer.
+      const hasDatabaseFailed = result.reason === 'table'
+      if (hasDatabaseFailed) await assertDatabaseAvailable()
       return dishonestPeers.has(peerId) ? { ...result, outcome: 'lied' } : result
     }
     const peers = await syncWithPeers({ peers: () => streams.peers(), clock, sync, onPeer }, signal)
 
     const days = await history.readDays(getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs }))
-    const rows = days.reduce((sum, { leaves }) => sum + leaves, 0)
+    // Each row is one leaf in the hash of its day.
+    const rows = days.reduce((sum, { leaves: rowsOfDay }) => sum + rowsOfDay, 0)
     return { peers, history: { rows, days: days.length } }
   } finally {
     await shutdown.run(components)
@@ -152,7 +157,8 @@ export interface PeersToSync {
 }
 
 /**
- * Syncs with one connected peer after another until all are done. Peers whose session was interrupted take turns to be retried.
+ * Syncs with one connected peer after another until all are done. Interrupted sessions are retried, starting with the peer that
+ * has had the fewest attempts.
  *
  * @throws any error from `sync`, or the signal's reason when it aborts
  */
@@ -166,7 +172,9 @@ export async function syncWithPeers(
   const isDone = (peerId: string): boolean => {
     const outcome = results.get(peerId)?.outcome
     if (outcome === undefined) return false
-    return outcome !== 'stopped' || getAttempts(peerId) >= MAX_ATTEMPTS
+    const wasInterrupted = outcome === 'stopped'
+    const shouldRetry = wasInterrupted && getAttempts(peerId) < MAX_ATTEMPTS
+    return !shouldRetry
   }
 
   let idleSinceMs = clock.now().monoMs

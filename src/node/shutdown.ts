@@ -16,7 +16,7 @@ interface StepOptions {
 }
 
 interface Step extends StepOptions {
-  /** What log messages call the resource, after the word "the". */
+  /** The resource's name in log messages, as in "failed to stop the NAME". */
   readonly name: string
   readonly release: () => unknown
 }
@@ -56,8 +56,8 @@ export class Shutdown {
           continue
         }
 
-        const leftMs = startedAtMs + limits.allMs - limits.clock.now().monoMs
-        const timeoutMs = Math.max(0, Math.min(atMostMs ?? limits.stepMs, leftMs))
+        const untilOverallTimeoutMs = startedAtMs + limits.allMs - limits.clock.now().monoMs
+        const timeoutMs = Math.max(0, Math.min(atMostMs ?? limits.stepMs, untilOverallTimeoutMs))
         const result = await waitAtMost(limits.clock, timeoutMs, releasing)
         if (result === 'timeout') {
           logger.warn(`stopping the ${name} timed out: continuing without it`)

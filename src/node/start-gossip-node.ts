@@ -55,8 +55,8 @@ export async function startGossipNode(
   const { config, constants, ledger, versions } = context
   const common = { ...context, logger }
 
-  // Entering the network can take a long time, during which the key may have signed elsewhere. Reopening an incomplete history
-  // makes it start from now.
+  // Entering the network can take a long time, during which the key may have signed elsewhere. So open the history again: if it
+  // is incomplete, that moves the time from which it counts as complete to now.
   const signingHistory = disk.openSigningHistory(key.address, { isNew: false })
   const isFirstStart = isNew || disk.quorums.load(constants.network).length === 0
   if (isFirstStart) logFirstStart(common, { directory, isNewKey: isNew })
@@ -103,7 +103,7 @@ export async function startGossipNode(
     if (activity.kind !== 'table') return
     notifyAudit(activity.event)
     notifyVersionWriter(activity.event)
-    if (activity.event.kind === 'server') {
+    if (activity.event.kind === 'invalidated') {
       days?.reload()
       incompleteRounds?.compareSoon()
     }
@@ -206,6 +206,7 @@ function startSignedDays(context: EnteredContext, backends: SignedDaysBackends):
       key,
       table: durableTable,
       signingHistory: disk.openSignedDays({ signer: key.address, network: constants.network }),
+      // A signer that has stopped because its key is used elsewhere must not sign days either.
       signsFromMs: () => (node.signer.getProblem() === undefined ? node.signer.completeFromMs : Infinity),
     })
     incompleteRounds = new IncompleteRoundsMonitor({ ...daysContext, days, historyMs: config.historyMs })

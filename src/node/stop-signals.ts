@@ -27,7 +27,7 @@ type StopReason = { readonly kind: 'asked' } | { readonly kind: 'fatal'; readonl
 export interface StopRequest {
   /** Resolves with the first reason to stop, which is a signal, the exit of the parent process, or a call to `fail`. */
   readonly reason: Promise<StopReason>
-  /** Aborts at the same time. Its reason is the error that was passed to `fail`, or else a generic error. */
+  /** Aborts when `reason` resolves. The abort reason is the error that was passed to `fail`, or else a generic error. */
   readonly signal: AbortSignal
   /** Requests a stop because of a fatal error. */
   readonly fail: (error: Error) => void
@@ -38,8 +38,8 @@ export interface StopRequest {
 /**
  * Whether this process is attached to a terminal, and should therefore stop when the terminal closes.
  *
- * A process under `nohup` must survive SIGHUP. We can't see that `nohup` ignores the signal, because Node.js resets signal
- * handlers at startup. But we can see that it redirects stdout and stderr, and on Linux also stdin.
+ * A process under `nohup` must survive SIGHUP. `nohup` arranges that by ignoring the signal, but Node.js resets all signal
+ * handlers at startup. So we detect `nohup` by its other effect: it redirects stdout and stderr, and on Linux also stdin.
  */
 function hasTerminal(): boolean {
   return isatty(1) || isatty(2) || (process.platform === 'linux' && isatty(0))

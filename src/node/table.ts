@@ -19,7 +19,7 @@ import { type ExpectedRules, rowToAttestation } from '../verify/validate-row.ts'
 import type { NetworkContext, NodeContext, TableBackend } from './components.ts'
 
 /** The embedded Postgres stops by itself when its last user exits, so a node doesn't need to wait long for it. */
-const POSTGRES_STOP_MS = 4_000
+const POSTGRES_STOP_TIMEOUT_MS = 4_000
 const MAX_DATABASE_CLOCK_OFFSET_SECONDS = 30
 const AUDIT_QUERY_TIMEOUT_MS = 30_000
 
@@ -51,8 +51,8 @@ export async function openTable(context: NodeContext, quietPeriod?: SignerQuietP
     history,
     onEvent(event: TableEvent): void {
       history.handle(event)
-      // The tables may not exist before the database's first response.
-      if (event.kind === 'server') {
+      // This event first occurs once the database has responded. Before that, the tables may not exist.
+      if (event.kind === 'invalidated') {
         scheduleIndexBuild()
         void compareClocks(components, table)
       }
@@ -102,7 +102,7 @@ async function startNodePostgres({ config, clock, logger, shutdown }: NodeContex
   clearPgVariables()
   const directory = join(config.dataDir, 'postgres')
   const postgres = await startEmbeddedPostgres({ clock, logger }, { directory, database: 'prices' })
-  shutdown.add('embedded Postgres', () => postgres.stop(), { atMostMs: POSTGRES_STOP_MS })
+  shutdown.add('embedded Postgres', () => postgres.stop(), { atMostMs: POSTGRES_STOP_TIMEOUT_MS })
 
   await connectionFile.write(config.dataDir, postgres.url)
   shutdown.add('connection file', () => connectionFile.remove(config.dataDir))
@@ -132,7 +132,7 @@ export function createVersionWriter(
 
   return ({ kind }) => {
     // After a failover or a restore, the database may have lost the versions.
-    if (kind === 'server') savedChain = []
+    if (kind === 'invalidated') savedChain = []
 
     const chain = getVersions()
     if (chain.length === 0 || chain === savedChain) return
@@ -167,8 +167,8 @@ export function createAudit(
     {
       ...components,
       source: reader,
-      onInvalidRow({ faults }) {
-        const codes = new Set(faults.map(({ code }) => code))
+      onInvalidRow({ faults: problems }) {
+        const codes = new Set(problems.map(({ code }) => code))
         for (const code of codes) counters.add('gp_false_rows_total', { code })
       },
       onValidRow(row) {
@@ -183,7 +183,7 @@ export function createAudit(
   shutdown.add('audit', () => audit.stop())
 
   return (event) => {
-    // The tables may not exist before the database's first response.
-    if (event.kind === 'server') audit.start()
+    // This event first occurs once the database has responded. Before that, the tables may not exist.
+    if (event.kind === 'invalidated') audit.start()
   }
 }

@@ -1,9 +1,9 @@
 import type { Clock } from '../lib/clock.ts'
 import { MAX_FULL_MESH_SIZE } from '../p2p/peer-selection.ts'
 
-/** The node stops waiting when no new peer has connected for this long, or for longer if it needs many peers. */
-const MIN_PATIENCE_MS = 10_000
-const PATIENCE_PER_PEER_MS = 2_000
+/** The node gives up when no new peer has connected for a while. That time grows with the number of peers that it wants. */
+const MIN_STALL_TIMEOUT_MS = 10_000
+const STALL_TIMEOUT_PER_PEER_MS = 2_000
 /** Even a steady trickle of peers delays the first proposal by no more than this. */
 const MAX_WAIT_MS = 90_000
 const POLL_MS = 50
@@ -19,7 +19,7 @@ export interface WaitForPeersOptions {
 }
 
 /**
- * Waits after startup until a node is connected well enough to propose: to a quorum, and to two thirds of the other signers.
+ * Waits after startup until a node has enough peers to propose: enough for a quorum, and two thirds of the other signers.
  *
  * When a large network starts all at once, its first rounds would otherwise run over a sparse mesh, where every message
  * is forwarded many times. That load would in turn slow down the new connections that the mesh needs.
@@ -29,7 +29,7 @@ export interface WaitForPeersOptions {
 export async function waitForPeers(options: WaitForPeersOptions): Promise<void> {
   const { clock, countPeers, signal } = options
   const wantedPeers = getWantedPeerCount(options)
-  const patienceMs = Math.max(MIN_PATIENCE_MS, wantedPeers * PATIENCE_PER_PEER_MS)
+  const stallTimeoutMs = Math.max(MIN_STALL_TIMEOUT_MS, wantedPeers * STALL_TIMEOUT_PER_PEER_MS)
 
   const startedAtMs = clock.now().monoMs
   let lastProgressMs = startedAtMs
@@ -42,7 +42,7 @@ export async function waitForPeers(options: WaitForPeersOptions): Promise<void> 
       lastProgressMs = nowMs
     }
 
-    const hasStalled = nowMs - lastProgressMs >= patienceMs
+    const hasStalled = nowMs - lastProgressMs >= stallTimeoutMs
     if (hasStalled || nowMs - startedAtMs >= MAX_WAIT_MS) return
     await clock.sleep(POLL_MS, signal)
   }

@@ -3,7 +3,7 @@ import type { ApiJson } from '../api/schemas/api-schemas.ts'
 import type { LeftOutReason } from '../core/consensus/honest-range.ts'
 import { getCollectWindowEndMs } from '../core/consensus/timing.ts'
 import { toSentence, formatCount, formatUtcTime } from '../lib/text.ts'
-import { REFUSAL_DESCRIPTIONS, formatAbsences } from '../monitoring/refusal-descriptions.ts'
+import { REFUSAL_DESCRIPTIONS, formatMissingSigners } from '../monitoring/refusal-descriptions.ts'
 import type { Address } from '../protocol/address.ts'
 import { type ConstantsByRound, formatSignerLabel } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
@@ -265,10 +265,10 @@ export function describeRoundFailure(
     return `no signer proposed a price; this node reports: ${localFailure}`
   }
 
-  const absences = closestToQuorum.missing.map(({ signer, reason }) => ({
-    did: ABSENCE_SUMMARIES[reason] ?? 'no response',
+  const missingSigners = closestToQuorum.missing.map(({ signer, reason }) => ({
+    explanation: ABSENCE_SUMMARIES[reason] ?? 'no response',
     name: formatSigner(signer as Address),
   }))
-  if (absences.length === 0) return 'too few signatures'
-  return `too few signatures; ${formatAbsences(absences)}`
+  if (missingSigners.length === 0) return 'too few signatures'
+  return `too few signatures; ${formatMissingSigners(missingSigners)}`
 }

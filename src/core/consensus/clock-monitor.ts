@@ -10,7 +10,7 @@ import { getCoSignWindowState } from './timing.ts'
 
 /** A comparison with a single signer can't show which of the two clocks is wrong. */
 const MIN_COMPARED_SIGNERS = 2
-/** Clocks that differ from the local one by more than this are ignored, unless too few signers would be left. */
+/** A signer's clock is ignored if it differs from the local one by more than this, unless too few signers would be left. */
 const MAX_PLAUSIBLE_OFFSET_MS = 600_000
 /** Smaller offsets are harmless, and can't be distinguished from the normal delay of a status. */
 const WARNING_THRESHOLD_MS = 1_000
@@ -116,7 +116,7 @@ export class ClockMonitor {
   /** Returns how far the other signers' clocks are ahead. Statuses, metrics and the API all report the offset this way. */
   getOthersAheadMs(): number | undefined {
     const offset = this.getOffset()
-    // `-offset.ms` would turn 0 into -0.
+    // Subtract from 0, because `-offset.ms` would turn an offset of 0 into -0.
     return offset && 0 - offset.ms
   }
 
@@ -142,12 +142,13 @@ export class ClockMonitor {
 
     // Ignore the signers whose clocks are far off, provided that the remaining signers and this node make up a quorum.
     const plausible = ranges.filter(({ atMostMs }) => Math.abs(atMostMs) <= MAX_PLAUSIBLE_OFFSET_MS)
-    const selected = plausible.length >= Math.max(1, minimumSigners - 1) ? plausible : ranges
+    const othersNeededForQuorum = Math.max(1, minimumSigners - 1)
+    const selected = plausible.length >= othersNeededForQuorum ? plausible : ranges
 
-    // Require samples from a quorum of other signers. Cap that at two thirds of them, so that dishonest signers can't
-    // disable the check by staying silent.
-    const otherSigners = constants.signers.getSizeAt(round) - 1
-    const twoThirdsOfOthers = otherSigners - Math.floor(otherSigners / 3)
+    // Require samples from as many other signers as a quorum has, but from no more than two thirds of them. Otherwise dishonest
+    // signers could disable the check by staying silent.
+    const otherSignerCount = constants.signers.getSizeAt(round) - 1
+    const twoThirdsOfOthers = otherSignerCount - Math.floor(otherSignerCount / 3)
     const required = Math.min(minimumSigners, twoThirdsOfOthers)
     return selected.length >= Math.max(MIN_COMPARED_SIGNERS, required) ? selected : undefined
   }

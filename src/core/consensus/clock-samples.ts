@@ -12,7 +12,10 @@ const JITTER_SAMPLES = 8
 const SAMPLE_SPACING_MS = STATUS_INTERVAL_MS / 2
 /** The delay of statuses varies by this much on a healthy network. */
 const NORMAL_JITTER_MS = 200
-/** Even the fastest of a few statuses may be delayed. We assume up to this much delay per millisecond of abnormal jitter. */
+/**
+ * Even the fastest of a few statuses may have been delayed. We estimate that delay as at most this many times the amount by
+ * which the jitter exceeds {@link NORMAL_JITTER_MS}.
+ */
 const DELAY_PER_JITTER = 10
 /** A status counts as punctual if its timestamp is this close to the local wall clock when it arrives. */
 const PUNCTUAL_MS = 1_000
@@ -27,7 +30,7 @@ interface Sample {
 
 /** How far the local clock is ahead of a signer's clock. Negative values mean that it is behind. */
 export interface OffsetRange {
-  /** The offset according to the least delayed status. Delay only ever adds to it, so the true offset can't be larger. */
+  /** The offset according to the least delayed status. Delay can only increase a reading, so the true offset is no larger. */
   readonly atMostMs: number
   /** The part of the offset that delay is unlikely to explain. It is -Infinity until there are enough samples. */
   readonly atLeastMs: number
@@ -52,7 +55,7 @@ export class ClockSamples {
     if (latest === undefined || receivedAtMs - latest.receivedAtMs >= SAMPLE_SPACING_MS) {
       this.#samples = [...this.#samples, { receivedAtMs, wallMinusMonoMs, wasPunctual }].slice(-JITTER_SAMPLES)
     } else if (wallMinusMonoMs > latest.wallMinusMonoMs) {
-      // This status is merged into the latest sample. It was delayed less than that sample's reading, so it replaces it.
+      // Statuses this close together count as one sample. Keep this status's reading, because it was delayed less.
       this.#samples = [...this.#samples.slice(0, -1), { ...latest, wallMinusMonoMs, wasPunctual }]
     }
   }
@@ -73,7 +76,7 @@ export class ClockSamples {
     return { atMostMs, atLeastMs: atMostMs - possibleDelayMs }
   }
 
-  /** Returns the median change between consecutive samples. Unlike the spread, it ignores a single jump of the clock. */
+  /** Returns the median change between consecutive samples. A median is not affected by a single jump of the clock. */
   #measureTypicalJitterMs(): number {
     const readings = this.#samples.map(({ wallMinusMonoMs }) => wallMinusMonoMs)
     const changes = readings.slice(1).map((reading, index) => Math.abs(reading - (readings[index] ?? reading)))

@@ -9,7 +9,7 @@ import type { PriceRow, WriteOutcome } from './price-rows.ts'
 
 /** How long a node keeps written rows in case the database loses them, counted back from the newest row. */
 export const ROW_RETENTION_MS = 14 * DAY_MS
-/** Additional signatures for a stored row are collected this long before they are saved, unless they are published first. */
+/** New signatures for a row that is already on disk are saved after this delay, or earlier if the row is published first. */
 export const STORE_DELAY_MS = 500
 /** Confirmations from the database are batched for this long, because thousands arrive when a node first reads the table. */
 export const RELEASE_DELAY_MS = 1_000
@@ -49,7 +49,7 @@ export interface ObservedTimeRange {
   readonly untilMs: number
 }
 
-/** One batch of changes. A row in `keep` may also appear in `release` or `park`, which then decides its state. */
+/** One batch of changes. If a row in `keep` is also listed in `release` or `park`, it ends up released or parked. */
 export interface PendingRowChanges {
   /** Rows to store as waiting. A row that is already stored gets the new signatures. */
   readonly keep: readonly PriceRow[]
@@ -121,7 +121,8 @@ export class PendingRows {
     const { id } = row.attestation
     this.#toRelease.delete(id)
     this.#toKeep.set(id, row)
-    this.#scheduleWrite(this.#waitingIds.has(id) ? STORE_DELAY_MS : 0)
+    const wasKeptBefore = this.#waitingIds.has(id)
+    this.#scheduleWrite(wasKeptBefore ? STORE_DELAY_MS : 0)
     this.#waitingIds.add(id)
   }
 
@@ -135,7 +136,7 @@ export class PendingRows {
       return
     }
 
-    // The row isn't necessarily stored as waiting: it may be a released row that the database lost and now rejects.
+    // Store the row as well as parking it. It may not be on disk as waiting, if the database once confirmed it and then lost it.
     this.#toKeep.set(id, row)
     this.#toPark.set(id, outcome.reason)
     this.#components.counters.add('gp_outbox_parked_total')
@@ -242,7 +243,8 @@ export function revalidatePendingRow(row: PriceRow, constants: ConstantsByRound)
 
   const allowed = [...signatures].filter(([signer]) => signers.allows(signer, round))
   // Put the proposer first, so that its signature isn't dropped if the maximum number of signers has been lowered.
-  const proposerFirst = new Map(allowed.toSorted(([a], [b]) => Number(b === proposer) - Number(a === proposer)))
+  const getSortKey = (signer: string): number => (signer === proposer ? 0 : 1)
+  const proposerFirst = new Map(allowed.toSorted(([a], [b]) => getSortKey(a) - getSortKey(b)))
   if (!isQuorum(proposerFirst, statement, minimumSigners)) {
     return { error: 'they have no quorum under the current GP_SIGNERS and GP_MINIMUMSIGNERCOUNT' }
   }

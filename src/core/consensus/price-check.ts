@@ -13,7 +13,7 @@ import {
 } from './honest-range.ts'
 import type { Objection } from './objection.ts'
 import type { ProposalChanges } from './proposal-changes.ts'
-import { MAX_CO_SIGN_AGE_MS, getDecisionDeadline } from './timing.ts'
+import { MAX_CO_SIGN_AGE_MS, getDecisionDeadlineMs } from './timing.ts'
 
 /** The period in which a local observation must have been made: up to `withinMs` before or after `observedAtMs`. */
 export interface ObservationPeriod {
@@ -21,7 +21,7 @@ export interface ObservationPeriod {
   readonly withinMs: number
 }
 
-/** A search for a local price that is close enough to a proposal, after the nearest local price was too far from it. */
+/** A second search for a local price that is close to a proposal. It is needed if the price nearest in time deviates too much. */
 export interface RecheckRequest extends ObservationPeriod {
   /** Whether an observation is close enough to the proposal. */
   readonly fits: (observation: Observation) => boolean
@@ -30,8 +30,8 @@ export interface RecheckRequest extends ObservationPeriod {
 }
 
 /**
- * The prices that this node observes itself. If the source has only one price per round, both methods use the price of the
- * round that contains `observedAtMs`.
+ * The prices that this node observes itself. Some sources, such as Uniswap, provide only one price per round. For those, both
+ * methods use the price of the round that contains `observedAtMs`.
  */
 export interface LocalObservations {
   /**
@@ -70,7 +70,7 @@ export const LATE_OBJECTION: Objection = {
 
 /**
  * Checks the price of a statement, first against the other proposals of its round and then against the local source.
- * In a calm market neither step waits for more than the next proposal.
+ * Both steps can wait for more data, but in a calm market only the first does, and only until the next proposal arrives.
  *
  * @returns undefined if the price may be signed
  * @throws the signal's reason when it aborts
@@ -106,13 +106,13 @@ async function waitForRangeVerdict(
   const { statement, constants, getProposals, isSignable, signal } = check
   await waitForRoundStart(components, check)
 
-  const deadlineMs = getDecisionDeadline(statement, constants.intervalMs)
+  const deadlineMs = getDecisionDeadlineMs(statement, constants.intervalMs)
   const startedAtMs = clock.now().monoMs
   for (;;) {
     const { monoMs, wallMs } = clock.now()
     const waitedMs = monoMs - startedAtMs
-    const leftMs = isSignable() ? deadlineMs - wallMs : 0
-    const verdict = judgeRange(statement, getProposals(), constants, { waitedMs, leftMs })
+    const untilDeadlineMs = isSignable() ? deadlineMs - wallMs : 0
+    const verdict = judgeRange(statement, getProposals(), constants, { waitedMs, untilDeadlineMs })
     if (verdict.kind !== 'wait') return verdict.kind
     await changes.waitForChange(statement, verdict.forMs, signal)
   }
@@ -143,18 +143,18 @@ async function recheckLocalPrice(
   { statement, constants, getProposals, isSignable, signal }: PriceCheck,
 ): Promise<boolean> {
   const { maxDeviation, intervalMs } = constants
-  const leftMs = getDecisionDeadline(statement, intervalMs) - clock.now().wallMs
+  const untilDeadlineMs = getDecisionDeadlineMs(statement, intervalMs) - clock.now().wallMs
   const search = new AbortController()
   const abortIfPointless = (): void => {
     const roundHasPrice = getProposals().withQuorum.length > 0
-    if (leftMs <= 0 || !isSignable() || roundHasPrice) search.abort()
+    if (untilDeadlineMs <= 0 || !isSignable() || roundHasPrice) search.abort()
   }
   abortIfPointless()
   signal?.throwIfAborted()
 
   const unsubscribe = changes.subscribe(statement, abortIfPointless)
   try {
-    const observation = await withTimeout({ clock, ms: leftMs, signal }, (timeoutSignal) => {
+    const observation = await withTimeout({ clock, ms: untilDeadlineMs, signal }, (timeoutSignal) => {
       timeoutSignal.addEventListener('abort', () => search.abort())
       return observations.recheck(statement.pair, {
         observedAtMs: statement.observedAt,

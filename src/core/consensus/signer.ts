@@ -82,7 +82,7 @@ export class Signer {
   readonly #startedAt: Instant
   /** Whether this process created the history for an existing key. If so, `completeFromMs` came from this process's clock. */
   readonly #isHistoryNew: boolean
-  /** Rounds that start before this wall-clock time are not signed, because the key was recently used elsewhere. */
+  /** Set if this key was recently used elsewhere. No round is signed that starts before this wall-clock time. */
   #pausedUntilMs = 0
   #hasSyncedWithPeer = false
   #isKeyUsedElsewhere = false
@@ -104,15 +104,15 @@ export class Signer {
     this.#intervalMs = intervalMs
     this.#startedAt = clock.now()
 
-    // A new history is complete from MAX_CLOCK_SKEW_MS after its creation, so a time this near means that it was just
-    // created. The extra millisecond allows for rounding.
+    // A history that is created for an existing key counts as complete from MAX_CLOCK_SKEW_MS after its creation. So if that
+    // time is still ahead, and by no more than the skew, the history was just created. The extra millisecond is for rounding.
     const completeInMs = history.completeFromMs - this.#startedAt.wallMs
     this.#isHistoryNew = completeInMs > 0 && completeInMs < MAX_CLOCK_SKEW_MS + 1
   }
 
   /**
    * The wall-clock time from which the signing history is complete. If the clock was behind when the history was created and
-   * is later set forward, this time moves with it, so that the correction doesn't make the history look complete.
+   * is later set forward, this time moves forward too. Otherwise the correction would make a new history look complete.
    */
   get completeFromMs(): number {
     const { completeFromMs } = this.#history
@@ -181,8 +181,9 @@ export class Signer {
   }
 
   /**
-   * Checks a statement that carries this key's signature and came from a peer or a restored row. If it is missing from the
-   * history, signing is paused, or stopped if the signature was made after this process started.
+   * Checks a statement that carries this key's signature and came from a peer or a restored row. If the statement is missing
+   * from the history, another process signed it. Signing then stops if that happened after this process started, and is only
+   * paused otherwise.
    */
   checkSeenSignature({ id, statement }: IdentifiedStatement): void {
     if (this.#isCoveredByHistory({ id, statement })) return
@@ -204,8 +205,8 @@ export class Signer {
   }
 
   /**
-   * Checks a status that another process signed with this key. Of the two processes, the one with an incomplete history has
-   * to stop, so this signer carries on if its history is complete.
+   * Reacts to a status message that another process signed with this key. Only one of the two processes may go on signing. This
+   * one stops if its history is incomplete, and the status was sent after it started.
    */
   checkForeignStatus({ sentAt }: { readonly sentAt: number }): void {
     const isHistoryIncomplete = this.#clock.now().wallMs < this.completeFromMs
@@ -306,7 +307,7 @@ export class Signer {
     return recorded.find((attestation) => attestation.id === id)?.signatures.get(this.address)
   }
 
-  /** Returns how much longer a signature would be useful. For this node's own proposal, that ends when others can't co-sign it. */
+  /** Returns how much longer a signature would be useful. This node's own proposal is useful only while others can co-sign it. */
   #getTimeLeftMs(statement: PriceStatement): number {
     const { wallMs } = this.#clock.now()
     if (statement.proposer === this.address) return getCoSignDeadlineMs(statement, this.#intervalMs) - wallMs

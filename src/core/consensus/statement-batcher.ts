@@ -3,13 +3,13 @@ import type { Clock } from '../../lib/clock.ts'
 /** A batch ends when no statement has arrived for this long, so an offline signer delays it by no more than this. */
 export const BATCH_PAUSE_MS = 200
 /**
- * A batch's time limit grows by this much per expected signer. Every batch may last at least {@link BATCH_PAUSE_MS}, so this
- * only matters with more than seven signers.
+ * A batch's time limit is this much per expected signer. The limit is first checked after {@link BATCH_PAUSE_MS}, so with up to
+ * seven signers a batch simply ends at that time.
  */
 const MAX_BATCH_MS_PER_SIGNER = 28
 const MAX_BATCH_MS = 1_000
 
-/** The number of other signers and of pairs. A round is expected to bring one statement for each combination. */
+/** How many other signers and how many pairs there are. In each round, every signer is expected to propose for every pair. */
 export interface ExpectedStatements {
   readonly signers: number
   readonly pairs: number

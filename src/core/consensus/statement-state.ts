@@ -54,7 +54,7 @@ export interface StatementSnapshot extends Attestation {
   readonly refusals: ReadonlyMap<Address, SignedRefusal>
   /** The time until the row is due to be written, unless another signature arrives. Only set in `quorum` and `closed`. */
   readonly quietEndsInMs: number | undefined
-  /** The time until the statement stops accepting signatures. Only set in the phases `quorum` and `closed`. */
+  /** The longest time for which the statement will still accept signatures. Only set in the phases `quorum` and `closed`. */
   readonly closesInMs: number | undefined
   /** Set if the statement has no quorum for a harmless reason, and another statement of its round has one. */
   readonly leftOut: LeftOutReason | undefined
@@ -156,7 +156,7 @@ export class StatementState {
     return !this.isOpen && this.#phase !== 'closed'
   }
 
-  /** How many more refusals can be stored. The limit is `maximumSigners`, since that many explain any missing quorum. */
+  /** How many more refusals can be stored. The limit is `maximumSigners`, because that many are enough to explain a failure. */
   get roomForRefusals(): number {
     return this.#rules.maximumSigners - this.#refusals.size
   }
@@ -255,7 +255,7 @@ export class StatementState {
 
   settle(phase: 'committed' | 'disputed' | 'parked'): void {
     this.#phase = phase
-    // Another node may have written the row before it was due here. It must not be committed again.
+    // Another node may have written the row before this node's commit was due. Make sure that this node no longer commits it.
     this.#hasStartedCommit = true
   }
 

@@ -97,12 +97,12 @@ export class Inbox {
 
     // Peers that are not known to belong to a signer share one rate limit and one turn in the queue. Statuses are exempt,
     // because a status is what identifies a signer's peer, and a flood from other peers must not be able to block it.
-    const isShared = label !== 'status'
-    if (!scores.admitsMessage(from, { bytes: data.length, isShared })) return ignore('flood')
+    const usesSharedLimit = label !== 'status'
+    if (!scores.admitsMessage(from, { bytes: data.length, isShared: usesSharedLimit })) return ignore('flood')
 
     const { promise, resolve } = Promise.withResolvers<ValidationResult>()
     const message = { data, from, receivedAt: clock.now(), resolve }
-    const queueKey = isShared ? scores.getQueueKey(from) : from
+    const queueKey = usesSharedLimit ? scores.getQueueKey(from) : from
     const dropped = this.#queue.push(queueKey, message)
     dropped?.resolve(ignore('overload'))
 
@@ -158,8 +158,8 @@ export class Inbox {
 
     const canonicalBytes = encoding.encode(decoded.message)
     const retried = await this.#runValidator({ ...message, data: canonicalBytes })
-    const isNoBetter = retried.kind === 'reject' || (original.kind === 'ignore' && retried.kind === 'ignore')
-    if (isNoBetter) return original
+    const isIgnoredAgain = original.kind === 'ignore' && retried.kind === 'ignore'
+    if (retried.kind === 'reject' || isIgnoredAgain) return original
     if (wasDroppedUnvalidated(retried)) return retried
 
     const copy = retried.kind === 'accept' ? canonicalBytes : undefined

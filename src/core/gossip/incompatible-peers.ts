@@ -112,8 +112,11 @@ export class IncompatiblePeers {
       if (problem !== undefined) entries.push({ peer, problem, isSigner: scores.isSignerPeer(peer.peerId) })
     }
 
-    return entries
-      .toSorted((a, b) => Number(b.isSigner) - Number(a.isSigner) || b.problem.atMs - a.problem.atMs)
+    const signersFirst = entries.toSorted((a, b) => {
+      if (a.isSigner !== b.isSigner) return a.isSigner ? -1 : 1
+      return b.problem.atMs - a.problem.atMs
+    })
+    return signersFirst
       .slice(0, MAX_LISTED_PEERS)
       .map(({ peer, problem }) => `Peer ${formatPeer(peer)} sends ${problem.description}.`)
   }

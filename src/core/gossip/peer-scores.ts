@@ -12,7 +12,10 @@ const MAX_TRACKED_PEERS = 4_096
 /** A peer is banned when its penalty points exceed this capacity. All points are forgiven within ten minutes. */
 const PENALTY_ALLOWANCE: BucketOptions = { capacity: 20, refillPerSecond: 20 / 600 }
 const POINTS_BY_SEVERITY: Readonly<Record<Severity, number>> = { mild: 2, grave: 5 }
-/** A peer is banned after 128 rate-limited requests in quick succession. Correct software pauses for seconds after each one. */
+/**
+ * With this penalty, 128 requests over the rate limit in quick succession use up the allowance. Correct software never gets
+ * there, because it pauses for seconds whenever a request is rate-limited.
+ */
 const POINTS_PER_EXCESS_REQUEST = 20 / 128
 
 /** Each further ban of the same peer lasts twice as long as the previous one, up to the maximum. */
@@ -23,7 +26,7 @@ const BAN_LOG_INTERVAL_MS = 10_000
 /** This is below all of gossipsub's score thresholds. */
 const BANNED_SCORE = -1_000
 
-/** A large message uses one token of the rate limit for every this many bytes. */
+/** A message costs one token of the rate limit per this many bytes, rounded up. */
 const BYTES_PER_TOKEN = 8_192
 
 // An unknown peer is one that no signer claims in its status. Anyone can create new peer ids, so all unknown peers share the
@@ -223,7 +226,7 @@ export class PeerScores {
   }
 }
 
-/** Scales the penalty for a wasted signature so that a peer within the traffic limits is never banned for them. */
+/** Scales the penalty for a wasted signature, so that a peer is never banned while it stays within the limit for such signatures. */
 function getWastedSignaturePoints({ wastedSignatures }: TrafficLimits): number {
   return Math.min(
     PENALTY_ALLOWANCE.capacity / wastedSignatures.capacity,

@@ -115,7 +115,7 @@ export function parseWireAttestation(
 
 interface EncodeOptions {
   readonly network: string
-  /** How often each statement has been repeated, by default 0. A message carries the highest number among its statements. */
+  /** Each statement's attempt number (see `PricePublisher.resend`), by default 0. A message carries the highest among its statements. */
   readonly attempts?: ReadonlyMap<StatementId, number>
 }
 

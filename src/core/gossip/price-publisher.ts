@@ -56,7 +56,8 @@ export class PricePublisher {
    * Publishes a statement with all of its signatures, for nodes that may have missed some. A busy node waits first: under
    * load, signatures are usually just late, and sending them again would delay them further.
    *
-   * @param attempt - 0, or the number of the repeat. It makes a repeat's bytes differ, because gossipsub drops identical
+   * @param attempt - 0 for a one-time resend, for example after a restart. A statement without a quorum is resent several
+   *   times, with the attempts 1, 2 and so on. The number makes those messages differ, because gossipsub drops identical
    *   messages for two minutes
    */
   resend(id: StatementId, attempt: number): void {
@@ -88,7 +89,7 @@ export class PricePublisher {
     }
   }
 
-  /** Empties the queue of resends. A repeat is dropped if its statement has reached a quorum in the meantime. */
+  /** Empties the queue of resends. Attempts above 0 only help a statement reach a quorum, so they are dropped once it has one. */
   #takeResends(): ReadonlyMap<StatementId, number> {
     const { pool } = this.#components
     const needed = [...this.#resends].filter(([id, attempt]) => attempt === 0 || pool.get(id)?.phase === 'collecting')
@@ -101,7 +102,7 @@ export class PricePublisher {
   #publish(resends: ReadonlyMap<StatementId, number>): void {
     const { pool, pendingRows, clock, counters } = this.#components
     this.#lastFlushMs = clock.now().monoMs
-    // A quorum must be on disk before it is sent.
+    // A statement with a quorum must be saved to disk before its signatures are sent.
     pendingRows.flush()
 
     const attestations: Attestation[] = []

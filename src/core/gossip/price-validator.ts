@@ -121,7 +121,10 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
     return hasSignedAll(peerId, signatureSets)
   }
 
-  /** Whether this peer's signer has signed every statement. If so, the peer has published them itself, as every signer does. */
+  /**
+   * Whether a signer behind this peer has signed every statement. Signers publish everything that they sign, so the peer is then
+   * the author of the message and not just a forwarder.
+   */
   function hasSignedAll(peerId: string, signatureSets: readonly SignatureSet[]): boolean {
     const signers = getPeerSigners(peerId)
     return signatureSets.every((signatures) => signers.some((signer) => signatures.has(signer)))
@@ -145,11 +148,12 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
     context.seenIds.add(id)
 
     const pooled = pool.get(id)
+    // Signatures that are already in the pool need no verification. The signer of any other signature is not known yet.
     const knownSigners = signatures.map(
       (signature) => findSigner(signature, pooled?.signatures) ?? findSigner(signature, pooled?.setAside),
     )
-    const hasNewSignature = knownSigners.includes(undefined)
-    if (!hasNewSignature) return { code: 'known' }
+    const areAllSignaturesKnown = knownSigners.every((signer) => signer !== undefined)
+    if (areAllSignaturesKnown) return { code: 'known' }
 
     const notAddedReason = pool.findNotAddedReason(id, statement, clock.now())
     const isLate = notAddedReason === 'late' || notAddedReason === 'settled'
@@ -165,6 +169,7 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
       if (!hasRoom) return { code: 'slot-full' }
     }
 
+    // The first signature must be the proposer's.
     const [firstSigner] = knownSigners
     if (firstSigner !== undefined && firstSigner !== statement.proposer) return { code: 'proposer-signature' }
     return verifyNewSignatures({ id, statement, signatures, knownSigners }, context.sender)
@@ -207,9 +212,11 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
         continue
       }
 
+      // This signature is valid but unusable. Cache its signer, so that further copies cost nothing to verify. Only the first
+      // copy has wasted CPU time, so only its sender is penalized.
       ignoreCode ??= code
-      const wasUncached = verifier.remember({ id, signature }, signer)
-      if (wasUncached) sender.recordWastedSignature()
+      const isFirstCopy = verifier.remember({ id, signature }, signer)
+      if (isFirstCopy) sender.recordWastedSignature()
     }
 
     if (accepted.size === 0) return { code: ignoreCode ?? 'known' }

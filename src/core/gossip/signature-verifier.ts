@@ -48,8 +48,8 @@ export type Recovery = ReturnType<typeof recoverSigner> | Err<'budget'>
 /**
  * Recovers the signers of signatures within a time budget, and yields to the event loop between recoveries.
  *
- * Each signature should be verified only once. Callers find the signatures that were accepted in the statement pool, and don't
- * pass them in again. Signatures that were valid but not accepted, for example from a non-signer, are cached here instead.
+ * Each signature should be verified only once. An accepted signature is stored in the statement pool, where callers look it up
+ * before they call this class. A signature that was valid but not accepted, for example from a non-signer, is cached here.
  */
 export class SignatureVerifier {
   readonly #curve: Secp256k1
@@ -75,7 +75,7 @@ export class SignatureVerifier {
   /**
    * Caches the signer of a valid signature that was not accepted.
    *
-   * @returns false if the signature was already cached, which means that it cost nothing to verify this time
+   * @returns true for the first copy of a signature, and false if the signature was already cached
    */
   remember(signed: SignedDigest, signer: Address): boolean {
     const key = toCacheKey(signed)

@@ -16,14 +16,14 @@ export interface TrafficLimits {
 const BASE_MESSAGE_ALLOWANCE: BucketOptions = { capacity: 128, refillPerSecond: 4 }
 const BASE_WASTE_ALLOWANCE: BucketOptions = { capacity: 32, refillPerSecond: 0.1 }
 
-/** Derives the limits from the most traffic that correct nodes can produce in a round, since all of it may come from one peer. */
+/** Derives the limits from the maximum traffic of all correct nodes in a round, because one peer may forward all of it. */
 export const getTrafficLimits = memoize((constants: NetworkConstants): TrafficLimits => {
   const { signers, pairs, minimumSigners, maximumSigners, intervalMs } = constants
   const roundSeconds = intervalMs / 1_000
   const signerCount = signers.open ? MAX_OPEN_NETWORK_SIGNERS : getMaxSignerCount(signers)
   const statements = signerCount * pairs.length
 
-  // Up to twice as many signers as a statement has room for may respond before they learn that it is full.
+  // Signers may respond before they learn that a statement is full, so allow for twice as many as it has room for.
   const responsesPerStatement = Math.min(signerCount, 2 * maximumSigners)
   // A statement that stays just short of a quorum is repeated by each of its signers.
   const repeatsPerStatement = REPEAT_AFTER_MS.length * (minimumSigners - 1)
@@ -32,11 +32,11 @@ export const getTrafficLimits = memoize((constants: NetworkConstants): TrafficLi
   // Each signer, and the peer itself, sends one status at startup and then at most two per status interval.
   const statusMessages = (signerCount + 1) * (1 + intervalMs / (STATUS_INTERVAL_MS / 2))
 
-  // In the worst case nobody co-signs, and every refusal is repeated once.
+  // In the worst case, every responder except the proposer refuses, and sends its refusal twice.
   const refusalMessages = 2 * statements * (responsesPerStatement - 1)
 
-  // A correct peer forwards only the signatures that it could use. But dishonest signers, of which there are fewer than a
-  // quorum, can send each node a different signature, so the forwarded one may be useless here.
+  // A correct peer forwards only signatures that were useful to it. But a dishonest signer can send each node a different
+  // signature, so the forwarded one may be useless here. We assume that fewer signers than a quorum are dishonest.
   const dishonestSigners = signers.open ? signerCount : Math.min(signerCount, minimumSigners - 1)
   // Each dishonest signer can also propose a second statement for each pair.
   const statementsWithEquivocations = statements + dishonestSigners * pairs.length

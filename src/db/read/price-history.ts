@@ -109,7 +109,7 @@ export class PostgresPriceHistory implements PriceHistory {
 
   /** Updates the cache after a change to the table. */
   handle(event: TableEvent): void {
-    if (event.kind === 'server') {
+    if (event.kind === 'invalidated') {
       this.#expireCache()
       return
     }

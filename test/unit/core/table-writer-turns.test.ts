@@ -173,7 +173,7 @@ describe("a writer's events", () => {
     const { writer, events, clock, table } = createTestWriter()
     writer.start()
     await clock.advance(60_000)
-    assert.deepEqual(events, [{ kind: 'server' }])
+    assert.deepEqual(events, [{ kind: 'invalidated' }])
     table.server = '0x02'
     await clock.advance(60_000)
     assert.equal(events.length, 2)

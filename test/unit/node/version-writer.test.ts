@@ -34,7 +34,7 @@ test('network versions are stored once, and again after a failure, which logs on
   await write()
   assert.deepEqual(saved, [TEST_CHAIN.slice(0, 1), TEST_CHAIN])
   // The versions may be missing from a restored backup.
-  save({ kind: 'server' })
+  save({ kind: 'invalidated' })
   await write()
   assert.equal(saved.length, 3)
 })

@@ -133,7 +133,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     const events = [
       () => history.handle({ kind: 'committed', rows: rows.slice(0, 1).map(unknownRow) }),
       () => history.handle({ kind: 'disputed', rows: rows.slice(1).map(unknownRow) }),
-      () => history.handle({ kind: 'server' }),
+      () => history.handle({ kind: 'invalidated' }),
     ]
     for (const [index, announce] of events.entries()) {
       const before = await rootIn(history, ALL)

@@ -48,7 +48,7 @@ describe('the range check', () => {
         const proposals = { all: [...honest, ...dishonest], withQuorum: [] }
         const prices = honest.map(({ price }) => Number(price))
         for (const candidate of dishonest) {
-          if (judgeRange(candidate, proposals, rules, { waitedMs, leftMs: 1 }).kind !== 'pass') continue
+          if (judgeRange(candidate, proposals, rules, { waitedMs, untilDeadlineMs: 1 }).kind !== 'pass') continue
           assert.ok(Number(candidate.price) >= 0.999 * Math.min(...prices) - 1e-6)
           assert.ok(Number(candidate.price) <= 1.001 * Math.max(...prices) + 1e-6)
         }
@@ -62,7 +62,7 @@ describe('the range check', () => {
       fc.property(rounds, ({ rules, honest, dishonest }) => {
         const median = honest.toSorted((a, b) => Number(a.price - b.price))[honest.length >> 1] ?? assert.fail()
         const proposals = { all: [...honest, ...dishonest], withQuorum: [] }
-        assert.deepEqual(judgeRange(median, proposals, rules, { waitedMs: 0, leftMs: 0 }), { kind: 'pass' })
+        assert.deepEqual(judgeRange(median, proposals, rules, { waitedMs: 0, untilDeadlineMs: 0 }), { kind: 'pass' })
       }),
       OPTIONS,
     )
