@@ -172,7 +172,7 @@ function degradeDatabase({ databases, world: { scheduler } }: Cluster, random: R
   const database = drawOne(random, databases)
   const mode = drawOne(random, ['down', 'slow', 'lossy', 'combined'] as const)
   if (mode === 'down' || mode === 'combined') {
-    // A database that is down hides the other two problems, so in the combined mode it sometimes stays up.
+    // An outage would hide the slowness and the lost responses, so in the combined mode the database sometimes stays up.
     const mayStayUp = random() < 0.3
     database.isUp = mode === 'combined' && mayStayUp
   }

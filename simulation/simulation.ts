@@ -21,7 +21,7 @@ const MIN_FAULT_FREE_ROUNDS = 2
 const MIN_FAULT_FREE_MS = 120_000
 /** After the faults end, the nodes get ten sync intervals to catch up with each other. */
 const RECOVERY_MS = 10 * SYNC_INTERVAL_MS
-/** Pending statements are compared at this fraction of a round, which is before the round ends on any node's clock. */
+/** Pending statements are compared this far into a round, early enough that no node's clock shows the next round. */
 const PENDING_CHECK_ROUND_FRACTION = 0.7
 /** The fault `skew` makes each clock wrong by up to 4 seconds, and fast or slow by up to 0.01%. */
 const MAX_CLOCK_OFFSET_MS = 4_000
@@ -133,8 +133,8 @@ function createCluster(world: World, checker: InvariantChecker, disabledGuards: 
 }
 
 /**
- * Nodes skip the range check if a quorum needs all signers. To disable the check, the returned world therefore reports
- * the quorum size as the number of signers.
+ * Disables the range check, by which nodes refuse a price that is far outside the other proposals. Nodes skip that check
+ * if a quorum needs all signers, so the returned world reports the quorum size as the number of signers.
  */
 function disableRangeCheck(world: World): World {
   const { constants } = world.scenario
@@ -158,7 +158,7 @@ function scheduleRun(cluster: Cluster, checker: InvariantChecker): void {
   }
   scheduleFaults(cluster, { fromUs: FIRST_FAULT_MS * 1_000, untilUs: faultsEndUs })
 
-  // With shorter rounds, no statement from the time of the faults would still be pending after the recovery.
+  // This check needs long rounds. Otherwise no statement from the time of the faults is still pending after recovery.
   if (intervalMs > RECOVERY_MS) {
     const recoveredUs = faultsEndUs + RECOVERY_MS * 1_000
     scheduler.after(recoveredUs - scheduler.nowUs, () => checkSamePending(cluster, checker))
@@ -191,6 +191,7 @@ async function settle(cluster: Cluster, checker: InvariantChecker): Promise<void
   if (checker.hasFailed) return
   checkSamePending(cluster, checker)
 
+  // Wait for the last statements to stop collecting signatures, to be written, and to be synchronized.
   await runFor(2 * intervalMs + 4 * quietPeriodMs + RECOVERY_MS)
   if (!checker.hasFailed) checkNoLostRows(cluster, checker)
   if (!checker.hasFailed) checkSameHistory(cluster, checker)

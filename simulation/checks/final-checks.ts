@@ -65,7 +65,8 @@ export function checkSameHistory({ databases }: Cluster, checker: InvariantCheck
 }
 
 /**
- * Describes the signers of each pending statement. A statement that accepts no more signatures may have any signers.
+ * Describes the signers of each pending statement, so that two nodes can be compared. Once a statement accepts no more
+ * signatures, nodes may legitimately differ in its signers, so it gets a fixed description instead.
  */
 function describePending({ engine, clock }: NodeProcess): ReadonlyMap<StatementId, string> {
   const descriptions = new Map<StatementId, string>()

@@ -8,8 +8,9 @@ import type { NodeProcess } from '../machine/node-process.ts'
 import type { Scenario } from '../scenario.ts'
 
 // These limits restate docs/security.md. If they were imported from src/, a wrong limit there would pass the check.
-/** A price may lie outside the range of the honest proposals by 1/1,000, or 0.1%. */
+/** A price may lie up to 0.1% (1/1,000) outside the range of the honest proposals. */
 const TOLERANCE_DIVISOR = 1_000n
+/** A proposal that is observed or delivered this much later than the first one counts as late. */
 const MAX_DELAY_MS = 20_000
 
 /** When one honest signer received the proposals for a pair and round, on its process's monotonic clock. */
@@ -17,7 +18,7 @@ interface SignerView {
   readonly process: NodeProcess
   readonly firstReceivedAtMs: number
   readonly receivedAtMs: Map<StatementId, number>
-  /** True if a restart or a clock jump made the signer lose what it had received. That counts as being down. */
+  /** True if a restart or a clock jump made the signer lose what it had received. It then counts as offline. */
   wasInterrupted: boolean
 }
 
@@ -88,6 +89,7 @@ export class HonestRangeCheck {
     else view.receivedAtMs.set(proposal.id, nowMs)
   }
 
+  /** Checks whether the guarantee applies to the round, because few enough signers were dishonest, offline or late. */
   #isCovered(round: RoundRecord): boolean {
     const { nodes, constants } = this.#scenario
     const quorum = constants.minimumSigners
@@ -96,8 +98,8 @@ export class HonestRangeCheck {
   }
 
   /**
-   * Counts the honest signers that observed their prices together, received each other's proposals in time and stayed
-   * up.
+   * Counts the honest signers that observed their prices at about the same time, received each other's proposals in
+   * time, and stayed online.
    */
   #countPunctualSigners({ honestProposals, views }: RoundRecord): number {
     const allowedDelayMs = Math.min(MAX_DELAY_MS, this.#scenario.constants.intervalMs / 2)

@@ -20,13 +20,13 @@ import { type Invariant, Violation } from './violation.ts'
 
 /** If a statement's time is at most this far in the future, all nodes accept it soon enough to be compared. */
 const MAX_HARMLESS_CLOCK_LEAD_MS = 5_000
-/** The time that writing a row may take, on top of waiting for the node's turn. */
+/** The time that writing a row may take, after the node has waited for its turn to write. */
 const WRITE_TOLERANCE_MS = 2_000
 /** After a database fault, a node needs this long to detect the broken connection and to try again. */
 const DATABASE_RECOVERY_MS = 60_000
 /** A node holds statements of the current and the previous round, and of the next round if its clock is behind. */
 const MAX_OPEN_ROUNDS = 3
-/** A second statement for a slot is kept as proof of equivocation. */
+/** For each slot (pair, round and proposer), a node may keep a second statement as proof of equivocation. */
 const MAX_STATEMENTS_PER_SLOT = 2
 
 type Effect<Kind extends EngineEffect['kind']> = Extract<EngineEffect, { kind: Kind }>
@@ -38,12 +38,14 @@ export interface RunCounters {
   rows: number
   /** Statements with a quorum whose slot already had another row. */
   disputes: number
+  /** How often an honest node refused to sign a statement. */
   refusals: number
   equivocations: number
   /** How often a node deliberately disconnected from an honest peer. */
   honestDisconnects: number
-  /** See `HonestRangeResult` for these two. */
+  /** The number of rounds with a price. Each pair counts separately. */
   pricedRounds: number
+  /** The number of those rounds to which the invariant `honest-range` applied. */
   coveredRounds: number
 }
 
@@ -118,18 +120,21 @@ export class InvariantChecker implements ProcessObserver {
     this.#honestRange.record(process, effects, now)
 
     const timeline = this.#getTimeline(process)
-    const newId = timeline.recordEvent(event, now, (id) => findUncommittedSignatures(process, id))
+    const newStatementId = timeline.recordEvent(event, now, (id) => findUncommittedSignatures(process, id))
     for (const effect of effects) {
       if (effect.kind === 'refused') this.counters.refusals += 1
       else if (effect.kind === 'equivocation') this.#onEquivocation(process, effect)
       else if (effect.kind === 'moved') this.#onPhaseChange(process, effect, now)
       else if (effect.kind === 'commit') this.#onCommit(process, effect.row, now)
     }
-    if (newId === undefined) return
+    if (newStatementId === undefined) return
 
     this.#checkMemory(process)
-    if (timeline.isSettled(newId)) {
-      this.fail('collected-once', `${process.machine.name} collects ${newId} again, although the database confirmed it`)
+    if (timeline.isSettled(newStatementId)) {
+      this.fail(
+        'collected-once',
+        `${process.machine.name} collects ${newStatementId} again, although the database confirmed it`,
+      )
     }
   }
 
@@ -262,7 +267,10 @@ export class InvariantChecker implements ProcessObserver {
     this.#scheduleWriteDeadline(process, row)
   }
 
-  /** Nodes that share a database take turns. Unless a fault interferes, the row must be there after the last turn. */
+  /**
+   * Checks later that the row has reached the database. Nodes that share a database take turns to write a row, so unless
+   * a fault interferes, it must be there after the last turn.
+   */
   #scheduleWriteDeadline(process: NodeProcess, row: PriceRow): void {
     const { scheduler } = this.#world
     const { name, database } = process.machine
@@ -326,7 +334,10 @@ export class InvariantChecker implements ProcessObserver {
     return 'signer' in recovered && recovered.signer === signer
   }
 
-  /** Two quorums in one slot need a dishonest proposer, and every signer that they have in common must be dishonest. */
+  /**
+   * Checks whether two of the proposer's statements for one slot could both reach a quorum. That requires a dishonest
+   * proposer, and two quorums that only have dishonest signers in common.
+   */
   #canHaveTwoQuorums(proposer: string): boolean {
     const { constants, nodes, dishonest } = this.#world.scenario
     const minOverlap = 2 * constants.minimumSigners - nodes

@@ -10,14 +10,14 @@ import type { Invariant } from './violation.ts'
 
 /** Timers are rounded to whole microseconds but clocks are not, so a timer can seem to fire slightly early. */
 const EARLY_TOLERANCE_MS = 0.01
-/** Computing takes no virtual time, so a commit has no reason to be later than this. */
+/** Computation takes no virtual time, so a commit may only be this much late. */
 const LATE_TOLERANCE_MS = 5
 /** However many late signatures arrive, a row must be committed within this many quiet periods after its quorum. */
 const MAX_QUIET_PERIODS = 3
-/** Old statements are pruned whenever the number of statements is a multiple of this. */
+/** Old statements are pruned whenever the number of tracked statements reaches a multiple of this. */
 const PRUNE_PERIOD = 256
 
-/** All times are on the process's monotonic clock. */
+/** When a process saw a statement, each of its signatures, and its quorum, on the process's monotonic clock. */
 interface StatementTimes {
   readonly firstSeenMs: number
   readonly signatureTimesMs: Map<Address, number>
@@ -34,7 +34,7 @@ export class ProcessTimeline {
   readonly #statements = new Map<StatementId, StatementTimes>()
   /** For each statement that reached the database, the wall-clock time until which its round accepts signatures. */
   readonly #settledUntilMs = new Map<StatementId, number>()
-  /** The wall clock can jump back, so this keeps the latest time that it has shown. */
+  /** The latest time that the wall clock has shown. It differs from the current time after the clock jumps back. */
   #latestWallMs = Number.NEGATIVE_INFINITY
 
   constructor(constants: NetworkConstants) {
@@ -149,6 +149,7 @@ export class ProcessTimeline {
   /** Removes old statements that never reached a quorum, such as those for which only late signatures arrived. */
   #prune(nowMs: number): void {
     const { intervalMs, quietPeriodMs } = this.#constants
+    // The cutoff is generous, so that no statement that is still collecting signatures is removed.
     const cutoffMs = nowMs - 3 * intervalMs - 4 * quietPeriodMs
     for (const [id, { firstSeenMs, quorumMs }] of this.#statements) {
       if (firstSeenMs < cutoffMs && quorumMs === undefined) this.#statements.delete(id)

@@ -1,10 +1,10 @@
 import type { RunSummary } from '../run-summary.ts'
 import type { ScenarioOptions } from '../scenario.ts'
 
-/** Shrinking doesn't go below these sizes. */
+/** When a failing scenario is shrunk (see `shrinkScenario`), it keeps at least this many rounds and nodes. */
 const MIN_ROUNDS = 3
 const MIN_NODES = 2
-/** Shrinking tries about this many values for each number. */
+/** Shrinking tries about this many smaller values for each of the days, rounds and nodes. */
 const MAX_CANDIDATES = 10
 
 export interface CampaignOptions {
@@ -58,7 +58,7 @@ export interface ShrinkOptions {
 export async function shrinkScenario(failed: RunSummary, { run, isTimeUp }: ShrinkOptions): Promise<RunSummary> {
   let smallest = failed
 
-  /** Applies the first of the changes with which the violation still occurs. */
+  /** Tries the changes in order, and keeps the first one that still reproduces the violation. */
   async function applyFirstThatFails(changes: readonly Partial<ScenarioOptions>[]): Promise<void> {
     for (const change of changes) {
       if (isTimeUp()) continue
@@ -70,9 +70,9 @@ export async function shrinkScenario(failed: RunSummary, { run, isTimeUp }: Shri
     }
   }
 
-  await applyFirstThatFails(getCandidates(0, smallest.options.days ?? 0).map((days) => ({ days })))
+  await applyFirstThatFails(getSmallerValues(0, smallest.options.days ?? 0).map((days) => ({ days })))
 
-  // Try no faults and each single fault first. If none of those is enough, remove the faults one by one.
+  // First try without faults, and with each fault alone. If several faults are needed, try removing one at a time.
   const singleFaults = smallest.options.faults.map((fault) => ({ faults: [fault] }))
   await applyFirstThatFails([{ faults: [] }, ...singleFaults])
   for (const fault of smallest.options.faults) {
@@ -81,13 +81,13 @@ export async function shrinkScenario(failed: RunSummary, { run, isTimeUp }: Shri
     await applyFirstThatFails([{ faults: faults.filter((other) => other !== fault) }])
   }
 
-  await applyFirstThatFails(getCandidates(MIN_ROUNDS, smallest.options.rounds).map((rounds) => ({ rounds })))
-  await applyFirstThatFails(getCandidates(MIN_NODES, smallest.options.nodes).map((nodes) => ({ nodes })))
+  await applyFirstThatFails(getSmallerValues(MIN_ROUNDS, smallest.options.rounds).map((rounds) => ({ rounds })))
+  await applyFirstThatFails(getSmallerValues(MIN_NODES, smallest.options.nodes).map((nodes) => ({ nodes })))
   return smallest
 }
 
 /** Returns evenly spaced values from `min` (inclusive) to `current` (exclusive), smallest first. */
-function getCandidates(min: number, current: number): number[] {
+function getSmallerValues(min: number, current: number): number[] {
   const step = Math.max(1, Math.ceil((current - min) / MAX_CANDIDATES))
   const candidates: number[] = []
   for (let value = min; value < current; value += step) candidates.push(value)

@@ -69,7 +69,7 @@ async function runSingleSeed(components: CommandComponents, options: CommandOpti
   }
 
   write(formatViolation(summary, { useColor }))
-  // Someone who asks for a trace wants to see exactly this scenario.
+  // With --trace, the user wants to see exactly this scenario, so it is not shrunk.
   if (!options.trace) await shrinkAndReport(components, summary, runScenario)
   return 1
 }

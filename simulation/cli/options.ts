@@ -134,7 +134,7 @@ export function parseOptions(args: readonly string[]): CommandOptions {
   }
 }
 
-/** Seeds wrap around after `MAX_SEED`. */
+/** Returns the seed of the run with the given index. Seeds wrap around after `MAX_SEED`. */
 export function getNthSeed(firstSeed: number, index: number): number {
   return (firstSeed + index) % (MAX_SEED + 1)
 }

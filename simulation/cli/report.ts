@@ -14,26 +14,26 @@ export interface ReportOptions {
 /** Formats the combined statistics of one or more successful runs. */
 export function formatReport(runs: readonly RunSummary[], { useColor }: ReportOptions): string {
   type Selector = (run: RunSummary) => number
-  const sum = (select: Selector): number => runs.reduce((total, run) => total + select(run), 0)
-  const total = (select: Selector): string => sum(select).toLocaleString('en')
-  const counter = (name: keyof RunSummary['counters']): string => total((run) => run.counters[name])
+  const sum = (select: Selector): number => runs.reduce((subtotal, run) => subtotal + select(run), 0)
+  const formatTotal = (select: Selector): string => sum(select).toLocaleString('en')
+  const formatCounter = (name: keyof RunSummary['counters']): string => formatTotal((run) => run.counters[name])
   const rowCount = sum((run) => run.counters.rows)
-  const perRow = (select: Selector): string => formatRatio(sum(select), rowCount)
+  const formatPerRow = (select: Selector): string => formatRatio(sum(select), rowCount)
 
   const linesByLabel = {
     rows:
-      `${counter('rows')} committed out of ${counter('quorums')} statements with a quorum, ` +
-      `${counter('disputes')} lost their slot to another statement`,
-    range: `checked in ${counter('coveredRounds')} of ${counter('pricedRounds')} rounds with a price`,
+      `${formatCounter('rows')} committed out of ${formatCounter('quorums')} statements with a quorum, ` +
+      `${formatCounter('disputes')} lost their slot to another statement`,
+    range: `checked in ${formatCounter('coveredRounds')} of ${formatCounter('pricedRounds')} rounds with a price`,
     messages:
-      `${total((run) => run.messages)}, ${perRow((run) => run.messages)} per row; ` +
-      `${perRow((run) => run.bytes)} bytes per row; ${total((run) => run.syncRequests)} sync requests`,
-    SQL: `${perRow((run) => run.queryCounts.writes)} write and ${perRow((run) => run.queryCounts.reads)} read statements per row`,
+      `${formatTotal((run) => run.messages)}, ${formatPerRow((run) => run.messages)} per row; ` +
+      `${formatPerRow((run) => run.bytes)} bytes per row; ${formatTotal((run) => run.syncRequests)} sync requests`,
+    SQL: `${formatPerRow((run) => run.queryCounts.writes)} write and ${formatPerRow((run) => run.queryCounts.reads)} read statements per row`,
     faults:
-      `${total((run) => run.restarts)} restarts, ${counter('refusals')} refusals, ` +
-      `${counter('equivocations')} equivocations detected, ${counter('honestDisconnects')} honest peers disconnected`,
-    days: `${total((run) => run.signedDays.days)}, ${total((run) => run.signedDays.unsignedDays)} of them without a signed record`,
-    time: `${(sum((run) => run.elapsedMs) / 1_000).toFixed(1)} s for ${total((run) => run.events)} events`,
+      `${formatTotal((run) => run.restarts)} restarts, ${formatCounter('refusals')} refusals, ` +
+      `${formatCounter('equivocations')} equivocations detected, ${formatCounter('honestDisconnects')} honest peers disconnected`,
+    days: `${formatTotal((run) => run.signedDays.days)}, ${formatTotal((run) => run.signedDays.unsignedDays)} of them without a signed record`,
+    time: `${(sum((run) => run.elapsedMs) / 1_000).toFixed(1)} s for ${formatTotal((run) => run.events)} events`,
   }
 
   const { bold } = createColors(useColor)

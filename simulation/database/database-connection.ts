@@ -77,7 +77,8 @@ export function createSimulatedTable(components: ConnectionComponents): PriceTab
    * Inserts the rows, finds out why any of them were skipped, and records an outcome for each. These are the same SQL
    * statements as in src/db/write/price-table.ts.
    *
-   * @returns the rows that were skipped although their slot is free, which a failover between two statements can cause
+   * @returns the rows that were skipped although their slot (pair, round and proposer) is now free. That can happen if
+   *   a failover occurs between the insert and the lookup
    */
   async function insertRows(rows: readonly PriceRow[], outcomes: WriteOutcomes): Promise<readonly PriceRow[]> {
     if (rows.length === 0) return []
@@ -86,12 +87,13 @@ export function createSimulatedTable(components: ConnectionComponents): PriceTab
 
     const skippedRows = rows.filter(({ attestation }) => !insertedIds.has(attestation.id))
     if (skippedRows.length === 0) return []
-    const holders = await query(() => database.findSlotHolders(skippedRows))
-    for (const [id, holder] of holders) outcomes.set(id, { kind: holder === id ? 'present' : 'slot-taken' })
+    const storedIdsByRowId = await query(() => database.findSlotHolders(skippedRows))
+    for (const [id, storedId] of storedIdsByRowId)
+      outcomes.set(id, { kind: storedId === id ? 'present' : 'slot-taken' })
 
     const equivocations = skippedRows.filter(({ attestation }) => outcomes.get(attestation.id)?.kind === 'slot-taken')
     if (equivocations.length > 0) await query(() => database.insertEquivocations(equivocations, writerIndex))
-    return skippedRows.filter(({ attestation }) => !holders.has(attestation.id))
+    return skippedRows.filter(({ attestation }) => !storedIdsByRowId.has(attestation.id))
   }
 
   return {

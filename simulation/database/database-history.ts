@@ -25,7 +25,7 @@ export class DatabaseHistory implements PriceHistory {
   /** The day hashes of recently requested ranges. A range is removed when a new row changes it. */
   readonly #cache = new Map<string, { readonly days: readonly UtcDayHash[]; readonly untilMs: number }>()
 
-  /** @param options.isEquivocation - true if another statement already has the row's slot, which makes both disputed */
+  /** @param options.isEquivocation - true if another statement occupies the row's slot, which makes both disputed */
   add(row: PriceRow, { isEquivocation }: { readonly isEquivocation: boolean }): void {
     const { id, statement } = row.attestation
     const { observedAt } = statement
@@ -68,7 +68,7 @@ export class DatabaseHistory implements PriceHistory {
     return ids.flatMap((id) => this.#entries.get(id)?.row.attestation ?? [])
   }
 
-  /** In the simulation, hashing takes no time, so days that aren't cached are computed on the spot. */
+  /** Unlike the Postgres implementation, this also computes uncached days, because hashing takes no virtual time. */
   getCachedDays(range: HistoryRange): readonly UtcDayHash[] {
     const key = `${range.fromDay} ${range.untilMs}`
     const cached = this.#cache.get(key)
@@ -84,8 +84,8 @@ export class DatabaseHistory implements PriceHistory {
     const dayHashes: UtcDayHash[] = []
     for (const [day, dayLeaves] of [...this.#days].toSorted(([a], [b]) => a - b)) {
       if (!rangeIncludesDay(range, day)) continue
-      const { hash, leaves } = dayLeaves.hashLeavesBefore(range.untilMs)
-      if (leaves > 0) dayHashes.push({ day, hash, leaves })
+      const { hash, leaves: statementCount } = dayLeaves.hashLeavesBefore(range.untilMs)
+      if (statementCount > 0) dayHashes.push({ day, hash, leaves: statementCount })
     }
     return dayHashes
   }

@@ -25,7 +25,7 @@ interface LogEntry {
  */
 export class SimulatedDatabase {
   readonly rows = new Map<StatementId, PriceRow>()
-  /** Statements that reached a quorum, but whose slot already had another row. */
+  /** Statements that reached a quorum, but whose slot (pair, round and proposer) already had another row. */
   readonly equivocations = new Map<StatementId, PriceRow>()
   readonly queryCounts: QueryCounts = { writes: 0, reads: 0 }
   /** A failover replaces this object. */
@@ -81,7 +81,7 @@ export class SimulatedDatabase {
     return insertedIds
   }
 
-  /** Maps the id of each given row to the id of the stored row that has its slot. Rows with a free slot are omitted. */
+  /** Maps the id of each given row to the id of the stored row in the same slot. Rows with a free slot are omitted. */
   findSlotHolders(rows: readonly PriceRow[]): ReadonlyMap<StatementId, StatementId> {
     this.queryCounts.writes += 1
     const holders = new Map<StatementId, StatementId>()
@@ -113,7 +113,7 @@ export class SimulatedDatabase {
     return { committed, disputed, server: this.server, removals: '', insertions: this.#log.length }
   }
 
-  /** Checks both tables. This is for the invariant checks, so it doesn't count as a query. */
+  /** Looks for a statement in both tables. Only the invariant checks call this, so it doesn't count as a query. */
   contains(id: StatementId): boolean {
     return this.rows.has(id) || this.equivocations.has(id)
   }

@@ -3,7 +3,7 @@ import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import { type Hex, fromHex, toHex } from '../../src/protocol/hex.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 
-/** A leaf is a statement's 32-byte id, followed by one byte that says whether its slot is disputed. */
+/** A leaf is a statement's 32-byte id, followed by one byte that is 1 if its slot is disputed. */
 const LEAF_BYTES = 33
 const DISPUTED_FLAG_OFFSET = 32
 const INITIAL_CAPACITY = 64
@@ -50,7 +50,7 @@ export class DayLeaves {
     return this.#entries.filter(({ observedAt }) => observedAt < untilMs)
   }
 
-  /** Returns the hash and the number of the leaves that were observed before `untilMs`. */
+  /** Hashes the leaves of the statements that were observed before `untilMs`. `leaves` is the number of those leaves. */
   hashLeavesBefore(untilMs: number): { readonly hash: Hex; readonly leaves: number } {
     const hasher = createHash('sha256')
     let leafCount = 0

@@ -8,11 +8,14 @@ import type { ConstantsByRound } from '../../src/protocol/network.ts'
 import { Violation } from '../checks/violation.ts'
 import type { DayNode } from './day-node.ts'
 
-/** Checks the two invariants of signed days, `one-record-a-day` and `same-days`. Its checks throw a `Violation`. */
+/**
+ * Checks the invariants `one-record-a-day` and `same-days` for signed days, which are days whose prices are fixed by a
+ * record that the signers have signed. The checks throw a `Violation`.
+ */
 export class DayChecker {
   readonly #nodes: readonly DayNode[]
   readonly #constants: ConstantsByRound
-  /** The record that any node has ever accepted for each day. */
+  /** For each day, the id of the first record that any node was seen to accept. */
   readonly #recordIdsByDay = new Map<DayNumber, string>()
 
   constructor(nodes: readonly DayNode[], constants: ConstantsByRound) {
@@ -25,7 +28,7 @@ export class DayChecker {
     return this.#recordIdsByDay.has(day)
   }
 
-  /** Call this regularly, because nodes may lose records again. */
+  /** Checks that no day has had two different records. Call this regularly, because a node may lose a record later. */
   checkOneRecordPerDay(): void {
     for (const { key, ledger } of this.#nodes) {
       for (const { id, record } of ledger?.getSignedDays() ?? []) {
@@ -42,8 +45,8 @@ export class DayChecker {
   /**
    * Checks that all nodes accept the same days.
    *
-   * Some recent days are exempt. A node that has lost a record only accepts it again if enough of its signers are still
-   * in the network, or once a later record's history proves it.
+   * Recent days whose signers have left are exempt. A node that has lost such a record can't accept it again until a
+   * later record includes it in its history.
    */
   checkSameDays(today: DayNumber): void {
     const signedDaysByNode = this.#nodes.map(({ ledger }) => ledger?.getSignedDays() ?? [])

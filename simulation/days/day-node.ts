@@ -41,7 +41,7 @@ export interface DayNodeOptions {
   readonly onMessage: (message: Uint8Array, recipient: DayNode) => void
   /** Called for each request and each response, to decide whether it is lost. */
   readonly shouldDropMessage: () => boolean
-  /** Decides whether the process is killed after it has saved a decision to disk, but before it has the signature. */
+  /** Decides whether the process is killed after it has saved its decision to sign, but before it signs. */
   readonly shouldCrash: () => boolean
 }
 
@@ -138,15 +138,16 @@ export class DayNode {
     }
   }
 
-  /** @param clock - identifies the process that may write */
+  /** @param clock - identifies the process that owns this history, so that a killed process can't write to it */
   #createSigningHistory(clock: ProcessClock): DaySigningHistory {
     return {
       load: () => new Map(this.#signedDays),
       save: (signedDay) => {
         const { day } = signedDay.record
         if (this.#process?.clock !== clock) throw new Error('the process has already been killed')
-        if (this.#signedDays.has(day))
+        if (this.#signedDays.has(day)) {
           throw new Error(`${this.key.address} tried to sign a second record for day ${day}`)
+        }
         this.#signedDays.set(day, signedDay)
       },
     }

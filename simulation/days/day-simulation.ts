@@ -22,7 +22,7 @@ import { DishonestDaySigners } from './dishonest-day-signers.ts'
 /** Every node exchanges messages with every other node, so larger networks would be slow to simulate. */
 export const MAX_DAY_SIGNERS = 9
 
-/** In a network whose name ends in `-simulated`, a "day" has 60 rounds. Here, it therefore lasts one hour. */
+/** In a network whose name ends in `-simulated`, a "day" has 60 rounds. With one-minute rounds, it lasts one hour. */
 const NETWORK = 'days-simulated'
 const ROUNDS_PER_DAY = 60
 const INTERVAL_MS = 60_000
@@ -30,7 +30,7 @@ const FIRST_ROUND = getRoundAt(SIMULATION_START_MS, INTERVAL_MS)
 const PAIR_AND_SOURCE = { pair: 'ETH-USD', source: 'made-up' }
 
 const MAX_OUTAGE_MS = 2 * ROUNDS_PER_DAY * INTERVAL_MS
-/** The run ends with this many days without faults, so that the nodes can sign whatever is still possible. */
+/** The run ends with this many days without faults, so that the nodes can sign the days that are still open. */
 const RECOVERY_DAYS = 2
 const SYNC_PERIOD_ROUNDS = 5
 const CHECK_PERIOD_ROUNDS = 10
@@ -170,7 +170,7 @@ class DaySimulation {
   /** Creates a statement, and writes it to the tables of all nodes that are connected and whose database is up. */
   #addStatement(round: Round): StatementId {
     const existingIds = this.#statementIdsByRound.get(round) ?? []
-    const id = `0x${toHalfWord(round)}${toHalfWord(existingIds.length)}` as StatementId
+    const id = `0x${formatIdHalf(round)}${formatIdHalf(existingIds.length)}` as StatementId
     this.#statementIdsByRound.set(round, [...existingIds, id])
     for (const { table, partition } of this.#nodes) {
       if (partition === MAIN_PARTITION && !table.isDown) table.addStatement(round, id)
@@ -215,7 +215,7 @@ class DaySimulation {
     }
   }
 
-  /** Cuts a node off, stops it, or takes its database down. Fewer than a third of the signers are out at any time. */
+  /** Cuts a node off, stops it, or takes its database down. Outages always affect fewer than a third of the signers. */
   #startOutage(node: DayNode): void {
     const wouldReachOneThird = 3 * (this.#outages.size + 1) >= this.#options.signers
     if (this.#outages.has(node) || wouldReachOneThird) return
@@ -224,6 +224,7 @@ class DaySimulation {
 
     // A shared database stays up, because its outage would affect all signers.
     const hasOwnTable = this.#tables.length > 1
+    // Each partitioned node gets a partition to itself.
     if (fault === 'partition') node.partition = MAIN_PARTITION + 1 + this.#nodes.indexOf(node)
     else if (fault === 'restart') node.kill()
     else node.table.isDown = hasOwnTable
@@ -304,8 +305,8 @@ function drawSignerEntries(random: Random, { signers, days, faults }: DaySimulat
   const replacedCount = random() < 0.2 ? signers : drawInteger(random, 1, signers)
   const isSimultaneous = random() < 0.3
   const drawRound = (): Round => (FIRST_ROUND + drawInteger(random, ROUNDS_PER_DAY, days * ROUNDS_PER_DAY)) as Round
-  const commonRound = drawRound()
-  const handoverRounds = Array.from({ length: replacedCount }, () => (isSimultaneous ? commonRound : drawRound()))
+  const simultaneousRound = drawRound()
+  const handoverRounds = Array.from({ length: replacedCount }, () => (isSimultaneous ? simultaneousRound : drawRound()))
 
   const originalEntries = originals.map((address, index) => {
     const handoverRound = handoverRounds[index]
@@ -318,7 +319,10 @@ function drawSignerEntries(random: Random, { signers, days, faults }: DaySimulat
   return [...originalEntries, ...replacementEntries]
 }
 
-/** Returns a round up to three days after the handover, if all original signers leave in the same round. */
+/**
+ * If all original signers leave at once, draws the round in which some of their replacements lose their records. It is
+ * up to three days after the handover.
+ */
 function drawRecordLossRound(random: Random, originalSigners: readonly SignerEntry[]): Round | undefined {
   const lastRounds = new Set(originalSigners.map(({ toRound }) => toRound))
   const [lastRound] = lastRounds
@@ -327,6 +331,6 @@ function drawRecordLossRound(random: Random, originalSigners: readonly SignerEnt
 }
 
 /** Formats a number as one half of a 32-byte statement id. */
-function toHalfWord(value: number): string {
+function formatIdHalf(value: number): string {
   return value.toString(16).padStart(32, '0')
 }

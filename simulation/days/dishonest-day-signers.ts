@@ -12,6 +12,7 @@ import { drawOne, drawSome } from '../runtime/random-streams.ts'
 import type { Scheduler } from '../runtime/scheduler.ts'
 import type { DayNode } from './day-node.ts'
 
+/** The attackers remember this many announcements, and this many incomplete records. */
 const MAX_REMEMBERED = 64
 /** The honest signers soon agree, so an attack only has a chance if it follows a message immediately. */
 const ATTACK_DELAY_US = 1_000
@@ -34,8 +35,9 @@ interface DishonestDayComponents {
 }
 
 /**
- * The attack by dishonest signers on signed days. They run normal nodes, but also announce, confirm and sign any record
- * that one of them has seen, regardless of what they have signed before. Each such message goes to a single node.
+ * Dishonest signers that try to get two different records signed for one day. They run normal nodes, but also announce,
+ * confirm and sign any record that one of them has seen, regardless of what they have signed before. Each such message
+ * goes to a single node.
  */
 export class DishonestDaySigners {
   readonly #components: DishonestDayComponents

@@ -11,9 +11,12 @@ const PRICINGS = ['edge', 'edge', 'skewed', 'skewed', 'correct', 'absurd'] as co
 const DELIVERIES = ['publish', 'publish', 'publish', 'equivocate', 'equivocate', 'withhold', 'stay-silent'] as const
 
 const MAX_ON_TIME_DELAY_MS = 500
-/** Up to 0.3% beyond the other proposals, so that prices land on both sides of the range check's tolerance of 0.1%. */
+/**
+ * An `edge` price lies up to 0.3% beyond the highest or lowest other proposal. Honest signers tolerate 0.1%, so some of
+ * these prices are accepted and some are refused.
+ */
 const MAX_EDGE_OFFSET = 0.003
-/** Just within the deviation of 1% that co-signers allow. */
+/** A `skewed` price is up to 0.9% off the market price, just within the deviation of 1% that co-signers allow. */
 const MAX_SKEW = 0.009
 const ABSURD_PRICE_FACTOR = 1.2
 
@@ -26,7 +29,7 @@ export interface ProposalPlan {
   readonly delivery: (typeof DELIVERIES)[number]
   /** The true time at which the proposal is sent, in milliseconds since the Unix epoch. */
   readonly sendAtMs: number
-  /** The observation time that the proposal claims. It can be any time in the round that the others still accept. */
+  /** The observation time that the proposal claims. It is within the round, but may differ from the true time. */
   readonly observedAt: number
 }
 

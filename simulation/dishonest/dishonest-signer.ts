@@ -73,7 +73,7 @@ export class DishonestSigner {
   readonly #knownAttestations = new Map<StatementId, Attestation>()
   /** Statements that it signed but never published. It offers them to syncing peers as history. */
   readonly #fakeHistory: Attestation[] = []
-  /** Makes messages with the same content differ, so that peers don't drop them as duplicates. */
+  /** A counter in each message, so that peers don't drop messages with the same statements as duplicates. */
   #nextAttempt = 1
 
   constructor(world: World, { index, key, untilUs }: DishonestSignerOptions) {
@@ -132,7 +132,7 @@ export class DishonestSigner {
     })
   }
 
-  /** Schedules the proposals for the next round, one round ahead, because a proposal may be sent before its round. */
+  /** Schedules the proposals of the next round. They are planned before it starts, because some are sent early. */
   #planNextRound(): void {
     if (!this.#isAttacking) return
     const { scheduler, scenario } = this.#world
@@ -222,9 +222,9 @@ export class DishonestSigner {
     const allSignatures = new Map(attestation.signatures).set(this.#key.address, this.#signDigest(id))
     this.#knownAttestations.set(id, { ...attestation, signatures: allSignatures })
 
-    // Sometimes it hides the other co-signers' signatures. The proposer's signature is required.
-    const showsAll = this.#random() < 0.7
-    const signatures = showsAll
+    // The signer sometimes hides the other co-signers' signatures. The proposer's signature is always required.
+    const includesAllSignatures = this.#random() < 0.7
+    const signatures = includesAllSignatures
       ? allSignatures
       : pickSignatures(allSignatures, [attestation.statement.proposer, this.#key.address])
     const message = this.#encode({ ...attestation, signatures })
@@ -236,7 +236,7 @@ export class DishonestSigner {
     }
   }
 
-  /** Sends an old message again: byte for byte (`resend`), in a new envelope (`replay`), or altered (`forge`). */
+  /** Sends an old message again: byte for byte (`resend`), re-encoded as a new message (`replay`), or altered (`forge`). */
   #reuseOldMessage(): void {
     const attack = drawOne(this.#random, ['replay', 'replay', 'resend', 'forge'] as const)
     const [oldMessage] = drawSome(this.#random, this.#receivedMessages, 1)
@@ -252,7 +252,7 @@ export class DishonestSigner {
       if (this.#random() > 0.2) return
       attestations = attestations.map((attestation) => this.#forge(attestation))
     }
-    this.#peer.publish(this.#pricesTopic, this.#encodeWire(attestations))
+    this.#peer.publish(this.#pricesTopic, this.#encodeWireAttestations(attestations))
   }
 
   /** Either changes the last byte of the price, or adds a forged signature. */
@@ -336,10 +336,10 @@ export class DishonestSigner {
   }
 
   #encode(attestation: Attestation): Uint8Array {
-    return this.#encodeWire([toWireAttestation(attestation)])
+    return this.#encodeWireAttestations([toWireAttestation(attestation)])
   }
 
-  #encodeWire(attestations: readonly WireAttestation[]): Uint8Array {
+  #encodeWireAttestations(attestations: readonly WireAttestation[]): Uint8Array {
     const { network } = this.#world.scenario.constants
     const attempt = this.#nextAttempt++ % 1_000
     return PriceMessage.encode({ version: WIRE_VERSION, network, attempt, attestations })

@@ -21,8 +21,9 @@ export interface DishonestSyncComponents {
 }
 
 /**
- * Creates a dishonest signer's handler for sync requests. It presents statements without a quorum as committed history,
- * and returns random hashes, so that honest nodes always believe that they are missing something.
+ * Creates a dishonest signer's handler for sync requests, which nodes send to catch up on what they missed. It presents
+ * statements without a quorum as committed history, and returns random hashes, so that honest nodes always believe that
+ * they are missing something.
  */
 export function createDishonestSyncHandler(
   components: DishonestSyncComponents,
@@ -48,7 +49,7 @@ function createResponse(
   switch (request.kind) {
     case 'summary': {
       const { range } = request
-      const root = range && drawHash()
+      const root = range === undefined ? undefined : drawHash()
       return { kind: 'summary', pending: drawHash(), shared: false, mark: undefined, range, root }
     }
     case 'pending':

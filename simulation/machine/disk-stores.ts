@@ -6,6 +6,7 @@ import type { SigningHistory } from '../../src/core/consensus/signer.ts'
 import { type Round, type Slot, getSlotKey } from '../../src/protocol/statement.ts'
 import { type Disk, DiskError, type DiskWrite } from './disk.ts'
 
+/** The low-water mark is the newest round that was pruned from the signing history. This value means none was. */
 const NO_LOW_WATER_MARK = -1 as Round
 
 /** One process's access to its machine's disk. */
@@ -14,7 +15,10 @@ export interface DiskHandle {
   readonly isAlive: () => boolean
 }
 
-/** Creates the record of what the node has signed, which keeps it from signing two statements for one slot. */
+/**
+ * Creates the record of what the node has signed, which keeps it from signing two statements for one slot (pair, round
+ * and proposer).
+ */
 export function createSigningHistory(handle: DiskHandle): SigningHistory {
   const { disk } = handle
   return {
@@ -60,7 +64,9 @@ export function createSigningHistory(handle: DiskHandle): SigningHistory {
 }
 
 /**
- * Creates the store for rows that have a quorum, which keeps them from being lost before or after they reach Postgres.
+ * Creates the store that keeps rows with a quorum from being lost. A row waits in the outbox until Postgres confirms it,
+ * and is then kept in case Postgres loses it. If Postgres rejects a row, the row is "parked": it stays in the outbox,
+ * but isn't retried.
  *
  * @param onStored - called for each row after it was saved to the outbox
  */
@@ -82,25 +88,25 @@ export function createPendingRowStore(handle: DiskHandle, onStored: (row: PriceR
 
     countParked: () => disk.image.parked.size,
 
-    write({ keep, release, park }) {
-      // The write may be applied twice, and the caller may change its collections afterwards.
-      const rowsToKeep = [...keep]
-      const rowsToRelease = [...release]
-      const reasonsToPark = new Map(park)
+    write(changes) {
+      // Copy the collections, because the disk applies the write twice, and the caller may change them afterwards.
+      const newRows = [...changes.keep]
+      const confirmedRows = [...changes.release]
+      const rejectionReasonsById = new Map(changes.park)
 
       writeIfAlive(handle, ({ outbox, parked, written }) => {
-        for (const row of rowsToKeep) outbox.set(row.attestation.id, row)
-        for (const row of rowsToRelease) {
+        for (const row of newRows) outbox.set(row.attestation.id, row)
+        for (const row of confirmedRows) {
           const { id } = row.attestation
           written.set(id, { ...row })
           outbox.delete(id)
           parked.delete(id)
         }
-        for (const [id, reason] of reasonsToPark) {
+        for (const [id, reason] of rejectionReasonsById) {
           if (outbox.has(id)) parked.set(id, reason)
         }
       })
-      for (const row of rowsToKeep) onStored(row)
+      for (const row of newRows) onStored(row)
     },
   }
 }

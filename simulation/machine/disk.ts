@@ -18,7 +18,7 @@ export function isKilledError(error: unknown): boolean {
 }
 
 export interface DiskOptions {
-  /** Called before every write. Returns the fault that hits it, if any. */
+  /** Called before every write. Returns the fault that affects this write, if any. */
   readonly takeWriteFault: () => WriteFault | undefined
   /** Decides whether a write that a crash interrupts takes effect. It never takes effect partially. */
   readonly appliesInterruptedWrite: () => boolean
@@ -29,7 +29,7 @@ export interface DiskOptions {
 
 /** The content of a node's `node.sqlite`. */
 interface DiskImage {
-  /** What the node's key has signed, by slot. */
+  /** The statements that the node's key has signed, by slot (pair, round and proposer). */
   readonly signed: Map<string, Attestation>
   /** The newest round that was pruned from `signed`, by network, pair and proposer. */
   readonly lowWaterMarks: Map<string, Round>
@@ -37,7 +37,7 @@ interface DiskImage {
   readonly outbox: Map<StatementId, PriceRow>
   /** Rows in the outbox that the database rejected, with the reason. */
   readonly parked: Map<StatementId, string>
-  /** Rows that the database has confirmed. They are kept in case it loses them. */
+  /** Rows that the database has confirmed. They are kept so that they can be rewritten if the database loses them. */
   readonly written: Map<StatementId, PriceRow>
 }
 

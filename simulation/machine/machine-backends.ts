@@ -41,7 +41,7 @@ export function createBackends(process: NodeProcess, components: BackendComponen
     state: machine.sourceState,
     cachePhase: cacheRandom(),
   })
-  const table = createSimulatedTable({
+  const priceTable = createSimulatedTable({
     scheduler: world.scheduler,
     random,
     isAlive,
@@ -49,6 +49,12 @@ export function createBackends(process: NodeProcess, components: BackendComponen
     writerIndex: machine.index,
     onWrite: (rows) => observer.onWrite(process, rows),
   })
+  const databaseBackend = {
+    table: priceTable,
+    name: 'the simulated database',
+    isShared: world.scenario.tables === 'shared',
+    history: createHistoryProxy(machine.database),
+  }
 
   return {
     key: createLocalSigner(world.curve, machine.key),
@@ -56,12 +62,7 @@ export function createBackends(process: NodeProcess, components: BackendComponen
     pendingRows: createPendingRowStore(diskHandle, (row) => observer.onStored(process, row)),
     evidence: { save: () => undefined },
     priceSource,
-    table: {
-      table,
-      name: 'the simulated database',
-      isShared: world.scenario.tables === 'shared',
-      history: createHistoryProxy(machine.database),
-    },
+    table: databaseBackend,
     instance: drawHex(random, 32),
     connect: async (options) => joinNetwork(process, options, components),
   }

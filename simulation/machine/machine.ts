@@ -19,7 +19,7 @@ import type { World } from '../world.ts'
 const STOP_TIMEOUT_MS = 10_000
 /** The default of `GP_SYNCINTERVAL`. */
 export const SYNC_INTERVAL_MS = 20_000
-/** Nodes ask the operator to report an error if, and only if, it can only be caused by a bug. */
+/** Matches the log messages that ask the operator to report an error. Nodes only log those for bugs. */
 const BUG_REPORT_PATTERN = /report this/i
 
 export interface MachineOptions {
@@ -30,9 +30,9 @@ export interface MachineOptions {
   readonly aheadMs: number
   /** The speed of the machine's clock. A perfect clock has a rate of 1. */
   readonly rate: number
-  /** True on a real node. Tests turn it off to show that the invariant checks detect the consequences. */
+  /** Whether disk writes are followed by an fsync. Tests turn it off to show that the checks detect the consequences. */
   readonly syncsWrites: boolean
-  /** False on a real node. Tests turn it on to erase the signing history at every restart, for the same purpose. */
+  /** Whether every restart erases the signing history. Only tests turn it on, also to exercise the checks. */
   readonly losesSigningHistory: boolean
 }
 

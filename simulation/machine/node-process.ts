@@ -22,8 +22,8 @@ export interface MachineResources {
   readonly database: SimulatedDatabase
   readonly sourceState: SourceState
   /**
-   * False if the node sends no sync requests. Peers would otherwise remind it of what it has signed, which would hide
-   * the effect of a disk that forgets.
+   * False if the node sends no sync requests. Tests with an unreliable disk need that, because peers would otherwise
+   * restore the signatures that the disk has lost.
    */
   readonly syncsWithPeers: boolean
 }
@@ -44,7 +44,7 @@ export interface NodeProcess {
   peer?: GossipPeer
 }
 
-/** Receives what the processes of all machines do. `InvariantChecker` implements it. */
+/** Is notified of the actions of all machines' processes. `InvariantChecker` implements it. */
 export interface ProcessObserver {
   /** The consensus engine has handled an event, and returned these effects. */
   onEvent(

@@ -52,8 +52,8 @@ export class Market {
   /**
    * Returns the current price in cents.
    *
-   * @param cachePhase - a number from 0 to 1 that shifts the times at which the caller's cache is refreshed. Without
-   *   it, or in a calm market, there is no cache
+   * @param cachePhase - simulates a source with a cache. It is a number from 0 to 1 that shifts the times at which the
+   *   cache is refreshed, so that nodes see different prices. It is ignored in a calm market
    */
   getCents(pair: string, cachePhase?: number): number {
     const nowMs = this.#scheduler.nowUs / 1_000

@@ -14,10 +14,10 @@ import {
 import type { Round } from '../../src/protocol/statement.ts'
 import type { VersionChain } from '../../src/protocol/members/version-chain.ts'
 
-/** `NetworkAgreement` doesn't verify signatures, so the simulations use the same one everywhere. */
+/** `NetworkAgreement` doesn't verify signatures, so the simulations use this value for every signature. */
 export const PLACEHOLDER_SIGNATURE = new Uint8Array(65)
 
-/** The constants of a simulated network that has no members yet. */
+/** A network version without members. The simulations take their network settings from it. */
 export const DRAFT_VERSION: NetworkVersion = {
   network: 'simulated-members',
   number: 0,
@@ -120,8 +120,8 @@ export function signDueTasks(node: AgreementNode, nowMs: number, shouldCrash: ()
 }
 
 /**
- * Finds the change that one of the nodes has signed and is still bound to. `gossip-price members` tells operators to
- * complete that change before any other.
+ * Finds the most recent change that any of the nodes is locked to. Signing a change locks a member to it, and
+ * `gossip-price members` tells operators to complete that change before any other.
  */
 export function findLockedChange(nodes: readonly AgreementNode[]): NetworkChange | undefined {
   const [latestLock] = nodes

@@ -15,16 +15,16 @@ import { type VersionChain, getElectors, validateSuccessor } from '../../src/pro
 import { type AgreementMessage, PLACEHOLDER_SIGNATURE } from './agreement-node.ts'
 
 /**
- * Everything that the dishonest members know: whatever any honest member has ever signed, even if it never sent it, and
- * all chains of versions that they could complete by adding their own signatures.
+ * Everything that the dishonest members know: whatever any honest member has signed, even if it was never sent, and all
+ * chains of network versions that the dishonest members could complete by adding their own signatures.
  */
 export class AttackerKnowledge {
   readonly changes = new Map<Hex, NetworkChange>()
   /** The approvals of honest members, grouped by attempt. */
   readonly attempts = new Map<string, Map<Address, SignedApproval>>()
-  /** Every proposed version, with all honest signatures that it has got. */
+  /** Every proposed version, with all honest signatures that it has received. */
   readonly versions = new Map<VersionId, ProposedVersion>()
-  /** Every valid chain by the id of its newest version, whether or not an honest member knows that chain. */
+  /** Every valid chain, keyed by the id of its newest version. Honest members may not know all of them. */
   readonly chains = new Map<VersionId, VersionChain>([[NO_VERSION, []]])
   /**
    * True if two of the chains have different changes at the same position, which means that the network can be split.
@@ -47,7 +47,7 @@ export class AttackerKnowledge {
     for (const proposed of pending.proposed) this.#recordVersion(proposed)
   }
 
-  /** Returns the version that a `parent` field refers to. Before the first version, that is the configured network. */
+  /** Returns the version that a `parent` field refers to. The first version's parent is the static configuration. */
   getParent(parentId: VersionId): NetworkVersion {
     return this.chains.get(parentId)?.at(-1)?.version ?? this.#rootVersion
   }

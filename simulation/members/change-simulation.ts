@@ -69,9 +69,9 @@ class ChangeSimulation {
   readonly #addresses = createAddresses(NODE_COUNT)
   /** Every address has a node, whether or not it is currently a member. */
   readonly #nodes: readonly AgreementNode[]
-  /** For each position in the chain, the versions that any node has completed there, mapped to their change ids. */
+  /** For each position in the chain, maps the id of each version that was completed there to the id of its change. */
   readonly #completedByPosition: Map<string, string>[] = []
-  /** These nodes can only reach each other. */
+  /** These nodes are partitioned from the rest, and can only reach each other. */
   #isolatedNodes: readonly AgreementNode[] = []
   #nowMs = 100 * DRAFT_VERSION.interval
 
@@ -85,8 +85,11 @@ class ChangeSimulation {
   }
 
   get result(): ChangeSimulationResult {
-    const positions = this.#completedByPosition
-    return { versions: positions.length, repeatedVersions: positions.filter(({ size }) => size > 1).length }
+    const completedByPosition = this.#completedByPosition
+    return {
+      versions: completedByPosition.length,
+      repeatedVersions: completedByPosition.filter(({ size }) => size > 1).length,
+    }
   }
 
   /** Lets one random thing happen to one random node. */
@@ -151,7 +154,7 @@ class ChangeSimulation {
     }
   }
 
-  /** All operators approve the same change. They first finish whatever was left over from the chaos. */
+  /** Makes all operators approve the same change: a change left over from the faults if any, or else `finalChange`. */
   #coordinateOperators(finalChange: NetworkChange): void {
     const upToDate = selectUpToDate(this.#nodes)
     const [firstPending] = upToDate
@@ -203,7 +206,8 @@ class ChangeSimulation {
 }
 
 /**
- * Returns the smallest quorum size at which any two quorums share at least two signers, so that one may be forgetful.
+ * Returns the smallest quorum size at which any two quorums share at least two signers. The agreement then stays safe
+ * even if one signer forgets what it has signed.
  */
 function computeSafeQuorum(memberCount: number): number {
   return Math.floor((memberCount + 1) / 2) + 1

@@ -14,18 +14,18 @@ import { drawOne, drawSome, drawInteger } from '../runtime/random-streams.ts'
 // In these lists, an entry that appears more than once is drawn more often.
 const MOVES = [
   'wait',
-  'lead',
-  'lead',
-  'join',
-  'join',
-  'create',
-  'create',
-  'sign',
-  'reveal',
-  'replay',
-  'certify',
+  'leadAttempt',
+  'leadAttempt',
+  'joinAttempt',
+  'joinAttempt',
+  'proposeVersion',
+  'proposeVersion',
+  'showVersion',
+  'revealChain',
+  'replayApprovals',
+  'presentCertificate',
 ] as const
-/** By how much a new attempt's number exceeds the earlier ones. `limit` is the highest number that members accept. */
+/** How much higher a new attempt's number is than the earlier ones. `limit` jumps to the highest accepted number. */
 const NUMBER_JUMPS = [1, 1, 1, 2, 1_000_000, 'limit', 2 ** 40] as const
 /** How many rounds later than necessary a version takes effect. */
 const START_DELAYS = [0, 0, 1, 6, 7, 60_000]
@@ -63,24 +63,24 @@ export class DishonestMembers {
     switch (drawOne(this.#random, this.#moves)) {
       case 'wait':
         return undefined
-      case 'lead':
+      case 'leadAttempt':
         return this.#leadAttempt(victim, nowMs)
-      case 'join':
+      case 'joinAttempt':
         return this.#joinAttempt(victim)
-      case 'create':
+      case 'proposeVersion':
         return this.#proposeVersion(victim, nowMs)
-      case 'sign':
+      case 'showVersion':
         return this.#showVersion(victim)
-      case 'reveal':
+      case 'revealChain':
         return this.#revealChain(victim)
-      case 'replay':
+      case 'replayApprovals':
         return this.#toMessage({ approvals: this.#drawRecent(this.#getAttemptsFor(victim)) ?? [] })
-      case 'certify':
+      case 'presentCertificate':
         return this.#presentCertificate(victim, nowMs)
     }
   }
 
-  /** Starts an attempt at the victim's own change, with a higher number than the attempt that the victim has joined. */
+  /** Starts an attempt at the change that the victim wants, with a higher number than the victim's current attempt. */
   #leadAttempt(victim: Agreement, nowMs: number): AgreementMessage | undefined {
     const { next, decisions } = victim
     if (decisions.change === undefined) return undefined
@@ -133,18 +133,22 @@ export class DishonestMembers {
   }
 
   /**
-   * Shows the victim a complete chain. It is usually the smallest improvement, to keep better chains for later.
+   * Shows the victim a complete chain. Nodes prefer a chain that ends in a higher attempt number, so this usually picks
+   * the lowest number that beats the victim's chain. That saves the higher numbers for making the victim switch again.
    */
   #revealChain({ chain: victimChain, decisions }: Agreement): AgreementMessage {
     const chains = [...this.#knowledge.chains.values()]
-    const [smallestImprovement] = chains
-      .filter((chain) => chain.length >= victimChain.length && getNewestNumber(chain) > getNewestNumber(victimChain))
-      .toSorted((a, b) => getNewestNumber(a) - getNewestNumber(b))
-    let chain = this.#random() < 0.8 ? smallestImprovement : undefined
+    const [nextBetterChain] = chains
+      .filter(
+        (chain) =>
+          chain.length >= victimChain.length && getNewestAttemptNumber(chain) > getNewestAttemptNumber(victimChain),
+      )
+      .toSorted((a, b) => getNewestAttemptNumber(a) - getNewestAttemptNumber(b))
+    let chain = this.#random() < 0.8 ? nextBetterChain : undefined
     chain ??= drawOne(this.#random, chains)
 
-    // A node normally defers switching to another version of the same change, but not if the current leader builds on
-    // it.
+    // A node normally waits before it switches to another version of the same change, but it switches immediately if the
+    // leader builds on the new version. These approvals claim that, which works if the leader is dishonest.
     const parent = chain.at(-1)?.id ?? NO_VERSION
     const approvals = decisions.approval ? this.#drawApprovals({ ...decisions.approval, parent }) : []
     return { ...this.#toMessage({ approvals }), chain }
@@ -189,7 +193,8 @@ export class DishonestMembers {
   }
 
   /**
-   * An approval reports what its signer signed last. This one lies: it may report nothing, or any change and number.
+   * Creates a dishonest member's approval. An approval should report the last change that its signer signed, and in
+   * which attempt. This one may report nothing, or any change and attempt number.
    */
   #drawApproval(signer: Address, { parent, number, leader, change }: Attempt): SignedApproval {
     const anyChange = drawOne(this.#random, [change, ...this.#knowledge.changes.keys()])
@@ -226,6 +231,6 @@ export class DishonestMembers {
 }
 
 /** Returns the attempt number of a chain's newest version. */
-function getNewestNumber(chain: VersionChain): number {
+function getNewestAttemptNumber(chain: VersionChain): number {
   return chain.at(-1)?.version.number ?? 0
 }

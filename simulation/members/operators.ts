@@ -9,7 +9,7 @@ export function selectUpToDate(nodes: readonly AgreementNode[]): readonly Agreem
   return nodes.filter(({ agreement }) => agreement.chain.length === maxLength)
 }
 
-/** Approves the change, and returns true, unless the node's operator has already approved it. */
+/** Approves the change unless the node's operator has already done so. Returns true if the approval is new. */
 export function approveIfNew(node: AgreementNode, change: NetworkChange): boolean {
   const approved = node.agreement.decisions.change
   if (approved !== undefined && getChangeId(approved) === getChangeId(change)) return false

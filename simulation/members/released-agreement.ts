@@ -8,8 +8,8 @@ import { type Round, getRoundAt } from '../../src/protocol/statement.ts'
 import { type Agreement, type AgreementFactory, DRAFT_VERSION } from './agreement-node.ts'
 
 /**
- * The `NetworkAgreement` of release 0.5. These are the names in that release, so they must not follow renames in src/.
- * Some of its methods take a round where the current ones take a time.
+ * The `NetworkAgreement` of release 0.5. It uses that release's names, so don't rename them along with src/. Some of its
+ * methods take a round where the current ones take a time.
  */
 interface OldReleaseAgreement extends Pick<Agreement, 'chain' | 'pending' | 'decisions' | 'approve'> {
   readonly own: Address
@@ -53,13 +53,14 @@ function createAdapter(oldAgreement: OldReleaseAgreement): Agreement {
     },
     get lock() {
       const { signed, approval = NO_LOCK } = oldAgreement.decisions
-      const hasSignedSince = signed !== undefined && signed.number > approval.signedNumber
-      return hasSignedSince ? toLock(signed) : approval
+      const hasSignedSinceApproval = signed !== undefined && signed.number > approval.signedNumber
+      return hasSignedSinceApproval ? toLock(signed) : approval
     },
     receiveChain(chain, nowMs) {
-      // In release 0.5, the ledger makes this check instead of the agreement.
-      const isRepeat = chain.length === oldAgreement.chain.length && chain.at(-1)?.id !== oldAgreement.chain.at(-1)?.id
-      if (isRepeat && isSettled(oldAgreement.chain, getRoundAt(nowMs, DRAFT_VERSION.interval))) {
+      // In release 0.5, the agreement's caller makes this check, so the adapter has to make it here.
+      const replacesNewestVersion =
+        chain.length === oldAgreement.chain.length && chain.at(-1)?.id !== oldAgreement.chain.at(-1)?.id
+      if (replacesNewestVersion && isSettled(oldAgreement.chain, getRoundAt(nowMs, DRAFT_VERSION.interval))) {
         return { error: 'the chain repeats a change that is already settled' }
       }
       const error = oldAgreement.takeChain(chain, nowMs)

@@ -38,16 +38,16 @@ const CHAOS_WEIGHTS = {
   changePlan: 2,
   approve: 11,
 }
-/** A change may only be signed again within a week, and this is longer. */
+/** A pause that exceeds the one week within which members may sign the same change again. */
 const LONG_PAUSE_MS = 8 * DAY_MS
 
-/** Once the network works, a message takes this long. */
+/** The latency of a message after the chaos phase. */
 const HOP_MS = 100
 /** The interval at which operators check their nodes, and at which the dishonest members attack unprompted. */
 const STEP_MS = 1_000
 /**
- * Operators must first complete any change that one of their nodes has signed, and each new approval restarts the count
- * of rounds. This limit ends a run in which that happens again and again.
+ * Ends a run that makes no progress. The bound on the removal counts from the last approval by an operator, so it never
+ * triggers if operators keep having to approve other changes that their nodes have already signed.
  */
 const MAX_TOTAL_ROUNDS = 100
 
@@ -78,8 +78,8 @@ interface OperatorPlan {
 }
 
 /**
- * Returns the bound from docs/protocol.md for 10-second rounds. Each member that doesn't help can waste one turn as
- * leader.
+ * Returns how many 10-second rounds a removal may take, according to docs/protocol.md. Each dishonest or offline member
+ * can waste one turn as leader, which adds three rounds.
  */
 export function getMaxRemovalRounds({ dishonest, offline }: RemovalScenario): number {
   return 17 + 3 * (dishonest + offline)
@@ -196,7 +196,10 @@ class RemovalSimulation {
     }
   }
 
-  /** Usually too few honest operators support a change, so that its success depends on the dishonest members. */
+  /**
+   * Draws a change and its honest supporters. They are usually too few for a quorum, so that the dishonest members
+   * decide whether the change succeeds.
+   */
   #drawPlan(): OperatorPlan {
     const { quorum, dishonest, members } = this.#scenario
     const change = this.#random() < 0.1 ? this.#removal : drawOne(this.#random, this.#otherChanges)
@@ -205,7 +208,7 @@ class RemovalSimulation {
   }
 
   /**
-   * Makes the operators approve the removal. If one of their nodes has already signed another change, that comes first.
+   * Makes the operators approve the removal, or first any other change that one of their nodes has already signed.
    *
    * @returns true if any operator approved something new
    */
@@ -232,7 +235,7 @@ class RemovalSimulation {
 
   /**
    * Lets nodes with updates send requests to all others, which respond with their own state. This repeats for at most
-   * one step, because the dishonest members can always cause further updates.
+   * `STEP_MS`, because the dishonest members can always cause further updates.
    */
   #spreadUpdates(initialSenders: readonly AgreementNode[]): void {
     let nextSenders = initialSenders

@@ -42,8 +42,9 @@
 #endif
 
 /*
- * A witness is a member that reports a later attempt at the approved change. With enough witnesses, the approval of a member that
- * is locked to another change counts too. Release 0.5 trusts a single witness, and has no certificates.
+ * A member may approve a change X although it is locked to another change, which it signed in attempt n. That approval only counts
+ * if there are enough "witnesses": members that also approve X, and report that X was signed or permitted in an attempt after n.
+ * Release 0.5 trusts a single witness, and has no certificates.
  */
 #ifdef RELEASE_0_5
 #define WITNESSES 1
@@ -74,10 +75,10 @@ byte complete;
 inline chooseReport() {
   reportedNumber[member] = lockNumber[member];
   reportedChange[member] = lockChange[member];
-  /* A certificate from a later attempt at a different change releases the lock. */
+  /* The lock is released if an attempt between the lock and the current attempt permitted a different change. */
   isReleased = false;
-  for (earlier : lockNumber[member] + 1 .. attempt - 1) {
-    isReleased = isReleased || (permitted[earlier] & ~bitOf(lockChange[member])) != 0
+  for (pastAttempt : lockNumber[member] + 1 .. attempt - 1) {
+    isReleased = isReleased || (permitted[pastAttempt] & ~bitOf(lockChange[member])) != 0
   }
   if
   :: skip
@@ -85,12 +86,12 @@ inline chooseReport() {
      reportedNumber[member] = 0;
      reportedChange[member] = NONE
   fi;
-  /* If a later certificate exists for the approved change, the member may report that instead, which makes it a witness. */
-  for (earlier : reportedNumber[member] + 1 .. attempt - 1) {
+  /* If an attempt since the reported one permitted the approved change, the member may report that attempt, as a witness. */
+  for (pastAttempt : reportedNumber[member] + 1 .. attempt - 1) {
     if
     :: skip
-    :: USES_CERTIFICATES && (permitted[earlier] & bitOf(approvedChange[member])) != 0 ->
-       reportedNumber[member] = earlier;
+    :: USES_CERTIFICATES && (permitted[pastAttempt] & bitOf(approvedChange[member])) != 0 ->
+       reportedNumber[member] = pastAttempt;
        reportedChange[member] = approvedChange[member];
        break
     fi
@@ -147,7 +148,7 @@ inline collectSignatures() {
   }
   complete = complete | (count >= QUORUM -> bitOf(change) : 0);
 
-  /* Safety: at most one change is complete. */
+  /* Safety: at most one change is complete, so at most one bit is set. */
   assert((complete & (complete - 1)) == 0);
 #ifdef FIND_RELEASED_LOCK
   /* This assertion is expected to fail. That shows that the model isn't safe merely because locks are never released. */
@@ -162,7 +163,7 @@ inline endPhase() {
     reportedNumber[member] = 0;
     reportedChange[member] = NONE
   }
-  earlier = 0;
+  pastAttempt = 0;
   count = 0;
   witnesses = 0;
   isReleased = false;
@@ -170,7 +171,7 @@ inline endPhase() {
 }
 
 active proctype network() {
-  byte attempt, member, other, change, earlier, count, witnesses;
+  byte attempt, member, other, change, pastAttempt, count, witnesses;
   bool isReleased, hasSwitched;
 
   for (attempt : 1 .. ATTEMPTS) {

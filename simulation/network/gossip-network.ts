@@ -80,13 +80,14 @@ export class GossipNetwork implements PeerEnvironment {
   /** Selects peers with the same function as a real node. Discovery is not simulated: every peer knows all others. */
   #dialMissingPeers(peer: GossipPeer): void {
     const { targetPeers, requiredPeers } = peer.getPeerGoal()
-    const missingPeers = targetPeers - peer.connectedPeers().length
-    if (missingPeers <= 0 && requiredPeers.every((peerId) => peer.isConnected(peerId))) return
+    const missingPeerCount = targetPeers - peer.connectedPeers().length
+    if (missingPeerCount <= 0 && requiredPeers.every((peerId) => peer.isConnected(peerId))) return
 
     const candidates = [...this.#peers.values()]
       .filter((remote) => remote !== peer && !peer.isConnected(remote.peerId))
       .map((remote) => ({ remote, peerId: remote.peerId, dials: { consecutiveFailures: 0 }, wasConnected: false }))
-    for (const { remote } of selectPeersToDial(candidates, { missingPeers, requiredPeers }, this.#topologyRandom)) {
+    const needs = { missingPeers: missingPeerCount, requiredPeers }
+    for (const { remote } of selectPeersToDial(candidates, needs, this.#topologyRandom)) {
       this.#connect(peer, remote)
     }
   }

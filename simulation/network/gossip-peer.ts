@@ -65,8 +65,8 @@ const ignoreMessage: ValidateMessage = () => Promise.resolve(ignore('overload'))
 /**
  * One node's endpoint in the simulated network: a simplified gossipsub.
  *
- * It publishes to all connected subscribers of a topic, and forwards accepted messages to its mesh. The same bytes are
- * only validated once in two minutes, unless the validator dropped them for lack of capacity.
+ * It publishes to all connected subscribers of a topic, and forwards accepted messages to its mesh, which is a subset of
+ * those subscribers. Duplicates are dropped for two minutes, unless the validator had no capacity for the first copy.
  */
 export class GossipPeer {
   readonly peerId: string
@@ -77,7 +77,7 @@ export class GossipPeer {
   readonly #links = new Map<string, PeerLink>()
   readonly #topics = new Map<string, TopicState>()
   readonly #seen = new SeenCache()
-  /** The copies that are on their way to this peer, by the id of a message that it has not received yet. */
+  /** For each message that this peer has not received yet, the copies that are on their way, by message id. */
   readonly #inFlight = new Map<string, InFlightCopy[]>()
   readonly #connectListeners = new Set<(peerId: string) => void>()
   readonly #changeListeners = new Set<() => void>()
@@ -318,8 +318,8 @@ export class GossipPeer {
   // Receiving
 
   /**
-   * Only the first copy of a message to be sent to this peer gets a scheduler event, even if a later copy would arrive
-   * sooner. The other copies are used if that one is lost or is not validated.
+   * Registers a copy of a message that is on its way to this peer. Only the copy that was sent first is scheduled for
+   * delivery, even if another would arrive sooner. The other copies are fallbacks in case it is lost or not validated.
    */
   #addInFlightCopy(message: Message, copy: InFlightCopy, link: PeerLink): void {
     const copies = this.#inFlight.get(message.id)
@@ -331,7 +331,7 @@ export class GossipPeer {
     this.#scheduleArrival(message, copy, link)
   }
 
-  /** @param link - the sender's link. If it is given, the copy is lost if the link breaks in the meantime */
+  /** @param link - the sender's link, if a break of that link before the arrival should lose the copy */
   #scheduleArrival(message: Message, copy: InFlightCopy, link?: PeerLink): void {
     const { scheduler } = this.#network
     scheduler.after(copy.arrivalUs - scheduler.nowUs, () => {
@@ -372,9 +372,11 @@ export class GossipPeer {
     if (this.hasEnded) return
 
     if (result.kind === 'accept') {
-      const alreadyHasMessage = (peerId: string): boolean =>
-        peerId === senderId || (isFromAuthor(result) && this.#options.receivesFrom(peerId, senderId))
-      const recipients = [...state.mesh].filter((peerId) => !alreadyHasMessage(peerId))
+      // Peers that are connected to the message's author have already received it directly.
+      const isSenderTheAuthor = isFromAuthor(result)
+      const getsItFromAuthor = (peerId: string): boolean =>
+        isSenderTheAuthor && this.#options.receivesFrom(peerId, senderId)
+      const recipients = [...state.mesh].filter((peerId) => peerId !== senderId && !getsItFromAuthor(peerId))
       this.#forward(message, recipients)
     }
     if (wasDroppedUnvalidated(result)) this.#retryWithLaterCopy(message, copies)

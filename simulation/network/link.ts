@@ -2,7 +2,7 @@
 
 import type { Random } from '../../src/lib/clock.ts'
 
-/** The base latency of a link ranges from that within one building to that between continents. */
+/** The base latency of a link ranges from 2 ms (the same building) to 80 ms (another continent). */
 const MIN_BASE_LATENCY_US = 2_000
 const MAX_BASE_LATENCY_US = 80_000
 /** Every message has exponentially distributed jitter with this mean. */
@@ -45,7 +45,7 @@ export function createNetworkFaults(): NetworkFaults {
   return { loss: 0, duplication: 0, reordering: 0, delay: 0, isPartitioned: () => false }
 }
 
-/** Short latencies are more likely than long ones. */
+/** Draws the latency of a new link. Short latencies are more likely than long ones. */
 export function drawBaseLatencyUs(random: Random): number {
   return MIN_BASE_LATENCY_US + random() ** 2 * (MAX_BASE_LATENCY_US - MIN_BASE_LATENCY_US)
 }

@@ -3,7 +3,7 @@ import type { RequestHandler, RequestStreams } from '../../src/p2p/sync/request-
 import { SyncError } from '../../src/p2p/sync/sync-error.ts'
 import type { GossipPeer } from './gossip-peer.ts'
 
-/** Keeps track of which peers serve sync requests, the requests with which a node catches up on what it missed. */
+/** Keeps track of which peers serve sync requests. A node sends those to catch up on messages that it missed. */
 export class RequestRouter {
   /** The number of requests that all peers have sent. */
   requestCount = 0

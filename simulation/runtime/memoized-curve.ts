@@ -5,7 +5,7 @@ import type { Secp256k1 } from '../../src/protocol/signature.ts'
 
 /** The cache is simply emptied at this size, because signatures from old rounds are not needed again. */
 const MAX_CACHED_SIGNATURES = 100_000
-/** A signature consists of r (32 bytes), s (32 bytes) and v. This offset is within s. */
+/** Where the cache key starts in a signature, which consists of r (32 bytes), s (32 bytes) and v. It is within s. */
 const CACHE_KEY_OFFSET = 34
 
 interface CachedRecovery {

@@ -10,7 +10,7 @@ const EVENTS_PER_BATCH = 500
  * event. It must not be called from within a microtask.
  */
 export const runMicrotasks: () => void = (() => {
-  // The flag has to stay enabled, because V8 discards the code of functions that haven't run lately and recompiles it.
+  // This flag enables the `%` syntax below. It has to stay enabled, because V8 may recompile the function later.
   setFlagsFromString('--allow-natives-syntax')
   return runInThisContext('(() => { %PerformMicrotaskCheckpoint() })') as () => void
 })()
@@ -47,8 +47,8 @@ export class Scheduler {
   }
 
   /**
-   * Runs all events up to `untilUs`, or until `shouldContinue` returns false. The promises that an event settles are
-   * followed through before the next event runs.
+   * Runs all events up to `untilUs`, or until `shouldContinue` returns false. After each event, all pending promise
+   * callbacks run before the next event does.
    *
    * @throws whatever a task throws
    */
@@ -63,12 +63,12 @@ export class Scheduler {
           reject(error)
         }
       }
-      // Even the first batch needs its own turn, because the caller may be running in a microtask.
+      // Even the first batch has to wait for `setImmediate`, because `runMicrotasks` must not run within a microtask.
       setImmediate(runNextBatch)
     })
   }
 
-  /** Returns true if the batch ended only because it was full. */
+  /** Runs up to `EVENTS_PER_BATCH` events. Returns true if there may be more to run. */
   #runBatch(untilUs: number, shouldContinue: () => boolean): boolean {
     for (let count = 0; count < EVENTS_PER_BATCH; count++) {
       if (!shouldContinue()) return false

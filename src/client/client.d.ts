@@ -93,7 +93,7 @@ export declare function pricesWithProof(
  */
 export type Moment = Date | string
 
-/** Says which nodes to query, and whom to trust: either a list of `signers`, or a `pin`. */
+/** Specifies which nodes to query, and whom to trust: either a list of `signers`, or a `pin`. */
 export type PriceOptions = NodeOptions & (SignerOptions | PinOptions)
 
 /** Trusts a fixed list of signers. */
@@ -116,9 +116,9 @@ export interface SignerOptions {
    */
   readonly network?: string | undefined
   /**
-   * The round length, which is `GP_FETCHPRICEINTERVAL` times 1,000. Set it if a former signer's key may be stolen: by
-   * default, any whole number of seconds that fits a price is accepted, so that key could sign today's prices with old
-   * round numbers.
+   * The round length, which is `GP_FETCHPRICEINTERVAL` times 1,000. Set it if a former signer's key may be stolen.
+   * Without it, the client accepts any round length that is consistent with a price's round number and time. The thief
+   * could then sign today's price with an old round number, for which the key is still trusted.
    */
   readonly intervalMs?: number | undefined
   readonly pin?: undefined
@@ -158,8 +158,8 @@ export interface NodeOptions {
    */
   readonly timeoutMs?: number | undefined
   /**
-   * If true, a price is returned as soon as `minimum` proposals of its round have a quorum, which takes seconds,
-   * instead of when they are written to the database. A provisional price may still change.
+   * If true, a price is returned as soon as `minimum` proposals of its round have a quorum, which takes seconds. By
+   * default, the client waits until they are written to the database. A provisional price may still change.
    *
    * @default false
    */
@@ -254,7 +254,10 @@ export interface PricesOfDay {
   readonly until: Date
   /** The round length. */
   readonly intervalMs: number
-  /** The network's longest quiet period during this day. It is only known with the option `pin`. */
+  /**
+   * The network's longest quiet period during this day, which is how long nodes wait for further signatures before they
+   * write a price. It is only known with the option `pin`.
+   */
   readonly quietPeriodMs?: number | undefined
   /** One price per round, oldest first. Rounds without a price are omitted. */
   readonly prices: readonly VerifiedPrice[]

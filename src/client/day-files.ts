@@ -17,8 +17,8 @@ import { NodeError } from './price-error.ts'
 import { isNotFound, requestBody, requestJson } from './request.ts'
 import type { Period, Settings } from './settings.ts'
 
-// Some web servers respond to an unknown path with a default document. These schemas only tell that apart from the
-// expected file, whose content is checked later.
+// Some web servers respond to an unknown path with a default document. These schemas only distinguish such a document
+// from the expected file, whose content is checked later.
 const IndexLikeSchema = v.object({ days: v.unknown() })
 const DayFileLikeSchema = v.object({ rounds: v.custom(Array.isArray) })
 
@@ -53,8 +53,8 @@ export class DayFiles {
   }
 
   /**
-   * Returns the newest signed record, and the index's other signed records within the period. The result has the format
-   * of a page of `/v1/rounds/signed` that lists no days and refers to a next page.
+   * Returns the newest signed record, and the index's other signed records within the period, as a page of
+   * `/v1/rounds/signed`. The page lists no days, and has a `next` cursor to show that they still have to be fetched.
    */
   getSignedRecords({ fromMs, toMs }: Period): ListedDays {
     const { index } = this
@@ -67,10 +67,10 @@ export class DayFiles {
   /**
    * Reads one day, in the format of `/v1/rounds/signed`.
    *
-   * If our pair doesn't have every round of the day, the other pairs are read too. Only all pairs together can prove
-   * that no rounds were withheld.
+   * If the requested pair is missing any round of the day, the other pairs are read too. Only all pairs together can
+   * prove that no rounds were withheld.
    *
-   * @param options.checkMissingFile - also read the other pairs if our pair has no file at all for this day
+   * @param options.checkMissingFile - also read the other pairs if the requested pair has no file at all for this day
    * @throws {NodeError} if a request fails
    */
   async read(day: DayNumber, { checkMissingFile = false } = {}): Promise<ListedDays> {
@@ -90,6 +90,7 @@ export class DayFiles {
     const { rounds = [], pairPath = [] } = pairFile ?? {}
     const directlySigned = signed.find((candidate) => candidate.record.day === day)
     const historyPath = directlySigned ? [] : computeRecordsPath(this.#historyRecordIds, recordId).map(toHex)
+    // `signedBy` is an index into the result's `signed`, which has only one record.
     let listed: ListedDay = { record, historyPath, signedBy: 0, pairPath, rounds }
     if (otherFiles.length > 0) {
       listed = { ...listed, others: otherFiles.map((file) => ({ pair: file.pair, rounds: file.rounds })) }
@@ -100,7 +101,7 @@ export class DayFiles {
   }
 
   /**
-   * Fetches the RFC 3161 timestamps of whichever of the days have one. They are not verified.
+   * Fetches the RFC 3161 timestamp of each day that has one. The timestamps are not verified.
    *
    * @throws {NodeError} if a request fails
    */

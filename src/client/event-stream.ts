@@ -85,7 +85,8 @@ class EventParser {
 
 function connect(node: string, pair: string, lastEventId: string, signal: AbortSignal): Promise<Response> {
   const query = lastEventId === '' ? { pair } : { pair, lastEventId }
-  // If a request has any Origin header, the node omits events about its own state. Browsers send their real origin.
+  // The client doesn't need events about the node's own state, and any Origin header makes the node omit them. Browsers
+  // replace this placeholder with their real origin.
   const headers = { accept: 'text/event-stream', origin: 'null' }
   return request(getResourceUrl(node, 'v1/stream', query), { headers, signal })
 }

@@ -13,8 +13,8 @@ import type { Period, Settings } from './settings.ts'
 const DEFAULT_QUIET_PERIOD_MS = 30_000
 
 /**
- * The range of rounds for which the nodes have prices, and the signed days that have been read so far. Every function
- * for past prices starts by loading it.
+ * The range of rounds for which the nodes have prices, and the signed days (days whose prices are fixed by a signed
+ * record) that have been read so far. Every function for past prices starts by loading it.
  */
 export interface KnownRounds {
   readonly settings: Settings
@@ -26,8 +26,8 @@ export interface KnownRounds {
   readonly newestTimeMs: number
   readonly provenDays: ProvenDays
   /**
-   * The period that the archives cover. It is only set if no live node has prices, which leaves signed days as the
-   * only source.
+   * The period that the archives cover. An archive is a static server that only serves signed days. This field is only
+   * set if no live node has prices.
    */
   readonly archive?: Period & { readonly node: string }
 }
@@ -39,7 +39,7 @@ export interface KnownRounds {
  * @throws {PriceError} if the nodes have neither a current price nor signed days
  */
 export async function loadKnownRounds(settings: DaySettings, period: Period): Promise<KnownRounds> {
-  // Most periods need no further requests, so sending these two in parallel halves the latency.
+  // These two requests are all that most periods need, so sending them in parallel halves the latency.
   const [results, newestDays] = await Promise.all([queryNodes(settings), queryNewestDays(settings, period)])
   const { prices, problems } = computeRoundPrices(results, settings)
   settings.signal?.throwIfAborted()
@@ -73,7 +73,7 @@ export function findArchiveRangeError({ settings, archive }: KnownRounds, timeMs
   return undefined
 }
 
-/** Reports a problem if a period starts before the archive, which can't tell whether there were earlier prices. */
+/** Reports a problem if a period starts before the archive does, because earlier prices may be missing. */
 export function reportArchiveStart(known: KnownRounds, fromMs: number): void {
   const { settings, archive, provenDays } = known
   const error = findArchiveRangeError(known, fromMs)
@@ -90,7 +90,7 @@ export function reportArchiveStart(known: KnownRounds, fromMs: number): void {
  * @returns the last round that is known either to have a price or to have none
  * @throws {PriceError} if the end of the period would be missing
  */
-export async function requirePeriodEnd(known: KnownRounds, { fromMs, toMs }: Period): Promise<number> {
+export async function requireLastKnownRound(known: KnownRounds, { fromMs, toMs }: Period): Promise<number> {
   const { settings, intervalMs, newestRound, newestTimeMs, provenDays, archive } = known
   if (archive !== undefined && toMs > archive.toMs) throw findArchiveRangeError(known, toMs)
 
@@ -155,7 +155,7 @@ async function loadArchive(
   throw toPriceError(problems)
 }
 
-/** Returns the configured round length, or else the only length that fits the price's round and time. */
+/** Returns the configured round length, or else the only length at which the price's time falls within its round. */
 function inferIntervalMs({ round, time }: VerifiedPrice, { trust }: Settings): number {
   const { intervalMs } = trust.at(round as Round)
   if (intervalMs !== undefined) return intervalMs

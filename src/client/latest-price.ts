@@ -22,6 +22,7 @@ export const latestPrice: typeof Api.latestPrice = async (pair, options) => {
   return newest
 }
 
+/** Fetches the newest settled round, which is the newest round that half of the nodes have reached. */
 async function fetchNewestRounds(settings: Settings): Promise<RoundPrices> {
   const newestRounds = computeRoundPrices(await queryNodes(settings), settings)
   const { prices, settledRound, unsettledRound } = newestRounds
@@ -30,7 +31,8 @@ async function fetchNewestRounds(settings: Settings): Promise<RoundPrices> {
   const hasSettledPrice = prices.at(-1)?.round === settledRound
   if (hasSettledPrice && unsettledRound === undefined) return newestRounds
 
-  // Either some nodes only returned a later round, or all statements of the settled round are disputed.
+  // Either some nodes are ahead and only returned a later round, or all statements of the settled round are disputed.
+  // Fetching from the round before it solves both cases.
   const widerResults = await queryNodes(settings, { firstRound: settledRound - 1 })
   return computeRoundPrices(widerResults, settings)
 }

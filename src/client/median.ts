@@ -12,8 +12,8 @@ export function findMedianStatement(statements: readonly ListedStatement[]): Lis
  * Returns the undisputed statements of one round, without duplicates. A statement is disputed if another statement for
  * the same slot (round and proposer) also has a quorum.
  *
- * The `disputed` flag only removes the copy of the node that set it. To exclude a statement that other nodes list, a
- * node has to present the second statement.
+ * A node's `disputed` flag is not trusted, so it only removes that node's copy of the statement. To exclude the copies
+ * from other nodes too, a node has to present the second statement.
  */
 export function selectUndisputed(statements: readonly ListedStatement[]): readonly ListedStatement[] {
   const undisputed: ListedStatement[] = []
@@ -22,8 +22,12 @@ export function selectUndisputed(statements: readonly ListedStatement[]): readon
     if (!hasRival) undisputed.push(...slotStatements.filter(({ disputed }) => !disputed))
   }
 
-  // A statement is no longer provisional once any node has written it. Written copies go last, so they win in the map.
-  const writtenLast = undisputed.toSorted((a, b) => Number(b.provisional) - Number(a.provisional))
+  // A statement is no longer provisional once any node has written it to its database. Written copies go last, so that
+  // they overwrite provisional copies in the map.
+  const writtenLast = [
+    ...undisputed.filter(({ provisional }) => provisional),
+    ...undisputed.filter(({ provisional }) => !provisional),
+  ]
   const byId = new Map(writtenLast.map((listed) => [listed.id, listed]))
   return [...byId.values()]
 }

@@ -2,7 +2,10 @@ import { groupBy } from '../lib/group-by.ts'
 import type { NodeProblem } from './client.d.ts'
 import type { ListedStatement } from './verify-statement.ts'
 
-/** The valid statements that one node returned, and what went wrong, if anything. `queryNodes` fills it in. */
+/**
+ * The valid statements (signed prices) that one node returned, and what went wrong, if anything. `queryNodes` fills it
+ * in.
+ */
 export interface NodeResult {
   readonly node: string
   /** Statements by id. */
@@ -19,7 +22,7 @@ export function createEmptyResult(node: string, problem?: NodeProblem): NodeResu
 }
 
 /** Returns the rounds for which a node returned valid statements. */
-export function getListedRounds({ statements }: NodeResult): ReadonlySet<number> {
+export function getRoundsWithStatements({ statements }: NodeResult): ReadonlySet<number> {
   return new Set(Array.from(statements.values(), ({ round }) => round))
 }
 
@@ -38,11 +41,13 @@ export function groupByRound(
  * failing. In that case, the range is only complete as far back as the failed node got.
  */
 export function computeFirstCompleteRound(results: readonly NodeResult[], firstRound: number): number {
-  const completeRoundSets = results.filter(({ completeFrom }) => completeFrom <= firstRound).map(getListedRounds)
+  const completeRoundSets = results
+    .filter(({ completeFrom }) => completeFrom <= firstRound)
+    .map(getRoundsWithStatements)
   if (completeRoundSets.length === 0) return Math.min(...results.map(({ completeFrom }) => completeFrom))
 
   const firstCompleteRounds = results.map((result) => {
-    const rounds = [...getListedRounds(result)]
+    const rounds = [...getRoundsWithStatements(result)]
     const isCovered = completeRoundSets.some((completeRounds) => rounds.every((round) => completeRounds.has(round)))
     return isCovered ? firstRound : result.completeFrom
   })

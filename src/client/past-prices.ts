@@ -3,7 +3,7 @@ import { formatLocalDay, getNextDay, getStartOfDay, getTimeOnDay } from '../lib/
 import { computeMeanPrice, formatPrice } from '../protocol/price.ts'
 import { getRoundAt } from '../protocol/statement.ts'
 import type * as Api from './client.d.ts'
-import { type KnownRounds, loadKnownRounds, reportArchiveStart, requirePeriodEnd } from './known-rounds.ts'
+import { type KnownRounds, loadKnownRounds, reportArchiveStart, requireLastKnownRound } from './known-rounds.ts'
 import { readRounds } from './read-rounds.ts'
 import { type Period, type Settings, parsePeriod, parseSettings } from './settings.ts'
 
@@ -19,7 +19,7 @@ export const prices: typeof Api.prices = async (pair, start, end, options) => {
   const { fromMs, toMs } = period
 
   const known = await loadKnownRounds(settings, period)
-  await requirePeriodEnd(known, period)
+  await requireLastKnownRound(known, period)
   reportArchiveStart(known, fromMs)
 
   const rounds = { first: getRoundAt(fromMs, known.intervalMs), last: getRoundAt(toMs - 1, known.intervalMs) }
@@ -37,8 +37,9 @@ export const dailyPrices: typeof Api.dailyPrices = async (pair, start, end, opti
 
   // The last day is summarized as a whole, even if the period ends before the day does.
   const days = getRoundsByDay(known, pastPeriod)
+  // Without any days, this is an empty range.
   const allRounds = { first: days.at(0)?.first ?? 0, last: days.at(-1)?.last ?? -1 }
-  const lastKnownRound = await requirePeriodEnd(known, {
+  const lastKnownRound = await requireLastKnownRound(known, {
     fromMs: allRounds.first * intervalMs,
     toMs: Math.min(Date.now(), (allRounds.last + 1) * intervalMs),
   })
@@ -87,7 +88,7 @@ function summarizeDay(
     low: lowestFirst.at(0)?.price,
     close: dayPrices.at(-1)?.price,
     closeId: dayPrices.at(-1)?.id,
-    mean: mean && formatPrice(mean),
+    mean: mean === undefined ? undefined : formatPrice(mean),
     rounds: dayPrices.length,
     missing: roundCount - dayPrices.length,
     signed: roundCount > 0 && provenDays.getGaps({ first, last }).length === 0,

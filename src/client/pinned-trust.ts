@@ -23,7 +23,7 @@ interface NodeVersions {
  * All nodes are queried, so that no single node can hide a newer version. If versions conflict, the ones that these
  * settings already trust take precedence.
  *
- * @returns each node's problem if that doesn't resolve a conflict, or if no node has the pinned version and its
+ * @returns an error with each node's problem if a conflict remains, or if no node has the pinned version and its
  *   ancestors
  */
 export async function refreshTrust(settings: Settings): Promise<Err<readonly NodeProblem[]> | undefined> {

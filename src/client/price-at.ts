@@ -10,7 +10,7 @@ import { readRounds } from './read-rounds.ts'
 import { computeRoundPrices } from './round-prices.ts'
 import { type Settings, parseSettings, parseTimeArgument } from './settings.ts'
 
-/** A table can have thousands of times without a price, which is too many for one error message. */
+/** A spreadsheet can have thousands of timestamps without a price, which is too many for one error message. */
 const MAX_LISTED_ERRORS = 10
 
 /** Returns the verified price at a time, or at each time in a list. client.d.ts has the documentation for users. */
@@ -27,7 +27,7 @@ export const priceAt = (async (pair: string, times: Api.Moment | Api.Moment[], o
 }) as typeof Api.priceAt
 
 /**
- * Looks up the price for each time. Reading the signed days and the lookups each count for half of the progress.
+ * Looks up the price for each time. The first half of the progress is reading signed days, and the second the lookups.
  *
  * @param entries - undefined stands for an empty cell in the user's list
  * @throws {PriceError} if an entry has no price and there is no `onMissing` callback
@@ -76,7 +76,8 @@ async function findPriceAt(
   const { provenDays } = known
   const rounds = getRoundsBefore(known, timeMs, maxAgeMs)
   let price = findLastPrice(provenDays.getPrices(rounds), timeMs)
-  // If signed days cover everything since that price, earlier rounds don't matter. An archive may not even have them.
+  // If signed days cover all rounds from that price to the requested time, it is the right price. Otherwise read the
+  // remaining rounds. Skipping that read also matters for archives, which may not have the earlier rounds.
   if (price === undefined || provenDays.getGaps({ first: price.round, last: rounds.last }).length > 0) {
     price = findLastPrice(await readRounds(known, rounds), timeMs)
   }
@@ -85,15 +86,15 @@ async function findPriceAt(
   return explainMissingPrice(known, timeMs)
 }
 
-/** Looks for an older price, so that the error can say where the gap starts. */
+/** Creates the error for a time without a price. Looks for an older price, to report since when there is none. */
 async function explainMissingPrice(known: KnownRounds, timeMs: number): Promise<PriceError> {
   const { settings, provenDays, archive } = known
   const results = await queryNodes(settings, { endMs: timeMs + 1 })
   const { prices: olderPrices, problems } = computeRoundPrices(results, settings)
-  const precedingDay = getRoundsBefore(known, timeMs, DAY_MS)
-  if (archive !== undefined) await provenDays.read([precedingDay])
+  const last24hRounds = getRoundsBefore(known, timeMs, DAY_MS)
+  if (archive !== undefined) await provenDays.read([last24hRounds])
 
-  const candidates = [...olderPrices, ...provenDays.getPrices(precedingDay)].toSorted((a, b) => a.round - b.round)
+  const candidates = [...olderPrices, ...provenDays.getPrices(last24hRounds)].toSorted((a, b) => a.round - b.round)
   const lastPrice = findLastPrice(candidates, timeMs)
   const time = new Date(timeMs).toISOString()
   if (lastPrice === undefined) {
@@ -112,7 +113,7 @@ function findLastPrice(oldestFirst: readonly Api.VerifiedPrice[], latestMs: numb
   return oldestFirst.findLast(({ time }) => time.getTime() <= latestMs)
 }
 
-/** Detects the values that an empty cell of a table turns into. */
+/** Detects the values that an empty spreadsheet cell turns into. */
 function isEmptyCell(time: Api.Moment | null | undefined): boolean {
   const text = String(time ?? '').trim()
   return text === '' || text === 'Invalid Date'
@@ -122,7 +123,7 @@ function createMissingTimeError(index: number): PriceError {
   return new PriceError('no-price', `missing time at index ${index}`)
 }
 
-/** Does nothing if there are no errors. */
+/** Throws one error that lists the given errors, unless there are none. */
 function throwCombinedError(errors: readonly PriceError[]): void {
   const [firstError] = errors
   if (firstError === undefined) return

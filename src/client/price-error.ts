@@ -68,7 +68,7 @@ export function toNodeProblem(node: string, { code, message }: NodeError): Api.N
 }
 
 /**
- * Narrows an error that a request to a node has thrown.
+ * Casts an error that a request to a node has thrown to `NodeError`.
  *
  * @throws the error itself if it belongs to a framework; see {@link rethrowFrameworkError}
  */

@@ -15,13 +15,13 @@ export interface PriceQuery {
   /** Only fetch statements that were observed before this time. */
   readonly endMs?: number | undefined
   /**
-   * True if every round is needed. The client then waits for each node for as long as it keeps returning pages, and
-   * retries failed requests for pages after the first.
+   * True if the caller needs every round from `firstRound` on, not just the newest price. The client then waits for each
+   * node for as long as it keeps returning pages, and retries failed requests for pages after the first.
    */
   readonly isRange?: boolean
 }
 
-/** An item of `/v1/prices`. These fields only steer the pagination, and may hold anything: they are never verified. */
+/** An item of `/v1/prices`. These fields are only used for pagination. They are never verified, and may be invalid. */
 interface UnverifiedRow {
   readonly id: string
   readonly round: number
@@ -41,7 +41,8 @@ const PageSchema = v.object({
  * Yields a node's prices with their proofs, page by page and newest first, until the oldest requested round is
  * complete. The prices are not verified yet.
  *
- * Provisional prices are fetched first, so that a price that is written between the two requests isn't missed.
+ * Provisional prices (those not yet written to the node's database) are fetched first, so that a price that is written
+ * between the two requests isn't missed.
  *
  * @throws {NodeError} if a request fails or a page is invalid
  */
@@ -66,15 +67,16 @@ export async function* fetchPricePages(
   // For the newest price, one page usually suffices: a row per signer, and an older row that shows the round is
   // complete.
   let limit = isRange ? INITIAL_PAGE_SIZE : Math.min(trust.signers.entries.length + 1, MAX_PAGE_SIZE)
+  // The cursor is empty for the first page, and null after the last page.
   let cursor: string | null = ''
 
   while (cursor !== null) {
     const isFirstPage: boolean = cursor === ''
-    const position: Query = isFirstPage ? {} : { cursor }
+    const cursorParameter: Query = isFirstPage ? {} : { cursor }
     const page: Page = await withRetries({ signal, shouldRetry: () => isRange && !isFirstPage }, (failures) => {
       // A large page may have timed out, or exceeded the node's rate limit.
       if (failures > 0) limit = Math.ceil(limit / 4)
-      return fetchPageWithProofs(node, settings, { ...filters, limit: String(limit), ...position }, firstRound)
+      return fetchPageWithProofs(node, settings, { ...filters, limit: String(limit), ...cursorParameter }, firstRound)
     })
 
     // Without this check, a node could keep the client busy forever with tiny pages.
@@ -94,7 +96,7 @@ export async function* fetchPricePages(
   }
 }
 
-/** Rows whose `round` is not a number are kept, so that verification reports them instead of skipping them. */
+/** Drops rows before `firstRound`. A row whose `round` is not a number is kept, so that verification reports it. */
 function dropOlderRows(rows: readonly UnverifiedRow[], firstRound: number): readonly UnverifiedRow[] {
   return rows.filter(({ round }) => !(round < firstRound))
 }

@@ -5,7 +5,7 @@ import type { DayNumber } from '../protocol/days/day-record.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { getCandidateRounds } from '../protocol/proofs/verify-moments.ts'
 import type * as Api from './client.d.ts'
-import { type KnownRounds, findArchiveRangeError, loadKnownRounds, requirePeriodEnd } from './known-rounds.ts'
+import { type KnownRounds, findArchiveRangeError, loadKnownRounds, requireLastKnownRound } from './known-rounds.ts'
 import { PriceError } from './price-error.ts'
 import type { DaySettings } from './proven-days.ts'
 import { queryTimestamps } from './query-days.ts'
@@ -64,7 +64,7 @@ export const pricesWithProof: typeof Api.pricesWithProof = async (pair, times, o
   })
 }
 
-/** A calendar day needs all of its rounds. A time needs the rounds that can contain the last price before it. */
+/** Returns all rounds of a calendar day, or for a time, the rounds that can contain the last price before it. */
 function getNeededRounds({ intervalMs, settings }: KnownRounds, time: Api.Moment, timeMs: number): Range {
   const timing = { intervalMs, timeZone: settings.timeZone }
   if (isCalendarDay(time)) return getCandidateRounds({ day: time, rule: 'close' }, timing)
@@ -72,7 +72,7 @@ function getNeededRounds({ intervalMs, settings }: KnownRounds, time: Api.Moment
 }
 
 /**
- * Reads as much of a day as the nodes have. A `PriceError` is returned along with whatever was read before it.
+ * Reads as much of a day as the nodes have. If a `PriceError` occurs, it is returned along with the prices read so far.
  *
  * @param earlierError - if set, the day fails with this error, and nothing is requested
  */
@@ -89,7 +89,7 @@ async function readDay(known: KnownRounds, rounds: Range, earlierError: PriceErr
 
     prices = await readRounds(known, rounds)
     completeUntilMs = Math.max(rounds.first, newestRound + 1) * intervalMs
-    await requirePeriodEnd(known, { fromMs: startMs, toMs: Math.min(endMs, Date.now()) })
+    await requireLastKnownRound(known, { fromMs: startMs, toMs: Math.min(endMs, Date.now()) })
     return { until: new Date(endMs), prices, error: undefined }
   } catch (error) {
     settings.signal?.throwIfAborted()
@@ -104,7 +104,7 @@ function concatLeaves(leaves: readonly Uint8Array[]): Uint8Array {
   return bytes
 }
 
-/** Returns undefined if none of the network versions applies to these rounds. */
+/** Returns the longest quiet period of the network versions that apply to the rounds, or undefined if none applies. */
 function findMaxQuietPeriodMs(versions: VersionChain, { first, last }: Range): number | undefined {
   const applicable = versions.filter(({ version }, index) => {
     const endRound = versions[index + 1]?.version.firstRound ?? Infinity

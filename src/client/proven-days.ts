@@ -41,6 +41,7 @@ import { curve } from './verify-statement.ts'
 /** A node or an archive that serves signed days. */
 interface DaySource {
   readonly node: string
+  /** The days that this source has already been asked for, whether or not it had them. */
   readonly requestedDays: Set<number>
 }
 
@@ -111,7 +112,7 @@ export class ProvenDays {
    * Fetches the days that contain the ranges of rounds, if they are signed and not cached yet.
    *
    * @param onProgress - called with the fraction of those days that is cached
-   * @returns the final value of that fraction
+   * @returns the fraction of those days that is cached afterwards
    */
   async read(ranges: readonly Range[], onProgress?: (fraction: number) => void): Promise<number> {
     const days = [...new Set(ranges.flatMap((rounds) => this.#getEndedDays(rounds)))]
@@ -172,8 +173,9 @@ export class ProvenDays {
   /**
    * Looks for a day that has a record, but whose prices no node returns.
    *
-   * It first reads the days around each gap, whose records show whether the gap is signed. It then reads the other
-   * pairs of the signed days in the gap, because the network may not have had our pair on those days.
+   * A gap is a run of days without cached prices. This method first reads the days around each gap, whose records show
+   * which days of the gap are signed. For those days it then reads the other pairs, which may prove that the requested
+   * pair had no prices.
    *
    * @returns the start of the first such day, formatted for a message
    */
@@ -205,13 +207,14 @@ export class ProvenDays {
     const hasLastDayEnded = this.#getEndedDays(rounds).includes(this.#getDay(rounds.last))
     if (!hasLastDayEnded) return false
 
-    // This reads the other pairs, which closes the gaps for days on which our pair had no price.
+    // This reads the other pairs, which closes the gaps for days on which the requested pair had no price.
     await this.findWithheldDay(rounds, { checkAllGaps: true })
     return this.getGaps(rounds).length === 0 && this.getPrices(rounds).length === 0
   }
 
   /**
-   * Returns the rounds from the oldest to the newest day in the nodes' indexes of day files. Ignores unproven indexes.
+   * Returns the rounds from the oldest to the newest day in the nodes' indexes of day files. A day only counts if a
+   * valid signed record proves it.
    */
   async findArchivedRounds(): Promise<Range | undefined> {
     const boundaryDays: number[] = []
@@ -310,7 +313,7 @@ export class ProvenDays {
     onProblem?.(problem)
   }
 
-  /** Fetches one day. Only the last remaining source is retried, and only if it has worked before. */
+  /** Fetches one day. Retries if no other source is left, and this source has responded before. */
   #fetchDay({ node, requestedDays }: DaySource, day: number): Promise<ListedDays> {
     const period = { fromMs: getDayStartMs(day, this.#rules), toMs: getDayStartMs(day + 1, this.#rules) }
     const shouldRetry = (): boolean => this.#sources.length === 1 && requestedDays.size > 0
@@ -327,13 +330,13 @@ export class ProvenDays {
     for (const listed of days) {
       this.#settings.signal?.throwIfAborted()
       const provingRecord = signedRecords[listed.signedBy]
-      // Without a record from the current signers, the day remains a gap, and its prices need their own signatures.
+      // Without a valid signed record, the day remains a gap, and its prices will be verified by their own signatures.
       if (provingRecord !== undefined) await this.#addDay(listed, provingRecord)
     }
     return days.map(({ record }) => parseDayRecord(record, this.#rules.network).day)
   }
 
-  /** Returns the record, or undefined if too few trusted signers have signed it. Other signatures are ignored. */
+  /** Returns the record, or undefined if too few trusted signers have signed it. Untrusted signers are ignored. */
   #verifySignedRecord(signed: SignedRecord): SignedRecord | undefined {
     const { network } = this.#rules
     const record = parseDayRecord(signed.record, network)
@@ -368,7 +371,7 @@ export class ProvenDays {
       throw new InvalidDataError(`the round length is not ${intervalMs / 1_000} s`)
     }
 
-    // If the pair has every round of the day, nothing can be missing. Otherwise the other pairs have to prove it.
+    // Check that no round was withheld. If any round is absent, the other pairs are needed to prove that.
     const isComplete =
       hasAllRoundsOfDay(record.day, rounds, this.#rules) ||
       matchesPricesRoot(record.prices, [{ pair, rounds }, ...others])

@@ -1,4 +1,5 @@
-// Requests for signed days and their timestamps. Nothing in this file verifies the responses: `ProvenDays` does that.
+// Requests for signed days (days whose prices are fixed by a record that the signers have signed) and their timestamps.
+// Nothing in this file verifies the responses: `ProvenDays` does that.
 
 import * as v from 'valibot'
 import { tryParseJson } from '../lib/text.ts'
@@ -25,7 +26,7 @@ export interface NewestDaysResult {
 
 /**
  * Fetches a period's newest signed days from all nodes, so that `ProvenDays` can compare their records. The newest
- * records together cover all older ones, so nodes that agree on this page agree on all days.
+ * records together include the hashes of all older ones, so nodes that agree on this page agree on all days.
  */
 export function queryNewestDays(settings: Settings, period: Period): Promise<readonly NewestDaysResult[]> {
   return requestFromAllNodes(settings, async (node, { signal, startGracePeriod }) => {
@@ -76,8 +77,8 @@ export async function queryTimestamps(
   for (const { node, files } of await openAllDayFiles(settings)) {
     if (files === undefined) continue
     try {
-      const improvableDays = days.filter((day) => getTimestampedDay(timestamps.get(day)) !== day)
-      for (const [day, timestamp] of await files.fetchTimestamps(improvableDays)) {
+      const daysWithoutOwnTimestamp = days.filter((day) => getTimestampedDay(timestamps.get(day)) !== day)
+      for (const [day, timestamp] of await files.fetchTimestamps(daysWithoutOwnTimestamp)) {
         const isEarlier = getTimestampedDay(timestamp) < getTimestampedDay(timestamps.get(day))
         if (isEarlier) timestamps.set(day, timestamp)
       }
@@ -115,7 +116,7 @@ function openAllDayFiles(settings: Settings): Promise<readonly { node: string; f
   })
 }
 
-/** Returns the day whose signed record the authority timestamped, or Infinity if there is no timestamp. */
+/** Returns the day whose signed record was timestamped, or Infinity if there is no timestamp. */
 function getTimestampedDay(timestamp: TimestampProof | undefined): number {
   const signed = tryParseJson(timestamp?.text ?? '') as Partial<SignedRecord> | null | undefined
   return signed?.record?.day ?? Infinity

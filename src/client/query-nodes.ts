@@ -2,7 +2,7 @@ import { groupBy } from '../lib/group-by.ts'
 import { isErr } from '../lib/result.ts'
 import type { NodeProblem } from './client.d.ts'
 import { openDayFiles } from './day-files.ts'
-import { type NodeResult, createEmptyResult, getListedRounds } from './node-result.ts'
+import { type NodeResult, createEmptyResult, getRoundsWithStatements } from './node-result.ts'
 import { refreshTrust } from './pinned-trust.ts'
 import { NodeError, TIMEOUT_MESSAGE, toNodeError, toNodeProblem } from './price-error.ts'
 import { type PriceQuery, fetchPricePages } from './price-pages.ts'
@@ -20,7 +20,7 @@ interface QueryOptions extends PriceQuery {
 
 /**
  * Fetches statements (signed prices) from all nodes in parallel, and verifies them. A node's failure is reported in its
- * result. The promise only rejects with a framework's own errors; see `rethrowFrameworkError`.
+ * result. The promise only rejects with errors from frameworks that patch `fetch`; see `rethrowFrameworkError`.
  */
 export async function queryNodes(settings: Settings, options: QueryOptions = {}): Promise<readonly NodeResult[]> {
   const trustFailure = await refreshTrust(settings)
@@ -83,9 +83,11 @@ function addRow(result: NodeResult, row: unknown, settings: Settings): ListedSta
     return undefined
   }
 
-  // Without this check, a node could keep the client waiting forever by repeating the same pages.
+  // Without this check, a node could keep the client waiting forever by repeating the same pages. A statement may only
+  // appear twice if it was written between two requests: first as provisional, and then as written.
   const previous = result.statements.get(listed.id)
-  if (previous?.provisional === listed.provisional) {
+  const isDuplicate = previous !== undefined && previous.provisional === listed.provisional
+  if (isDuplicate) {
     recordRowError(result, new NodeError('invalid', 'the node returned the same price twice'))
     return undefined
   }
@@ -95,7 +97,8 @@ function addRow(result: NodeResult, row: unknown, settings: Settings): ListedSta
 }
 
 /**
- * A node's problem is its first invalid statement, or if there is none, its first statement with too few signatures.
+ * Records why a row can't be used. Only one problem per node is reported: the first invalid statement, or if there is
+ * none, the first statement with too few signatures.
  */
 function recordRowError(result: NodeResult, error: NodeError): void {
   if (error.round !== undefined) result.roundsWithoutQuorum.add(error.round)
@@ -126,8 +129,8 @@ async function isArchive(node: string, { status, code }: NodeError, settings: Se
 }
 
 /**
- * Drops a round's provisional statements until the node has as many statements for it as a quorum has signers.
- * Otherwise the first signer to propose in a round could choose the round's price.
+ * Drops all provisional statements of a round if the node lists fewer statements for it than the quorum size. Otherwise
+ * the first signer to propose in a round could choose the round's price.
  */
 function dropPrematureStatements({ statements }: NodeResult): void {
   for (const roundStatements of groupBy([...statements.values()], ({ round }) => round).values()) {
@@ -139,10 +142,12 @@ function dropPrematureStatements({ statements }: NodeResult): void {
 
 /**
  * Decides whether the statements with too few trusted signers matter. The network may have signers that the user
- * doesn't list, so such statements are harmless, unless they are all that a requested range has for one of its rounds.
+ * doesn't list, so such statements are normally harmless. But if a round in a requested range has no other statements,
+ * the range is incomplete.
  */
 function resolveRoundsWithoutQuorum(result: NodeResult, { isRange = false }: QueryOptions): void {
-  const provenRounds = getListedRounds(result)
+  // Signatures have been verified by now, so every remaining statement proves its round.
+  const provenRounds = getRoundsWithStatements(result)
   const unprovenRounds = isRange ? [...result.roundsWithoutQuorum].filter((round) => !provenRounds.has(round)) : []
   for (const round of unprovenRounds) result.completeFrom = Math.max(result.completeFrom, round + 1)
 

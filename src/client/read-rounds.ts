@@ -7,7 +7,10 @@ import { queryNodes } from './query-nodes.ts'
 import { computeRoundPrice } from './round-prices.ts'
 import { getQuorumSignatures } from './verify-statement.ts'
 
-/** Verifying the signatures of more rounds than this takes longer than waiting for an unreachable node once more. */
+/**
+ * If signed days leave more rounds than this uncovered, retrying an unreachable node for its signed days is faster than
+ * verifying the signatures of those rounds.
+ */
 const MAX_ROUNDS_WITHOUT_RETRY = 1_000
 const FORMER_SIGNERS_HINT =
   'No node has a valid record for these days: try another node, or add former signers as ADDRESS@-ROUND'
@@ -15,8 +18,8 @@ const FORMER_SIGNERS_HINT =
 type ProgressListener = (fraction: number) => void
 
 /**
- * Returns the prices of a range of rounds, oldest first. Prices are proven by signed days where possible, and by their
- * own signatures otherwise.
+ * Returns the prices of a range of rounds, oldest first. Where possible, prices are proven by signed days (days whose
+ * prices are fixed by a signed record). In the gaps between those, each price is verified by its own signatures.
  *
  * @throws {PriceError} if any of the rounds couldn't be read
  */
@@ -39,7 +42,7 @@ export async function readRounds(
     return [...provenPrices, ...gapPrices].toSorted((a, b) => a.round - b.round)
   } catch (error) {
     settings.signal?.throwIfAborted()
-    // The prices may be from former signers, in which case only signed days can prove them. Look harder for those.
+    // The prices may be from former signers, in which case only signed days can prove them. Retry reading those days.
     await provenDays.retryUnreachableNodes(rounds)
     await provenDays.findWithheldDay(rounds, { checkAllGaps: true })
     if (countRounds(provenDays.getGaps(rounds)) === countRounds(gaps)) throw error
@@ -50,7 +53,7 @@ export async function readRounds(
 /**
  * Reads the signed days that contain the rounds.
  *
- * @returns the progress that was reported last, which is the fraction of the days that the first attempt could prove
+ * @returns the fraction of the days that was proven before any retries, which is the progress reported so far
  * @throws {PriceError} if the nodes withhold a signed day
  */
 async function readSignedDays(
@@ -105,15 +108,15 @@ async function readBySignatures(
 ): Promise<readonly VerifiedPrice[]> {
   const { settings, intervalMs } = known
   const endRound = last + 1
-  let oldestRead = endRound
+  let oldestReadRound = endRound
   const results = await queryNodes(settings, {
     firstRound: first,
     endMs: endRound * intervalMs,
     isRange: true,
     // Reading and verifying take about equally long, so each counts for half of the progress.
     onRead(round) {
-      oldestRead = Math.max(first, Math.min(oldestRead, round))
-      onProgress((endRound - oldestRead) / (endRound - first) / 2)
+      oldestReadRound = Math.max(first, Math.min(oldestReadRound, round))
+      onProgress((endRound - oldestReadRound) / (endRound - first) / 2)
     },
     onVerified: (fraction) => onProgress((1 + fraction) / 2),
   })

@@ -19,8 +19,8 @@ const UNAUTHORIZED = 401
 const TOO_MANY_REQUESTS = 429
 
 /**
- * Stops Next.js from caching the first response. The standard `cache` option is no alternative: some runtimes reject
- * it, and others change the URL.
+ * Stops Next.js from caching responses. The standard `cache` option can't be used instead: some runtimes reject it, and
+ * others change the URL.
  */
 const NEXT_JS_NO_CACHE = { next: { revalidate: 0 } }
 
@@ -97,7 +97,7 @@ export function getResourceUrl(node: string, path: string, query: Query): string
 /**
  * Sends a request, and returns the response if it has a success status.
  *
- * @param retryUntilMs - if the node is rate-limited, wait and retry until this time. By default there are no retries
+ * @param retryUntilMs - if the node responds with HTTP 429, wait and retry until this time. The default is no retries
  * @throws {NodeError} with the code `unreachable` if there is no response, or if it has an error status
  */
 export async function request(url: string, init: RequestInit, retryUntilMs = 0): Promise<Response> {

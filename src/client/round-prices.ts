@@ -16,7 +16,7 @@ export interface RoundPrices {
   readonly problems: readonly NodeProblem[]
 }
 
-/** All prices share this descriptor. It makes `toJSON` non-enumerable, so that it doesn't show up as a field. */
+/** Adds `toJSON` to a price as a non-enumerable property, so that it doesn't appear among the price's fields. */
 const TO_JSON_DESCRIPTOR = { value: toJson }
 
 /**
@@ -43,6 +43,7 @@ export function computeRoundPrices(results: readonly NodeResult[], settings: Set
     }
   }
 
+  // The median of the nodes' newest rounds is the newest round that half of them have reached.
   const middleIndex = Math.floor((newestRounds.length - 1) / 2)
   const settledRound = newestRounds.toSorted((a, b) => b - a)[middleIndex] ?? Infinity
   const prices: VerifiedPrice[] = []

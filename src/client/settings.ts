@@ -59,10 +59,11 @@ export interface Settings extends Pick<NodeOptions, 'signal' | 'onProblem' | 'on
   trust: Trust
 }
 
-/** Defines whose signatures count, and how many of them make a quorum. */
+/** Defines which signers are trusted, and how many of them make a quorum. */
 interface Trust extends Pick<ConstantsByRound, 'network' | 'signers'> {
   /** The network versions that have been verified from the pin so far. */
   readonly versions?: VersionChain
+  /** Returns the rules that apply to a round. */
   at(round: Round): PriceRules & Pick<NetworkConstants, 'minimumSigners'>
 }
 
@@ -180,7 +181,7 @@ function parsePin(options: Partial<PriceOptions>): VersionId | undefined {
   return pin as VersionId
 }
 
-/** With a pin, no price can have a quorum until `refreshTrust` has fetched the network's versions. */
+/** Returns the initial trust for a pin. It accepts no price until `refreshTrust` has fetched the network's versions. */
 function createEmptyTrust(network = DEFAULT_NETWORK): Trust {
   return { network, signers: createSignerSet([]), at: () => ({ minimumSigners: Infinity }) }
 }

@@ -13,7 +13,7 @@ export interface Poll {
   readonly isComplete: boolean
 }
 
-/** Distinguishes problems that keep `watchPrices` from yielding prices from the normal wait for the next round. */
+/** Returns true if problems keep `watchPrices` from yielding prices, and false if it is just between rounds. */
 export function isStalled({ results, prices, problems, isComplete }: Poll, maxAgeMs: number): boolean {
   if (problems.length === 0) return false
   if (!isComplete) return true
@@ -26,9 +26,12 @@ export function isStalled({ results, prices, problems, isComplete }: Poll, maxAg
   return newest === undefined || isNextPriceOverdue(newest, maxAgeMs)
 }
 
-/** If rounds are longer than `maxAgeMs`, even a healthy network's newest price is too old for part of each round. */
+/**
+ * Returns true if the newest price is older than `maxAgeMs`, and the next round's price should have arrived by now. The
+ * age alone is not enough: if rounds are longer than `maxAgeMs`, a healthy network exceeds it in every round.
+ */
 function isNextPriceOverdue({ time, round }: VerifiedPrice, maxAgeMs: number): boolean {
-  // Rounds are numbered from the Unix epoch, and `time` is within the round.
+  // Rounds are numbered from the Unix epoch, so dividing a price's time by its round gives the round length.
   const intervalMs = Math.floor(time.getTime() / round / 1_000) * 1_000
   return Date.now() > Math.max(time.getTime() + maxAgeMs, computeFinalTimeMs(round + 1, intervalMs))
 }

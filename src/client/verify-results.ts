@@ -4,7 +4,7 @@ import { findMedianStatement } from './median.ts'
 import type { NodeResult } from './node-result.ts'
 import { type ListedStatement, validateSignatures } from './verify-statement.ts'
 
-/** A statement, and the result of the node that listed it. */
+/** A statement (a signed price), and the result of the node that listed it. */
 interface Listing {
   readonly result: NodeResult
   readonly listed: ListedStatement
@@ -27,23 +27,25 @@ export async function verifySignatures(
     Array.from(result.statements.values(), (listed) => ({ result, listed })),
   )
   const newestFirst = [...groupBy(allListings, ({ listed }) => listed.round)].toSorted(([a], [b]) => b - a)
-  // Each node's newest round is verified in full, because any of its statements can prove that the node has reached it.
-  const withVerifiedRound = new Set<NodeResult>()
+  // Each node's newest round is verified in full, because any one statement can prove that the node has reached that
+  // round. This set contains the nodes for which that is done.
+  const newestRoundVerified = new Set<NodeResult>()
   const yieldToEventLoop = createBrowserTimeSlice()
 
   for (const [index, [round, listings]] of newestFirst.entries()) {
     if (signal?.aborted === true) return
 
+    // A node that has covered this round takes part in the comparison even if it lists nothing for the round.
     const participants = results.filter(
       (result) => result.completeFrom <= round || listings.some((listing) => listing.result === result),
     )
     const isMedianEnough =
-      participants.every((result) => withVerifiedRound.has(result)) && isUnanimous(participants, listings)
+      participants.every((result) => newestRoundVerified.has(result)) && isUnanimous(participants, listings)
     const isVerified = isMedianEnough && verifyMedian(listings)
     if (!isVerified) {
       for (const listing of listings) {
         const isValid = verifyOrRemove(listing)
-        if (isValid) withVerifiedRound.add(listing.result)
+        if (isValid) newestRoundVerified.add(listing.result)
       }
     }
 

@@ -30,6 +30,7 @@ export interface ListedStatement {
   readonly round: Round
   /** Unverified signatures that claim to be from trusted signers, the proposer's first. A signer may appear twice. */
   readonly signatures: readonly ListedSignature[]
+  /** The quorum: how many trusted signers must have signed a statement of this round. */
   readonly minimumSigners: number
   /** True if the node claims that another statement from the same proposer also reached a quorum in this round. */
   readonly disputed: boolean
@@ -77,7 +78,7 @@ export function validateSignatures(listed: ListedStatement): Err | undefined {
   return undefined
 }
 
-/** Like {@link getValidSignatures}, but stops at a quorum, because each signature takes a millisecond or two. */
+/** Like {@link getValidSignatures}, but stops at a quorum, because verifying a signature takes a millisecond or two. */
 export const getQuorumSignatures: (listed: ListedStatement) => readonly ListedSignature[] = /* @__PURE__ */ memoize(
   (listed) => getValidSignatures(listed, listed.minimumSigners),
 )
@@ -109,9 +110,10 @@ function parseRow({ network, disputed, provisional, proof }: PriceWithProofJson,
     .filter(({ signer }) => trust.signers.allows(signer, round))
   checkPriceRules(statement, trustedSignatures, settings)
 
-  const proposerFirst = trustedSignatures.toSorted(
-    (a, b) => Number(b.signer === proposer) - Number(a.signer === proposer),
-  )
+  const proposerFirst = [
+    ...trustedSignatures.filter(({ signer }) => signer === proposer),
+    ...trustedSignatures.filter(({ signer }) => signer !== proposer),
+  ]
   return {
     id,
     statement,

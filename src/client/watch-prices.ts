@@ -45,16 +45,18 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
 class PriceWatcher {
   readonly #settings: WatchSettings
   /** The price that was last yielded for each round. */
-  readonly #yielded = new RecentMap<number, Pick<Api.VerifiedPrice, 'id' | 'provisional'>>({
+  readonly #yieldedByRound = new RecentMap<number, Pick<Api.VerifiedPrice, 'id' | 'provisional'>>({
     limit: MAX_REMEMBERED_ROUNDS,
   })
   /** The first round to yield. It is undefined until there is a recent price. */
   #startRound: number | undefined
+  /** The newest round that has been yielded, or the start round before that. */
   #newestRound: number
+  /** The oldest round whose price may have changed since the last poll. */
   #oldestChangedRound: number
   /** True if rounds may have been missed, in which case the next poll must read all of them. */
   #needsCatchUp: boolean
-  /** There is at most one warning until prices arrive again. */
+  /** The watcher warns only once per interruption. This is reset when prices arrive again. */
   #hasWarned = false
   /** Makes another poll follow the current one. */
   #requestPoll: (() => void) | undefined
@@ -114,7 +116,7 @@ class PriceWatcher {
     this.#oldestChangedRound = Math.min(this.#oldestChangedRound, round)
   }
 
-  /** Returns a query for everything that may have changed since the last poll, and starts tracking changes anew. */
+  /** Returns a query for all rounds that may have changed since the last poll, and resets the change tracking. */
   #takeNextQuery(): WatchQuery {
     let firstRound: number | undefined
     if (this.#startRound !== undefined) {
@@ -147,7 +149,7 @@ class PriceWatcher {
     this.#hasWarned = true
   }
 
-  /** Waits, and then requests a poll that covers the rounds of a query that failed. */
+  /** Waits, and then requests another poll that covers the rounds of the failed query. */
   async #retryAfterDelay({ firstRound, isRange }: WatchQuery): Promise<void> {
     if (firstRound !== undefined) this.#markChanged(firstRound)
     await sleepUnlessAborted(systemClock, RETRY_MS, this.#settings.signal)
@@ -164,14 +166,14 @@ class PriceWatcher {
     for (const price of prices) {
       const { id, round, provisional } = price
       if (round < this.#startRound || this.#wasYielded(price)) continue
-      this.#yielded.set(round, { id, provisional })
+      this.#yieldedByRound.set(round, { id, provisional })
       this.#newestRound = Math.max(this.#newestRound, round)
       yield price
     }
   }
 
   #wasYielded({ id, round, provisional }: Api.VerifiedPrice): boolean {
-    const previous = this.#yielded.get(round)
+    const previous = this.#yieldedByRound.get(round)
     if (previous?.id !== id) return false
     const isNewlyWritten = previous.provisional && !provisional
     return !isNewlyWritten

@@ -23,7 +23,7 @@ _MAX_PARALLEL_FILES = 4
 
 
 def get_day_length_ms(network: str, interval_ms: int) -> int:
-    """Networks with simulated prices have shorter "days"."""
+    """Returns the length of a signed day: 24 hours, or 60 rounds in a network with simulated prices."""
     return _ROUNDS_PER_SIMULATED_DAY * interval_ms if _is_simulated(network) else DAY_MS
 
 
@@ -105,7 +105,7 @@ class DayFiles:
         return self._leaves_by_day if self._is_index_complete else ()
 
     def get_proving_record(self, day: int) -> Any:
-        """Returns the day's own signed record if the index has it, and otherwise the newest signed record."""
+        """Returns the signed record that proves a day: its own if the index includes it, and otherwise the newest."""
         return self._signed_records[self._signed_index_by_day.get(day, 0)]
 
     def read_page(self, settings: Settings, start_ms: int, end_ms: int, limit: int, cursor: str | None) -> Any:
@@ -130,15 +130,17 @@ class DayFiles:
         }
 
     def read_all_pairs(self, settings: Settings, day: int) -> Any:
-        """Reads one day even if our pair has no file for it. The other pairs show whether it should have one."""
+        """Reads one day. If the requested pair has no file, reads the other pairs, which can prove it had no price."""
         listed = self._read_day(settings, day, check_missing_file=True) if day in self._leaves_by_day else None
         return {"days": [] if listed is None else [listed], "signed": self._signed_records, "next": None}
 
     def _read_day(self, settings: Settings, day: int, check_missing_file: bool = False) -> Any:
         """Returns an item of /v1/rounds/signed, or None if there is no file.
 
-        If our pair doesn't have every round of the day, the other pairs are read too. Only all pairs together can prove
-        that no rounds were withheld.
+        If the requested pair is missing any round of the day, the other pairs are read too. Only all pairs together can
+        prove that no rounds were withheld.
+
+        :param check_missing_file: also read the other pairs if the requested pair has no file at all for this day
         """
         pair_file = self._fetch_file(settings.pair, settings, day)
         if pair_file is None:
@@ -151,10 +153,10 @@ class DayFiles:
         if pair_file is None and not other_files:
             return None
 
-        any_file = pair_file or next(iter(other_files.values()))
+        file_with_record = pair_file or next(iter(other_files.values()))
         has_signatures = day in self._signed_index_by_day
         return {
-            "record": any_file["record"],
+            "record": file_with_record["record"],
             "historyPath": [] if has_signatures else get_merkle_path(self._history_tree, self._leaves_by_day[day]),
             "signedBy": self._signed_index_by_day.get(day, 0),
             "pairPath": pair_file["pairPath"] if pair_file else [],

@@ -91,7 +91,8 @@ class DayRules:
         if len(signers) < required:
             return f"too few signatures on a day's record: expected {required} from your signers, got {len(signers)}"
 
-        # Former signers could still forge a record for a day of their time, so current signers must have signed it too.
+        # Former signers could still forge a record for a day on which they were signers. To prevent that, the record
+        # also needs half as many signatures from current signers as a new record would. Infinity selects those signers.
         current_signers = [signer for signer in signers if self.settings.is_trusted_signer(signer, math.inf)]
         if 2 * len(current_signers) < self._get_required_signers(math.inf):
             return "only former signers have signed a day's record"
@@ -116,9 +117,11 @@ def parse_record(json: Any, network: str) -> DayRecord:
 
 
 def infer_has_record(day: int, earlier: DayRecord, later: DayRecord) -> bool | None:
-    """Infers whether a day has a record, from one record that is too early to cover it and one that would cover it.
+    """Infers whether a day has a record, by comparing the `history` roots of two other records.
 
-    :returns: None if the two records don't settle the question
+    :param earlier: a record that is too early to include the day in its history
+    :param later: a record whose history includes the day, if the day has a record
+    :returns: None if the two records don't prove either answer
     """
     first_covering_day = day + HISTORY_DELAY_DAYS
     if earlier.day >= first_covering_day or later.day < first_covering_day:
@@ -166,7 +169,7 @@ def verify_day(record: DayRecord, json: Any, rules: DayRules, problems: Sequence
         because a subtree with only some of the rounds has a valid path too
     :raises InvalidRecordError: if the rounds don't match the record
     """
-    # Each price keeps the settings to fetch its signatures later. Without callbacks and caches, it can be pickled.
+    # Each price keeps the settings to fetch its signatures later. Callbacks and caches would make it unpicklable.
     rules = replace(rules, settings=replace(rules.settings, on_problem=ignore, on_progress=ignore, files={}))
     pair_hash = hash_string(rules.settings.pair)
     prices: list[Price] = []
@@ -225,7 +228,7 @@ def _verify_round_price(
 
 
 def _has_all_prices(record: DayRecord, json: Any, rules: DayRules) -> bool:
-    """If the pair has every round of the day, nothing can be missing. Otherwise the other pairs have to prove it."""
+    """Checks that no round was withheld. If any round is absent, the other pairs are needed to prove that."""
     listed_rounds = [item["round"] for item in json["rounds"]]
     if listed_rounds == list(rules.get_rounds(record.day)):
         return True

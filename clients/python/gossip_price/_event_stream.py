@@ -13,7 +13,7 @@ _IDLE_TIMEOUT_SECONDS = 40.0
 _MAX_LINE_BYTES = 1_000_000
 _INITIAL_RETRY_SECONDS = 1.0
 _MAX_RETRY_SECONDS = 30.0
-# If a request has any Origin header, the node omits events about its own state.
+# The client doesn't need events about the node's own state. Any Origin header makes the node omit them.
 _HEADERS = {"Accept": "text/event-stream", "Origin": "null"}
 
 

@@ -1,4 +1,8 @@
-"""Finds out which rounds a network has, and reads the prices of past rounds."""
+"""Finds out which rounds a network has, and reads the prices of past rounds.
+
+A signed day is a day whose prices are fixed by a record that the signers have signed. An archive is a static server
+that only serves signed days. A gap is a range of rounds that no signed day covers.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +26,8 @@ from ._types import NodeProblem, Price, PriceError
 from ._verify_statement import get_possible_intervals
 
 _DEFAULT_QUIET_PERIOD_SECONDS = 30
-# Verifying the signatures of more rounds than this takes longer than waiting for an unreachable node once more.
+# If signed days leave more rounds than this uncovered, retrying an unreachable node for its signed days is faster than
+# verifying the signatures of those rounds.
 _MAX_ROUNDS_WITHOUT_RETRY = 1_000
 _FORMER_SIGNERS_HINT = (
     "No node has a valid record for these days: try another node, or add former signers as ADDRESS@-ROUND"
@@ -41,7 +46,7 @@ class KnownRounds:
     """When the newest price was observed."""
     proven_days: ProvenDays
     archive: str | None = None
-    """The URL of an archive. It is only set if no live node has prices, so that signed days are all there is."""
+    """The URL of an archive. It is only set if no live node has prices, which leaves signed days as the only source."""
     archive_start_ms: float = -math.inf
     archive_end_ms: float = math.inf
 
@@ -59,7 +64,7 @@ class KnownRounds:
         return None
 
     def report_archive_start(self, start_ms: int) -> None:
-        """Reports a problem if a period starts before the archive, which can't tell whether there were earlier prices."""
+        """Reports a problem if a period starts before the archive does, because earlier prices may be missing."""
         error = self.find_archive_range_error(start_ms)
         if self.archive is not None and error is not None:
             problem = NodeProblem(self.archive, "no-price", str(error))
@@ -84,9 +89,9 @@ class KnownRounds:
         if self.newest_time.timestamp() >= end_ms / 1000 - max_age:
             return self.newest_round
 
-        first_remaining = max(self.newest_round + 1, start_ms // self.interval_ms)
+        first_unpriced_round = max(self.newest_round + 1, start_ms // self.interval_ms)
         last_round = (end_ms - 1) // self.interval_ms
-        if self.proven_days.proves_no_price(range(first_remaining, last_round + 1)):
+        if self.proven_days.proves_no_price(range(first_unpriced_round, last_round + 1)):
             return last_round
 
         message = (
@@ -138,7 +143,7 @@ def read_rounds(known: KnownRounds, first: int, last: int, on_progress: Callable
     try:
         gap_prices = _read_gaps(known, gaps, len(rounds), on_progress)
     except PriceError:
-        # The prices may be from former signers, in which case only signed days can prove them. Look harder for those.
+        # The prices may be from former signers, in which case only signed days can prove them. Retry those days.
         proven_days.retry_unreachable_nodes(days)
         proven_days.find_withheld_day(rounds, check_all_gaps=True)
         if proven_days.get_gaps(rounds) == gaps:
@@ -276,13 +281,13 @@ def _read_by_signatures(known: KnownRounds, rounds: range, on_progress: Callable
     :raises PriceError: unless some node returned all of the rounds
     """
     settings = known.settings
-    oldest_read: float = rounds.stop
+    oldest_read_round: float = rounds.stop
 
     # Reading and verifying take about equally long, so each counts for half of the progress.
     def on_read(round_: float) -> None:
-        nonlocal oldest_read
-        oldest_read = max(rounds.start, min(oldest_read, round_))
-        on_progress((rounds.stop - oldest_read) / len(rounds) / 2)
+        nonlocal oldest_read_round
+        oldest_read_round = max(rounds.start, min(oldest_read_round, round_))
+        on_progress((rounds.stop - oldest_read_round) / len(rounds) / 2)
 
     def on_verified(fraction: float) -> None:
         on_progress((1 + fraction) / 2)

@@ -45,6 +45,7 @@ def latest_price(pair: str, **options: Unpack[Options]) -> Price:
 
 
 def _fetch_newest_rounds(settings: Settings) -> RoundPrices:
+    """Fetches the newest settled round, which is the newest round that half of the nodes have reached."""
     newest_rounds = compute_round_prices(query_nodes(settings), settings)
     settled_round = newest_rounds.settled_round
     if settled_round == math.inf:
@@ -54,6 +55,7 @@ def _fetch_newest_rounds(settings: Settings) -> RoundPrices:
     if has_settled_price and not newest_rounds.unsettled_round:
         return newest_rounds
 
-    # Either some nodes only returned a later round, or all statements of the settled round are disputed.
+    # Either some nodes are ahead and only returned a later round, or all statements of the settled round are disputed.
+    # Fetching from the round before it solves both cases.
     wider_query = PriceQuery(first_round=int(settled_round) - 1)
     return compute_round_prices(query_nodes(settings, wider_query), settings)

@@ -1,4 +1,4 @@
-"""Selects the statement that provides the price of a round."""
+"""Selects the statement (a signed price) that provides the price of a round."""
 
 from __future__ import annotations
 
@@ -9,17 +9,21 @@ from ._verify_statement import ListedStatement
 
 
 def select_undisputed(statements: Sequence[ListedStatement]) -> list[ListedStatement]:
-    """Returns the undisputed statements of one round, without duplicates."""
+    """Returns the undisputed statements of one round, without duplicates.
+
+    A statement is disputed if another statement for the same slot (round and proposer) also has a quorum.
+    """
     ids_by_slot: defaultdict[tuple[int, str], set[str]] = defaultdict(set)
     for statement in statements:
         ids_by_slot[statement.slot].add(statement.id)
 
-    # The `disputed` flag only removes the copy of the node that set it. To exclude a statement that other nodes list, a
-    # node has to present a second statement for the same slot.
+    # A node's `disputed` flag is not trusted, so it only removes that node's copy of the statement. To exclude the
+    # copies from other nodes too, a node has to present the second statement.
     undisputed = [
         statement for statement in statements if not statement.disputed and len(ids_by_slot[statement.slot]) == 1
     ]
-    # A statement is no longer provisional once any node has written it. Written copies go last, so they win below.
+    # A statement is no longer provisional once any node has written it to its database. Written copies go last, so that
+    # they overwrite provisional copies in the dictionary.
     undisputed.sort(key=lambda statement: not statement.provisional)
     return list({statement.id: statement for statement in undisputed}.values())
 

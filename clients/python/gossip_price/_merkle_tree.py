@@ -19,7 +19,7 @@ def hash_record_leaf(record_id: str) -> bytes:
 
 
 def hash_pair(a: bytes, b: bytes) -> bytes:
-    """Hashes two siblings in sorted order, so that a path needn't say which one is on the left."""
+    """Hashes two siblings in sorted order, so that a path doesn't have to specify which one is on the left."""
     return bytes(keccak(a + b if a < b else b + a))
 
 
@@ -43,8 +43,10 @@ def get_merkle_path(tree: Sequence[bytes], leaf: bytes) -> list[str]:
     path = []
     index = tree.index(leaf)
     while index < root_index:
+        # Siblings are stored next to each other, so their indexes only differ in the lowest bit.
         sibling = tree[index ^ 1]
         path.append(f"0x{sibling.hex()}")
+        # Move on to the parent. The parent of the nth pair is the nth node after the leaves.
         index = leaf_count + index // 2
     return path
 

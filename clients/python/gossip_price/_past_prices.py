@@ -38,7 +38,7 @@ from ._types import DailyPrice, Price, PriceError
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
-# A table can have thousands of times without a price, which is too many for one error message.
+# A spreadsheet can have thousands of timestamps without a price, which is too many for one error message.
 _MAX_LISTED_ERRORS = 10
 
 
@@ -241,7 +241,8 @@ def _find_price_at(known: KnownRounds, time_ms: int, max_age_ms: int) -> Price |
 
     rounds = known.get_rounds_before(time_ms, max_age_ms)
     price = _find_last_price(known.proven_days.get_prices(rounds), requested_time)
-    # If signed days cover everything since that price, earlier rounds don't matter. An archive may not even have them.
+    # If signed days cover all rounds from that price to the requested time, it is the right price. Otherwise read the
+    # remaining rounds. Skipping that read also matters for archives, which may not have the earlier rounds.
     if price is None or known.proven_days.get_gaps(range(price.round, rounds.stop)):
         price = _find_last_price(read_rounds(known, rounds.start, rounds.stop - 1, ignore), requested_time)
 
@@ -258,16 +259,16 @@ def _find_last_price(ascending_prices: Sequence[Price], latest_time: datetime) -
 
 
 def _explain_missing_price(known: KnownRounds, time_ms: int) -> PriceError:
-    """Looks for an older price, so that the error can say where the gap starts."""
+    """Creates the error for a time without a price. Looks for an older price, to report since when there is none."""
     settings = known.settings
     proven_days = known.proven_days
     older = compute_round_prices(query_nodes(settings, PriceQuery(end_ms=time_ms + 1)), settings)
-    preceding_day = known.get_rounds_before(time_ms, DAY_MS)
+    last_24h_rounds = known.get_rounds_before(time_ms, DAY_MS)
     if known.archive is not None:
-        proven_days.read(proven_days.get_ended_days(preceding_day))
+        proven_days.read(proven_days.get_ended_days(last_24h_rounds))
 
     requested_time = to_datetime(time_ms)
-    candidates = proven_days.get_prices(preceding_day) + older.prices
+    candidates = proven_days.get_prices(last_24h_rounds) + older.prices
     gap_start = max((price.time for price in candidates if price.time <= requested_time), default=None)
     if gap_start is not None:
         message = f"no price for {settings.pair} between {gap_start.isoformat()} and {requested_time.isoformat()}"

@@ -1,4 +1,7 @@
-"""Derives the trusted signers from a pinned fingerprint of the network (the option `pin`)."""
+"""Derives the trusted signers from the option `pin`.
+
+The pin is the fingerprint of a network version, which is a signed list of the network's members and settings.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,7 @@ def refresh_trust(settings: Settings) -> Settings:
     All nodes are queried, so that no single node can hide a newer network version. If versions conflict, the ones that
     these settings already trust take precedence.
 
-    :raises PriceError: if that doesn't resolve a conflict, or if no node has the pinned version and its ancestors
+    :raises PriceError: if a conflict remains, or if no node has the pinned version and its ancestors
     """
     if settings.pin is None:
         return settings

@@ -29,8 +29,8 @@ class PriceQuery:
     end_ms: int | None = None
     """Only fetch statements that were observed before this time."""
     is_range: bool = False
-    """True if every round is needed. The client then waits for each node for as long as it keeps returning pages, and
-    retries failed requests for pages after the first."""
+    """True if the caller needs every round from `first_round` on, not just the newest price. The client then waits for
+    each node for as long as it keeps returning pages, and retries failed requests for pages after the first."""
 
 
 @dataclass(frozen=True)
@@ -42,7 +42,8 @@ class _Page:
 def fetch_price_pages(node: str, settings: Settings, query: PriceQuery, stop: threading.Event) -> Iterator[list[Any]]:
     """Yields a node's prices with their proofs, newest first, until the oldest requested round is complete.
 
-    Provisional prices are fetched first, so that a price that is written between the two requests isn't missed.
+    Provisional prices (those not yet written to the node's database) are fetched first, so that a price that is written
+    between the two requests isn't missed.
 
     :raises NodeError: if a request fails or a page is invalid
     """
@@ -59,6 +60,7 @@ def fetch_price_pages(node: str, settings: Settings, query: PriceQuery, stop: th
     # For the newest price, one page usually suffices: a row per signer, and an older row that shows the round is complete.
     limit = _INITIAL_PAGE_SIZE if query.is_range else min(len(settings.signers) + 1, _MAX_PAGE_SIZE)
     failures = 0
+    # The cursor is empty for the first page, and None after the last page.
     cursor: str | None = ""
     while cursor is not None:
         parameters = filters | {"limit": str(limit)}

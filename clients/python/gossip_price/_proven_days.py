@@ -1,4 +1,7 @@
-"""Reads past prices from signed days, and detects nodes that withhold them."""
+"""Reads past prices from signed days, and detects nodes that withhold them.
+
+A signed day is a day whose prices are fixed by a record that the signers have signed.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,8 @@ from ._time import divide_rounding_up, get_now_ms
 from ._types import NodeProblem, Price, PriceError
 
 MAX_PARALLEL_REQUESTS = 8
-# The newest eight records together cover all older ones. Nodes that agree on the first page therefore agree on all days.
+# The histories of the newest eight records together include all older records. Nodes that agree on the first page
+# therefore agree on all days.
 _DAYS_PER_PAGE = 8
 
 
@@ -66,7 +70,7 @@ class ProvenDays:
         self._unreachable_nodes: list[str] = []
         # All verified records, including those of days whose prices haven't been read.
         self._records_by_day: dict[int, DayRecord] = {}
-        # Pairs of a node and a day that was already requested from it.
+        # The (node, day) combinations that have already been requested.
         self._requested: set[tuple[str, int]] = set()
         self._lock = threading.RLock()
 
@@ -132,8 +136,9 @@ class ProvenDays:
     def find_withheld_day(self, rounds: range, check_all_gaps: bool) -> str | None:
         """Looks for a day that has a record, but whose prices no node returns.
 
-        It first reads the days around each gap, whose records show whether the gap is signed. It then reads the other pairs
-        of the signed days in the gap, because the network may not have had our pair on those days.
+        A gap is a run of days without cached prices. This method first reads the days around each gap, whose records
+        show which days of the gap are signed. For those days it then reads the other pairs, which may prove that the
+        requested pair had no prices.
 
         :param check_all_gaps: if False, only gaps with prices before and after them are checked
         :returns: the first such day, formatted for a message
@@ -164,7 +169,7 @@ class ProvenDays:
         """Checks whether signed days prove that the rounds have no price, for example because the pair was removed."""
         if not rounds or self._rules.get_day(rounds[-1]) not in self.get_ended_days(rounds):
             return False
-        # This reads the other pairs, which closes the gaps for days on which our pair had no price.
+        # This reads the other pairs, which closes the gaps for days on which the requested pair had no price.
         self.find_withheld_day(rounds, check_all_gaps=True)
         return not self.get_gaps(rounds) and not self.get_prices(rounds)
 
@@ -173,7 +178,7 @@ class ProvenDays:
         return max(self._records_by_day, default=None)
 
     def find_first_archived_round(self) -> int | None:
-        """Returns the first round of the oldest day in any node's index of day files. Ignores unproven indexes."""
+        """Returns the first round of the oldest day in any node's index of day files, if that day is proven signed."""
         first_days = []
         for files in self._rules.settings.files.values():
             first_day = None if files is None else min(files.days, default=None)
@@ -219,7 +224,7 @@ class ProvenDays:
         raise NodeError("invalid", "invalid pagination: the node returned more pages than there are signed days")
 
     def _fetch_page(self, node: str, days: range, cursor: str | None) -> Any:
-        """Fetches a page of signed days. Only the last remaining node is retried, and only if it has worked before."""
+        """Fetches a page of signed days. Retries if no other node is left, and this node has responded before."""
         start_ms = days.start * self._rules.day_length_ms
         end_ms = days.stop * self._rules.day_length_ms
         failures = 0

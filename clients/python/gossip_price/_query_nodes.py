@@ -1,4 +1,4 @@
-"""Queries all nodes for their statements in parallel, and verifies the responses."""
+"""Queries all nodes for their statements (signed prices) in parallel, and verifies the responses."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def _download_from_all_nodes(settings: Settings, query: PriceQuery, on_read: Cal
     for download in downloads:
         threading.Thread(target=_download, args=(download, settings, query, stop, updates.put), daemon=True).start()
 
-    # The deadline allows for two requests. It is needed because request timeouts don't cover DNS lookups.
+    # The deadline allows for two requests in a row. It is needed because request timeouts don't cover DNS lookups.
     deadline = math.inf if query.is_range else time.monotonic() + 2 * settings.timeout
     while not all(download.is_done for download in downloads):
         timeout = None if deadline == math.inf else max(0.0, deadline - time.monotonic())
@@ -147,7 +147,8 @@ def _add_row(download: Download, row: Any, settings: Settings) -> ListedStatemen
         download.error = download.error or error
         return None
 
-    # Without this check, a node could keep the client waiting forever by repeating the same pages.
+    # Without this check, a node could keep the client waiting forever by repeating the same pages. A statement may only
+    # appear twice if it was written between two requests: first as provisional, and then as written.
     previous = download.statements.get(statement.id)
     if previous is not None and previous.provisional == statement.provisional:
         raise NodeError("invalid", "the node returned the same price twice")
@@ -174,7 +175,7 @@ def _is_archive(download: Download, settings: Settings) -> bool:
 def _to_result(download: Download, query: PriceQuery) -> NodeResult:
     statements = _drop_premature_statements(list(download.statements.values()))
 
-    # In a range, a round that only has statements without a quorum is a gap.
+    # If a requested round only has statements with too few trusted signers, the range is incomplete up to that round.
     unproven_rounds: set[int] = set()
     if query.is_range:
         unproven_rounds = download.rounds_without_quorum - {statement.round for statement in statements}
@@ -183,14 +184,15 @@ def _to_result(download: Download, query: PriceQuery) -> NodeResult:
         complete_from = max(complete_from, round_ + 1)
 
     problem = None if download.error is None else download.error.to_problem(download.node)
-    # The network may have signers that the user doesn't list. Their statements are harmless if they leave no gap.
+    # The network may have signers that the user doesn't list. Their statements are not a problem, as long as every
+    # requested round also has a valid statement.
     if problem is not None and problem.code == "too-few-signers" and statements and not unproven_rounds:
         problem = None
     return NodeResult(download.node, statements, problem, complete_from)
 
 
 def _drop_premature_statements(statements: Sequence[ListedStatement]) -> list[ListedStatement]:
-    """Drops a round's provisional statements until the node has as many statements for it as a quorum has signers.
+    """Drops all provisional statements of a round if the node lists fewer statements for it than the quorum size.
 
     Otherwise the first signer to propose in a round could choose the round's price.
     """

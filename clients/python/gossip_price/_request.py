@@ -60,7 +60,7 @@ def request_from_all_nodes(
     :returns: the result or the NodeError of each node that finished in time, fastest node first
     """
     results: dict[str, Any] = {}
-    arrivals: queue.Queue[Any] = queue.Queue()
+    finished_results: queue.Queue[Any] = queue.Queue()
 
     def run_request(node: str) -> None:
         result: Any
@@ -69,7 +69,7 @@ def request_from_all_nodes(
         except NodeError as error:
             result = error
         results[node] = result
-        arrivals.put(result)
+        finished_results.put(result)
 
     for node in settings.nodes:
         threading.Thread(target=run_request, args=(node,), daemon=True).start()
@@ -77,7 +77,7 @@ def request_from_all_nodes(
     deadline = time.monotonic() + settings.timeout
     for _ in settings.nodes:
         try:
-            result = arrivals.get(timeout=max(0.0, deadline - time.monotonic()))
+            result = finished_results.get(timeout=max(0.0, deadline - time.monotonic()))
         except queue.Empty:
             break
         if is_usable(result):
@@ -88,7 +88,7 @@ def request_from_all_nodes(
 
 
 def request(url: str, timeout: float, headers: dict[str, str] | None = None) -> HTTPResponse:
-    """Sends a GET request. If the node is rate-limited, waits and retries for as long as the timeout allows.
+    """Sends a GET request. If the node responds with HTTP 429, waits and retries for as long as the timeout allows.
 
     :raises NodeError: if there is no response, or if it has an error status
     """
@@ -139,6 +139,7 @@ def parse_json(data: bytes) -> Any:
     :raises ValueError: if the data is not JSON, or is nested too deeply
     """
     without_escapes = data.replace(b"\\\\", b"").replace(b'\\"', b"")
+    # Once escaped quotes are gone, every second piece between quotes is the content of a string.
     outside_strings = b"".join(without_escapes.split(b'"')[::2])
     brackets = outside_strings.translate(None, _NON_BRACKET_BYTES)
     # Each pass removes the innermost brackets.
@@ -179,6 +180,7 @@ def _find_proxy_host(url: str) -> str | None:
     proxy_url = getproxies().get(parts.scheme)
     if not proxy_url:
         return None
+    # Remove the scheme, the credentials and a trailing slash.
     return re.sub(r"^(\w+://)?(.*@)?|/$", "", proxy_url)
 
 

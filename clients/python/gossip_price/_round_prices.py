@@ -1,4 +1,4 @@
-"""Combines the statements from all nodes into one price per round."""
+"""Combines the statements (signed prices) from all nodes into one price per round."""
 
 from __future__ import annotations
 
@@ -48,8 +48,10 @@ def compute_round_prices(results: Sequence[NodeResult], settings: Settings) -> R
             message = f"the node's newest price is from {to_datetime(newest.observed_ms).isoformat()}"
             problems.append(NodeProblem(result.node, "too-old", message))
 
+    # The median of the nodes' newest rounds is the newest round that half of them have reached.
     newest_rounds.sort(reverse=True)
-    settled_round = newest_rounds[(len(newest_rounds) - 1) // 2] if newest_rounds else math.inf
+    middle_index = (len(newest_rounds) - 1) // 2
+    settled_round = newest_rounds[middle_index] if newest_rounds else math.inf
     listed_rounds = {statement.round for result in results for statement in result.statements}
     return RoundPrices(
         prices=compute_prices_up_to(settled_round, results, settings, problems),

@@ -39,8 +39,9 @@ class Options(TypedDict, total=False):
     network: str
     """The name of the network, as in GP_NETWORK. The default is gossip-price."""
     interval: int | None
-    """The round length in seconds. Set it if a former signer's key may be stolen: by default, any whole number of
-    seconds that fits a price is accepted, so that key could sign today's prices with old round numbers."""
+    """The round length in seconds. Set it if a former signer's key may be stolen. Without it, the client accepts any
+    round length that is consistent with a price's round number and time. The thief could then sign today's price with
+    an old round number, for which the key is still trusted."""
     pin: str | None
     """The fingerprint of any version of a network that manages its own membership. It replaces `signers`, `minimum`,
     `network` and `interval`, which the client derives for each round, even after the network changes."""
@@ -50,8 +51,8 @@ class Options(TypedDict, total=False):
     """How many seconds to wait for each response. The default is 10. Once one node has returned the newest price, the
     other nodes get at most one more second."""
     provisional: bool
-    """If True, a price is returned as soon as `minimum` proposals of its round have a quorum, which takes seconds,
-    instead of when they are written to the database. A provisional price may still change."""
+    """If True, a price is returned as soon as `minimum` proposals of its round have a quorum, which takes seconds. By
+    default, the client waits until they are written to the database. A provisional price may still change."""
     time_zone: str | None
     """The time zone for days and for times that have no zone, for example Europe/Berlin. By default, days are in UTC
     and such times are in local time."""
@@ -73,7 +74,7 @@ class Options(TypedDict, total=False):
 class Settings:
     """Validated options with their defaults applied, and the state of one call. Durations are in seconds.
 
-    Pickled prices contain their settings, so this class, its fields and `ignore` must keep their names and their module.
+    Pickled prices contain their settings. Don't rename or move this class, its fields or the function `ignore`.
     """
 
     pair: str

@@ -60,7 +60,7 @@ def signatures_of(statement_id: str, round_: int, settings: Settings) -> tuple[S
 
     :raises PriceError: if no node returns the statement
     """
-    longest: tuple[Signature, ...] | None = None
+    best_signatures: tuple[Signature, ...] | None = None
     problems: list[NodeProblem] = []
     for node in settings.nodes:
         try:
@@ -77,9 +77,9 @@ def signatures_of(statement_id: str, round_: int, settings: Settings) -> tuple[S
         valid = valid_signatures(statement_id, trusted)
         if len(valid) >= settings.get_quorum(round_):
             return valid
-        if longest is None or len(valid) > len(longest):
-            longest = valid
+        if best_signatures is None or len(valid) > len(best_signatures):
+            best_signatures = valid
 
-    if longest is None:
+    if best_signatures is None:
         raise to_price_error(problems)
-    return longest
+    return best_signatures

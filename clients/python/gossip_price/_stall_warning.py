@@ -18,7 +18,7 @@ _FINALITY_SECONDS = 90
 def is_stalled(
     results: Sequence[NodeResult], prices: Sequence[Price], problems: Sequence[NodeProblem], max_age: float
 ) -> bool:
-    """Distinguishes problems that keep `watch_prices` from yielding prices from the normal wait for the next round."""
+    """Returns True if problems keep `watch_prices` from yielding prices, and False if it is just between rounds."""
     failing_nodes = {problem.node for problem in problems}
     has_working_node = any(result.node not in failing_nodes for result in results)
     if not failing_nodes or has_working_node:
@@ -27,13 +27,17 @@ def is_stalled(
 
 
 def _is_next_price_overdue(newest: Price, max_age: float) -> bool:
-    """If rounds are longer than `max_age`, even a healthy network's newest price is too old for part of each round."""
+    """Returns True if the newest price is older than `max_age`, and the next round's price should have arrived by now.
+
+    The age alone is not enough: if rounds are longer than `max_age`, a healthy network exceeds it in every round.
+    """
     observed_at = newest.time.timestamp()
-    # Rounds are numbered from the Unix epoch, and the time of a price is within its round.
+    # Rounds are numbered from the Unix epoch, so dividing a price's time by its round gives the round length.
     interval = observed_at // max(newest.round, 1)
-    # The next round can collect signatures until the round after it ends.
-    next_round_final_at = (newest.round + 3) * interval + _FINALITY_SECONDS
-    return time.time() > max(observed_at + max_age, next_round_final_at)
+    next_round = newest.round + 1
+    # A round collects signatures for two intervals from its start.
+    signing_ends_at = (next_round + 2) * interval
+    return time.time() > max(observed_at + max_age, signing_ends_at + _FINALITY_SECONDS)
 
 
 def warn_about_stall(problems: Sequence[NodeProblem], settings: Settings) -> None:

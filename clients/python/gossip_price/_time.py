@@ -63,7 +63,7 @@ def parse_time(value: Any, zone: tzinfo | None, index: int | None = None) -> int
 def parse_period(start: Moment, end: Moment | None, zone: tzinfo | None) -> tuple[int, int]:
     """Returns the timestamps of a period's start (inclusive) and end (exclusive). The end defaults to now.
 
-    :raises PriceError: if a time is invalid, or if the start is in the future or after the end
+    :raises PriceError: if a time is invalid, or if there is an end and the start is in the future or after it
     """
     now_ms = int(datetime.now(timezone.utc).timestamp() * 1000)
     start_ms = parse_time(start, zone)
@@ -86,8 +86,8 @@ def is_empty_cell(value: object) -> bool:
 def resolve_time_of_day(day: date, time_of_day: str, zone: tzinfo | None) -> int:
     """Returns the timestamp at which clocks show a time such as 15:00 on the given day.
 
-    If a daylight saving change repeats that time, the later occurrence is used. If a change skips it, it is interpreted
-    with the offset from before the change.
+    If a daylight saving change repeats that time, the later occurrence is used. If a change skips that time, the UTC
+    offset from before the change is used.
     """
     if time_of_day == "24:00":
         return resolve_time_of_day(day + timedelta(days=1), "00:00", zone)
@@ -110,7 +110,7 @@ def _to_timestamp(utc_time: datetime) -> int:
 
 
 def _parse_datetime(value: Any, zone: tzinfo | None) -> datetime:
-    # For example, `frame.time.values` contains these.
+    # Values from `frame.time.values`, for example, are NumPy datetimes. NumPy's code for that kind is "M".
     is_numpy_datetime = getattr(value, "dtype", None) is not None and value.dtype.kind == "M"
     if is_numpy_datetime:
         value = value.astype("datetime64[us]").item()
@@ -132,7 +132,7 @@ def _parse_datetime(value: Any, zone: tzinfo | None) -> datetime:
 
 
 def _normalize_iso_time(text: str) -> str:
-    """Converts a time that Postgres or an exchange exported, such as 2026-11-20 14:05:00.5+00, for Python 3.9's parser."""
+    """Converts an exported time, such as 2026-11-20 14:05:00.5+00, to the strict format that Python 3.9 can parse."""
     match = _TIME_PATTERN.fullmatch(text)
     if match is None:
         return text.replace("Z", "+00:00")
@@ -158,6 +158,7 @@ def _warn_if_ambiguous(local_time: datetime) -> None:
         )
 
     chosen, alternative = _get_both_interpretations(local_time)
+    # With fold=1, the user has already specified which of the two interpretations is meant.
     if chosen == alternative or local_time.fold == 1:
         return
 

@@ -1,4 +1,4 @@
-"""Verifies the signatures of the statements that were downloaded from the nodes."""
+"""Verifies the signatures of the statements (signed prices) that were downloaded from the nodes."""
 
 from __future__ import annotations
 
@@ -42,20 +42,24 @@ def verify_signatures(downloads: Sequence[Download], on_progress: Callable[[floa
         for statement in download.statements.values():
             listings_by_round[statement.round].append((download, statement))
 
-    # Each node's newest round is verified in full, because any of its statements can determine how far the node has got.
-    with_verified_round: set[Download] = set()
+    # Each node's newest round is verified in full, because any one statement can prove that the node has reached that
+    # round. This set contains the nodes for which that is done.
+    newest_round_verified: set[Download] = set()
 
     for rounds_done, round_ in enumerate(sorted(listings_by_round, reverse=True), 1):
         listings = listings_by_round[round_]
-        listers = {download for download, _ in listings}
-        participants = [download for download in downloads if download.complete_from <= round_ or download in listers]
+        with_statements = {download for download, _ in listings}
+        # A node that has covered this round takes part in the comparison even if it lists nothing for the round.
+        participants = [
+            download for download in downloads if download.complete_from <= round_ or download in with_statements
+        ]
 
-        is_median_enough = with_verified_round.issuperset(participants) and _is_unanimous(participants, listings)
+        is_median_enough = newest_round_verified.issuperset(participants) and _is_unanimous(participants, listings)
         is_verified = is_median_enough and _verify_median(listings)
         if not is_verified:
             for download, statement in listings:
                 if _verify_or_remove(download, statement):
-                    with_verified_round.add(download)
+                    newest_round_verified.add(download)
         on_progress(rounds_done / len(listings_by_round))
 
 

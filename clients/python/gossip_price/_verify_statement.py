@@ -37,10 +37,11 @@ class ListedStatement:
     signatures: tuple[Signature, ...]
     """Unverified signatures that claim to be from trusted signers, the proposer's first. A signer may appear twice."""
     quorum: int
+    """How many trusted signers must have signed a statement of this round."""
 
     @property
     def slot(self) -> tuple[int, str]:
-        """An honest signer signs at most one statement per slot."""
+        """The round and the proposer. An honest signer signs at most one statement per slot."""
         return self.round, self.proposer
 
     def validate_signatures(self) -> NodeError | None:
@@ -85,7 +86,7 @@ def get_possible_intervals(round_: int, time_ms: int) -> range:
 
 
 def is_time_in_round(round_: int, time_ms: int, interval_ms: int | None) -> bool:
-    """If the round length is unknown, any whole number of seconds is accepted."""
+    """Checks that a time falls within a round. If the round length is unknown, it may be any number of seconds."""
     if interval_ms is None:
         return len(get_possible_intervals(round_, time_ms)) > 0
     return time_ms // interval_ms == round_

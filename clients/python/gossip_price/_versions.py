@@ -73,8 +73,8 @@ def verify_pinned_chain(
 ) -> list[SignedVersion]:
     """Returns the versions that can be trusted given the pinned fingerprint, from the first to the newest.
 
-    The items are untrusted. Their supplier can add versions, which are ignored, and can omit newer ones, but can't change
-    what the members decided. The result is empty if the pinned version or one of its ancestors is missing.
+    The items are untrusted. A node can add invalid versions, which are ignored, and can omit newer ones, but it can't
+    change what the members decided. The result is empty if the pinned version or one of its ancestors is missing.
 
     :param known_chain: an earlier result for the same pin. Chains that conflict with it are ignored
     :raises VersionConflictError: if two of the remaining chains conflict
@@ -160,15 +160,15 @@ def _verify_successor(parent: Version, signed: SignedVersion) -> SignedVersion |
             return None
 
         version_id = _compute_version_id(version)
-        electors = {member["signer"] for member in _get_current_members(parent)}
+        parent_signers = {member["signer"] for member in _get_current_members(parent)}
         signatures = [
             item
             for item in signed["signatures"]
-            if item["signer"] in electors
+            if item["signer"] in parent_signers
             and is_valid_signature(version_id, Signature(item["signer"], item["signature"]))
         ]
 
-        majority = len(electors) // 2 + 1
+        majority = len(parent_signers) // 2 + 1
         if len({item["signer"] for item in signatures}) < max(parent["minimum"], majority):
             return None
         return {"version": version, "signatures": signatures}
@@ -177,7 +177,7 @@ def _verify_successor(parent: Version, signed: SignedVersion) -> SignedVersion |
 
 
 def _build_expected_successor(parent: Version, version: Version) -> Version:
-    """Applies the change that `version` makes to its parent. The fixed settings and the membership history carry over."""
+    """Returns what `version` must look like: its parent, with the new members and changeable settings applied."""
     first_round = version["firstRound"]
     names_by_signer = {member["signer"]: member["name"] for member in _get_current_members(version)}
 
@@ -208,7 +208,7 @@ def _build_expected_successor(parent: Version, version: Version) -> Version:
 
 
 def _rank_chain(chain: list[SignedVersion]) -> tuple[int, int]:
-    """The longer chain wins. If two attempts at the same change both succeeded, the later attempt wins."""
+    """Returns a sort key that prefers the longer chain, and then the later of two attempts at the same change."""
     return len(chain), chain[-1]["version"]["number"]
 
 

@@ -57,7 +57,7 @@ class _PriceWatcher:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
         # The id and the `provisional` flag of the price that was last yielded for each round.
-        self._yielded: dict[int, tuple[str, bool]] = {}
+        self._yielded_by_round: dict[int, tuple[str, bool]] = {}
         # The first round to yield. It is None until there is a recent price.
         self._start_round = None if settings.after_round is None else settings.after_round + 1
         self._newest_round = self._start_round or 0
@@ -72,7 +72,7 @@ class _PriceWatcher:
     def watch(self) -> Iterator[Price]:
         stop = threading.Event()
         self._follow_event_streams(stop)
-        # There is at most one warning until prices arrive again.
+        # The watcher warns only once per interruption. This is reset when prices arrive again.
         has_warned = False
         try:
             while True:
@@ -109,14 +109,14 @@ class _PriceWatcher:
     def _follow_event_streams(self, stop: threading.Event) -> None:
         settings = self._settings
         for node in settings.nodes:
-            arguments = (node, settings.pair, settings.provisional, stop, self._on_round, self._on_gap)
+            arguments = (node, settings.pair, settings.provisional, stop, self._on_round, self._on_missed_events)
             threading.Thread(target=follow_rounds, args=arguments, daemon=True).start()
 
     def _on_round(self, round_: float) -> None:
         self._mark_changed(round_)
         self._poll_requested.set()
 
-    def _on_gap(self) -> None:
+    def _on_missed_events(self) -> None:
         self._needs_catch_up = self._start_round is not None
         self._on_round(self._newest_round - _REFETCHED_ROUNDS)
 
@@ -125,7 +125,7 @@ class _PriceWatcher:
             self._oldest_changed_round = min(self._oldest_changed_round, round_)
 
     def _take_next_query(self) -> PriceQuery:
-        """Returns a query for everything that may have changed since the last poll, and starts tracking changes anew."""
+        """Returns a query for all rounds that may have changed since the last poll, and resets the change tracking."""
         self._poll_requested.clear()
         with self._lock:
             first_round = None
@@ -163,12 +163,12 @@ class _PriceWatcher:
                 self._start_round = price.round
             if self._start_round is None or price.round < self._start_round or self._was_yielded(price):
                 continue
-            self._yielded[price.round] = price.id, price.provisional
+            self._yielded_by_round[price.round] = price.id, price.provisional
             self._newest_round = max(self._newest_round, price.round)
             yield price
 
     def _was_yielded(self, price: Price) -> bool:
-        previous_id, was_provisional = self._yielded.get(price.round, ("", False))
+        previous_id, was_provisional = self._yielded_by_round.get(price.round, ("", False))
         is_newly_written = was_provisional and not price.provisional
         return previous_id == price.id and not is_newly_written
 
