@@ -85,7 +85,8 @@ interface Client {
 
 /**
  * Sends server-sent events to all connected clients. Each client reads from the shared history at its own pace, so a slow client
- * needs no extra memory. A client that falls behind the history is disconnected, and reconnects with the id of its last event.
+ * needs no extra memory. If a client's next event has already left the history, the client is disconnected. It then reconnects
+ * with the id of its last event, and is told to reload its data.
  */
 export class EventPublisher {
   readonly #components: Pick<Components, 'clock' | 'counters'>
@@ -93,7 +94,7 @@ export class EventPublisher {
   readonly #history: EventHistory
   readonly #clients = new Set<Client>()
   readonly #heartbeat: ScheduledTask
-  /** On the monotonic clock. */
+  /** When a client last disconnected, on the monotonic clock. */
   #lastDisconnectMs = Number.NEGATIVE_INFINITY
 
   constructor(components: Pick<Components, 'clock' | 'counters'>, bootId: string, limits: ApiLimits) {
@@ -108,7 +109,7 @@ export class EventPublisher {
   }
 
   /** Whether a client is connected, or disconnected so recently that it may still resume. */
-  get hasReaders(): boolean {
+  get hasCurrentOrRecentClients(): boolean {
     if (this.#clients.size > 0) return true
     return this.#components.clock.now().monoMs - this.#lastDisconnectMs < RESUME_WINDOW_MS
   }
@@ -129,15 +130,15 @@ export class EventPublisher {
    * @param lastEventId - the id after which to resume. Without it, the stream starts with the next event.
    * @throws {HttpProblem} if too many streams are open
    */
-  open(reply: FastifyReply, lastEventId: string | undefined, reader: Pick<Client, 'clientKey' | 'accepts'>): void {
-    this.#assertBelowStreamLimits(reader.clientKey)
+  open(reply: FastifyReply, lastEventId: string | undefined, subscriber: Pick<Client, 'clientKey' | 'accepts'>): void {
+    this.#assertBelowStreamLimits(subscriber.clientKey)
     reply.hijack()
     const { raw: response } = reply
     for (const [name, value] of Object.entries(reply.getHeaders())) response.setHeader(name, value ?? '')
     response.writeHead(200)
 
     const resumeNumber = lastEventId === undefined ? undefined : this.#history.findNumberAfter(lastEventId)
-    const client: Client = { ...reader, response, nextNumber: resumeNumber ?? this.#history.lastNumber + 1 }
+    const client: Client = { ...subscriber, response, nextNumber: resumeNumber ?? this.#history.lastNumber + 1 }
     this.#clients.add(client)
     response.on('error', () => response.destroy())
     response.on('drain', () => this.#sendPendingEvents(client))
@@ -148,6 +149,7 @@ export class EventPublisher {
 
     response.write(`retry: ${RECONNECT_DELAY_MS}\n`)
     if (resumeNumber !== undefined) {
+      // The client can resume. This blank line only ends the `retry` message, and the missed events follow below.
       response.write('\n')
     } else if (lastEventId === undefined) {
       // An id without any data lets the client resume even if it disconnects before its first event.
@@ -185,7 +187,7 @@ export class EventPublisher {
     while (client.nextNumber <= this.#history.lastNumber) {
       const event = this.#history.get(client.nextNumber)
       if (event === undefined) {
-        // The client has fallen behind the history.
+        // The client is so slow that its next event is no longer buffered.
         response.destroy()
         return
       }
@@ -198,8 +200,9 @@ export class EventPublisher {
   }
 
   /**
-   * Sends a comment to keep each connection open. It includes the newest id, so that a client whose filter accepts few events can
-   * resume too. A client that has stopped reading gets no comment, so the socket's timeout disconnects it.
+   * Sends a comment to keep each connection open, followed by the newest event id. Without that id, a client whose filter accepts
+   * few events would be left with an id that is too old to resume from. A client that has stopped reading gets no comment, so the
+   * socket's timeout disconnects it.
    */
   #sendHeartbeats(): void {
     for (const { response } of this.#clients) {

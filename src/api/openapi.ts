@@ -58,7 +58,7 @@ export function withOpenApiDocument(routes: Routes): Routes {
   return allRoutes
 }
 
-/** Creates the OpenAPI 3.1 document. Its fields that are undefined are dropped when it is serialized. */
+/** Creates the OpenAPI 3.1 document. Optional fields may be undefined, because `JSON.stringify` drops them. */
 export function createOpenApiDocument(routes: Routes) {
   return {
     openapi: '3.1.0',

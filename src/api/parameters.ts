@@ -21,7 +21,7 @@ interface Parameter<Value> {
   readonly expected: string
   /** Returns undefined if the text is invalid. */
   readonly parse: (text: string) => Value | undefined
-  /** Returns extra advice for the error message if the invalid text shows a common mistake. */
+  /** Returns extra advice for the error message if the text contains a common mistake. */
   readonly getHint?: (text: string) => string | undefined
 }
 
@@ -210,7 +210,7 @@ const MAX_REPORTED_NAME_LENGTH = 64
 /**
  * Parses the query parameters or the path parameters of a request.
  *
- * @param rawValues - the strings that the client sent. A parameter that was repeated has an array of them.
+ * @param rawValues - the strings that the client sent, by parameter name. A repeated parameter has an array of strings.
  * @param supportedNames - the parameters that the route accepts
  * @param requiredNames - the parameters that the request must include
  * @throws {HttpProblem} if any parameter is invalid, unknown or missing
@@ -241,7 +241,7 @@ export function parseParameters(
     errors.push({ parameter: name, detail: `it is missing: it must be ${PARAMETERS[name].expected}` })
   }
 
-  if (errors.length > 0) throw createParametersProblem(errors)
+  if (errors.length > 0) throw createCombinedProblem(errors)
   return values as ParameterValues
 }
 
@@ -256,7 +256,7 @@ function parseParameter(parameter: Parameter<unknown>, rawValue: unknown): Resul
   return { error: hint === undefined ? message : `${message}; ${hint}` }
 }
 
-function createParametersProblem(allErrors: readonly ParameterError[]): HttpProblem {
+function createCombinedProblem(allErrors: readonly ParameterError[]): HttpProblem {
   const [first] = allErrors
   if (first !== undefined && allErrors.length === 1) return createParameterProblem(first.parameter, first.detail)
 

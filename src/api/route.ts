@@ -1,4 +1,4 @@
-/** The types with which routes are declared. A route is plain data plus a handler, and doesn't depend on the HTTP server. */
+/** The types for declaring routes. A route is plain data plus a handler, and doesn't depend on the HTTP server. */
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
 import type { FastifyReply } from 'fastify'
@@ -14,7 +14,7 @@ export interface Endpoint {
   readonly query?: readonly ParameterName[]
   /** The query parameters that every request must include. */
   readonly required?: readonly ParameterName[]
-  /** How much a request counts toward its client's rate limit. Defaults to 1. */
+  /** The number of tokens that a request takes from its client's rate limit. Defaults to 1. */
   readonly cost?: number
   /** Whether pages on other origins may read the response. That is allowed for prices, but not for anything about the node. */
   readonly allowsCrossOrigin?: boolean

@@ -15,7 +15,7 @@ export function createCachingCurve(curve: Curve, limit = 4_096): Curve {
     recover(digest, signature) {
       const key = toHex(digest) + toHex(signature)
       const signer = cache.has(key) ? cache.get(key) : curve.recover(digest, signature)
-      // Setting the key after a cache hit too marks it as recently used.
+      // The key is set even after a cache hit, to mark it as recently used.
       cache.set(key, signer)
       return signer
     },

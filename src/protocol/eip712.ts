@@ -141,7 +141,7 @@ function toJsonValue(types: StructTypes, type: string, value: unknown): unknown 
   return isInteger ? `${value}` : value
 }
 
-/** Computes the keccak256 hash of a string in UTF-8. It is cached, because nearly every message has the same few strings. */
+/** Computes the keccak256 hash of a string in UTF-8. Results are cached, because most messages contain the same few strings. */
 export const hashString: (text: string) => Uint8Array = /* @__PURE__ */ memoizeBounded((text) =>
   keccak256(encodeUtf8(text)),
 )
@@ -238,7 +238,7 @@ function createWordWriter(types: StructTypes, type: string): WordWriter {
 /** Writes an integer or a boolean as a big-endian word. Negative numbers use two's complement. */
 function writeInteger(value: bigint | number | boolean, target: Uint8Array, offset: number): void {
   let end = offset + WORD_BYTES
-  // Most integers are rounds and times, which can be written without the cost of a BigInt.
+  // Most integers are round numbers or timestamps, which can be written without the cost of a BigInt.
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) {
     writeUint64(value, target, end)
     return

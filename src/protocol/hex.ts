@@ -17,12 +17,12 @@ const DIGITS = '0123456789abcdef'
 /** Maps the value of a digit to its character code. */
 const DIGIT_CODES = Uint8Array.from(DIGITS, (digit) => digit.charCodeAt(0))
 /**
- * Maps an ASCII code to the value of its digit, or to -1 if it is not a digit. A table is faster than comparisons, because the
- * processor can't predict whether the next digit is a letter.
+ * Maps an ASCII code to the value of its digit, or to -1 if it is not a digit. A lookup table is faster than comparisons, because
+ * the processor's branch prediction can't guess whether the next digit is a letter.
  */
 const DIGIT_VALUES = Int8Array.from({ length: 128 }, (_, code) => DIGITS.indexOf(String.fromCharCode(code)))
 
-/** {@link toHex} passes each character as an argument, and JavaScript engines limit the number of arguments. */
+/** {@link toHex} passes each character as an argument to `String.fromCharCode`, and engines limit the number of arguments. */
 const MAX_BYTES_PER_CALL = 4_096
 
 export function toHex(bytes: Uint8Array): Hex {

@@ -24,7 +24,7 @@ export interface HistoryLeaf {
 export interface UtcDayHash {
   readonly day: UtcDay
   readonly hash: Hex
-  /** The number of leaves. */
+  /** The number of leaves, which is the number of committed statements on that day. */
   readonly leaves: number
 }
 

@@ -18,7 +18,10 @@ export interface NetworkConstants extends Omit<AgreedConstants, 'signerCount' | 
  * signers while the network runs, so those values are only valid for the round for which they were looked up.
  */
 export interface ConstantsByRound extends Pick<NetworkConstants, 'network' | 'intervalMs' | 'maximumSigners'> {
-  /** The signers of all rounds. The entries for future rounds can change, but an open set stays open and a closed one closed. */
+  /**
+   * The signers of all rounds. The entries for future rounds can change, but the set never switches between being open (anyone may
+   * sign) and being restricted to a list.
+   */
   readonly signers: SignerSet
   /** Returns an immutable object. Rounds with the same constants share the same object. */
   at(round: Round): NetworkConstants
@@ -35,13 +38,13 @@ export const SIMULATED_SOURCE = 'simulated'
 /** The name of a network with simulated prices must end in this suffix, so that they can never be mixed with real prices. */
 export const SIMULATED_SUFFIX = '-simulated'
 
-/** The most pairs that a network can have. A status message lists them all, and they fill up to half of its maximum size. */
+/** The maximum number of pairs in a network. A status message lists them all, and this many can fill half of its size limit. */
 export const MAX_PAIRS = 64
 
 /** The most signatures that a statement can have in any network. More might not fit into a message. */
 export const MAX_SIGNATURES = 64
 
-/** What {@link hashSignerSet} returns for an open network. */
+/** What {@link hashSignerSet} returns for an open network, in which anyone may sign. */
 export const OPEN_SIGNERS_HASH: Hex = ZERO_HASH
 
 /** Creates the lookup for a statically configured network, whose constants are the same in every round. */
@@ -106,8 +109,8 @@ const CONSTANT_VARIABLES: readonly (readonly [variable: string, format: (constan
 ]
 
 /**
- * Tells an operator how another node's constants differ from the local ones, with one phrase per variable. The result is empty
- * if and only if both have the same digest.
+ * Tells an operator how another node's constants differ from the local ones, with one phrase per environment variable. The result
+ * is empty if and only if `computeConstantsDigest` returns the same hash for both.
  *
  * @param remote - the constants from a status message. That message has been validated, so its strings are safe to print.
  */
@@ -126,6 +129,7 @@ export function describeConstantDifferences(local: AgreedConstants, remote: Agre
 function describeSignerDifference(local: AgreedConstants, remote: AgreedConstants): string {
   if (local.signerCount === remote.signerCount) return 'GP_SIGNERS lists different signers there'
 
+  // If both have a list, the wording is not repeated: "lists 4 signers there, 3 here".
   const doBothListSigners = local.signerCount > 0 && remote.signerCount > 0
   const localCount = doBothListSigners ? local.signerCount : describeSignerCount(local)
   return `GP_SIGNERS ${describeSignerCount(remote)} there, ${localCount} here`

@@ -46,7 +46,7 @@ export function parseStatement(fields: UnvalidatedStatement): PriceStatement {
 export interface PriceRules {
   /** The pairs that the network signs, and the source of their prices. */
   readonly feed?: Pick<NetworkConstants, 'pairs' | 'source'> | undefined
-  /** The length of a round. By default, any whole number of seconds is accepted that fits the price's round and time. */
+  /** The length of a round. By default, any length in whole seconds is accepted that puts the observation time in the round. */
   readonly intervalMs?: number | undefined
   /** The trusted signers. By default, anyone may sign. */
   readonly signers?: SignerSet | undefined

@@ -11,8 +11,8 @@ const ONE = 10n ** BigInt(PRICE_DECIMALS)
 export const PRICE_LIMIT = 10n ** 18n * ONE
 
 /**
- * Why a string is not a price. The parsers return this code directly instead of a `Result`, because the code for released formats
- * of proof files relies on that, and must not be changed.
+ * Why a string is not a price. The parsers return this code directly instead of a `Result`. The frozen code that reads older
+ * proof files, in `src/receipts`, relies on that.
  */
 export type PriceParseError = 'not-decimal' | 'too-precise' | 'zero' | 'too-large'
 

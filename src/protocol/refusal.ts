@@ -26,7 +26,7 @@ export interface Refusal {
   readonly reason: RefusalReason
   /** The price that the refusing signer fetched itself. Only set if the reason is `deviation`. */
   readonly ownPrice: Price | undefined
-  /** The statement that it has already signed in the same slot. Only set if the reason is `slot-signed`. */
+  /** The statement that the signer has already signed for this pair, round and proposer. Only set for the reason `slot-signed`. */
   readonly signedInstead: StatementId | undefined
   /** Milliseconds since the Unix epoch, according to the refusing signer's clock. */
   readonly refusedAt: number

@@ -83,7 +83,7 @@ export function recoverSigner(
 /**
  * Converts a signature from a cloud key store, which may have a high s and no v, to the canonical form.
  *
- * @param signed - only the first 64 bytes of its `signature`, r and s, are used
+ * @param signed - the digest, the signature and its expected signer. Only r and s, the signature's first 64 bytes, are used.
  * @returns undefined if the signature was not made by `signer`
  */
 export function toCanonicalSignature(

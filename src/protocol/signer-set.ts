@@ -63,7 +63,7 @@ export function parseReportedSigners(signers: readonly string[] | null): SignerS
 export function getMaxSignerCount(signers: SignerSet, firstRound = 0): number {
   if (signers.open) return Infinity
 
-  // Replay the starts and ends of all entries in order. Within a round, ends come before starts.
+  // Count the signers while going through the starts and ends of all entries in order. Within a round, ends come first.
   const relevantEntries = signers.entries.filter(({ toRound = Infinity }) => toRound >= firstRound)
   const changes = relevantEntries.flatMap(({ address, fromRound = 0, toRound = Infinity }) => [
     { address, round: fromRound, delta: 1 },
@@ -83,8 +83,8 @@ export function getMaxSignerCount(signers: SignerSet, firstRound = 0): number {
 }
 
 /**
- * Returns whether a dishonest proposer could get a quorum for two statements in the same slot (pair and round), although each honest
- * signer signs only one of them. That is possible if two quorums can have just one signer in common, the proposer itself.
+ * Returns whether a dishonest proposer could get a quorum for two different statements for the same pair and round. An honest
+ * signer signs only one of them, so this is possible only if two quorums can overlap in just one signer: the proposer itself.
  */
 export function isDisputePossible(minimumSigners: number, signerCount: number): boolean {
   return 2 * minimumSigners <= signerCount + 1

@@ -49,7 +49,10 @@ export interface Attestation {
   readonly signatures: SignatureSet
 }
 
-/** An honest proposer creates at most one statement per slot, and an honest signer signs at most one statement per slot. */
+/**
+ * A slot is one proposer's turn for one pair in one round. An honest proposer creates at most one statement per slot, and an
+ * honest signer signs at most one statement per slot.
+ */
 export type Slot = Pick<PriceStatement, 'network' | 'pair' | 'round' | 'proposer'>
 
 /** Returns a string that identifies a slot, for use as a map key. */
@@ -65,7 +68,8 @@ export function getRoundAt(timeMs: number, intervalMs: number): Round {
 /**
  * Infers a network's round length from one of its rounds and a time within that round.
  *
- * @returns the range of lengths that fit, in whole seconds. Usually only one length fits. If `min > max`, none does.
+ * @returns the range of lengths, in whole seconds, that put the time in that round. Usually there is only one such length. If
+ *   `min > max`, there is none.
  */
 export function inferIntervalSeconds(round: Round, timeMs: number): readonly [min: number, max: number] {
   const min = Math.floor(timeMs / (1_000 * (round + 1))) + 1

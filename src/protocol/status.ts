@@ -3,7 +3,7 @@ import type { Address } from './address.ts'
 import type { Hex } from './hex.ts'
 import type { VerifiedSignature } from './statement.ts'
 
-/** The settings that all nodes of a network must share, in the form that a status carries them. */
+/** The settings that all nodes of a network must share, in the form in which a status message lists them. */
 export interface AgreedConstants {
   readonly network: string
   /** The pairs as BASE-QUOTE, for example `ETH-USD`, without duplicates. A status lists them in ascending order. */
@@ -26,7 +26,7 @@ export interface AgreedConstants {
   readonly signersHash: Hex
 }
 
-/** The time between two statuses from a node. It grows with the number of nodes, which limits the total rate of statuses. */
+/** These determine the time between two statuses from a node. It grows with the number of nodes, to limit the total traffic. */
 export const STATUS_INTERVAL_MS = 15_000
 export const STATUS_INTERVAL_PER_NODE_MS = 300
 
@@ -56,7 +56,7 @@ export interface NodeReport {
   readonly outbox: number
   /** The observation time of the newest row that the node knows to be in its table, in milliseconds since the Unix epoch. */
   readonly lastCommittedAtMs: number | undefined
-  /** The node's most recently computed history root. See `history.ts`. */
+  /** The most recently computed hash of the node's price history. See `history.ts`. */
   readonly historyRoot: Hex | undefined
 }
 

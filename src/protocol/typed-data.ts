@@ -42,7 +42,7 @@ export function getRefusalDataToSign(refusal: Refusal): DataToSign {
   return REFUSAL_STRUCT.getDataToSign(refusal.network, { ...refusal, ownPrice, signedInstead })
 }
 
-/** A status is signed in the domain of the network that its own constants specify. */
+/** The EIP-712 domain of a status is that of the network in `constants`, since a status has no other network field. */
 export function getStatusDataToSign({ constants, report, ...status }: NodeStatus): DataToSign {
   return STATUS_STRUCT.getDataToSign(constants.network, {
     ...status,

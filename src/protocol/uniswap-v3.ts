@@ -14,11 +14,11 @@ export const UNISWAP = {
   createdMs: 1_620_250_931_000,
   /** The price of a round is the time-weighted average over a window of this length, which ends when the round starts. */
   windowMs: 300_000,
-  /** A price is confirmed by a block that is this much later than the round's start. Three blocks are almost never reorganized. */
+  /** A price is confirmed once there is a block from this long after the round's start. Reorgs of three blocks are very rare. */
   confirmationMs: 36_000,
   /**
-   * How long after a round's start nodes usually have its price. The confirming block takes up to 12 s longer than
-   * `confirmationMs`, and a few more seconds to reach the RPC endpoint.
+   * The usual delay between the start of a round and the moment when nodes get its price. The confirming block can come up to
+   * 12 s after `confirmationMs`, and takes a few more seconds to reach the RPC endpoint.
    */
   delayMs: 52_000,
   minIntervalMs: 60_000,
@@ -27,8 +27,8 @@ export const UNISWAP = {
 } as const
 
 /**
- * Returns the start of the round whose computed price applies at a given time. A signed price applies from when it was observed.
- * To give the same result, a computed price applies from when nodes usually observe it.
+ * For prices that a command computes from the chain: returns the start of the round whose price applies at a given time. A signed
+ * price applies from when a node observed it. To match that, a computed price applies from `delayMs` after its round starts.
  */
 export function findComputedRoundStartMs(timeMs: number, intervalMs: number): number {
   return Math.floor((timeMs - UNISWAP.delayMs) / intervalMs) * intervalMs

@@ -41,7 +41,8 @@ export interface CheckOptions {
   /**
    * Determines which signers the reader trusts.
    *
-   * @param fileVersions - the network versions in the file. They are only trusted if they follow from a trusted fingerprint.
+   * @param fileVersions - the signed lists of members in the file. They are only trusted if they are linked to the reader's
+   *   fingerprint, which is the hash of one version of the network.
    * @throws {InvalidDataError} if those versions show that the file belongs to a different network
    */
   readonly resolveTrust: (fileVersions: readonly unknown[]) => Trust | Promise<Trust>
@@ -63,7 +64,7 @@ export interface InvalidFile {
   readonly status: 'invalid'
   readonly code: PriceProblem['code'] | 'corrupt' | 'changed-fact' | 'other-members' | 'other-network' | 'no-price'
   readonly message: string
-  /** The file's prices, if their signatures are valid. Their signers are only trusted if the code is `changed-fact`. */
+  /** The file's prices, if their signatures are valid. The signers may be untrusted, unless the code is `changed-fact`. */
   readonly prices?: FilePrices
 }
 
@@ -99,6 +100,7 @@ export async function checkFile(text: string, options: CheckOptions): Promise<Fi
     const file = isHtml ? readHtmlFile(text) : await readJsonFile(text, options)
     if (file === undefined) throw new ProofFileError('not-a-proof', describeOtherFile(text))
 
+    // Each chain ends with one of the file's versions, so this lists every version once.
     const fileVersions = file.memberList.flatMap((chain) => chain.slice(-1)).map(toSignedVersionJson)
     const trust = await options.resolveTrust(fileVersions)
     return await evaluateFile(file, trust, options.timestampTrust)

@@ -10,7 +10,7 @@ import { type Token, type TokenizedPage, tokenizePage } from './page-tokens.ts'
 const MAX_QUOTATIONS = 3
 const MAX_QUOTATION_LENGTH = 200
 
-/** These facts are compared last. They only repeat other facts, whose names describe a change more precisely. */
+/** These facts only repeat other facts. They are compared last, so that a message refers to the more specific fact. */
 const SUMMARY_FACTS: ReadonlySet<string> = new Set(['title', 'reference'])
 
 /**
@@ -65,7 +65,7 @@ interface TextChanges {
   readonly removed: readonly string[]
 }
 
-/** An empty string means that there is no such value. */
+/** A value that differs between the page and the signed data. An empty string means that one side doesn't have the value. */
 interface ChangedValue {
   readonly displayed: string
   readonly signed: string
@@ -109,7 +109,10 @@ function findWrongValueIndex(displayed: readonly string[], signed: readonly stri
   return displayed.findIndex((value) => !signedValues.has(value))
 }
 
-/** Finds a signed value that the page no longer displays. HTML sanitizers remove `data-fact`, so its text must be gone too. */
+/**
+ * Finds a signed value that the page no longer displays. A missing `data-fact` attribute is not enough to conclude that, because
+ * HTML sanitizers strip the attribute and keep the text. So a value is only reported if its text was removed too.
+ */
 function findMissingValue(signed: readonly string[], { added, removed }: TextChanges): ChangedValue | undefined {
   const removedTexts = new Set(removed)
   const missing = signed.find((value) => removedTexts.has(value))

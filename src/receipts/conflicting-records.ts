@@ -8,12 +8,13 @@ export interface FoundRecord extends DatedRecord {
   readonly network: string
 }
 
-/** Lists the records that were found in one place, including the records inside their timestamps. */
+/** Adds the place and the network to each record. The record inside a timestamp is listed too, since it may be a different one. */
 export function locateRecords(records: readonly DatedRecord[], place: string, network: string): readonly FoundRecord[] {
   const found: FoundRecord[] = []
   for (const record of records) {
+    const { stamped: recordInTimestamp } = record
     found.push({ place, network, ...record })
-    if (record.stamped !== undefined) found.push({ place, network, ...record.stamped })
+    if (recordInTimestamp !== undefined) found.push({ place, network, ...recordInTimestamp })
   }
   return found
 }

@@ -28,7 +28,7 @@ export function serializeBlocks(values: Partial<Record<BlockId, unknown>>): Data
   return new Map(ids.map((id) => [id, JSON.stringify(values[id]).replaceAll('<', String.raw`\u003c`)]))
 }
 
-/** @throws {InvalidDataError} if a block occurs twice, because other programs might read the other one */
+/** @throws {InvalidDataError} if a block occurs twice, because another program might read a different copy than we do */
 export function findBlocks(html: string): DataBlocks {
   const blocks = new Map<BlockId, string>()
   for (const { groups = {} } of html.matchAll(BLOCK_PATTERN)) {

@@ -52,7 +52,7 @@ export function describeUnsignedInputs(info: FileInfo | undefined, list: PriceLi
   return inputs.map((input) => `${input} (not signed)`)
 }
 
-/** Describes the UTC offsets in a proof of payments, whose `about` is its time zone. */
+/** Describes the UTC offsets that a proof of payments uses for its time zone. */
 function describeOffsets(list: PriceList): string {
   const [timeZone = ''] = list.about
   const description = `${timeZone} is taken as ${list.offsets}`

@@ -1,6 +1,6 @@
 /**
- * Verifies the data blocks of a proof file that has a format number, which every file since release 1.0 has. Files are verified
- * this way both when they are written and when they are checked.
+ * Verifies the data blocks of a proof file from release 1.0 or later. Such a file has a format number, and embeds its data as
+ * JSON (see `data-blocks.ts`). The same verification runs when a file is written and when it is checked.
  */
 import * as v from 'valibot'
 import { InvalidDataError } from '../lib/errors.ts'
@@ -144,7 +144,8 @@ function verifyPayments(blocks: DataBlocks): VerifiedProof {
 /**
  * Checks that every signature in a list's records and prices was found to be valid.
  *
- * @param getPriceSignatures - returns the signatures that the file lists for an entry. It has none if a record proves its price.
+ * @param getPriceSignatures - returns the signatures that the file lists for an entry, or undefined if a record proves the
+ *   entry's price instead
  */
 function assertListSignaturesValid(
   proof: ListProof,

@@ -49,7 +49,7 @@ function verifyListProof(json: JsonObject): FilePrices {
   return { kind: 'moments', list: verifyMomentsProof(json) }
 }
 
-/** Reads the signed values from a proof's typed data. If it has none, they are fields of the proof itself. */
+/** Reads the signed values from a proof's `typedData`. A proof without that field lists them at its top level instead. */
 function readStatementFields(proof: JsonObject, network: unknown): UnvalidatedStatement {
   const typedData = getJsonFields(proof['typedData'])
   const message = typedData['message'] ?? { ...proof, price: proof['priceInteger'] }

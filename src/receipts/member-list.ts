@@ -1,4 +1,7 @@
-/** Verifies the list of network versions in a proof file. The file's page takes the names of the signers from that list. */
+/**
+ * Verifies the network versions in a proof file. A version is a signed list of the network's members and settings. The file's
+ * page uses the versions to display the signers' names.
+ */
 import { InvalidDataError } from '../lib/errors.ts'
 import { type Err, isErr } from '../lib/result.ts'
 import { NO_VERSION, type NetworkVersion, type VersionId } from '../protocol/members/network-version.ts'
@@ -13,8 +16,8 @@ import { recoverAddress } from '../protocol/recover-address.ts'
 import type { SignerSet } from '../protocol/signer-set.ts'
 
 /**
- * Each entry is one of a file's network versions, preceded by its ancestors. The versions usually form a single chain. There can
- * be branches, because a database also keeps a version that was replaced when the members made a second attempt at signing it.
+ * Contains one chain per version in a file: that version, preceded by its ancestors. Usually each chain extends the one before it.
+ * But the members may need two attempts to sign a version, and a database keeps both, in which case the chains branch.
  */
 export type MemberList = readonly VersionChain[]
 
@@ -83,9 +86,10 @@ export function findNewestVersion(memberList: MemberList): NetworkVersion | unde
 export function isConfirmedBy(memberList: MemberList, trusted: VersionChain): boolean {
   const trustedNames = new Set(trusted.flatMap(listSignersWithNames))
   return memberList.every((chain) => {
+    const hasSameFirstVersion = chain[0]?.id === trusted[0]?.id
     if (findContradiction(trusted, chain) !== undefined) return false
-    if (chain[0]?.id === trusted[0]?.id) return true
-    // A second attempt at signing the first version gives it a different id, but doesn't change any names.
+    if (hasSameFirstVersion) return true
+    // A second attempt at signing the first version gives it a different id. That is harmless if no names have changed.
     return chain.flatMap(listSignersWithNames).every((name) => trustedNames.has(name))
   })
 }

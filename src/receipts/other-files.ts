@@ -21,7 +21,7 @@ interface FileType {
   readonly explanation: string
 }
 
-/** The patterns match the result of {@link readFileSignature}, in which every control character has become a literal dot. */
+/** The patterns are applied to the result of {@link readMagicBytes}, so `\.` in a pattern stands for a control character. */
 const BINARY_FILE_TYPES: readonly FileType[] = [
   { patterns: [/^%PDF-/], explanation: `it is a PDF, which has no signatures. ${ASK_FOR_ORIGINAL}` },
   {
@@ -83,7 +83,7 @@ function findFileType(types: readonly FileType[], text: string): FileType | unde
   return types.find(({ patterns }) => patterns.some((pattern) => pattern.test(text)))
 }
 
-/** A mail gateway may put plain text in front of a page, so any text that contains the data block `file-info` is HTML too. */
+/** A mail gateway may put plain text in front of a page, so a file that contains the data block `file-info` is HTML too. */
 export function isHtmlDocument(text: string): boolean {
   return text.trimStart().startsWith('<') || text.includes('<script type="application/json" id="file-info">')
 }
@@ -104,7 +104,7 @@ export function describeOtherFile(text: string): string {
  * @throws {ProofFileError} if it is a binary file
  */
 export function readDocuments(bytes: Uint8Array): readonly string[] {
-  const binaryType = findFileType(BINARY_FILE_TYPES, readFileSignature(bytes))
+  const binaryType = findFileType(BINARY_FILE_TYPES, readMagicBytes(bytes))
   if (binaryType !== undefined) throw new ProofFileError('not-a-proof', binaryType.explanation)
 
   const text = decodeDocument(bytes)
@@ -116,7 +116,7 @@ export function readDocuments(bytes: Uint8Array): readonly string[] {
 }
 
 /** Returns the first 64 bytes of a file as Latin-1 characters, with a dot for each control character. */
-function readFileSignature(bytes: Uint8Array): string {
+function readMagicBytes(bytes: Uint8Array): string {
   const characters = Array.from(bytes.subarray(0, 64), (byte) => (byte < 0x20 ? '.' : String.fromCharCode(byte)))
   return characters.join('')
 }

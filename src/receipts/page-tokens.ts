@@ -16,7 +16,10 @@ export interface TokenizedPage {
   readonly facts: ReadonlyMap<string, readonly string[]>
 }
 
-/** This tag is ignored, because browsers rewrite it when they save a page. Declaring any other encoding could change the text. */
+/**
+ * A `meta` tag that declares UTF-8 or UTF-16 is ignored, because browsers rewrite it when they save a page. A tag that declares
+ * any other encoding is compared, because it could change the displayed text.
+ */
 const UNICODE_DECLARATION =
   /^<meta (?:charset="utf-(?:8|16)"|content="text\/html; ?charset=utf-(?:8|16)" http-equiv="content-type")>$/i
 
@@ -59,7 +62,7 @@ export function tokenizePage(html: string): TokenizedPage {
   return { tokens, facts }
 }
 
-/** Each rule is a token, so that a message can quote the rule that was changed instead of the start of the stylesheet. */
+/** Splits CSS into one token per rule, so that a message can quote the changed rule and not just the start of the stylesheet. */
 function splitStylesheet(css: string): readonly string[] {
   const rules = css.split(/(?<=\})/).map(collapseWhitespace)
   return rules.filter((rule) => rule !== '')

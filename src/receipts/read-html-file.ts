@@ -22,7 +22,8 @@ export interface ProofFile {
   /**
    * Compares the page with the signed data.
    *
-   * @param records - the verified timestamps. A legacy file that a browser has saved contains a description of them.
+   * @param records - the day records with their verified timestamps. They are needed for a legacy file that was saved from a
+   *   browser, because such a copy includes text about its timestamps.
    */
   readonly comparePage: (records: readonly DatedRecord[]) => PageDifference | undefined
 }
@@ -39,7 +40,7 @@ export function readHtmlFile(html: string): ProofFile | undefined {
   if (blocks.has('file-info')) return readNumberedFormat(html, blocks)
 
   const legacyFile = readLegacyFormat(html)
-  // Only numbered formats have this attribute, so a file that has it must have lost its data blocks.
+  // Only numbered formats use `data-fact`. A file that contains it, but no `file-info`, must have lost its data blocks.
   const hasLostBlocks = html.includes(' data-fact="')
   return hasLostBlocks ? reportMissingBlocks(legacyFile) : legacyFile
 }
@@ -71,7 +72,7 @@ function readNumberedFormat(html: string, blocks: DataBlocks): ProofFile {
     throw new ProofFileError('not-a-proof', message)
   }
 
-  // Every format keeps the same data blocks, so even a newer format's prices can be verified. Only its page can't.
+  // Every format uses the same data blocks, so the prices of a newer format can be verified. Only the page can't be compared.
   const data = verifyFileData(blocks)
   return {
     prices: data.kind === 'price' ? { kind: data.kind, price: data.price } : { kind: data.kind, list: data.list },

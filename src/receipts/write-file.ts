@@ -72,8 +72,8 @@ export function createMomentsPageParts(proof: MomentsProof, options: ListOptions
     return createFile(info, { moments: proof }, options)
   } catch (error) {
     if (!isCausedByInvalidSignature(error)) throw error
-    // The client stops verifying a record once enough signers have signed it, so a dishonest node can append invalid
-    // signatures. They are dropped only after a failure, to avoid verifying every signature twice in the normal case.
+    // The client that fetched the records stops verifying signatures once it has enough, so a dishonest node can append invalid
+    // ones unnoticed. They are dropped only after a failure, to avoid verifying every signature twice in the normal case.
     const signed = proof.signed.map((record) => dropInvalidSignatures(record, proof.network))
     return createFile(info, { moments: { ...proof, signed } }, options)
   }

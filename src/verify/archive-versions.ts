@@ -14,8 +14,8 @@ export interface VerifiedVersions {
   readonly text: string
   /**
    * False if the newest version lists the trusted signers as members, but too few of them have signed it. That is normal after
-   * members were replaced, because a change is signed by the previous members. But anyone could create such a list, so nothing
-   * may rely on it.
+   * members were replaced, because a change is signed by the previous members. But anyone could create such a chain, so callers
+   * must not rely on it.
    */
   readonly isConfirmed: boolean
 }
@@ -41,11 +41,11 @@ export function verifyVersions(text: string, trusted: TrustSettings): VerifiedVe
   const newest = chain.at(-1)
   if (first === undefined || newest === undefined) return verified
 
-  // Pinning the newest version checks only that each version contains the hash of the one before it.
+  // If `validateChain` is told to trust the newest version, it checks only that each version contains the hash of the one before.
   const brokenLink = validateChain(chain, { kind: 'version', id: newest.id })
   if (brokenLink !== undefined) throw new InvalidDataError(brokenLink.error)
 
-  // With a fingerprint, the trusted versions are already known.
+  // If the user has given a fingerprint (--pin), the trusted versions are already known.
   if (trusted.versions !== undefined) {
     if (trusted.versions.at(-1)?.id === newest.id) return verified
     throw new InvalidDataError('the versions do not follow from the pinned version')
@@ -68,7 +68,7 @@ export function verifyVersions(text: string, trusted: TrustSettings): VerifiedVe
     throw new InvalidDataError(`${trustedSignatures.length} of your signers have signed the newest version`)
   }
 
-  // Pinning the first version also checks that each later one was signed by enough members of the one before it.
+  // If it is told to trust the first version, it also checks that each later one was signed by enough members of the one before.
   const unapprovedChange = validateChain(chain, { kind: 'version', id: first.id })
   if (unapprovedChange !== undefined) throw new InvalidDataError(unapprovedChange.error)
   return { ...verified, isConfirmed: false }

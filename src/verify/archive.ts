@@ -59,11 +59,11 @@ export interface VerifiedIndex extends DayIndex {
   readonly text: string
   /** The rules with which the signers of each day were checked. */
   readonly rules: DayRules
-  /** Days that are not proven yet, because most of their signers have left. A later record's `history` will prove them. */
+  /** Days whose signers have mostly left the network. They are not proven until a later record's `history` includes them. */
   readonly unprovenDays: readonly DayNumber[]
   /**
    * Recent days that too few trusted signers have signed. After signers were replaced, every honest index has such days for
-   * about a week, but someone who knows only the current signers can't tell them from forgeries.
+   * about a week. A user who knows only the current signers can't distinguish those days from forged ones.
    */
   readonly unrecognizedDays: readonly DayNumber[]
 }
@@ -161,7 +161,8 @@ export class ArchiveVerifier {
   }
 
   /**
-   * Checks who signed one of the records in an index. Too few signatures are tolerated only where an honest index can have them.
+   * Checks who signed one of the records in an index. It tolerates too few trusted signatures only in the two cases that also
+   * occur in an honest index: see {@link VerifiedIndex.unprovenDays} and {@link VerifiedIndex.unrecognizedDays}.
    *
    * @param newestRecord - the index's first and newest record, or undefined if this is that record
    */
@@ -209,7 +210,7 @@ export class ArchiveVerifier {
     }
   }
 
-  /** Checks that a price fits the round length. If the length is still unknown, this learns it from the price. */
+  /** Checks that a price's round and time agree with the round length. If the length is still unknown, it is set from the price. */
   #checkInterval({ round, observedAt }: PriceStatement): void {
     const [minSeconds, maxSeconds] = inferIntervalSeconds(round, observedAt)
     if (minSeconds === maxSeconds) this.#intervalMs ??= 1_000 * minSeconds
@@ -221,7 +222,7 @@ export class ArchiveVerifier {
   }
 }
 
-/** Returns whether the days that have no signatures of their own in an index are exactly its newest record's `history`. */
+/** Returns whether the newest record's `history` consists of exactly those days in an index that are not listed in `signed`. */
 function matchesNewestRecord(index: DayIndex): boolean {
   const newest = index.signed[0]?.record
   if (newest?.history !== computeRecordsRoot(getHistoryRecordIds(index))) return false
@@ -249,7 +250,8 @@ export function hasAllPrices(files: readonly VerifiedFile[], pairs: readonly str
   const record = files[0]?.record
   if (record === undefined) return false
 
-  // This shortcut needs no hashes. It also accepts the indexes of release 0.4, which omit pairs that never had a price.
+  // This shortcut needs no hashes: a record has one close for each pair with a price, so equal counts mean that no such pair is
+  // missing. It also accepts the indexes of release 0.4, which omit pairs that never had a price.
   const areAllPairsComplete = pairs.every((pair) => files.some((file) => file.pair === pair && file.hasAllRounds))
   const filesWithPrices = files.filter(({ rounds }) => rounds.some(({ ids }) => ids.length > 0))
   if (areAllPairsComplete && filesWithPrices.length === record.closes.length) return true

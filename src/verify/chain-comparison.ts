@@ -29,8 +29,8 @@ export function toChainRow(row: RawRow): ChainRow | undefined {
 
   const round = Number(row.round) as Round
   const price = parsePrice(row.price ?? '')
-  // The round length usually follows from the signed round and time. Only for very long rounds do we have to take it from the
-  // `networks` table, which nobody signs.
+  // The round length can usually be inferred from the signed round and time. That is ambiguous for very long rounds, for which we
+  // fall back on the unsigned value in the table `networks`.
   const [minSeconds, maxSeconds] = inferIntervalSeconds(round, Number(row.observedMs))
   const intervalMs = minSeconds === maxSeconds ? 1_000 * minSeconds : Number.parseInt(row.intervalMs ?? '')
   const startMs = round * intervalMs

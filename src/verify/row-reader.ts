@@ -22,6 +22,9 @@ import {
 } from './row-sql.ts'
 import type { InvalidRow } from './validate-row.ts'
 
+/** The values of the label `statement` in the metric `gp_sql_statements_total`. Dashboards rely on them, so they can't change. */
+const QUERY_LABELS = { read: 'audit_read', findConflicts: 'audit_clashes', findChanges: 'audit_look' } as const
+
 export type RowReader = ReturnType<typeof createRowReader>
 
 /** A range of a table's blocks, which are the 8 kB pages in which Postgres stores rows. `to` is exclusive. */
@@ -43,7 +46,7 @@ export interface ChangesQuery {
 export interface RowChanges {
   /** A transaction id that marks the time of this check. Pass it as `since` to get the rows that change afterward. */
   readonly mark: string
-  /** Identifies the Postgres server process and its tables. If this changes, earlier marks are no longer meaningful. */
+  /** Identifies the Postgres server process and its tables. If this changes, earlier values of `mark` are meaningless. */
   readonly origin: string
   /** The number of blocks in each table. */
   readonly blocks: Readonly<Record<RowTable, number>>
@@ -53,7 +56,7 @@ export interface RowChanges {
 
 /** The columns of a row in `signed_days` that its signatures don't cover. */
 export interface ListedRecord {
-  /** The row's physical position. Null for a network that has no records, whose day and rounds are then null too. */
+  /** The row's physical position. A network without any records is listed once, with null for this, the day and the rounds. */
   readonly ctid: string | null
   readonly network: string
   readonly day: DayNumber
@@ -100,8 +103,8 @@ export function createRowReader(
   const setting = 'row_security = off'
   const pool = new ConnectionPool({ logger }, { url, size: 1, statementTimeoutMs: queryTimeoutMs, setting })
 
-  function countStatement(statement: string): void {
-    counters?.add('gp_sql_statements_total', { statement })
+  function countQuery(label: string): void {
+    counters?.add('gp_sql_statements_total', { statement: label })
   }
 
   function getBlockCounts({ sizes }: TableSizes): Record<RowTable, number> {
@@ -128,14 +131,14 @@ export function createRowReader(
       { from, to }: BlockRange,
       { since, limit, ...range }: RowRange & Partial<Pick<ChangesQuery, 'since' | 'limit'>>,
     ): Promise<readonly RawRow[]> {
-      countStatement('audit_read')
+      countQuery(QUERY_LABELS.read)
       const values = [...toRangeValues(range), getBlockStartCtid(from), getBlockStartCtid(to), since, limit]
       return pool.query(buildReadRowsSql(table), values)
     },
 
     /** Finds the rows that are invalid only because they conflict with other rows, up to `limit` for each kind of conflict. */
     async findConflicts(limit: number, range: RowRange): Promise<readonly InvalidRow[]> {
-      countStatement('audit_clashes')
+      countQuery(QUERY_LABELS.findConflicts)
       const sql = buildFindConflictsSql(await canReadTable(pool, 'signed_days'))
       const values = [...toRangeValues(range), limit]
       const conflicts = await pool.query<RowLocation & { code: keyof typeof ROW_CONFLICTS }>(sql, values)
@@ -144,13 +147,13 @@ export function createRowReader(
 
     /** Finds the rows in both tables that were written or changed since an earlier check. */
     async findChanges({ since, from, limit }: ChangesQuery): Promise<RowChanges> {
-      countStatement('audit_look')
+      countQuery(QUERY_LABELS.findChanges)
       const startCtids = ROW_TABLES.map((table) => getBlockStartCtid(from[table]))
       const result = await pool.queryOne<RowChanges & TableSizes>(FIND_CHANGES_SQL, [since, ...startCtids, limit])
       return { ...result, blocks: getBlockCounts(result) }
     },
 
-    /** Finds the rows with an id, starting with those in `prices`. If the tables' constraints are intact, there is at most one. */
+    /** Finds the rows with the given id, first in `prices`. If the tables' constraints are intact, there is at most one. */
     async findById(id: StatementId): Promise<readonly RawRow[]> {
       const found: RawRow[] = []
       for (const table of ROW_TABLES) {
@@ -235,7 +238,7 @@ function getBlockStartCtid(block: number): string {
   return `(${block},0)`
 }
 
-/** Returns the values for the parameters $1 to $3 of the statements in `row-sql.ts`. */
+/** Returns the values for the parameters $1 to $3 of the queries in `row-sql.ts`. */
 function toRangeValues({ fromMs, toMs, network }: RowRange): readonly unknown[] {
   return [fromMs ?? null, toMs ?? null, network ?? null]
 }

@@ -2,11 +2,11 @@
  * The SQL that reads rows from tables that may have been tampered with. It selects rows by their physical position (`ctid`)
  * instead of through an index, and converts every column to text instead of relying on its type.
  *
- * In the statements that take a {@link RowRange}, $1 is `fromMs`, $2 is `toMs` and $3 is `network`. Each of them may be null.
+ * In the queries that take a {@link RowRange}, $1 is `fromMs`, $2 is `toMs` and $3 is `network`. Each of them may be null.
  */
 import { sqlTimestamp } from '../db/write/price-sql.ts'
 
-/** The tables that store statements with a quorum of signatures. */
+/** The tables of signed prices. A second statement from the same proposer for the same pair and round goes into `equivocations`. */
 export const ROW_TABLES = ['prices', 'equivocations'] as const
 
 export type RowTable = (typeof ROW_TABLES)[number]
@@ -60,7 +60,7 @@ const COLUMNS = {
   lastSignedMs: sqlMilliseconds('lastsigned_time'),
   /** The string `true` if `created_time` is neither null nor infinite. */
   createdFinite: 'isfinite(created_time)::text',
-  /** The round length that the table `networks` has for the row's network. Null if it has none, and space-separated if several. */
+  /** The network's round length from the table `networks`. Null if it has no row there. Duplicate rows are joined with spaces. */
   intervalMs: `(
     SELECT string_agg(trim_scale(interval_seconds * 1000)::text, ' ')
     FROM public.networks
@@ -80,8 +80,9 @@ const IS_IN_RANGE = `
   AND ($3::text IS NULL OR rows.network IS NULL OR rows.network = $3)`
 
 /**
- * Reads the rows whose `ctid` is at least $4 and less than $5. Two more parameters are optional: $6 is a mark from
- * {@link FIND_CHANGES_SQL}, to read only the rows that have changed since then, and $7 limits the number of rows.
+ * Reads the rows whose `ctid` is at least $4 and less than $5. Two more parameters are optional. $6 is a transaction id that
+ * {@link FIND_CHANGES_SQL} returned as `mark`, and selects only the rows that have changed since then.
+ * $7 limits the number of rows.
  */
 export function buildReadRowsSql(table: RowTable): string {
   return `

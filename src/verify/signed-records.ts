@@ -35,7 +35,7 @@ export interface DayProblem {
   readonly message: string
   /** For a problem with rows: their round and their ids. */
   readonly content?: RoundContent & { readonly startMs: number }
-  /** The end of the day. Only set if neither this day nor any earlier one has rows, as happens when old rows were deleted. */
+  /** Only set if neither this day nor any earlier one has rows, which suggests that old rows were deleted. It is the day's end. */
   readonly removedBeforeMs?: number
 }
 
@@ -71,19 +71,20 @@ export async function loadSignedRecords(options: RecordOptions): Promise<readonl
 }
 
 /**
- * Removes the rows that a signed day proves from a list of invalid rows. See {@link SignedRecords.provesRow}.
+ * Filters a list of invalid rows, dropping those that a signed day proves to be valid. See {@link SignedRecords.provesRow}.
  *
  * @param rows - the batch of rows in which the invalid ones were found
+ * @param recordsOfNetworks - the verified records of each network
  */
 export async function excludeProvenRows(
   invalidRows: readonly InvalidRow[],
   rows: readonly RawRow[],
-  networks: readonly SignedRecords[] = [],
+  recordsOfNetworks: readonly SignedRecords[] = [],
 ): Promise<readonly InvalidRow[]> {
   const remaining: InvalidRow[] = []
   for (const invalidRow of invalidRows) {
     const row = rows.find(({ place }) => place === invalidRow.row.place) as RawRow
-    const records = networks.find(({ network }) => network === row.network)
+    const records = recordsOfNetworks.find(({ network }) => network === row.network)
     const isProven = await records?.provesRow(invalidRow, row)
     if (isProven !== true) remaining.push(invalidRow)
   }
@@ -222,13 +223,13 @@ export class SignedRecords {
   #verifyHistory(): void {
     const allRecords = [...this.#records.values()]
     const newestProven = allRecords.findLast(({ record }) => this.#provenDays.has(record.day))
-    // The newest proven record's `history` settles all days up to this one. Later days depend on their own signatures.
-    const lastSettledDay = (newestProven?.record.day ?? -Infinity) - HISTORY_DELAY_DAYS
+    // Up to this day, a record is valid only if the newest proven record's `history` includes it. Later ones need their own proof.
+    const lastHistoryCoveredDay = (newestProven?.record.day ?? -Infinity) - HISTORY_DELAY_DAYS
 
     const recentProven: SignedDay[] = []
     for (const signedDay of allRecords) {
       const { day } = signedDay.record
-      if (day <= lastSettledDay) {
+      if (day <= lastHistoryCoveredDay) {
         if (newestProven?.historyDays.includes(day) === true) continue
         this.#rejectRecord(day, 'it was signed too late to count: later records do not contain it')
       } else if (this.#provenDays.has(day)) {
@@ -240,7 +241,7 @@ export class SignedRecords {
     }
 
     const missingDays = this.#reportMissingRecords(recentProven)
-    // The `history` of the recent records includes all older ones. Those are only checked to find where a mismatch started.
+    // The `history` of the recent records includes all older records, so the older ones are only checked to locate a mismatch.
     if (missingDays.size > 0 || recentProven.some((signedDay) => this.#hasWrongHistory(signedDay))) {
       this.#reportFirstWrongHistory(allRecords)
     }
@@ -251,7 +252,7 @@ export class SignedRecords {
     this.#addProblem('false-record', day, reason)
   }
 
-  /** Returns the days in the `history` of these records whose own record is missing or rejected. Each is reported only once. */
+  /** Reports and returns the days that are in the `history` of these records, but whose record is missing or rejected. */
   #reportMissingRecords(provenRecords: readonly SignedDay[]): ReadonlySet<DayNumber> {
     const reportedDays = new Set(this.problems.map(({ day }) => day))
     const expectedDays = provenRecords.flatMap(({ historyDays }) => historyDays)
@@ -263,7 +264,7 @@ export class SignedRecords {
     return missingDays
   }
 
-  /** Returns false if the `history` can't be checked, because one of its records is missing. */
+  /** Returns whether a record's `history` contradicts the earlier records. If one of them is missing, the result is false. */
   #hasWrongHistory(signedDay: SignedDay): boolean {
     const root = this.#computeHistoryRoot(signedDay)
     return root !== undefined && root !== signedDay.record.history

@@ -12,7 +12,7 @@ import { type ExpectedRules, type InvalidRow, findInvalidRows } from './validate
 export interface TableAuditComponents extends Pick<Components, 'clock' | 'random' | 'logger' | 'isBusy'> {
   readonly curve: Secp256k1
   readonly source: Pick<RowReader, 'read' | 'findConflicts' | 'findChanges'>
-  /** Called once for each invalid row. The audit logs the row itself. */
+  /** Called once for each invalid row. The callback doesn't need to log the row, because the audit does that. */
   readonly onInvalidRow: (invalidRow: InvalidRow) => void
   /** Called whenever a row passes validation. */
   readonly onValidRow?: ((row: RawRow) => void) | undefined
@@ -26,7 +26,7 @@ export interface TableAuditOptions {
   readonly passIntervalMs?: number
 }
 
-// Validation
+// The pace of validation. The comment on `TableAudit` explains the terms "pass", "check" and "mark".
 const DEFAULT_ROWS_PER_SECOND = 100
 /** The audit pauses after this many rows. With 16 signatures per row, a batch blocks the event loop for a few milliseconds. */
 const ROWS_PER_BATCH = 4
@@ -47,8 +47,9 @@ const CHECK_INTERVAL_MS = 60_000
 /** Each interval is randomly extended by up to this fraction, so that nodes that share a database don't check at the same time. */
 const CHECK_JITTER = 0.5
 /**
- * A check scans the last 32 MB of each table, which is about 25,000 rows and takes a few milliseconds. It also finds an updated row
- * from a full block, because Postgres writes the new version near the end. Other changes to older rows wait for the next pass.
+ * A check scans the last 32 MB of each table, which is about 25,000 rows and takes a few milliseconds. That also catches an update
+ * to an older row if its block is full, because Postgres then writes the new version near the end of the table. Other changes to
+ * older rows are found by the next pass.
  */
 const BLOCKS_PER_CHECK = 4_096
 const MAX_CHANGED_ROWS_PER_QUERY = 500
@@ -73,7 +74,7 @@ interface PendingRange extends BlockRange {
 }
 
 /**
- * Validates a running node's tables in the background, and logs an error for each invalid row, once. It does three things:
+ * Validates a running node's tables in the background, and logs one error for each invalid row. It has three tasks:
  *
  * - A **pass** goes through both tables, newest rows first. Later passes read only the rows that have changed since the last one.
  * - A **check**, about once a minute, validates the rows that were added or changed near the end of each table.
@@ -99,7 +100,7 @@ export class TableAudit {
   #mark: string | undefined
   #origin: string | undefined
 
-  /** The mark from just before the last completed pass. All rows that are older than it have been validated. */
+  /** The mark from just before the start of the last completed pass. All rows written before that mark have been validated. */
   #validatedMark: string | undefined
 
   // These times are on the monotonic clock.
@@ -131,13 +132,13 @@ export class TableAudit {
   async #run(): Promise<void> {
     const { random, logger } = this.#components
     const { signal } = this.#stopping
-    let failures = 0
+    let consecutiveFailures = 0
     let hasWarned = false
 
     while (!signal.aborted) {
       try {
         await this.#runNextTask()
-        failures = 0
+        consecutiveFailures = 0
         hasWarned = false
       } catch (error) {
         if (signal.aborted) return
@@ -150,8 +151,8 @@ export class TableAudit {
           logger.warn(`cannot audit the table: ${getErrorMessage(error)}`)
         }
 
-        const delayMs = computeRetryDelayMs(random, { ...RETRY_BACKOFF, failures })
-        failures += 1
+        const delayMs = computeRetryDelayMs(random, { ...RETRY_BACKOFF, failures: consecutiveFailures })
+        consecutiveFailures += 1
         await this.#pause(delayMs)
       }
     }
@@ -179,7 +180,7 @@ export class TableAudit {
     this.#pendingRanges.push({ table: 'prices', from: 0, to: prices, since })
   }
 
-  /** Validates one query's worth of blocks from the end of the topmost range, and leaves the rest of that range pending. */
+  /** Validates as many blocks from the end of a range as one query reads. The rest of the range stays on the stack. */
   async #validateLastBlocks(range: PendingRange): Promise<void> {
     const { table, since, passStartMark } = range
     const isIncremental = since !== undefined

@@ -14,9 +14,9 @@ export interface TrustSettings {
   readonly signers?: readonly SignerEntry[] | undefined
   /** The quorum, which defaults to 1. */
   readonly minimumSigners?: number | undefined
-  /** The length of a round. By default, any whole number of seconds is accepted that fits a price's round and time. */
+  /** The length of a round. By default, any length in whole seconds is accepted that puts a price's time in its round. */
   readonly intervalMs?: number | undefined
-  /** Replaces `signers` and `minimumSigners`. It must not be empty, and must agree with `network` and `intervalMs`. */
+  /** Overrides `signers` and `minimumSigners`. The chain must not be empty, or contradict `network` or `intervalMs`. */
   readonly versions?: VersionChain | undefined
 }
 

@@ -204,23 +204,28 @@ function parseSignData({ signData }: RawRow, report: ReportProblem): readonly Si
   return undefined
 }
 
-/** Adds the round length from the table `networks` to the rules. That table may be wrong too, in which case it is reported. */
+/** Adds the round length from the table `networks` to the rules. A missing or wrong value is reported instead. */
 function applyTableInterval(row: RawRow, rules: PriceRules, report: ReportProblem): PriceRules {
   const tableIntervalMs = parseInteger(row.intervalMs) ?? 0
   const matchesRules = rules.intervalMs === undefined || rules.intervalMs === tableIntervalMs
   if (tableIntervalMs > 0 && matchesRules) return { ...rules, intervalMs: tableIntervalMs }
 
   const expected = rules.intervalMs === undefined ? 'not known' : `${rules.intervalMs} milliseconds`
-  const actual = row.intervalMs === null ? 'has no row for it' : `says ${quoteValue(row.intervalMs)} milliseconds`
-  report('unknown-network', `the interval of network ${row.network} is ${expected}: the table networks ${actual}`)
+  const stored = row.intervalMs === null ? 'no row for it' : `an interval of ${quoteValue(row.intervalMs)} milliseconds`
+  const conjunction = rules.intervalMs === undefined ? 'because' : 'but'
+  report(
+    'unknown-network',
+    `the interval of network ${row.network} is ${expected}, ${conjunction} the "networks" table has ${stored}`,
+  )
   return rules
 }
 
 /**
  * Verifies that each signature was made by the signer that is listed with it.
  *
- * If the id doesn't match the columns, the signatures are verified against both, and the result with fewer problems is used.
- * A single changed column then causes a single problem, whose message says whether the id or another column was changed.
+ * If the id doesn't match the other columns, the signatures are verified twice: against the id, and against the hash of those
+ * columns. The result with fewer problems is used. One changed column then causes just one problem, whose message tells whether
+ * the id or another column was changed.
  *
  * @param id - the row's id, or undefined if that is malformed
  * @param digest - the id that follows from the row's other columns, or undefined if one of those is malformed
@@ -286,7 +291,7 @@ function findEntryProblems(curve: Secp256k1, { signer, signature }: SignDataEntr
   return problems
 }
 
-/** Checks that the signers are sorted and unique, include the proposer, and are as many as `signer_count` says. */
+/** Checks that the signers are sorted and unique, that they include the proposer, and that `signer_count` is their number. */
 function checkSignerList(entries: readonly SignDataEntry[], row: RawRow, report: ReportProblem): void {
   for (const [index, { signer }] of entries.entries()) {
     const previous = entries[index - 1]?.signer

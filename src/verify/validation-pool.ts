@@ -9,7 +9,7 @@ import type { InvalidRow } from './validate-row.ts'
 /** The build bundles `validation-worker.ts` into this file. */
 const WORKER_PATH = join(PACKAGE_DIRECTORY, 'dist/validation-worker.js')
 
-/** A block is an 8 kB page of a Postgres table. Fewer blocks than this are validated faster than another thread can start. */
+/** A block is an 8 kB page of a Postgres table. For fewer blocks, starting another thread takes longer than validating them. */
 const MIN_BLOCKS_PER_THREAD = 128
 const MAX_THREADS = 16
 

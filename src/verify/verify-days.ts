@@ -20,7 +20,7 @@ export interface NetworkDaysSummary {
   readonly signed: readonly DayNumber[]
   /** The days between the first and the last signed day that have no record. */
   readonly unsigned: readonly DayNumber[]
-  /** The number of rows on signed days that are not in their day's record, and are correctly excluded from all prices. */
+  /** The number of rows that arrived after their day was signed. They are harmless, because `excluded_statements` hides them. */
   readonly lateRows: number
 }
 
@@ -154,15 +154,15 @@ async function compareDay(
     }
   }
 
-  // Every other row must be excluded.
+  // A row that is not in the record arrived later, and must be listed in `excluded_statements`.
   for (const { ids } of signedRounds) {
     for (const id of ids) rowsById.delete(id)
   }
-  const unsignedRows = [...rowsById.values()].filter(isInRange)
-  const addedRows = unsignedRows.filter(({ excluded }) => !excluded)
+  const rowsNotInRecord = [...rowsById.values()].filter(isInRange)
+  const addedRows = rowsNotInRecord.filter(({ excluded }) => !excluded)
   for (const content of groupByRound(addedRows)) reportRows('added-rows', content)
 
-  return { hasRows, lateRows: unsignedRows.length - addedRows.length }
+  return { hasRows, lateRows: rowsNotInRecord.length - addedRows.length }
 }
 
 function findSignedRowProblem(

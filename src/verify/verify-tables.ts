@@ -35,7 +35,7 @@ interface Page {
   readonly progress: number
 }
 
-/** Postgres stores a table in blocks of 8 kB, so a query reads 512 kB plus any TOAST values. That is several hundred rows. */
+/** A block is an 8 kB unit of a Postgres table, so one query reads 512 kB plus any large (TOAST) values: several hundred rows. */
 const BLOCKS_PER_PAGE = 64
 const MAX_CONFLICTS = 10_000
 

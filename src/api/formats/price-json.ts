@@ -16,7 +16,7 @@ export function formatApiTime(timeMs: number): string {
   return new Date(clampedMs).toISOString()
 }
 
-/** Converts an optional duration to a JSON integer. */
+/** Rounds a duration to whole milliseconds for JSON, where an unknown duration is null. */
 export function roundOrNull(ms: number | undefined): number | null {
   return ms === undefined ? null : Math.round(ms)
 }
@@ -48,19 +48,19 @@ function toProofJson({ id, statement, signatures }: Attestation, signedDay?: Pri
   return signedDay === undefined ? proof : { ...proof, signedDay }
 }
 
-export function toProvedPriceJson(price: CommittedRow, signedDay?: PriceDayProof): ApiJson<'ProvedPrice'> {
-  return { ...toPriceJson(price), proof: toProofJson(price.attestation, signedDay) }
+export function toProvedPriceJson(row: CommittedRow, signedDay?: PriceDayProof): ApiJson<'ProvedPrice'> {
+  return { ...toPriceJson(row), proof: toProofJson(row.attestation, signedDay) }
 }
 
 /**
  * Returns the extra fields for a statement that has a quorum but no row yet. It is provisional because it can still be disputed.
  *
- * @param quorum - undefined if the statement has no quorum, in which case there are no extra fields
+ * @param attestation - undefined if the statement has no quorum, in which case there are no extra fields
  */
 export function toProvisionalFields(
-  quorum: Attestation | undefined,
+  attestation: Attestation | undefined,
 ): Pick<ApiJson<'Statement'>, 'provisional' | 'proof'> {
-  return quorum === undefined ? {} : { provisional: true, proof: toProofJson(quorum) }
+  return attestation === undefined ? {} : { provisional: true, proof: toProofJson(attestation) }
 }
 
 interface ProofOption {
@@ -72,8 +72,8 @@ export function toRoundJson(
   committed: CommittedRound,
   { proof, intervalMs }: ProofOption & { readonly intervalMs: number },
 ): ApiJson<'Round'> {
-  const { round, proposals } = committed
-  const { attestation } = committed.price
+  const { round, proposals, price: medianRow } = committed
+  const { attestation } = medianRow
   const json = {
     ...toRoundPriceJson(committed),
     startTime: formatApiTime(round * intervalMs),
@@ -101,10 +101,9 @@ export function toPriceAtJson(
   signedDay?: PriceDayProof,
 ): ApiJson<'PriceAt'> | undefined {
   if (roundPrice === undefined) return undefined
-  return {
-    ...toRoundPriceJson({ ...roundPrice, isFinal }),
-    proof: toProofJson(roundPrice.price.attestation, signedDay),
-  }
+
+  const { price: medianRow } = roundPrice
+  return { ...toRoundPriceJson({ ...roundPrice, isFinal }), proof: toProofJson(medianRow.attestation, signedDay) }
 }
 
 /** Explains why there is no price at a given time, and when the nearest prices were observed. */
@@ -122,8 +121,8 @@ export function describeMissingPrice({ pair, timeMs, maxAgeMs, isFuture, beforeM
 
 /** Returns the fields that every representation of a round's price has. */
 export function toRoundPriceJson(roundPrice: RoundPrice): Omit<ApiJson<'PriceAt'>, 'proof'> {
-  const { pair, round, isFinal, median } = roundPrice
-  const { id, statement } = roundPrice.price.attestation
+  const { pair, round, isFinal, median, price: medianRow } = roundPrice
+  const { id, statement } = medianRow.attestation
   const time = formatApiTime(statement.observedAt)
   return { pair, round, price: formatPrice(statement.price), id, time, final: isFinal, median }
 }

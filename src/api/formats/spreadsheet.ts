@@ -3,7 +3,7 @@ import type { ReadableStream } from 'node:stream/web'
 import { type CellValue, writeXlsxStream } from 'hucre/xlsx'
 import type { JsonObject } from '../../lib/json.ts'
 
-/** How to store a column whose JSON values are strings as dates or numbers. */
+/** Describes a column that contains strings in JSON, but dates or numbers in a spreadsheet. */
 interface ColumnFormat {
   /** In characters. */
   readonly width: number
@@ -16,7 +16,7 @@ const TIME_FORMAT: ColumnFormat = { width: 20, numFmt: 'yyyy-mm-dd hh:mm:ss', pa
 const DAY_FORMAT: ColumnFormat = { width: 12, numFmt: 'yyyy-mm-dd', parse: (text) => new Date(text) }
 const PRICE_FORMAT: ColumnFormat = { width: 14, numFmt: '0.0###############', parse: Number }
 
-/** The values of all other columns are stored with the type that they have in JSON. */
+/** The formats by column name. A column that is not listed keeps the type that it has in JSON. */
 const COLUMN_FORMATS: Readonly<Record<string, ColumnFormat>> = {
   at: TIME_FORMAT,
   time: TIME_FORMAT,

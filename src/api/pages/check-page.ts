@@ -37,7 +37,7 @@ export async function createCheckPage(
 ): Promise<{ readonly text: string; readonly policy: string }> {
   const script = await readBuildOutput('check/check.js')
   const style = await readBuildOutput('check/style.css')
-  // The font is embedded, so blocking on it causes no delay.
+  // The font is embedded in the stylesheet, so the browser can wait for it without delaying the page.
   const css = style.replaceAll('font-display:optional', 'font-display:block')
   const policy = [
     "default-src 'none'",
@@ -48,6 +48,7 @@ export async function createCheckPage(
     "form-action 'none'",
   ].join('; ')
 
+  // Escaping `<` ensures that no value can close the `script` element that contains this JSON.
   const json = JSON.stringify(network).replaceAll('<', String.raw`\u003c`)
   const fingerprint = network.client?.pin
   const logo = new Html(await readBuildOutput('dashboard/favicon.svg'))
@@ -120,9 +121,10 @@ function describeSigners({ network, client, versions }: CheckPageNetwork): strin
   // A member that has not left has 0 as its last round.
   const currentMembers = isErr(newestVersion) ? [] : newestVersion.members.filter(({ toRound }) => toRound === 0)
 
-  // A statically configured network has no fingerprint and no members, only a list of signers.
+  // A statically configured network has no fingerprint (`pin`) and no members, only a list of signers.
+  const isStaticallyConfigured = client.pin === undefined
   const configuredSigners = parseReportedSigners(client.signers ?? null).getSignersAt(MAX_ROUND)
-  const signers = client.pin === undefined ? configuredSigners : currentMembers.map(({ signer }) => signer)
+  const signers = isStaticallyConfigured ? configuredSigners : currentMembers.map(({ signer }) => signer)
   const names = formatSignerNames(signers, currentMembers)
   return `This page checks proof files from the network ${network}, whose prices are signed by ${names}.`
 }

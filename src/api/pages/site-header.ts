@@ -8,9 +8,9 @@ import { type Html, html } from './html.ts'
 export type SitePage = 'price' | 'network' | 'payments' | 'check' | 'api' | 'peer'
 
 export interface SiteHeaderOptions {
-  /** Without a page, the header has no links. The waiting room and the offline check page have nothing to link to. */
+  /** The page that shows the header. Left out by the waiting room and the offline check page, whose headers have no links. */
   readonly page?: SitePage | undefined
-  /** Static pages leave this and `isBootstrap` out, and their script calls `showNetworkInHeader` instead. */
+  /** Static pages leave out `isSimulated` and `isBootstrap`. Their script calls `showNetworkInHeader` instead. */
   readonly isSimulated?: boolean
   readonly isBootstrap?: boolean
   /** Replaces the logo's image file, for a page that must not load other files. */
@@ -23,7 +23,7 @@ interface NavigationLink {
   readonly page: SitePage
   readonly label: string
   readonly href: string
-  /** Replaces `href` while the dashboard is open. A fragment keeps the query string, and doesn't reload the page. */
+  /** Used instead of `href` on the dashboard itself, because a link to a fragment keeps the query string and doesn't reload. */
   readonly fragment?: string
 }
 

@@ -48,11 +48,13 @@ export function renderWaitingRoomPage(membership: Membership): string {
     </html> `.text
 }
 
-function describeNextStep({ current, pending, online }: Membership): string {
-  if (pending.length > 0) return 'The network starts once the nodes of all first members have signed the member list.'
+function describeNextStep({ current: currentVersion, pending: pendingChanges, online }: Membership): string {
+  if (pendingChanges.length > 0) {
+    return 'The network starts once the nodes of all first members have signed the member list.'
+  }
 
   // Only the founder's node has a version of the network at this stage.
-  const isFounder = current !== undefined
+  const isFounder = currentVersion !== undefined
   if (isFounder) return 'Invite them, and add them once they ask to join.'
   if (online.length === 0) {
     return "This node is asking to join, but has not reached the founder yet. The founder's node must be running and accept connections from here."
@@ -107,18 +109,19 @@ function describeConnection({ own: localSigner, online }: Membership, signer: Ad
 }
 
 /** Shows the founder the command that adds the connected applicants, once there are enough of them for a quorum. */
-function renderAddCommand({ current, online }: Membership, applicants: readonly NamedSigner[]): HtmlValue {
-  if (current === undefined || applicants.length === 0) return undefined
+function renderAddCommand({ current: version, online }: Membership, applicants: readonly NamedSigner[]): HtmlValue {
+  if (version === undefined || applicants.length === 0) return undefined
 
   const connected = applicants.filter(({ signer }) => online.includes(signer))
-  const missingCount = current.minimum - current.members.length - connected.length
+  const quorum = version.minimum
+  const missingCount = quorum - version.members.length - connected.length
   if (missingCount > 0) {
-    const signatures = formatCount(current.minimum, 'signature')
+    const signatures = formatCount(quorum, 'signature')
     return html`<p>A price needs ${signatures}, so ${formatCount(missingCount, 'more member')} must ask to join.</p>`
   }
 
   const explanation = "Once all first members are in the list, run this on this node's machine:"
-  return [html`<h2>Add them</h2>`, renderCommand(explanation, formatAddCommand(current, connected))]
+  return [html`<h2>Add them</h2>`, renderCommand(explanation, formatAddCommand(version, connected))]
 }
 
 function renderNodeTable(nodes: readonly NamedSigner[], describeState: (signer: Address) => string): Html {

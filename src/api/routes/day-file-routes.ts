@@ -27,7 +27,10 @@ const TIMESTAMP_REPLY_TYPE = 'application/timestamp-reply'
 
 const FILE_ROUTE_DEFAULTS: Partial<Route> = { errorStatuses: [404, 503], allowsCrossOrigin: true, hasEtag: true }
 
-/** Serves signed days as files, at the same paths as in an archive, so that caches and static web servers can serve them too. */
+/**
+ * Serves signed days as files. The paths are the same as in an archive, which is a copy of these files in a directory, so
+ * clients can read from a node, a cache or a static web server in the same way.
+ */
 export function createDayFileRoutes(prices: PriceReader | undefined, view: NodeView): Routes {
   return withDefaults(FILE_ROUTE_DEFAULTS, {
     [`/${DAY_INDEX_PATH}`]: {

@@ -33,10 +33,11 @@ const CSV_TYPE = 'text/csv; charset=utf-8'
 const MAX_CONCURRENT_DOWNLOADS = 4
 
 /**
- * Creates handlers that return a list as JSON, as CSV or as a spreadsheet. All its handlers share one limit on downloads.
+ * Creates handlers that return a list as JSON, as CSV or as a spreadsheet. The handlers share one limit on concurrent downloads.
  *
- * A response normally contains one page, with a Link header for the next. A spreadsheet contains all pages instead. So does a CSV
- * response if the request has a start time but no limit or cursor, because programs that import CSV don't follow Link headers.
+ * A response normally contains one page, with a Link header for the next. There are two exceptions, which contain all pages: a
+ * spreadsheet, and CSV that was requested with `from` but without `limit` or `cursor`. Programs that import CSV don't follow Link
+ * headers.
  */
 export class ListResponder {
   #activeDownloads = 0

@@ -40,7 +40,7 @@ export function createServiceRoutes(
       description:
         'Returns `healthy`, or status 503 with one reason per line. Use it for uptime monitors. ' +
         'It fails if the node is not ready, if the newest price of any pair is overdue, or if the ' +
-        'signatures of this node have not counted for several rounds. A missing quorum makes it fail on every node, so ' +
+        'signatures of this node have not contributed to a quorum for several rounds. A missing quorum makes it fail on every node, so ' +
         'use /readyz for load balancers and /livez for restarts.',
       content: { type: 'text/plain' },
       cost: EXPENSIVE_REQUEST_COST,
@@ -73,7 +73,7 @@ export function createNodeRoutes(view: NodeView, prices: PriceReader | undefined
     const rowOrError = await prices.findPrice(id).catch(catchUnavailable)
     if (!(rowOrError instanceof Error)) return view.explainStatement(id, rowOrError ?? 'no row')
 
-    // Even while the database is down, the node can explain a statement that it knows itself.
+    // While the database is down, the node can still explain a statement that it has in memory.
     const explanation = view.explainStatement(id, 'unavailable')
     if (explanation.phase === 'unknown') throw rowOrError
     return explanation

@@ -59,14 +59,15 @@ export function createPriceRoutes(prices: PriceReader | undefined, view: NodeVie
         const { pair, proof = false, cursor, limit = DEFAULT_PAGE_SIZE } = parameters
         const { intervalMs } = view
         const { fromMs = 0, toMs } = getTimeRange(parameters)
-        const firstRound = Math.ceil(fromMs / intervalMs)
+        const oldestRound = Math.ceil(fromMs / intervalMs)
         const endRound = toMs === undefined ? undefined : Math.ceil(toMs / intervalMs)
-        const after = getRoundPageStart(cursor, endRound)
-        const { rounds, next } = await requireTable(prices).listRounds({ pair, after, limit })
+        // Rounds are listed newest first, so a page starts at the end of the time range and goes back in time.
+        const pageStart = getRoundPageStart(cursor, endRound)
+        const { rounds, next } = await requireTable(prices).listRounds({ pair, after: pageStart, limit })
 
-        // The query has no lower bound, so the start of the range is applied here.
-        const roundsInRange = rounds.filter(({ round }) => round >= firstRound)
-        const hasNextPage = next !== undefined && next.round >= firstRound
+        // The query has no lower bound, so rounds that are older than the time range are dropped here.
+        const roundsInRange = rounds.filter(({ round }) => round >= oldestRound)
+        const hasNextPage = next !== undefined && next.round >= oldestRound
         return {
           rows: roundsInRange.map((round) => toRoundJson(round, { proof, intervalMs })),
           next: hasNextPage ? encodeRoundCursor(next) : null,
@@ -82,7 +83,7 @@ export function createPriceRoutes(prices: PriceReader | undefined, view: NodeVie
         const { pair = '', cursor, limit = DEFAULT_PAGE_SIZE } = parameters
         const { fromMs = 0, toMs = Infinity } = getTimeRange(parameters)
         const from = Math.ceil(fromMs / view.intervalMs) as Round
-        // The cursor may come from a request with a later `to`, so the page ends at whichever of the two is earlier.
+        // The cursor may come from a request with a later `to`, so whichever of the two is earlier limits the page.
         const cursorRound = cursor === undefined ? Infinity : decodeRoundCursor(cursor).round
         const before = Math.min(cursorRound, Math.ceil(toMs / view.intervalMs))
 
@@ -123,9 +124,9 @@ export function createPriceRoutes(prices: PriceReader | undefined, view: NodeVie
       content: { schema: 'PricePage' },
       handle: lists.createHandler('prices', PRICE_COLUMNS, async (parameters) => {
         const { pair, proof = false, proposer, cursor, limit = DEFAULT_PAGE_SIZE } = parameters
-        const after = cursor === undefined ? undefined : decodePriceCursor(cursor)
+        const pageStart = cursor === undefined ? undefined : decodePriceCursor(cursor)
         const range = getTimeRange(parameters)
-        const page = await requireTable(prices).listPrices({ pair, ...range, proposer, after, limit })
+        const page = await requireTable(prices).listPrices({ pair, ...range, proposer, after: pageStart, limit })
         return {
           rows: page.prices.map((price) => (proof ? toProvedPriceJson(price) : toPriceJson(price))),
           next: page.next === undefined ? null : encodePriceCursor(page.next),
@@ -170,8 +171,8 @@ function formatDayTimes(day: number, view: NodeView): { readonly startTime: stri
 }
 
 /**
- * Returns the position after which a page of rounds starts. Rounds are listed newest first, so that is the cursor or the end of
- * the range, whichever is earlier.
+ * Returns the position in the list of rounds at which a page starts. The list is sorted newest first, so the page contains older
+ * rounds. It starts at the cursor or at the end of the time range, whichever is older.
  *
  * @param endRound - the exclusive end of the requested range
  */

@@ -20,11 +20,11 @@ const ERROR_STATUSES_WITH_CONFLICT = [...TABLE_ROUTE_DEFAULTS.errorStatuses, 409
 
 /** Creates the routes that return one price with its proof: as JSON, as a receipt, or encoded for a contract. */
 export function createProofRoutes(prices: PriceReader | undefined): Routes {
-  async function readRequestedPrice({ parameters }: ApiRequest): Promise<CommittedRow> {
+  async function readRequestedRow({ parameters }: ApiRequest): Promise<CommittedRow> {
     const id = await resolveStatementId(prices, parameters)
-    const price = await requireTable(prices).findPrice(id)
-    if (price === undefined) throw new HttpProblem(404, 'The table has no price with this id.')
-    return price
+    const row = await requireTable(prices).findPrice(id)
+    if (row === undefined) throw new HttpProblem(404, 'The table has no price with this id.')
+    return row
   }
 
   return withDefaults(TABLE_ROUTE_DEFAULTS, {
@@ -36,9 +36,11 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
       async handle({ parameters: { pair = '', time = 0, maxAgeMs } }) {
         const table = requireTable(prices)
         const result = await table.getPriceAt({ pair, timeMs: time, maxAgeMs })
-        if (result.price === undefined) throw createMissingPriceProblem(result)
+        const { price: roundPrice } = result
+        if (roundPrice === undefined) throw createMissingPriceProblem(result)
 
-        const signedDay = await table.findDayProof(result.price.price.attestation)
+        const { price: medianRow } = roundPrice
+        const signedDay = await table.findDayProof(medianRow.attestation)
         return createJsonResponse(toPriceAtJson(result, signedDay))
       },
     },
@@ -46,9 +48,9 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
       summary: 'One signed price with its proof',
       content: { schema: 'ProvedPrice' },
       async handle(request) {
-        const price = await readRequestedPrice(request)
-        const signedDay = await requireTable(prices).findDayProof(price.attestation)
-        return createJsonResponse(toProvedPriceJson(price, signedDay))
+        const row = await readRequestedRow(request)
+        const signedDay = await requireTable(prices).findDayProof(row.attestation)
+        return createJsonResponse(toProvedPriceJson(row, signedDay))
       },
     },
     '/v1/prices/{id}/calldata': {
@@ -56,7 +58,7 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
       content: { type: 'text/plain' },
       errorStatuses: ERROR_STATUSES_WITH_CONFLICT,
       async handle(request) {
-        const { attestation, excluded } = await readRequestedPrice(request)
+        const { attestation, excluded } = await readRequestedRow(request)
         if (excluded) {
           const detail = 'This price is disputed: its proposer signed another one for the same round. Submit neither.'
           throw new HttpProblem(409, detail)
@@ -70,7 +72,7 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
       content: { type: 'text/plain' },
       errorStatuses: ERROR_STATUSES_WITH_CONFLICT,
       async handle(request) {
-        const { attestation } = await readRequestedPrice(request)
+        const { attestation } = await readRequestedRow(request)
         const dayProof = await requireTable(prices).findDayProof(attestation)
         const proof = createPastPriceProof(attestation, dayProof)
         if (isErr(proof)) throw new HttpProblem(409, `There is no such proof: ${proof.error}.`)
@@ -80,14 +82,13 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
     '/v1/prices/{id}/receipt': {
       summary: 'A receipt: an HTML file that displays this price and contains its proof',
       description:
-        'Disputed prices, and proposals that did not become the price of their round, have receipts too, with a warning. ' +
-        'The status is 409 if the receipt would not ' +
-        'pass verification, because the price, its signatures, the record of its day or the network versions in the ' +
-        'database are corrupt. Run `gossip-price verify` to check the database.',
+        'A disputed price also has a receipt, with a warning, and so does a proposal that did not become the price of its ' +
+        'round. The status is 409 if the receipt would not pass verification. That happens if the database contains a ' +
+        'corrupt price, signature, day record or network version. Run `gossip-price verify` to check the database.',
       errorStatuses: ERROR_STATUSES_WITH_CONFLICT,
       content: { type: 'text/html' },
       async handle(request) {
-        const { attestation, excluded } = await readRequestedPrice(request)
+        const { attestation, excluded } = await readRequestedRow(request)
         const signedDay = await requireTable(prices).findDayProof(attestation)
         const versions = await requireTable(prices).listVersions()
         const body = createReceiptOrThrowProblem(attestation, { disputed: excluded, signedDay, versions })

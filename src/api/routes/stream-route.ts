@@ -62,8 +62,9 @@ export function createStreamRoute(events: EventPublisher, follower: PriceFollowe
         type: 'text/event-stream; charset=utf-8',
         headers: isCrossOrigin ? { ...CORS_HEADERS, ...STREAM_HEADERS } : STREAM_HEADERS,
         async body(reply) {
-          // The follower starts before the stream opens, so that every row is either in the data that the client loads next, or
-          // in an event. If the database is down, the client gets a `reset` event once the database is back.
+          // The follower starts before the stream opens, so that the client misses no row. A row is either already in the data
+          // that the client loads next, or it causes an event. If the database is down, the client gets a `reset` event once
+          // the database is back.
           await follower?.start().catch(() => undefined)
           const resumeAfterId = headers['last-event-id']?.toString() ?? lastEventId
           events.open(reply, resumeAfterId, { clientKey: getClientKey(ip), accepts })

@@ -27,7 +27,7 @@ export function assertNotBootstrapNode(prices: PriceReader | undefined): void {
   requireTable(prices)
 }
 
-/** A `catch` callback for routes that can respond without the database. It returns the error of an outage, and rethrows others. */
+/** A `catch` callback for routes that can respond without the database. It returns an outage error, and rethrows any other. */
 export function catchUnavailable(error: unknown): TableUnavailableError {
   if (error instanceof TableUnavailableError) return error
   throw error

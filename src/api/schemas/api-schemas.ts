@@ -20,6 +20,7 @@ import {
   time,
 } from './price-schemas.ts'
 
+// Reusable fields. Their names are those of the JSON fields, which can't change.
 const peerId = text('A libp2p peer id')
 const sentence = text('A human-readable message')
 const reason = text('A short, machine-readable code')
@@ -76,12 +77,16 @@ const Statement = object('A statement that has not been written to the database 
   leftOut,
   ...provisionalFields,
 })
+/** The API calls an explanation a "story". */
 const Story = object('An explanation of why a statement was or was not committed', {
   id,
   phase: oneOf(...PHASES, 'unknown'),
   sentences: sentence.list('What this node knows about the statement, as human-readable messages'),
   missing: ref('Refusal', Refusal).list('The signers that have not signed it, and why'),
-  wouldPass: string.orNull('What the statement would need to reach a quorum'),
+  // Despite its name, which is part of the API, this field is a message and not a boolean.
+  wouldPass: string.orNull(
+    'A human-readable message about what the statement still needs to reach a quorum. Null if that does not apply',
+  ),
   leftOut,
   statement: object({
     ...proposalFields,
@@ -126,7 +131,7 @@ const Node = object(
       "A hash of the node's price history. Nodes with equal roots have the same history, but roots normally differ for about 15 s in each round. Null in an open network, and for a while after the node starts",
     ).orNull(),
     state: oneOf('here', 'behind', 'gone').describe(
-      '`here`: the node is up to date. `behind`: a status message is late, or its newest row is two rounds older than that of half of the signers. `gone`: it has missed three status messages. If its connection was lost, it is considered gone sooner. A node that is gone stays listed for a day',
+      "`here`: the node is up to date. `behind`: a status message is late, or half of the signers have a row that is at least two rounds newer than the node's newest row. `gone`: it has missed three status messages, or fewer if its connection was lost. A node that is gone stays listed for a day",
     ),
     behindBecause: string.orNull('Why the node is behind. Null if it is not'),
   },
@@ -140,7 +145,7 @@ const Health = object({
   healthy: boolean.describe('Whether the node passes `/healthz`: it is ready, and `problems` is empty'),
   problems: object({
     code: text(
-      '`overdue`: no recent price is in the table. `not-signing`: the signatures of this node do not count. `unreadable`: prices cannot be read from the database. Later versions may add codes',
+      '`overdue`: no recent price is in the table. `not-signing`: the signatures of this node do not contribute to quorums. `unreadable`: prices cannot be read from the database. Later versions may add codes',
     ),
     pairs: pair.list('The affected pairs; empty if the problem is not about particular pairs'),
     sentence,
@@ -256,7 +261,9 @@ export const SCHEMAS = {
     links: object({ from: peerId, to: peerId }).list(
       'The connections between nodes, each as reported by the node in `from`',
     ),
-    requests: sentence.list("Things that this node's operator needs to decide, or to pass on to other members"),
+    requests: sentence.list(
+      "Messages that ask this node's operator to make a decision, or to pass something on to other members",
+    ),
     stampRoots: text('A certificate from GP_TIMESTAMPROOTS, in base64').list(),
     sources: object({
       name: text('The name of an exchange in GP_SOURCE'),

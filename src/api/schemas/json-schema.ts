@@ -15,7 +15,7 @@ export interface JsonSchema extends JsonObject {
   readonly maxLength?: number
 }
 
-/** A schema for values of the type `T`. Each method returns a new schema, to which its `description` argument applies. */
+/** A schema for values of the type `T`. The methods don't modify it, but return a new schema with the given description. */
 export class Schema<T = unknown> {
   /** Carries the type `T` for the compiler. It doesn't exist at run time. */
   declare readonly value: T
@@ -40,7 +40,7 @@ export class Schema<T = unknown> {
     return new Schema<readonly T[]>({ type: 'array', items: this.json }).describe(description)
   }
 
-  /** Marks a field as optional. Call this last, because the other methods drop the mark. */
+  /** Makes a field optional. Call this last, because the other methods return a required field. */
   optional(description?: string): Schema<T | undefined> {
     return new Schema(this.describe(description).json, true)
   }
@@ -69,9 +69,9 @@ export function object<Fields extends FieldSchemas>(
   ...args: readonly [fields: Fields] | readonly [description: string, fields: Fields]
 ): Schema<ObjectValue<Fields>> {
   const fields = Object.entries(args.length === 1 ? args[0] : args[1])
-  const header = args.length === 1 ? { type: 'object' } : { type: 'object', description: args[0] }
+  const typeAndDescription = args.length === 1 ? { type: 'object' } : { type: 'object', description: args[0] }
   return new Schema({
-    ...header,
+    ...typeAndDescription,
     properties: Object.fromEntries(fields.map(([name, { json }]) => [name, json])),
     required: fields.filter(([, { isOptional }]) => !isOptional).map(([name]) => name),
     additionalProperties: false,

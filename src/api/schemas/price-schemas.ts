@@ -49,7 +49,7 @@ const signedRecord = ref('SignedRecord', SignedRecord)
 const provenRecord = {
   record: dayRecord,
   historyPath: path.describe(
-    'The Merkle path from `record` to the `history` of the signed record. Empty if they are the same record',
+    'The Merkle path from `record` to the `history` of the signed record. Empty if `record` is itself the signed record',
   ),
 }
 
@@ -67,7 +67,7 @@ const PriceDay = object({
   path: path.describe("The Merkle path from the round's leaf to the record's `prices`"),
   ...provenRecord,
   signed: signedRecord.describe(
-    "The newest signed record whose history includes the day's record, or the day's record itself",
+    "The signed record that proves the day's record. It is either that same record, or the newest record whose `history` includes it",
   ),
   stamp: object(
     "The earliest timestamp that covers the day's record, either directly or through the history of a later record",
@@ -80,7 +80,7 @@ const PriceDay = object({
     },
   ).optional(),
 }).describe(
-  "The signed record of the price's day. It proves that the price was not signed later, and shows whether it is the price of its round",
+  "The signed record of the price's day. It proves that the price was not backdated, and shows whether it is the median of its round",
 )
 
 const Proof = object({
@@ -113,7 +113,7 @@ const proof = ref('Proof', Proof)
 const provisional = constant(true).describe(
   'Present if the price has a quorum but has not been written yet. It can still become disputed',
 )
-/** The extra fields that a statement has from when it reaches a quorum until its row is written. */
+/** The extra fields of a statement that has reached a quorum, but whose row has not been written yet. */
 export const provisionalFields = { provisional: provisional.optional(), proof: proof.optional() }
 
 /** The signed fields of a statement, except for its network. */
@@ -250,7 +250,7 @@ export const PRICE_SCHEMAS = {
     network: string,
     intervalMs,
     pairs: pair.list(
-      'Every pair that the network had on these days, including pairs without a price, in ascending order',
+      'Every pair that the network supported on any of these days, including pairs without a price, in ascending order',
     ),
     signed: signedRecord.list('The newest record, and any records that its `history` does not include, newest first'),
     days: record(

@@ -140,8 +140,8 @@ export function isAllowedHost(header: string | undefined, allowedHosts: readonly
 const ADDRESS_WITH_PORT_PATTERN = /^(?:\[(?<ipv6>.+)\]|(?<ipv4>[\d.]+))(?::\d+)?$/
 
 /**
- * Returns the key under which a client's limits are counted. That is its IPv4 address, or the /64 network of its IPv6 address,
- * because one client usually controls a whole /64.
+ * Returns the key that identifies a client for its rate and stream limits. That is its IPv4 address, or the /64 network of its
+ * IPv6 address, because one client usually controls a whole /64.
  *
  * @param remoteAddress - the connection's address, or the one that a proxy forwarded, which may include a port
  */
@@ -152,6 +152,7 @@ export function getClientKey(remoteAddress: string | undefined): string {
   const address = addressWithoutPort.replace(/^::ffff:(?=\d+\.)/i, '')
 
   if (isIPv4(address)) return address
+  // The first four groups of 16 bits make up the /64 network.
   if (isIPv6(address)) return `${expandIpv6(address).slice(0, 4).join(':')}::/64`
   return 'unknown'
 }

@@ -43,8 +43,9 @@ export function limitConnections(server: Server, limit: number): void {
 /**
  * Forwards WebSocket connections to libp2p, so that peers can connect through the HTTP port. The API itself doesn't use them.
  *
- * @param getHandler - returns the current handler. Without one, connections are refused here, because Node.js before 24.9 ignores
- *   the server's `shouldUpgradeCallback`.
+ * @param getHandler - returns libp2p's handler, or undefined if there is none yet. In that case, the server's
+ *   `shouldUpgradeCallback` normally prevents the `upgrade` event. Node.js before 24.9 ignores that callback, so this function
+ *   has to refuse such connections itself.
  * @returns a function that closes all forwarded connections. The HTTP server can't shut down until they are closed.
  */
 export function forwardWebSockets(
@@ -72,7 +73,7 @@ export function forwardWebSockets(
 
 /**
  * Browsers let any website open a WebSocket to any host. So if a request is addressed to a loopback name, its origin must be an
- * accepted host too. Any other name, such as that of a reverse proxy, is public and accepts all origins.
+ * accepted host too. A request to any other name, such as that of a reverse proxy, may come from any origin.
  */
 function isUpgradeAllowed({ headers: { host, origin } }: IncomingMessage, acceptsHost: HostCheck): boolean {
   if (!acceptsHost(host)) return false

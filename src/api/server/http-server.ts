@@ -64,11 +64,11 @@ export async function startServer(
   routes: Routes<Endpoint>,
   notFound: HttpProblem,
 ): Promise<ApiServer> {
-  // The Host header only needs checking on a loopback address. A server on any other address is meant to be reachable.
+  // The Host header is checked to keep websites away from a loopback address. A server on any other address is public anyway.
   const isLoopbackOnly = isLoopbackHost(address.host)
   const acceptsHost = (header: string | undefined): boolean => !isLoopbackOnly || isAllowedHost(header, hosts)
   const accessControl = createAccessControl(clock, limits, acceptsHost)
-  const firstSegments = new Set(Object.keys(routes).map((path) => path.split('/', 2)[1] ?? ''))
+  const routeRoots = new Set(Object.keys(routes).map((path) => path.split('/', 2)[1] ?? ''))
   // Until this is set, a request for a WebSocket is treated like any other request.
   let acceptWebSocket: AcceptWebSocket | undefined
 
@@ -99,7 +99,7 @@ export async function startServer(
     bodyLimit: 1,
     // If a reverse proxy is configured, it may run in another container, so private addresses are trusted too.
     trustProxy: hosts.length === 0 ? ['loopback'] : ['loopback', 'uniquelocal', 'linklocal'],
-    rewriteUrl: ({ url = '/' }) => stripTrailingSlash(stripProxyPrefix(url, firstSegments)),
+    rewriteUrl: ({ url = '/' }) => stripTrailingSlash(stripProxyPrefix(url, routeRoots)),
     routerOptions: { maxParamLength: limits.urlLength },
     connectionTimeout: limits.silenceMs,
     keepAliveTimeout: limits.keepAliveMs,
@@ -109,7 +109,7 @@ export async function startServer(
       maxHeaderSize: limits.headerBytes,
       headersTimeout: limits.requestTimeoutMs,
       connectionsCheckingInterval: Math.min(1_000, limits.requestTimeoutMs),
-      // The access control checks this instead, so that the response is a problem document.
+      // The access control checks the Host header instead of Node.js, so that the response is a problem document.
       requireHostHeader: false,
       // Any other upgrade request, for example to HTTP/2, gets a normal HTTP/1.1 response.
       shouldUpgradeCallback: ({ headers }) =>
@@ -221,12 +221,12 @@ function matchesEtag(etag: string | undefined, ifNoneMatch = ''): boolean {
 }
 
 /**
- * Removes the path below which a reverse proxy serves the node, so that `/eth/v1/prices` becomes `/v1/prices`. The prefix is
- * everything before the first segment with which one of our routes starts.
+ * Removes the path below which a reverse proxy serves the node, so that `/eth/v1/prices` becomes `/v1/prices`. It looks for the
+ * first segment that can start one of our routes, here `v1`, and removes everything before it.
  *
- * @param firstSegments - the first segment of every route's path. It is the empty string for the dashboard's `/`.
+ * @param routeRoots - the first segment of every route's path. It is the empty string for the dashboard's `/`.
  */
-function stripProxyPrefix(url: string, firstSegments: ReadonlySet<string>): string {
+function stripProxyPrefix(url: string, routeRoots: ReadonlySet<string>): string {
   const [path = ''] = url.split('?', 1)
   const queryString = url.slice(path.length)
   const segments = path.split('/')
@@ -235,7 +235,7 @@ function stripProxyPrefix(url: string, firstSegments: ReadonlySet<string>): stri
   for (const [index, segment] of segments.entries()) {
     // An empty segment only refers to the dashboard if it is the last one, as in `/eth/`.
     const canStartRoute = index > 0 && (segment !== '' || index === segments.length - 1)
-    if (canStartRoute && firstSegments.has(segment)) return `/${segments.slice(index).join('/')}${queryString}`
+    if (canStartRoute && routeRoots.has(segment)) return `/${segments.slice(index).join('/')}${queryString}`
   }
   return url
 }
@@ -248,7 +248,7 @@ function stripTrailingSlash(url: string): string {
 /**
  * Checks that the HTTP server will be able to listen on an address, by briefly listening on it.
  *
- * @throws {HttpAddressError} if it won't
+ * @throws {HttpAddressError} if the address is in use or not available
  */
 export async function assertAddressAvailable({ host, port }: Pick<ListenAddress, 'host' | 'port'>): Promise<void> {
   const probe = createServer()

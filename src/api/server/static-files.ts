@@ -22,7 +22,7 @@ const COMPRESSIBLE_TYPE_PATTERN = /^text\/|json|svg/
 
 const YEAR_SECONDS = 31_536_000
 
-/** Prepares a file for serving. Text is compressed, unless `extraHeaders` shows that it already is. */
+/** Prepares a file for serving. Text is compressed, unless a `content-encoding` in `extraHeaders` shows that it already is. */
 export function createStaticFile(
   type: string,
   content: Buffer | string,

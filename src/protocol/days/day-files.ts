@@ -30,9 +30,9 @@ export type DayFile = Pick<ListedDay, 'record' | 'pairPath' | 'rounds'>
 export interface DayIndex {
   readonly network: string
   readonly intervalMs: number
-  /** Every pair that the network had on any of the days, in ascending order. */
+  /** Every pair that the network supported on any of the days, in ascending order. */
   readonly pairs: readonly string[]
-  /** The newest record, and the records that its `history` doesn't cover, newest first. */
+  /** The newest record, followed by the records that are not in its `history`, newest first. */
   readonly signed: readonly SignedRecord[]
   /** The id of every record, keyed by day number. Each record is either listed in `signed`, or in the newest record's `history`. */
   readonly days: Readonly<Record<string, DayRecordId>>

@@ -16,7 +16,7 @@ import {
   computeRecordId,
 } from './day-record.ts'
 
-/** The most days that a record's `history` may cover. That is over a year even for a simulated network with 10-second rounds. */
+/** The maximum number of days in a record's `history`. That is over a year even in a simulated network with 10-second rounds. */
 export const MAX_HISTORY_DAYS = 65_536
 
 /** A signed day together with the rounds from which its `prices` root was computed. */
@@ -42,7 +42,7 @@ const RoundContentSchema = v.object({
 })
 const RoundContentsSchema = v.pipe(v.array(RoundContentSchema), v.nonEmpty())
 
-/** Otherwise valibot would collect an issue for each item of a long, malformed list from a peer. */
+/** Without this option, valibot would collect an issue for each item of a long, malformed list from a peer. */
 const STOP_AT_FIRST_ISSUE = { abortEarly: true }
 
 export function toSignedDayJson({ record, historyDays, signatures }: SignedDay): JsonObject {

@@ -55,6 +55,7 @@ export interface PriceDayProof extends DayProof {
   readonly ids: readonly StatementId[]
   /** The Merkle path from the round's leaf to the record's `prices`. */
   readonly path: readonly Hex[]
+  /** The timestamp of the day's record, if it has one. */
   readonly stamp?: TimestampProof
 }
 
@@ -91,7 +92,7 @@ const StatementIdsSchema = v.array(StatementIdSchema)
  * whether those signers are sufficient.
  *
  * @param json - an untrusted {@link SignedRecord}
- * @param hasEnoughSigners - stops the verification early by returning true, because each signature takes milliseconds
+ * @param hasEnoughSigners - returns true to skip the remaining signatures, which each take milliseconds to verify
  * @throws {InvalidDataError} if the record is malformed or has no valid signature
  */
 export function parseSignedRecord(

@@ -27,7 +27,7 @@ export type DayNumber = number & { readonly __brand: 'DayNumber' }
 /** The EIP-712 digest of a {@link DayRecord}. */
 export type DayRecordId = Hex & { readonly __brand: 'DayRecordId' }
 
-/** A record's `history` covers only records that are at least this many days older, because those can gain no more signatures. */
+/** A record's `history` includes only records that are at least this many days older. By then, those can't gain more signatures. */
 export const HISTORY_DELAY_DAYS = 8
 
 export interface DayRecord {
@@ -35,13 +35,13 @@ export interface DayRecord {
   readonly day: DayNumber
   /** The Merkle root of all of the day's rounds, for all pairs. */
   readonly prices: Hex
-  /** The id of the day's last price for each pair that had a price, sorted by pair. */
+  /** The id of each pair's last price of the day, sorted by pair. Pairs without a price are left out. */
   readonly closes: readonly StatementId[]
   /** The Merkle root of the ids of earlier records, or all zeros if there are none. */
   readonly history: Hex
 }
 
-/** The undisputed statements of one pair in one round. Each of these is a leaf in the day's Merkle tree. */
+/** The undisputed statements of one pair in one round. Each round of each pair is one leaf in the day's Merkle tree. */
 export interface RoundContent {
   readonly pair: string
   readonly round: Round
@@ -198,7 +198,7 @@ export function getRequiredDaySignatures(signerCount: number, quorum: number): n
  * record was not backdated. This check is needed because former signers can still sign a record for a day on which they were
  * signers.
  *
- * @param currentRound - by default, the current signers are those that have no last round
+ * @param currentRound - the round whose signers are regarded as current. By default, those are the signers that have not left.
  */
 export function hasEnoughCurrentSigners(
   signers: Iterable<Address>,
@@ -237,14 +237,15 @@ export function createUnsignedDay(
 
 /** Returns the id of each pair's last price, sorted by pair. */
 function findClosingIds(rounds: readonly RoundContent[]): readonly StatementId[] {
-  const lastRoundByPair = new Map<string, RoundContent>()
+  const closingRoundByPair = new Map<string, RoundContent>()
   for (const content of rounds) {
-    const lastRound = lastRoundByPair.get(content.pair)?.round ?? 0
-    if (content.ids.length > 0 && content.round >= lastRound) lastRoundByPair.set(content.pair, content)
+    const latestRound = closingRoundByPair.get(content.pair)?.round ?? 0
+    const hasPrice = content.ids.length > 0
+    if (hasPrice && content.round >= latestRound) closingRoundByPair.set(content.pair, content)
   }
 
-  const lastRounds = [...lastRoundByPair.values()].toSorted((a, b) => (a.pair < b.pair ? -1 : 1))
-  return lastRounds.map(({ ids }) => getMedianId(ids) as StatementId)
+  const closingRounds = [...closingRoundByPair.values()].toSorted((a, b) => (a.pair < b.pair ? -1 : 1))
+  return closingRounds.map(({ ids }) => getMedianId(ids) as StatementId)
 }
 
 /** Returns the id of a round's price: the middle one of its sorted ids, or the lower of the middle two. */

@@ -9,8 +9,8 @@ import { keccak256 } from '../keccak.ts'
 
 const HASH_BYTES = 32
 
-// These buffers are reused for speed. V8 allocates small arrays on its heap, and has to move them off it before they can be
-// hashed. With a new array for each hash, that would add about 50% to the time.
+// These buffers are reused for speed. V8 allocates small arrays on its own heap, and must move each one out of that heap before
+// it can be hashed. Allocating a new array for each hash would therefore add about 50% to the time.
 const leafBuffer = new Uint8Array(HASH_BYTES)
 const pairBuffer = new Uint8Array(2 * HASH_BYTES)
 
@@ -38,9 +38,9 @@ export function computeMerklePath(leaves: readonly Uint8Array[], leaf: Uint8Arra
   const path: Uint8Array[] = []
   const rootIndex = nodes.length - 1
   while (index < rootIndex) {
+    // Siblings have the indexes 2n and 2n + 1. Their parent is the n-th node after the leaves.
     const siblingIndex = index ^ 1
     path.push(nodes[siblingIndex] as Uint8Array)
-    // Move up to the parent.
     index = leaves.length + (index >> 1)
   }
   return path
@@ -52,8 +52,8 @@ export function computeRootFromPath(leaf: Uint8Array, path: readonly Uint8Array[
 }
 
 /**
- * Returns all nodes of a tree in one array. It starts with the sorted leaves. The parent of each two consecutive nodes is then
- * appended, until only one node has no parent. That last node is the root.
+ * Returns all nodes of a tree in one array, which starts with the sorted leaves. The nodes are then paired up from the front, and
+ * the parent of each pair is appended, until only one node has no parent. That last node is the root.
  */
 function buildTree(leaves: readonly Uint8Array[]): readonly Uint8Array[] {
   const nodes = leaves.toSorted(compareHashes)
@@ -63,7 +63,10 @@ function buildTree(leaves: readonly Uint8Array[]): readonly Uint8Array[] {
   return nodes
 }
 
-/** Only paths use the cache. Most trees are built just once to get their root, and V8 is slow to free a `WeakMap`'s values. */
+/**
+ * Only {@link computeMerklePath} caches trees. Most trees are built just once, to get their root, and caching those would be
+ * wasteful because V8 is slow to free a `WeakMap`'s values.
+ */
 const buildTreeCached = /* @__PURE__ */ memoize(buildTree)
 
 function hashPair(a: Uint8Array, b: Uint8Array): Uint8Array {

@@ -12,7 +12,7 @@ const TOO_LARGE_TO_SEND =
 const TOO_LARGE_TO_STORE =
   'Postgres cannot store a record of this size either: days will not be signed, and nodes can run out of memory when they try.'
 
-/** A time in 2030. The estimate depends only on how many digits its round number has. */
+/** A time in 2030, which is only used to get a round number with a realistic number of digits. */
 const TYPICAL_TIME_MS = 1_900_000_000_000
 
 /** The settings that determine the size of a day's record. */
@@ -24,6 +24,7 @@ export interface RecordShape extends DayTiming {
 /** Estimates the size in bytes of a day's rounds as JSON, assuming that every proposal in every round reaches a quorum. */
 export function estimateRecordSize(shape: RecordShape): number {
   const { intervalMs, pairs, signerCount } = shape
+  // Day 0 starts with round 0, so the first round of day 1 equals the number of rounds in a day.
   const roundsPerDay = getFirstRoundOfDay(1, shape)
   const ids = Array.from({ length: signerCount }, () => `0x${'0'.repeat(64)}`)
   const round = Math.floor(TYPICAL_TIME_MS / intervalMs)

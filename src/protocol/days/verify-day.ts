@@ -1,4 +1,4 @@
-/** Verifies all prices that one pair had on one day against that day's record. This needs only hashes, and no signatures. */
+/** Verifies one pair's prices on one day against that day's record. This involves only hashes, and no signatures. */
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isStringArray } from '../../lib/json.ts'
 import { isAscending } from '../../lib/lists.ts'
@@ -29,7 +29,10 @@ export interface ListedDays {
 
 /** The rounds of one pair on one day, with their proof. */
 export interface ListedDay extends ListedDayProof {
-  /** The rounds of the other pairs. If `rounds` covers only part of the day, they prove that no round was left out. */
+  /**
+   * The rounds of all other pairs. They are needed if the network added or removed this pair during the day, so that `rounds`
+   * doesn't span the whole day. With them, {@link matchesPricesRoot} can prove that the record has no further rounds of this pair.
+   */
   readonly others?: readonly PairRounds[]
   /** The Merkle path from the root of this pair's rounds to the record's `prices`. */
   readonly pairPath: readonly Hex[]
@@ -141,8 +144,8 @@ export function matchesPricesRoot(pricesRoot: Hex, allPairs: readonly PairRounds
 /**
  * Returns whether a pair's rounds are exactly the rounds of a day, in order.
  *
- * If they aren't, either the network had the pair for only part of the day, or someone is hiding rounds by presenting a subtree
- * of the signed tree. {@link matchesPricesRoot} distinguishes the two cases.
+ * If they aren't, either the pair was added or removed during the day, or someone is hiding rounds by presenting a subtree of
+ * the signed tree. {@link matchesPricesRoot} distinguishes the two cases.
  */
 export function hasAllRoundsOfDay(day: number, rounds: PairRounds['rounds'], timing: DayTiming): boolean {
   const firstRound = getFirstRoundOfDay(day, timing)

@@ -24,10 +24,12 @@ export type PageDifference =
   /** The page can't be compared, because a later release wrote it. */
   | { readonly kind: 'newer-format'; readonly format: number }
 
-/** Returns the first price in a file, which determines the network and the length of its rounds. */
+/** Returns the first price in a file. Callers use it to determine the file's network and round length. */
 export function findFirstPrice(file: FilePrices): SignedPrice | undefined {
   if (file.kind === 'price') return file.price
-  return file.list.prices.find(({ prices }) => prices.length > 0)?.prices[0]
+  const { prices: entries } = file.list
+  const firstEntryWithPrice = entries.find((entry) => entry.prices.length > 0)
+  return firstEntryWithPrice?.prices[0]
 }
 
 export function getNetwork(file: FilePrices): string {

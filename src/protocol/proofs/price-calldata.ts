@@ -100,6 +100,7 @@ function encodeWord(value: AbiWord): string {
  * @see https://eips.ethereum.org/EIPS/eip-2098
  */
 function toCompactSignature({ signature }: ListedSignature): Hex {
+  // The string consists of `0x`, 64 digits of r, 64 digits of s, and two digits of v.
   const r = signature.slice(0, 66) as Hex
   const s = BigInt(`0x${signature.slice(66, 130)}`)
   const isV28 = signature.slice(130) === '1c'

@@ -1,8 +1,11 @@
 /**
- * The parts that files of daily closes and proofs of payments have in common. Both kinds of file prove a list of prices for one pair.
+ * The code that is shared by files of daily closes and proofs of payments. Both kinds of file prove a list of prices for one pair.
  *
  * As with a single price, there are two steps. `verifyClosesProof` or `verifyMomentsProof` checks the hashes and signatures, and
- * returns a {@link PriceList}. {@link evaluatePriceList} then compares the signers with those that the reader trusts.
+ * returns a {@link PriceList}. {@link evaluatePriceList} then compares the signers with those that the reader (whoever checks the
+ * file) trusts.
+ *
+ * The frozen code in `src/receipts/format-1` and `src/receipts/legacy` uses these interfaces, so their fields can't be renamed.
  */
 import * as v from 'valibot'
 import { InvalidDataError } from '../../lib/errors.ts'
@@ -51,9 +54,9 @@ export type PriceFields = Pick<PriceStatement, 'round' | 'observedAt' | 'source'
 
 /** The prices in a file whose hashes and signatures are valid. Whether the signers are trusted has not been checked yet. */
 export interface PriceList extends Pick<ListProof, 'network' | 'pair'> {
-  /** What the list is about: `[firstDay, lastDay]` for daily closes, or `[timeZone]` for a proof of payments. */
+  /** The scope of the list, for display: `[firstDay, lastDay]` for daily closes, or `[timeZone]` for a proof of payments. */
   readonly about: readonly string[]
-  /** One entry for each day or time that the file lists. An entry contains `prices` of its own: none, one, or all of a mean. */
+  /** The entries of the list, one for each day or time. Each entry refers to the signed prices on which it is based. */
   readonly prices: readonly ListedPrice[]
   /** A description of the UTC offsets that the file assumes for its time zone, or an empty string. They are not signed. */
   readonly offsets: string
@@ -61,12 +64,15 @@ export interface PriceList extends Pick<ListProof, 'network' | 'pair'> {
   readonly payments?: string | undefined
   /** The mappings with which the table of payments was read, and its rows that could not be valued. Encrypted like `payments`. */
   readonly ledger?: string | undefined
-  /** Earlier days, for which files written by release 0.3 state that the absence of a price is not proven. */
+  /**
+   * Only set for files written by release 0.3: the labels of the days at the start of the file that have no price. Such a file
+   * admits that it has no proof for those days, so they are listed here instead of being treated as entries.
+   */
   readonly unprovenBefore?: readonly string[]
 }
 
 /** One entry of a list: the price at a time, or the closing or mean price of a day. */
-export interface ListedPrice extends FoundPrice {
+export interface ListedPrice extends EntryProof {
   /** The cells that the file displays for this entry. They start with the time or day, the price, and when it was observed. */
   readonly texts: readonly [at: string, price: string, ...others: string[]]
   /** A time in milliseconds since the Unix epoch, or the label of a day. */
@@ -75,21 +81,24 @@ export interface ListedPrice extends FoundPrice {
   readonly rule: 'moment' | 'close' | 'mean'
 }
 
+/**
+ * How much a file proves about the price of an entry:
+ *
+ * - `proven`: signed records prove that this is the right price.
+ * - `no-price`: a signed record proves that there was no price.
+ * - `no-record`: later records prove that the day has no record, so its last price can never be proven.
+ * - `signed`: the price is signed, but another one may replace it until its day is signed.
+ * - `unproven`: nothing proves that this is the right price, or that there was none.
+ */
+type ProofLevel = 'proven' | 'no-price' | 'no-record' | 'signed' | 'unproven'
+
 /** What a file proves about one of its entries. */
-export interface FoundPrice {
-  /** The entry's price, or all the prices that make up its mean. Empty if there is no price. */
+export interface EntryProof {
+  /** The signed prices behind the entry. That is one price, or every price of the day for a mean. Empty if there is no price. */
   readonly prices: readonly SignedPrice[]
-  /**
-   * What the file has shown, in the sense of proven, about the entry's price:
-   *
-   * - `proven`: signed records prove that this is the right price.
-   * - `no-price`: a signed record proves that there was no price.
-   * - `no-record`: later records prove that the day has no record, so its last price can never be proven.
-   * - `signed`: the price is signed, but another one may replace it until its day is signed.
-   * - `unproven`: nothing proves that this is the right price, or that there was none.
-   */
-  readonly shown: 'proven' | 'no-price' | 'no-record' | 'signed' | 'unproven'
-  /** The records on which `shown` is based. */
+  /** The level of proof. The name means "demonstrated", and has nothing to do with what the file displays. */
+  readonly shown: ProofLevel
+  /** The day records that support this level of proof. */
   readonly provenBy: readonly RecordEvidence[]
 }
 
@@ -165,7 +174,7 @@ export function getListSigners(list: PriceList): ReadonlySet<Address> {
 }
 
 /** What an entry proves to a particular reader. `invalid` means that the reader doesn't trust enough of its signers. */
-export type ListedResult = ListedPrice['shown'] | 'invalid'
+export type ListedResult = ProofLevel | 'invalid'
 
 /** The outcome of comparing a list's signers with those that the reader trusts. */
 export interface ListVerdict {
@@ -202,18 +211,18 @@ export function evaluatePriceList(list: PriceList, getRules: ReaderRules): ListV
   const validateRecord = createRecordValidator(prices[0], getRules)
   const entries = listedEntries.map((entry) => evaluateEntry(entry, getVerdict, validateRecord))
 
-  const getLabels = (result: ListedResult): readonly string[] =>
+  const getLabelsWithResult = (result: ListedResult): readonly string[] =>
     entries.filter((entry) => entry.result === result).map(({ label }) => label)
   const labelsWithNotes = entries.filter(({ hasNote }) => hasNote).map(({ label }) => label)
   const notes = [
     formatNote('it does not prove that these days had no price', list.unprovenBefore ?? []),
-    formatNote('no price', getLabels('no-price')),
-    formatNote('the day has no signed record, so its last price cannot be proven', getLabels('no-record')),
-    formatNote('signed, but another price may replace it until the day is signed', getLabels('signed')),
+    formatNote('no price', getLabelsWithResult('no-price')),
+    formatNote('the day has no signed record, so its last price cannot be proven', getLabelsWithResult('no-record')),
+    formatNote('signed, but another price may replace it until the day is signed', getLabelsWithResult('signed')),
     formatNote(FORMER_SIGNERS_NOTE, labelsWithNotes),
   ]
 
-  const invalidEntries = formatNote('prices that are not proven', getLabels('invalid'))
+  const invalidEntries = formatNote('prices that failed verification', getLabelsWithResult('invalid'))
   const firstReason = entries.find(({ reason }) => reason !== undefined)?.reason
   const signersPerPrice = prices.map((price) => getVouchingSigners(getVerdict(price)))
   return {
@@ -221,14 +230,14 @@ export function evaluatePriceList(list: PriceList, getRules: ReaderRules): ListV
     signers: [...new Set(signersPerPrice.flat())],
     minSignerCount: Math.min(...signersPerPrice.map((signers) => signers.length)),
     problem: invalidEntries === undefined ? undefined : `${invalidEntries} (${firstReason})`,
-    unproven: formatNote('it does not prove the last price of these days', getLabels('unproven')),
+    unproven: formatNote('it does not prove the last price of these days', getLabelsWithResult('unproven')),
     notes: notes.filter((note) => note !== undefined),
   }
 }
 
 type RecordValidator = (record: RecordEvidence) => Err | undefined
 
-/** @param samplePrice - any price in the list. It reveals the round length, which determines the signers of each day. */
+/** @param samplePrice - any price in the list. The round length is inferred from it, to look up the signers of each day. */
 function createRecordValidator(samplePrice: SignedPrice | undefined, getRules: ReaderRules): RecordValidator {
   if (samplePrice === undefined) return () => ({ error: 'the round length is unknown, because there is no price' })
 
@@ -241,6 +250,7 @@ function evaluateEntry(
   getVerdict: (price: SignedPrice) => PriceVerdict,
   validateRecord: RecordValidator,
 ): EvaluatedEntry {
+  const { shown: proofLevel } = entry
   const [label] = entry.texts
   const recordError = entry.provenBy.map(validateRecord).find(Boolean)
   const verdicts = entry.prices.map(getVerdict)
@@ -248,13 +258,13 @@ function evaluateEntry(
   const hasNote = verdicts.some(({ note }) => note !== undefined)
 
   if (priceProblem !== undefined) return { label, result: 'invalid', reason: priceProblem.message, hasNote }
-  if (recordError === undefined) return { label, result: entry.shown, reason: undefined, hasNote }
+  if (recordError === undefined) return { label, result: proofLevel, reason: undefined, hasNote }
   // A valid price is not enough for a `proven` entry. Its records must also prove that the later rounds had no price.
-  if (entry.shown === 'proven') return { label, result: 'invalid', reason: recordError.error, hasNote }
+  if (proofLevel === 'proven') return { label, result: 'invalid', reason: recordError.error, hasNote }
   return { label, result: 'unproven', reason: undefined, hasNote }
 }
 
-/** Returns the signers that vouch for a price: those of its day's record if that was accepted, or else those of the price itself. */
+/** Returns the signers that vouch for a price. Those are the signers of its day's record if it was accepted, or else its own. */
 function getVouchingSigners({ role, signers, recordSigners }: PriceVerdict): readonly Address[] {
   const isRecordAccepted = role !== undefined
   return isRecordAccepted ? recordSigners : signers

@@ -20,7 +20,7 @@ import {
   isNonNegativeInteger,
 } from '../statement.ts'
 import {
-  type FoundPrice,
+  type EntryProof,
   type ListProof,
   type ListedPrice,
   type PriceFields,
@@ -43,7 +43,7 @@ export interface CloseProof {
   readonly close: PriceFields | null
   /** The proof of the day's record. Undefined if the day is not signed. */
   readonly proof?: ListedDayProof | undefined
-  /** For a signed day without a close: the closes of all other pairs. They show that no close in the record is this pair's. */
+  /** For a signed day without a close: the closes of all other pairs, which account for every close in the record. */
   readonly others?: readonly (PriceFields & Pick<PriceStatement, 'pair'>)[] | undefined
   /** For an unsigned day: two later records, which prove that the day will never be signed. See {@link inferRecordExists}. */
   readonly unsigned?: readonly ListedDayProof[] | undefined
@@ -76,14 +76,14 @@ export function verifyClosesProof(json: unknown): PriceList {
   const records = days.flatMap(listRecordProofs).map(verifyRecord)
   const recordsByDay = new Map(records.map((proven) => [proven.record.day, proven]))
 
-  const prices = days.map((day) => {
-    const record = recordsByDay.get(day.day)
-    if (record === undefined) return toListedPrice(day, verifyUnsignedDay(day, [...recordsByDay.values()]))
-    return toListedPrice(day, verifySignedDay(day, record))
+  const entries = days.map((parsedDay) => {
+    const record = recordsByDay.get(parsedDay.day)
+    if (record !== undefined) return toListedPrice(parsedDay, verifySignedDay(parsedDay, record))
+    return toListedPrice(parsedDay, verifyUnsignedDay(parsedDay, [...recordsByDay.values()]))
   })
 
   const firstAndLastDay = [days[0]?.label ?? '', days.at(-1)?.label ?? '']
-  return { network: proof.network, pair: proof.pair, about: firstAndLastDay, prices, offsets: '' }
+  return { network: proof.network, pair: proof.pair, about: firstAndLastDay, prices: entries, offsets: '' }
 }
 
 /** Checks that the days are consecutive, and parses their closes. */
@@ -106,15 +106,15 @@ function parseDays(proof: ClosesProof): readonly ParsedDay[] {
   return days.map(toParsedDay)
 }
 
-/** Returns the proof of the day's own record, or else the proofs of the records that show that it has none. */
-function listRecordProofs({ proof, unsigned = [] }: ParsedDay): readonly ListedDayProof[] {
-  return proof === undefined ? unsigned : [proof]
+/** Returns the proof of the day's record. For an unsigned day, it returns the later records that prove that there is none. */
+function listRecordProofs({ proof, unsigned: laterRecords = [] }: ParsedDay): readonly ListedDayProof[] {
+  return proof === undefined ? laterRecords : [proof]
 }
 
 /** `src/receipts/legacy` compares these `texts` with the pages that earlier releases wrote, so the wording must not change. */
-function toListedPrice({ label, isUnproven }: ParsedDay, found: FoundPrice): ListedPrice {
-  const entry = { ...found, at: label, rule: 'close' } as const
-  const statement = found.prices[0]?.statement
+function toListedPrice({ label, isUnproven }: ParsedDay, entryProof: EntryProof): ListedPrice {
+  const entry = { ...entryProof, at: label, rule: 'close' } as const
+  const statement = entryProof.prices[0]?.statement
   if (statement === undefined) return { ...entry, texts: [label, isUnproven === true ? 'not signed' : 'no price', '–'] }
 
   const timeOfDay = formatUtcTime(statement.observedAt).slice(11, 19)
@@ -122,7 +122,7 @@ function toListedPrice({ label, isUnproven }: ParsedDay, found: FoundPrice): Lis
 }
 
 /** Verifies that a day's record lists its close, or lists no close for this pair. */
-function verifySignedDay(day: ParsedDay, { record, evidence }: ProvenRecord): FoundPrice {
+function verifySignedDay(day: ParsedDay, { record, evidence }: ProvenRecord): EntryProof {
   const { label, pair, close, others = [] } = day
   if (close !== undefined) {
     if (!record.closes.includes(close.id)) {
@@ -145,13 +145,14 @@ function verifySignedDay(day: ParsedDay, { record, evidence }: ProvenRecord): Fo
 /**
  * Verifies a day for which the file has no record.
  *
- * @param records - the file's records of other days. They may prove that this day has no record, or that the file hides it.
+ * @param records - the file's records of other days. They may prove that this day has no record, or that it has one which the
+ *   file leaves out.
  */
-function verifyUnsignedDay(parsedDay: ParsedDay, records: readonly ProvenRecord[]): FoundPrice {
+function verifyUnsignedDay(parsedDay: ParsedDay, records: readonly ProvenRecord[]): EntryProof {
   const { day, label, close, signatures = [] } = parsedDay
-  const { exists, around } = findSurroundingRecords(day, records)
+  const { exists: recordExists, around: surroundingRecords } = findSurroundingRecords(day, records)
   // A missing record is only an error for a day with a price, because release 0.3 left out the records of days without one.
-  if (exists === true && close !== undefined) {
+  if (recordExists === true && close !== undefined) {
     throw new InvalidDataError(`the record of ${label} is missing, although later records show that it exists`)
   }
   if (close !== undefined && !canStartOnDay(close.statement.round, day, close.statement)) {
@@ -159,7 +160,9 @@ function verifyUnsignedDay(parsedDay: ParsedDay, records: readonly ProvenRecord[
   }
 
   const prices = close === undefined ? [] : [verifySignedPrice({ ...close, signatures })]
-  if (exists === false) return { prices, shown: 'no-record', provenBy: around.map(({ evidence }) => evidence) }
+  if (recordExists === false) {
+    return { prices, shown: 'no-record', provenBy: surroundingRecords.map(({ evidence }) => evidence) }
+  }
 
   // The file may have been created before the day was signed. If its price is from the day's last round, then only another
   // price from that same round can replace it.
@@ -170,7 +173,7 @@ function verifyUnsignedDay(parsedDay: ParsedDay, records: readonly ProvenRecord[
 /**
  * Finds the two records that can show whether a day has a record of its own. See {@link inferRecordExists}.
  *
- * @returns those records as `around`, and their conclusion as `exists`, which is undefined if they are inconclusive
+ * @returns those records as `around`. `exists` is whether the day has a record, or undefined if they are inconclusive.
  */
 export function findSurroundingRecords<Proof extends Pick<ProvenRecord, 'record'>>(
   day: DayNumber,
@@ -187,7 +190,7 @@ export function findSurroundingRecords<Proof extends Pick<ProvenRecord, 'record'
 
 /**
  * Returns whether a round can start on a day. The round length is inferred from a price. That gives an exact result unless
- * rounds last half a day or more, in which case every length that fits the price is allowed.
+ * rounds last half a day or more. In that case, several lengths are possible, and the round may start on the day with any of them.
  */
 function canStartOnDay(round: number, day: DayNumber, samplePrice: PriceStatement): boolean {
   const { network } = samplePrice

@@ -36,7 +36,7 @@ import {
   inferIntervalSeconds,
 } from '../statement.ts'
 import {
-  type FoundPrice,
+  type EntryProof,
   type ListProof,
   type ListedPrice,
   type PriceFields,
@@ -77,7 +77,7 @@ export interface ProvenRounds extends ListedDayProof {
   })[]
   /** The Merkle path from the root of the pair's rounds to the record's `prices`. Used if the file includes all of them. */
   readonly pairPath?: readonly Hex[]
-  /** The rounds of all other pairs. Used if the network had this pair for only part of the day, to prove that none are hidden. */
+  /** The rounds of all other pairs. Used if this pair was added or removed during the day, to prove that no round is hidden. */
   readonly others?: readonly PairRounds[]
 }
 
@@ -102,7 +102,7 @@ interface VerifiedRound {
 
 interface VerifiedDays {
   readonly rounds: ReadonlyMap<number, VerifiedRound>
-  /** The days for which the file lists every round that exists, by day number. A round that is not listed had no price. */
+  /** The days that the file proves completely, by day number. On such a day, a round that is not listed had no price. */
   readonly exhaustiveDays: ReadonlyMap<number, RecordEvidence>
 }
 
@@ -113,7 +113,7 @@ interface PairHistory extends VerifiedDays, Pick<ListProof, 'network' | 'pair'> 
 }
 
 /** The price of a moment, with the cells that the file displays for it. */
-type MomentPrice = FoundPrice & { readonly texts: readonly [price: string, time: string, id: string] }
+type MomentPrice = EntryProof & { readonly texts: readonly [price: string, time: string, id: string] }
 
 const MomentsProofSchema = v.object({ timeZone: v.string(), days: v.array(v.unknown()), moments: v.array(v.unknown()) })
 
@@ -143,9 +143,9 @@ export function verifyMomentsProof(json: unknown): PriceList {
   const timeZone = resolveTimeZone(proof)
   const history: PairHistory = { ...days, network, pair, timeZone, intervalMs: inferIntervalMs(days.rounds.values()) }
 
-  const prices = moments.map((moment) => verifyMoment(moment, history))
+  const entries = moments.map((moment) => verifyMoment(moment, history))
   const offsets = typeof timeZone === 'string' ? '' : formatOffsets(timeZone)
-  return { network, pair, about: [proof.timeZone], prices, offsets, payments, ledger }
+  return { network, pair, about: [proof.timeZone], prices: entries, offsets, payments, ledger }
 }
 
 /** Verifies the rounds of each day against that day's record. */
@@ -218,7 +218,7 @@ function formatOffsets(offsets: readonly ZoneOffset[]): string {
 /**
  * Infers the round length from the first round that has a price.
  *
- * @throws {InvalidDataError} unless exactly one length fits that price
+ * @throws {InvalidDataError} unless the price's round number and observation time allow exactly one length
  */
 function inferIntervalMs(rounds: Iterable<VerifiedRound>): number {
   for (const { price } of rounds) {
@@ -233,14 +233,14 @@ function inferIntervalMs(rounds: Iterable<VerifiedRound>): number {
 
 function verifyMoment(moment: MomentProof, history: PairHistory): ListedPrice {
   const { signedPrice } = moment
-  const rule = parseMomentRule(moment)
-  const price = findMomentPrice(rule, signedPrice, history)
+  const selector = parseMomentRule(moment)
+  const price = findMomentPrice(selector, signedPrice, history)
 
-  if (rule.rule === undefined) {
-    const localTime = formatLocalTime(rule.at, history.timeZone)
-    return { ...price, at: rule.at, rule: 'moment', texts: [localTime, ...price.texts] }
+  if (selector.rule === undefined) {
+    const localTime = formatLocalTime(selector.at, history.timeZone)
+    return { ...price, at: selector.at, rule: 'moment', texts: [localTime, ...price.texts] }
   }
-  return { ...price, at: rule.day, rule: rule.rule, texts: [rule.day, ...price.texts] }
+  return { ...price, at: selector.day, rule: selector.rule, texts: [selector.day, ...price.texts] }
 }
 
 function parseMomentRule(json: unknown): MomentRule {
@@ -250,46 +250,46 @@ function parseMomentRule(json: unknown): MomentRule {
 }
 
 function findMomentPrice(
-  rule: MomentRule,
+  selector: MomentRule,
   signedPrice: SignedPriceFields | undefined,
   history: PairHistory,
 ): MomentPrice {
-  if (signedPrice !== undefined) return verifyPriceWithoutRecord(signedPrice, rule, history)
-  if (rule.rule === 'mean') return findMeanPrice(rule, history)
-  return findLastPrice(rule, history)
+  if (signedPrice !== undefined) return verifyPriceWithoutRecord(signedPrice, selector, history)
+  if (selector.rule === 'mean') return findMeanPrice(selector, history)
+  return findLastPrice(selector, history)
 }
 
 /** Verifies a price that has only its own signatures. Without a record, another price might be the right one. */
-function verifyPriceWithoutRecord(fields: SignedPriceFields, rule: MomentRule, history: PairHistory): MomentPrice {
+function verifyPriceWithoutRecord(fields: SignedPriceFields, selector: MomentRule, history: PairHistory): MomentPrice {
   const price = parsePriceFields(fields, history)
-  if (!canPriceApply(price.statement, rule, history.timeZone)) {
+  if (!canPriceApply(price.statement, selector, history.timeZone)) {
     throw new InvalidDataError('a price was not observed at the time for which it is listed')
   }
 
   const signedPrice = verifySignedPrice({ ...price, signatures: fields.signatures })
-  const isForTime = rule.rule === undefined
-  const shown = isForTime ? 'signed' : 'unproven'
-  return { texts: formatPriceCells(price, history.timeZone), prices: [signedPrice], shown, provenBy: [] }
+  const isForTime = selector.rule === undefined
+  const proofLevel = isForTime ? 'signed' : 'unproven'
+  return { texts: formatPriceCells(price, history.timeZone), prices: [signedPrice], shown: proofLevel, provenBy: [] }
 }
 
-/** Returns whether a price was observed at a time at which the rule could select it. */
-function canPriceApply({ round, observedAt }: PriceStatement, rule: MomentRule, timeZone: TimeZone): boolean {
-  if (rule.rule === undefined) {
+/** Returns whether a price was observed shortly before the selected time, or on the selected day. */
+function canPriceApply({ round, observedAt }: PriceStatement, selector: MomentRule, timeZone: TimeZone): boolean {
+  if (selector.rule === undefined) {
     const [, maxIntervalSeconds] = inferIntervalSeconds(round, observedAt)
     const maxAgeMs = MAX_PRICE_AGE_ROUNDS * 1_000 * maxIntervalSeconds
-    return observedAt <= rule.at && observedAt >= rule.at - maxAgeMs
+    return observedAt <= selector.at && observedAt >= selector.at - maxAgeMs
   }
   // A single price can be a day's close, but never its mean.
-  return rule.rule === 'close' && formatLocalDay(observedAt, timeZone) === rule.day
+  return selector.rule === 'close' && formatLocalDay(observedAt, timeZone) === selector.day
 }
 
 /**
- * Searches backward for the last price at a time or on a day. Each round that it skips must be proven to have no price, or a
- * price that was observed too late.
+ * Searches backward for the last price at a time or on a day. For each round that it skips, the file must prove either that the
+ * round had no price, or that its price was observed after the selected time.
  */
-function findLastPrice(rule: MomentRule, history: PairHistory): MomentPrice {
-  const { first, last } = getCandidateRounds(rule, history)
-  const latestObservedMs = rule.rule === undefined ? rule.at : Infinity
+function findLastPrice(selector: MomentRule, history: PairHistory): MomentPrice {
+  const { first, last } = getCandidateRounds(selector, history)
+  const latestObservedMs = selector.rule === undefined ? selector.at : Infinity
   const provenBy = new Set<RecordEvidence>()
 
   for (let round = last; round >= first; round--) {
@@ -303,8 +303,8 @@ function findLastPrice(rule: MomentRule, history: PairHistory): MomentPrice {
   throw new InvalidDataError('there is no price at one of its times')
 }
 
-function findMeanPrice(rule: MomentRule, history: PairHistory): MomentPrice {
-  const { first, last } = getCandidateRounds(rule, history)
+function findMeanPrice(selector: MomentRule, history: PairHistory): MomentPrice {
+  const { first, last } = getCandidateRounds(selector, history)
   const rounds = Array.from({ length: last + 1 - first }, (_, index) => getVerifiedRound(first + index, history))
   const prices = rounds.flatMap(({ price }) => price ?? [])
 
@@ -335,16 +335,16 @@ function getVerifiedRound(round: number, history: PairHistory): VerifiedRound {
   return verified
 }
 
-/** Returns the range of rounds whose prices a rule can select. Both ends are inclusive. */
+/** Returns the range of rounds whose prices can apply at the selected time or day. Both ends are inclusive. */
 export function getCandidateRounds(
-  rule: MomentRule,
+  selector: MomentRule,
   { intervalMs, timeZone }: Pick<PairHistory, 'intervalMs' | 'timeZone'>,
 ): Range {
-  if (rule.rule === undefined) {
-    const earliestMs = Math.max(0, rule.at - MAX_PRICE_AGE_ROUNDS * intervalMs)
-    return { first: getRoundAt(earliestMs, intervalMs), last: getRoundAt(rule.at, intervalMs) }
+  if (selector.rule === undefined) {
+    const earliestMs = Math.max(0, selector.at - MAX_PRICE_AGE_ROUNDS * intervalMs)
+    return { first: getRoundAt(earliestMs, intervalMs), last: getRoundAt(selector.at, intervalMs) }
   }
 
   const getFirstRound = (day: string): number => Math.ceil(getStartOfDay(day, timeZone) / intervalMs)
-  return { first: getFirstRound(rule.day), last: getFirstRound(getNextDay(rule.day)) - 1 }
+  return { first: getFirstRound(selector.day), last: getFirstRound(getNextDay(selector.day)) - 1 }
 }

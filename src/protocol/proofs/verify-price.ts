@@ -31,7 +31,10 @@ export interface UnverifiedPrice {
   readonly id: string
   readonly statement: UnvalidatedStatement
   readonly signatures: readonly { readonly signer: string; readonly signature: string }[]
-  /** A `PriceDayProof`, either as an object or as a JSON string. Undefined, null or an empty string if there is none. */
+  /**
+   * The proof of the price's day (a `PriceDayProof`), as an object or a JSON string. Undefined, null or an empty string if there
+   * is none. It is named after the JSON field, and is unrelated to the day number {@link RecordEvidence.signedDay}.
+   */
   readonly signedDay?: unknown
 }
 
@@ -46,7 +49,7 @@ export const ROLE_DESCRIPTIONS: Readonly<Record<PriceRole, string>> = {
 /** Evidence that the record of `day` includes a price. Its signatures are valid, but its signers may not be trusted. */
 export interface RecordEvidence extends UndatedRecord {
   readonly role: PriceRole
-  /** The day of the record that carries the signatures. That is either `day` itself, or a later day whose `history` includes it. */
+  /** The day number of the record that carries the signatures. It is `day` itself, or a later day whose `history` includes it. */
   readonly signedDay: DayNumber
   /** The addresses that signed the record of `signedDay`. */
   readonly signers: ReadonlySet<Address>
@@ -60,7 +63,7 @@ export interface SignedPrice extends ProvenPrice {
   readonly record: RecordEvidence | undefined
 }
 
-/** Returns the rules that the reader expects for a round. The signers that have no last round are the current signers. */
+/** Returns the rules that the reader expects for a round. Pass `MAX_ROUND` to get the rules with the current signers. */
 export type ReaderRules = (round: Round) => PriceRules
 
 /** Whether the reader can rely on a price, and on what basis. */
@@ -103,10 +106,10 @@ export function verifySignedPrice(unverified: UnverifiedPrice): SignedPrice {
 }
 
 /** @throws {InvalidDataError} if there is a proof of the price's day, but it was modified or is corrupt */
-function verifyRecordEvidence(price: ProvenPrice, signedDay: unknown): RecordEvidence | undefined {
-  if (signedDay === undefined || signedDay === null || signedDay === '') return undefined
+function verifyRecordEvidence(price: ProvenPrice, rawDayProof: unknown): RecordEvidence | undefined {
+  if (rawDayProof === undefined || rawDayProof === null || rawDayProof === '') return undefined
 
-  const dayProof = typeof signedDay === 'string' ? tryParseJson(signedDay) : signedDay
+  const dayProof = typeof rawDayProof === 'string' ? tryParseJson(rawDayProof) : rawDayProof
   if (dayProof === undefined) throw new InvalidDataError('the record of its day is malformed')
 
   const { network } = price.statement
@@ -128,8 +131,8 @@ function verifyRecordEvidence(price: ProvenPrice, signedDay: unknown): RecordEvi
  * Decides whether the reader can rely on a price. It is valid if the record of its day is accepted, or else if a quorum of
  * trusted signers signed the price itself.
  *
- * A record is accepted only if current signers signed it. Former signers keep their keys, so they could backdate prices and
- * records to the time when they were signers.
+ * A record is accepted only if current signers signed it. Former signers keep their keys, so they could sign a price or a record
+ * today and date it to a time when they were still signers.
  */
 export function evaluatePrice(price: SignedPrice, getRules: ReaderRules): PriceVerdict {
   const { statement, record } = price

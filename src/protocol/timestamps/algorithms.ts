@@ -29,7 +29,7 @@ export interface SignedMessage {
   readonly message: Uint8Array
   readonly signature: Uint8Array
   readonly signatureAlgorithm: AlgorithmIdentifier
-  /** CMS specifies the hash in a separate field. In a certificate, it is part of the signature algorithm. */
+  /** A timestamp's envelope (CMS, RFC 5652) specifies the hash separately. In a certificate, the signature algorithm implies it. */
   readonly digestAlgorithm?: AlgorithmIdentifier
 }
 
@@ -47,7 +47,7 @@ const HASHES: Readonly<Record<string, string>> = {
 
 type SignatureScheme = 'RSASSA-PKCS1-v1_5' | 'ECDSA'
 
-/** RSA-PSS is not listed, because its parameters specify the hash. */
+/** RSA-PSS is handled separately, because its hash is specified by its parameters and not by its identifier. */
 const SIGNATURE_ALGORITHMS: Readonly<Record<string, { readonly scheme: SignatureScheme; readonly hash?: string }>> = {
   [RSA_ENCRYPTION]: { scheme: 'RSASSA-PKCS1-v1_5' },
   '1.2.840.113549.1.1.11': { scheme: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' },
@@ -65,7 +65,7 @@ const CURVES: Readonly<Record<string, { readonly namedCurve: string; readonly sc
   '1.3.132.0.35': { namedCurve: 'P-521', scalarBytes: 66 },
 }
 
-/** Names for error messages. Any other unsupported algorithm is reported by its object identifier. */
+/** The names of some unsupported algorithms, for error messages. Any other one is reported by its object identifier. */
 const UNSUPPORTED_NAMES: Readonly<Record<string, string>> = {
   [SHA_1]: 'SHA-1',
   '1.2.840.113549.2.5': 'MD5',

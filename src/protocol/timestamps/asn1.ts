@@ -36,7 +36,10 @@ const CONTEXT_SPECIFIC = 0x80
 const CONSTRUCTED = 0x20
 const TAG_NUMBER_MASK = 0x1f
 
-/** A length byte with this value means that the content ends with a marker. A higher value gives the size of the length field. */
+/**
+ * A length byte with this value means that the content runs until an end marker. A higher value, 0x80 + n, means that the next n
+ * bytes contain the length.
+ */
 const INDEFINITE_LENGTH = 0x80
 /** Limits the recursion for elements of indefinite length. Real timestamps nest fewer than ten of them. */
 const MAX_DEPTH = 32
@@ -57,7 +60,7 @@ export function parseElement(bytes: Uint8Array, depth = 0): Asn1Element {
   if (lengthByte === INDEFINITE_LENGTH) {
     if ((tag & CONSTRUCTED) === 0) throw createCorruptError()
     // The content ends with two zero bytes.
-    let end = 2
+    let end = 2 // The content starts after the tag and the length byte.
     while (bytes[end] !== 0 || bytes[end + 1] !== 0) {
       const child = parseElement(bytes.subarray(end), depth + 1)
       end += child.encoded.length
@@ -116,7 +119,7 @@ export function readBoolean(element: Asn1Element | undefined): boolean {
   return requireElement(element, TAG.boolean).content.some((byte) => byte !== 0)
 }
 
-/** Reads a small integer that must not be negative. The tag isn't checked, because many such fields have an implicit one. */
+/** Reads a small, non-negative integer. The tag isn't checked, because IMPLICIT fields replace it with their own. */
 export function readCount(element: Asn1Element | undefined): number {
   const { content } = requireElement(element)
   const [firstByte] = content

@@ -1,6 +1,7 @@
 /**
- * The built-in trust anchors for the two timestamp authorities that the documentation recommends. Operating systems keep their
- * certificate stores for websites, so those stores don't include Sectigo's certificate, and will drop DigiCert's in 2029.
+ * The built-in trust anchors for the two timestamp authorities that the documentation recommends. We can't use the operating
+ * system's certificate store, because it is meant for websites: it doesn't include Sectigo's certificate, and will drop
+ * DigiCert's in 2029.
  */
 import { fromBase64 } from '../hex.ts'
 

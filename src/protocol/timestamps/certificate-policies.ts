@@ -10,8 +10,8 @@ const ANY_POLICY = '2.5.29.32.0'
  * @param path - from the certificate that the trust anchor issued down to the signer's, without the anchor
  */
 export function satisfiesPolicyConstraints(path: readonly Certificate[]): boolean {
-  // Each counter is the number of further certificates after which its restriction takes effect.
-  // The names are those of the RFC's state variables.
+  // These counters are named after the RFC's state variables. Each is the number of certificates that may still follow before
+  // its restriction takes effect.
   let explicitPolicy = Infinity
   let policyMapping = Infinity
   let inhibitAnyPolicy = Infinity
@@ -23,6 +23,7 @@ export function satisfiesPolicyConstraints(path: readonly Certificate[]): boolea
     const allowsAnyPolicy = inhibitAnyPolicy > 0 || (isSelfIssued && !isSigner)
     const validPolicies = findValidPolicies(certificate, expectedPolicies, allowsAnyPolicy)
     if (isSigner) {
+      // The signer's certificate would decrement the counter once more, so 1 already means that the restriction applies.
       const requiresPolicy = explicitPolicy <= 1 || policyConstraints?.requireExplicitPolicy === 0
       return validPolicies.length > 0 || !requiresPolicy
     }
@@ -31,7 +32,7 @@ export function satisfiesPolicyConstraints(path: readonly Certificate[]): boolea
     if (mapsAnyPolicy) return false
     expectedPolicies = new Set(validPolicies.flatMap((policy) => mapPolicy(policy, certificate, policyMapping > 0)))
 
-    // A self-issued certificate doesn't count toward the limits.
+    // A self-issued certificate doesn't decrement the counters.
     const step = isSelfIssued ? 0 : 1
     explicitPolicy = Math.min(explicitPolicy - step, policyConstraints?.requireExplicitPolicy ?? Infinity)
     policyMapping = Math.min(policyMapping - step, policyConstraints?.inhibitPolicyMapping ?? Infinity)

@@ -40,7 +40,7 @@ export interface Certificate extends Extensions {
   readonly version: number
   readonly issuer: DistinguishedName
   readonly subject: DistinguishedName
-  /** Whether issuer and subject are the same, as in a root or in the certificate with which a CA changes its key. */
+  /** Whether issuer and subject are the same. That is true of a root, and of a CA's certificate for its own new key. */
   readonly isSelfIssued: boolean
   readonly notBeforeMs: number
   readonly notAfterMs: number
@@ -72,7 +72,7 @@ interface PolicyConstraints {
   readonly inhibitPolicyMapping: number | undefined
 }
 
-/** In the order of their bits. */
+/** The flags of the extension `keyUsage`, in the order of their bits. */
 const KEY_USAGES = [
   'digitalSignature',
   'nonRepudiation',
@@ -92,7 +92,7 @@ const EXTENSION_IDS = {
   subjectAltName: '2.5.29.17',
   basicConstraints: '2.5.29.19',
   nameConstraints: '2.5.29.30',
-  // This one is only needed for revocation, which we don't check.
+  // This extension is only needed for revocation, which we don't check. It is listed so that it is accepted if it is critical.
   cRLDistributionPoints: '2.5.29.31',
   certificatePolicies: '2.5.29.32',
   policyMappings: '2.5.29.33',
@@ -123,6 +123,7 @@ export function parseCertificate(encoded: Uint8Array): Certificate {
       signature: readBitString(signatureValue),
       signatureAlgorithm: readAlgorithmIdentifier(signatureAlgorithm),
     },
+    // Version 1 omits the field, and later versions store their number minus one.
     version: version === undefined ? 1 : readCount(version) + 1,
     issuer,
     subject,

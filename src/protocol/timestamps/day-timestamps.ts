@@ -12,7 +12,7 @@ import { toBase64, toHex } from '../hex.ts'
 
 /** The path of a JSON array with the names of all days that have a timestamp, in ascending order. */
 export const TIMESTAMP_LIST_PATH = 'v1/stamps.json'
-/** Contains two files per timestamp. They can't go into `v1/days`, because earlier releases would reject such an archive. */
+/** Contains two files per timestamp. They are not in `v1/days`, because earlier releases reject unknown files there. */
 export const TIMESTAMPS_DIRECTORY = 'v1/stamps'
 
 /** Provides a network's timestamps from a database, a node or an archive. */
@@ -57,6 +57,7 @@ export async function findTimestamps(
   return proofs
 }
 
+/** Finds the first timestamped day that is either the day itself, or late enough to include it in its `history`. */
 function findCoveringDay(day: DayNumber, timestampedDays: readonly DayNumber[]): DayNumber | undefined {
   return timestampedDays.find((candidate) => candidate === day || candidate >= day + HISTORY_DELAY_DAYS)
 }
@@ -121,7 +122,7 @@ export function createFileTimestampSource(read: ReadFile, index: DayIndex): Time
   return {
     async listDays() {
       const dayNames = tryParseJson(new TextDecoder().decode(await read(TIMESTAMP_LIST_PATH)))
-      // This is not an error, because some web servers respond with their home page when a file is missing.
+      // Other content is treated as a missing file, because some web servers respond to unknown paths with their home page.
       if (!Array.isArray(dayNames)) return []
       return dayNames.flatMap((name) => parseDayName(String(name), network) ?? [])
     },

@@ -105,7 +105,10 @@ function readSubtrees(subtrees: Asn1Element | undefined): readonly GeneralName[]
   return readChildren(subtrees).map((subtree) => readGeneralName(parseElement(subtree.content)))
 }
 
-/** Constraints apply only to names of the same form. A name that can't be compared with such a constraint is not allowed. */
+/**
+ * Returns whether a name satisfies an issuer's constraints. A constraint applies only to names of the same form, such as DNS
+ * names. If a constraint applies but can't be evaluated, the name is rejected.
+ */
 export function isNameAllowed(name: GeneralName, { permittedSubtrees, excludedSubtrees }: NameConstraints): boolean {
   const permitted = permittedSubtrees.filter(({ form }) => form === name.form)
   const excluded = excludedSubtrees.filter(({ form }) => form === name.form)

@@ -23,15 +23,15 @@ interface CandidatePath {
   readonly algorithmError?: UnverifiedTimestampError | undefined
 }
 
-/** Limits the work, because a few certificates that sign each other form millions of paths. Real timestamps need under ten. */
+/** A few certificates that sign each other can form millions of paths, hence this limit. Real timestamps need under 10 checks. */
 const MAX_SIGNATURE_CHECKS = 100
 
 /**
  * Verifies that a valid certification path leads from a trust anchor to the signer of a timestamp. Cross-signed and renewed
  * certificates can form several paths, and one valid path is enough.
  *
- * @throws {UnverifiedTimestampError} with the code `unknown-authority` if there is no path, or with the error of the shortest
- *   path if none is valid
+ * @throws {UnverifiedTimestampError} if no path is valid. It is the error of the shortest path, or has the code
+ *   `unknown-authority` if there is no path at all.
  */
 export async function verifyCertificatePath(signer: Certificate, options: PathOptions): Promise<void> {
   let firstError: UnverifiedTimestampError | undefined

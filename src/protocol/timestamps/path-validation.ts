@@ -43,9 +43,11 @@ function validateCertificate(certificate: Certificate, timeMs: number): Err | un
 
 /** The last certificate in a path signs the timestamp, and each of the others issues the next certificate. */
 function validateRole(certificate: Certificate, index: number, path: readonly Certificate[]): Err | undefined {
-  const issued = path.slice(index + 1)
-  if (issued.length === 0) return validateSigner(certificate)
-  return validateIssuer(certificate, issued, index === 0)
+  const certificatesBelow = path.slice(index + 1)
+  if (certificatesBelow.length === 0) return validateSigner(certificate)
+
+  const isAnchor = index === 0
+  return validateIssuer(certificate, certificatesBelow, isAnchor)
 }
 
 /** A timestamp authority's key must be reserved for timestamps (RFC 3161, section 2.3). */
@@ -61,8 +63,12 @@ function validateSigner({ extKeyUsage, keyUsage }: Certificate): Err | undefined
   return { error: 'is not reserved for signatures (keyUsage must contain only digitalSignature or nonRepudiation)' }
 }
 
-/** @param issued - the certificates below this one, ending with the signer's */
-function validateIssuer(issuer: Certificate, issued: readonly Certificate[], isAnchor: boolean): Err | undefined {
+/** @param certificatesBelow - the rest of the path, ending with the signer's certificate */
+function validateIssuer(
+  issuer: Certificate,
+  certificatesBelow: readonly Certificate[],
+  isAnchor: boolean,
+): Err | undefined {
   const { basicConstraints, keyUsage, extKeyUsage, nameConstraints } = issuer
   const isCa = basicConstraints?.cA ?? (isAnchor && isLegacyCa(issuer))
   if (!isCa) return { error: 'is not a certificate authority (basicConstraints)' }
@@ -73,13 +79,13 @@ function validateIssuer(issuer: Certificate, issued: readonly Certificate[], isA
   if (allowsTimestamps === false) return { error: 'may not certify timestamp authorities (extendedKeyUsage)' }
 
   // A CA issues a certificate to itself when it changes its key. The next two constraints don't apply to such certificates.
-  const intermediates = issued.slice(0, -1).filter(({ isSelfIssued }) => !isSelfIssued)
+  const intermediates = certificatesBelow.slice(0, -1).filter(({ isSelfIssued }) => !isSelfIssued)
   if (intermediates.length > (basicConstraints?.pathLenConstraint ?? Infinity)) {
     return { error: 'has more certificate authorities below it than it allows (pathLenConstraint)' }
   }
 
   if (nameConstraints === undefined) return undefined
-  for (const certificate of [...intermediates, ...issued.slice(-1)]) {
+  for (const certificate of [...intermediates, ...certificatesBelow.slice(-1)]) {
     const areNamesAllowed = listNames(certificate).every((name) => isNameAllowed(name, nameConstraints))
     if (!areNamesAllowed) return { error: `may not certify the names of ${formatName(certificate)} (nameConstraints)` }
   }

@@ -11,8 +11,8 @@ export type UnverifiedTimestampCode =
   | 'untrusted-signers'
 
 /**
- * A timestamp can't be accepted, although nothing shows that it is corrupt. Someone with different trust anchors, trusted signers
- * or software may accept it. A corrupt or forged timestamp causes a plain {@link InvalidDataError} instead.
+ * A timestamp can't be accepted, although nothing shows that it is corrupt. Someone who trusts other authorities or signers, or
+ * who uses other software, may accept it. A corrupt or forged timestamp causes a plain {@link InvalidDataError} instead.
  */
 export class UnverifiedTimestampError extends InvalidDataError<UnverifiedTimestampCode> {
   constructor(code: UnverifiedTimestampCode, message: string) {

@@ -60,7 +60,7 @@ const ID_CT_TST_INFO = '1.2.840.113549.1.9.16.1.4'
 const ID_AA_SIGNING_CERTIFICATE = '1.2.840.113549.1.9.16.2.12'
 const ID_AA_SIGNING_CERTIFICATE_V2 = '1.2.840.113549.1.9.16.2.47'
 
-/** A PKIStatus above this one means that the server rejected the request. */
+/** The highest PKIStatus that means success. Any higher status means that the server rejected the request. */
 const GRANTED_WITH_MODS = 1
 const NOT_A_TIMESTAMP = 'it is not a timestamp'
 
@@ -101,7 +101,7 @@ function parseTstInfo(eContent: Uint8Array): TstInfo {
   }
 }
 
-/** Skips the other CertificateChoices, such as the attribute certificates in Microsoft's tokens, which don't certify a key. */
+/** Returns only the X.509 certificates. Microsoft's tokens also contain attribute certificates, which don't certify a key. */
 function readCertificateSet(certificates: Asn1Element | undefined): readonly Uint8Array[] {
   const choices = certificates === undefined ? [] : readChildren(certificates)
   return choices.filter(({ tag }) => tag === TAG.sequence).map(({ encoded }) => encoded)
@@ -114,7 +114,7 @@ function readSignerInfo(signerInfo: Asn1Element | undefined): SignerInfo {
     const [attrType, attrValues] = readChildren(attribute)
     attributes.set(readOid(attrType), readChildren(attrValues)[0])
   }
-  // Unlike `eContentType`, this copy of the type is signed.
+  // The caller has checked `eContentType`, but that field is not signed. This attribute is its signed copy.
   if (readOid(attributes.get(ID_CONTENT_TYPE)) !== ID_CT_TST_INFO) throw new InvalidDataError(NOT_A_TIMESTAMP)
 
   // The attributes are sent with the tag [0], but signed with the tag of a SET (RFC 5652, section 5.4).

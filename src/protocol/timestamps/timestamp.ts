@@ -71,8 +71,8 @@ export async function verifyTimestampResponse(
   }
 
   // The token must include the signer's certificate even if we trust it directly, because other people may not have it.
-  const included = certificates.slice(0, MAX_CERTIFICATES).map(parseCertificate)
-  const signer = await findSigner(subtle, signerInfo.signingCertificate, included)
+  const includedCertificates = certificates.slice(0, MAX_CERTIFICATES).map(parseCertificate)
+  const signer = await findSigner(subtle, signerInfo.signingCertificate, includedCertificates)
   const contentHash = await computeDigest(subtle, getHashName(signerInfo.digestAlgorithm), eContent)
   const isSigned =
     equalBytes(signerInfo.messageDigest, contentHash) &&
@@ -80,9 +80,10 @@ export async function verifyTimestampResponse(
   if (!isSigned) throw new InvalidDataError('its signature is not valid')
 
   const timeMs = tstInfo.genTimeMs
-  // Path validation checks this too. Checking it here makes the timestamp invalid for everyone, whichever anchors they trust.
+  // Path validation checks the dates too, but only if it finds a trust anchor. This check applies whichever anchors are trusted.
   if (!isValidAt(signer, timeMs)) throw new InvalidDataError('its certificate had expired or was not yet valid')
-  await verifyCertificatePath(signer, { subtle, anchors: roots.map(parseAnchor), intermediates: included, timeMs })
+  const anchors = roots.map(parseAnchor)
+  await verifyCertificatePath(signer, { subtle, anchors, intermediates: includedCertificates, timeMs })
   return { timeMs, authority: getAuthorityName(signer) }
 }
 

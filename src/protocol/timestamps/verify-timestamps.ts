@@ -1,6 +1,9 @@
 /**
  * Verifies the timestamps of signed days, for commands and web pages. A timestamp proves that a day's record existed at a certain
  * time, so that not even all signers together can rewrite it later. A missing or invalid timestamp never makes a price invalid.
+ *
+ * To "date" a record means to verify its timestamp. That turns an {@link UndatedRecord} into a {@link DatedRecord}, even if the
+ * timestamp turns out to be missing or invalid.
  */
 import { InvalidDataError, toInvalidDataError } from '../../lib/errors.ts'
 import { getOrInsert, memoize } from '../../lib/memoize.ts'
@@ -37,13 +40,13 @@ export interface UndatedRecord {
   readonly stamp?: unknown
 }
 
-/** A day's record, and the result of verifying its timestamp. */
+/** A day's record after its timestamp has been checked. It has a `stamp`, a `problem`, or neither if there was no timestamp. */
 export interface DatedRecord {
   readonly day: DayNumber
   /** The day, formatted for messages. */
   readonly name: string
   readonly id: DayRecordId
-  /** Undefined if there is no timestamp, or if it was not accepted. */
+  /** The verified timestamp. Undefined if there is none, or if it was not accepted. */
   readonly stamp?: Timestamp | undefined
   /** Whether the timestamp was made more than {@link MAX_TIMESTAMP_DELAY_DAYS} after the end of the day. */
   readonly isLate?: boolean
@@ -63,8 +66,8 @@ interface TimestampedRecord extends DatedRecord, Pick<DayRecord, 'history'> {
 }
 
 /**
- * A timestamp is late if it was made more than this many days after its day. The limit leaves room for a day that has no timestamp
- * of its own, and is covered only through the `history` of the record that is signed eight days later.
+ * A timestamp is late if it was made more than this many days after its day. The limit is above eight days, because a day without
+ * a timestamp of its own is only covered once it appears in the `history` of the record that is signed eight days later.
  */
 const MAX_TIMESTAMP_DELAY_DAYS = 10
 
@@ -104,21 +107,22 @@ export async function verifyRecordTimestamp(
   if (json === undefined || json === null) return record
 
   const proof = json as TimestampProof
-  let stamped: DatedRecord | undefined
+  let trustedInnerRecord: DatedRecord | undefined
   try {
-    const timestamped = await verifyDayTimestamp(proof, rules, options)
-    if (timestamped.isSigned) stamped = timestamped
+    // The inner record is the one in the timestamped text. It may be a later record whose `history` includes ours.
+    const innerRecord = await verifyDayTimestamp(proof, rules, options)
+    if (innerRecord.isSigned) trustedInnerRecord = innerRecord
 
     const coversRecord =
-      id === timestamped.id || computeRootFromHexPath(hashRecordLeaf(id), proof.historyPath) === timestamped.history
+      id === innerRecord.id || computeRootFromHexPath(hashRecordLeaf(id), proof.historyPath) === innerRecord.history
     if (!coversRecord) throw new InvalidDataError('it belongs to another record')
 
-    const { stamp, problem } = timestamped
+    const { stamp: timestamp, problem } = innerRecord
     const deadlineMs = getDayStartMs(day + 1 + MAX_TIMESTAMP_DELAY_DAYS, rules)
-    const isLate = stamp !== undefined && stamp.timeMs > deadlineMs
-    return { ...record, stamp, isLate, problem, stamped }
+    const isLate = timestamp !== undefined && timestamp.timeMs > deadlineMs
+    return { ...record, stamp: timestamp, isLate, problem, stamped: trustedInnerRecord }
   } catch (error) {
-    return { ...record, problem: toInvalidDataError(error), stamped }
+    return { ...record, problem: toInvalidDataError(error), stamped: trustedInnerRecord }
   }
 }
 
@@ -133,7 +137,7 @@ export async function verifyDayTimestamp(
   rules: DayRules,
   options: TimestampVerifierOptions,
 ): Promise<TimestampedRecord> {
-  const { record, signers, token } = await verifySignaturesOnce(dayTimestamp, rules.network, options)
+  const { record, signers, tokenResult } = await verifySignaturesOnce(dayTimestamp, rules.network, options)
   const { day, history } = record
   const { isSigner, requiredSignatures } = getDaySigners(day, rules)
   const trustedCount = [...signers].filter(isSigner).length
@@ -141,14 +145,16 @@ export async function verifyDayTimestamp(
   const result = { day, name: formatDay(day, rules.network), id: computeRecordId(record), history, isSigned }
 
   // A corrupt token takes precedence over the other problems, because it is invalid no matter whom the reader trusts.
-  if (token instanceof InvalidDataError && isCorruptTimestamp(token)) return { ...result, problem: token }
+  if (tokenResult instanceof InvalidDataError && isCorruptTimestamp(tokenResult)) {
+    return { ...result, problem: tokenResult }
+  }
   if (!isSigned) {
     return { ...result, problem: createUntrustedSignersError(trustedCount, signers.size, requiredSignatures) }
   }
-  if (token instanceof InvalidDataError) return { ...result, problem: token }
+  if (tokenResult instanceof InvalidDataError) return { ...result, problem: tokenResult }
 
   const endOfDayMs = getDayStartMs(day + 1, rules)
-  if (token.timeMs >= endOfDayMs) return { ...result, stamp: token }
+  if (tokenResult.timeMs >= endOfDayMs) return { ...result, stamp: tokenResult }
   return { ...result, problem: new InvalidDataError('its time is before the end of its day') }
 }
 
@@ -163,7 +169,7 @@ function createUntrustedSignersError(trustedCount: number, totalCount: number, r
 /** The part of a timestamp's verification that is expensive, and that doesn't depend on which signers are trusted. */
 interface VerifiedSignatures extends RecordWithSigners {
   /** The result of verifying the authority's token. */
-  readonly token: Timestamp | InvalidDataError
+  readonly tokenResult: Timestamp | InvalidDataError
 }
 
 const getSignatureCache = /* @__PURE__ */ memoize(
@@ -188,7 +194,7 @@ async function verifySignatures(
 
   const signedRecord = parseSignedRecord(curve, tryParseJson(text), network)
   const result = await verifyTimestampResponse(fromBase64(token), encodeUtf8(text), trust).catch(toInvalidDataError)
-  return { ...signedRecord, token: result }
+  return { ...signedRecord, tokenResult: result }
 }
 
 /** Returns whether a problem makes a timestamp invalid for everyone, whichever signers, authorities and algorithms they accept. */
@@ -249,8 +255,10 @@ function describeUnprotectedDays(records: readonly DatedRecord[], wording: Times
   if (records.length === 1) subject = wording.singular
 
   const hasLateTimestamp = unprotected.some(({ isLate }) => isLate === true)
-  const deadline = hasLateTimestamp ? ' from the ten days after the day' : ''
-  const warning = `without an independent timestamp${deadline}, all signers together could have written ${subject} later`
+  const missingTimestamp = hasLateTimestamp
+    ? 'an independent timestamp that is at most ten days late'
+    : 'an independent timestamp'
+  const warning = `without ${missingTimestamp}, all signers together could have written ${subject} later`
   if (unprotected.length === records.length) return warning
   return `${warning}: ${formatList(unprotected.map(({ name }) => name))}`
 }

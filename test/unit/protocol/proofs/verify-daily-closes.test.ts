@@ -189,12 +189,15 @@ describe('the daily closes in a file', () => {
   it('are proven by a record from current signers that contains the records of their days', () => {
     const { problem: fault, notes, results } = judge(proof, PRESENT)
     assert.deepEqual([fault, notes, results.length], [undefined, [], 3])
-    assert.match(judge(proof, FORMER).problem ?? '', /^prices that are not proven: 2025-01-01, 2025-01-02, 2025-01-03 /)
+    assert.match(
+      judge(proof, FORMER).problem ?? '',
+      /^prices that failed verification: 2025-01-01, 2025-01-02, 2025-01-03 /,
+    )
   })
 
   it('are accepted on their own signatures on days without a record, and those days are listed', () => {
     const unsigned = changed({ proof: undefined, signatures: listSignatures(prices[1]?.signatures ?? new Map()) })
-    assert.match(judge(unsigned, PRESENT).problem ?? '', /^prices that are not proven: 2025-01-02 /)
+    assert.match(judge(unsigned, PRESENT).problem ?? '', /^prices that failed verification: 2025-01-02 /)
     const { problem: fault, unproven } = judge(unsigned, [...PRESENT, ...FORMER].slice(0, 6))
     assert.match(fault ?? '', /2025-01-01/, '3 of 6 signers are no record')
     assert.match(unproven ?? '', /: 2025-01-02$/)
