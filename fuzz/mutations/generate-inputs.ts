@@ -18,7 +18,7 @@ const IGNORE_FORMAT_PROBABILITY = 0.4
 const VALID_JSON_PROBABILITY = 0.9
 
 /**
- * Generates inputs for a target. Twelve in thirteen are one of its valid seeds with a few mutations, and the rest are random bytes.
+ * Generates inputs for a target. Most are one of the target's valid inputs with a few mutations, and one in 13 is random bytes.
  * When an input fails, fast-check shrinks it by removing mutations.
  */
 export function generateInputs(target: Target): fc.Arbitrary<Uint8Array> {

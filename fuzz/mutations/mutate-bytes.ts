@@ -1,6 +1,6 @@
 import type { Random } from './random.ts'
 
-/** The size of a digest, and of r and s in a signature. */
+/** In this file, a *word* is 32 bytes: the size of a digest, and of r and s in a signature. */
 const WORD_BYTES = 32
 const BOUNDARY_BYTES = [0x00, 0x01, 0x7f, 0x80, 0xff] as const
 
@@ -18,7 +18,7 @@ const fillRange: Mutation = (input, _, random) => {
   return input.slice().fill(random.pick(BOUNDARY_BYTES), start, end)
 }
 
-/** Fills a word, or all but its last byte, which gives numbers at the edges of the valid range. */
+/** Fills a word, or all but its last byte, with one repeated byte. That produces extreme numbers such as 0 and 2^256 - 1. */
 const fillWord: Mutation = (input, _, random) => {
   const start = pickWordStart(input, random)
   const end = start + WORD_BYTES - random.below(2)

@@ -68,7 +68,9 @@ const moveField: Mutation = (fields, random) => {
 const spliceOtherField: Mutation = (fields, random, otherFields) => {
   const otherIndex = random.below(otherFields.length + 1)
   const inserted = otherFields.slice(otherIndex, otherIndex + 1)
-  return fields.toSpliced(random.below(fields.length + 1), random.below(2), ...inserted)
+  const index = random.below(fields.length + 1)
+  const deleteCount = random.below(2)
+  return fields.toSpliced(index, deleteCount, ...inserted)
 }
 
 /** Creates a mutation that overrides some properties of one random field. */
@@ -82,16 +84,18 @@ function overrideField(createOverrides: (random: Random, field: Field) => Partia
 
 const replaceContent = overrideField((random, field) => ({ content: createContent(field, random) }))
 
-/** Each mutation requires at least one field. One that is listed twice is twice as likely. */
+/** Each mutation requires at least one field. A mutation that is listed twice is twice as likely. */
 const MUTATIONS: readonly [Mutation, ...Mutation[]] = [
   removeField,
   duplicateField,
   appendCopies,
   moveField,
   spliceOtherField,
-  // Field numbers that the messages use, then unusual field numbers, then any of the 8 wire types.
+  // A field number in the range that our messages use.
   overrideField((random) => ({ number: 1 + random.below(12) })),
+  // An unusual or invalid field number.
   overrideField((random) => ({ number: random.pick([0, 15, 2047, 2 ** 28]) })),
+  // Any of the 8 wire types, including the invalid ones.
   overrideField((random) => ({ wireType: random.below(8) })),
   overrideField((random) => ({ claimedLength: random.pick(BOUNDARY_INTEGERS) })),
   overrideField((random, { content }) => ({ claimedLength: BigInt(content.length + random.below(3)) })),
@@ -100,8 +104,8 @@ const MUTATIONS: readonly [Mutation, ...Mutation[]] = [
 ]
 
 /**
- * Changes one field of a message or of a nested message, or the order or number of the fields. The lengths of the enclosing
- * messages are updated, so that a decoder gets as far as the change.
+ * Changes one field, the order of the fields or their count, in a message or in one of its nested messages. The lengths of the
+ * enclosing messages are updated, so that a decoder doesn't fail before it reaches the change.
  *
  * @param other - another valid message, from which fields may be copied
  */

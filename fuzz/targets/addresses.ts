@@ -59,7 +59,8 @@ export const addresses: Target = {
     if ('value' in http && http.value.kind !== 'off') {
       const { host, port } = http.value
       assertRule(Number.isInteger(port) && port >= 0 && port <= 65_535, 'the port is an integer from 0 to 65535')
-      assertRule(host !== '' && (isIP(host) > 0 || !/[\s/:]/.test(host)), 'the host is an IP address or a name')
+      const isHostName = host !== '' && !/[\s/:]/.test(host)
+      assertRule(isIP(host) > 0 || isHostName, 'the host is an IP address or a name')
     }
 
     if (isListenAddress) return 'listen addresses'

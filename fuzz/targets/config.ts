@@ -69,17 +69,17 @@ export const config: Target = {
     const { env, files } = decodeEnvironment(input)
     const loaded = loadConfig(env, filesOf(files))
     const printed = formatConfig(env).join('\n')
-    const keys = findKeys([...Object.values(env), ...Object.values(files)], Object.keys(env))
-    for (const key of keys) assertRule(!printed.includes(key), 'no key is printed')
+    const secretKeys = findSecretKeys([...Object.values(env), ...Object.values(files)], Object.keys(env))
+    for (const key of secretKeys) assertRule(!printed.includes(key), 'no key is printed')
     if ('config' in loaded) return 'valid'
 
     assertRule(loaded.problems.length > 0, 'an invalid configuration has at least one problem')
-    for (const problem of loaded.problems) checkProblem(problem, env, keys)
+    for (const problem of loaded.problems) checkProblem(problem, env, secretKeys)
     return loaded.problems.length === 1 ? 'one problem' : 'several problems'
   },
 }
 
-function checkProblem(problem: ConfigProblem, env: Environment, keys: readonly string[]): void {
+function checkProblem(problem: ConfigProblem, env: Environment, secretKeys: readonly string[]): void {
   const { variable, value } = problem
   const isMisspelledVariable = /^GP_/i.test(variable) && Object.hasOwn(env, variable)
   assertRule(VARIABLE_NAMES.includes(variable) || isMisspelledVariable, 'every problem identifies its variable')
@@ -89,16 +89,18 @@ function checkProblem(problem: ConfigProblem, env: Environment, keys: readonly s
   }
   const isUrl = variable === 'GP_DATABASEURL' || variable === 'GP_PRICEURL'
   if (isUrl && hasPassword(env[variable])) {
-    assertRule(value?.includes(PASSWORD) !== true, 'the password in a URL is redacted')
+    const showsPassword = value !== undefined && value.includes(PASSWORD)
+    assertRule(!showsPassword, 'the password in a URL is redacted')
   }
 
   const message = formatProblem(problem)
-  assertRule(!/[\p{Cc}\p{Zl}\p{Zp}]/u.test(message), 'every problem is one line')
-  for (const key of keys) assertRule(!message.includes(key), 'no problem contains a key')
+  const hasLineBreakOrControlCharacter = /[\p{Cc}\p{Zl}\p{Zp}]/u.test(message)
+  assertRule(!hasLineBreakOrControlCharacter, 'every problem is one line')
+  for (const key of secretKeys) assertRule(!message.includes(key), 'no problem contains a key')
 }
 
 /** Finds strings that look like secret keys. A string that also occurs in a variable's name is skipped, because names are printed. */
-function findKeys(values: readonly (string | undefined)[], names: readonly string[]): readonly string[] {
+function findSecretKeys(values: readonly (string | undefined)[], names: readonly string[]): readonly string[] {
   const candidates = values.flatMap((value) => value?.match(/[0-9a-fA-F]{64,}/g) ?? [])
   return candidates.filter((key) => !names.some((name) => name.includes(key)))
 }

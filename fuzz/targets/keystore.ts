@@ -47,7 +47,7 @@ const KEYSTORES = [
   },
 ]
 
-/** Inputs with a key derivation cost between these two values are skipped, because they are valid but too slow to fuzz. */
+// Inputs with a key derivation cost between these two values are skipped, because they are valid but too slow to fuzz.
 const MAX_FAST_COST = 64
 const MAX_ALLOWED_COST = 2 ** 22
 

@@ -10,7 +10,10 @@ const { network } = statement()
 /** The directory may contain the 8 allowed signers, and up to 64 directly connected nodes that are not signers. */
 const MAX_KNOWN_NODES = 8 + 64
 
-/** Status and refusal messages. Every input goes to a node's real inboxes for both topics, which validate incoming gossip. */
+/**
+ * *Notices* are the two kinds of gossip other than prices: statuses, in which a node describes itself, and refusals, in which a
+ * signer explains why it didn't sign. Every input goes to a node's real inbox for each of the two topics, which validates it.
+ */
 export const noticeValidators: Target = {
   name: 'notice-validators',
   description: 'status and refusal messages: validation by the complete inboxes',
@@ -37,12 +40,13 @@ export const noticeValidators: Target = {
       const peerId = `peer ${inputCount}`
       const statusResult = await node.receiveStatus(input, peerId)
       const refusalsResult = await node.receiveRefusals(input, peerId)
-      // The test node records every accepted status, which would fill the memory.
-      node.taken.length = 0
+      // The test node records every accepted status. Clear that list, or it would fill the memory.
+      node.acceptedStatuses.length = 0
 
       assertRule(node.logger.at('error').length === errorsBefore, 'no internal error is logged')
       assertRule(node.directory.getNodes().length <= MAX_KNOWN_NODES, 'the number of known nodes is limited')
-      for (const { signer, signature, refusal } of node.refused.splice(0)) {
+      const acceptedRefusals = node.refused.splice(0)
+      for (const { signer, signature, refusal } of acceptedRefusals) {
         const isForKnownStatement = refusal.statement === REFUSED.id
         assertRule(isForKnownStatement && signature.length === 65, 'only refusals of known statements are accepted')
         const stored = node.engine.pool.get(REFUSED.id)?.refusals.get(signer)

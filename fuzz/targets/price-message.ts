@@ -39,6 +39,7 @@ const ALLOWED_SIGNERS = SIGNERS.slice(0, 8)
 const PAIRS = ['ETH-USD', 'BTC-USD']
 /** Signatures are collected for the current round and the previous one. */
 const OPEN_ROUNDS = 2
+/** A *slot* is a combination of proposer, pair and round. The pool keeps a limited number of statements for each. */
 const MAX_STATEMENTS = ALLOWED_SIGNERS.length * PAIRS.length * MAX_STATEMENTS_PER_SLOT * OPEN_ROUNDS
 
 const PRICE_RULES: MessageRules = {
@@ -54,8 +55,11 @@ const PRICE_RULES: MessageRules = {
 const curve = createKeyedHashCurve()
 const sign = attestBy(curve)
 
-/** Every statement that has a valid signature. The fuzzer can't sign, so the node must never accept any other statement. */
-const SIGNED: readonly Attestation[] = SIGNERS.flatMap((proposer, index) => {
+/**
+ * All *attestations* (price statements together with their signatures) that are validly signed. The fuzzer can't sign, so the node
+ * must never accept any other statement.
+ */
+const SIGNED_ATTESTATIONS: readonly Attestation[] = SIGNERS.flatMap((proposer, index) => {
   const others = SIGNERS.filter((signer) => signer !== proposer)
   const propose = (overrides: Partial<Attestation['statement']>, coSignerCount: number): Attestation =>
     sign(statement({ proposer: proposer.address, ...overrides }), proposer, ...others.slice(0, coSignerCount))
@@ -71,7 +75,7 @@ const SIGNED: readonly Attestation[] = SIGNERS.flatMap((proposer, index) => {
   ]
 })
 
-/** Creates variants of an attestation that each have one defect which random mutations are unlikely to produce. */
+/** Creates variants of an attestation. Each has one defect that random mutations are unlikely to produce. */
 function createDefectiveVariants(attestation: Attestation): readonly WireAttestation[] {
   const wire = toWireAttestation(attestation)
   const [first = new Uint8Array(), second = new Uint8Array(), ...rest] = wire.signatures
@@ -98,8 +102,9 @@ export const priceMessage: Target = {
   description: 'price messages: decoding, parsing, and validation by the complete inbox',
   format: 'protobuf',
   seeds() {
-    const wire = SIGNED.map((attestation) => toWireAttestation(attestation))
-    const defective = SIGNED.slice(2, 3).flatMap(createDefectiveVariants)
+    const wire = SIGNED_ATTESTATIONS.map((attestation) => toWireAttestation(attestation))
+    // The third attestation has four signatures, so there are enough of them to reorder and remove.
+    const defective = SIGNED_ATTESTATIONS.slice(2, 3).flatMap(createDefectiveVariants)
     return [
       ...wire.map((attestation) => encodeMessage([attestation])),
       encodeMessage(wire),
@@ -137,7 +142,7 @@ function checkParsingIsLossless(wire: WireAttestation): void {
   assertRule(parsed.signatures.length === wire.signatures.length, 'no signature is lost')
 }
 
-const SIGNED_IDS = new Set(SIGNED.map(({ id }) => id))
+const SIGNED_IDS = new Set(SIGNED_ATTESTATIONS.map(({ id }) => id))
 
 /** Checks an attestation that the validator has accepted, before the engine receives it. */
 function checkAccepted(attestation: Attestation, engine: Engine): void {

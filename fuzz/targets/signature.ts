@@ -10,8 +10,8 @@ const DIGEST_BYTES = 32
 /** Only one input in this many goes to the JavaScript implementation, because it takes 2 ms to recover a signer. */
 const JAVASCRIPT_SAMPLE_INTERVAL = 64
 
-const { curve, fallback } = loadSecp256k1()
-const hasNativeCurve = fallback === undefined
+const { curve, fallback: reasonForFallback } = loadSecp256k1()
+const hasNativeCurve = reasonForFallback === undefined
 
 /** Each input is a 32-byte digest followed by a signature. The native and the JavaScript implementation must agree on it. */
 export const signature: Target = {
@@ -32,12 +32,13 @@ export const signature: Target = {
     assertRule(signatureBytes.length === SIGNATURE_BYTES, 'a signature has 65 bytes')
 
     // The sample depends only on the input, so that a failure can be replayed.
-    const isSampled = digest.reduce((total, byte) => total + byte, 0) % JAVASCRIPT_SAMPLE_INTERVAL === 0
-    if (!hasNativeCurve && !isSampled) return 'well-formed'
+    const byteSum = digest.reduce((total, byte) => total + byte, 0)
+    const shouldUseJavaScript = byteSum % JAVASCRIPT_SAMPLE_INTERVAL === 0
+    if (!hasNativeCurve && !shouldUseJavaScript) return 'well-formed'
 
     const signed = { id: toHex(digest), signature: signatureBytes }
     const recovered = recoverSigner(curve, signed)
-    if (isSampled) {
+    if (shouldUseJavaScript) {
       const recoveredByNoble = recoverSigner(nobleSecp256k1, signed)
       assertRule(JSON.stringify(recovered) === JSON.stringify(recoveredByNoble), 'both implementations agree')
     }

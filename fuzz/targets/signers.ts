@@ -49,8 +49,9 @@ export const signers: Target = {
     const text = decodeUtf8(input)
     checkSingleEntry(text.trim())
 
-    // Parsers never get an empty value, because an empty variable counts as unset.
-    const fromVariable = parseSigners(text.trim() || '-', filesOf({}))
+    // An empty variable is treated as unset and never reaches the parser, so an empty input is replaced with an invalid value.
+    const variableValue = text.trim() || '-'
+    const fromVariable = parseSigners(variableValue, filesOf({}))
     const fromFile = parseSigners('@file', { read: () => ({ text }) })
     if ('value' in fromVariable) checkSignerSet(fromVariable.value)
     if ('value' in fromFile) checkSignerSet(fromFile.value)

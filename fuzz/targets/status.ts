@@ -28,7 +28,7 @@ const OPEN_NETWORK: NetworkConstants = {
   signers: createSignerSet([]),
 }
 
-/** A report whose lists are full, and whose optional fields are absent. */
+/** A node's diagnostic report, with lists of the maximum length and without the optional fields. */
 const LARGEST_REPORT = report({
   peers: Array.from({ length: MAX_LIST_LENGTH }, (_, index) => `12D3KooW${index + 10}`),
   received: testSigners(MAX_LIST_LENGTH)
@@ -98,7 +98,8 @@ function checkLists(nodeStatus: NodeStatus): void {
 function checkStrings(nodeStatus: NodeStatus): void {
   const { agent, peerId, constants } = nodeStatus
   const strings = [agent, peerId, constants.source, ...constants.pairs, ...nodeStatus.report.peers]
-  assertRule(!/[^ -~]/.test(strings.join('')), 'strings contain only printable ASCII')
+  const isPrintableAscii = /^[ -~]*$/.test(strings.join(''))
+  assertRule(isPrintableAscii, 'strings contain only printable ASCII')
 }
 
 /** Creates a status whose signature is well-formed but invalid. That is enough, because this target doesn't verify signatures. */

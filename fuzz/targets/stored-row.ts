@@ -55,7 +55,7 @@ function sortSignatures(row: StoredRow): unknown {
 
 /** Returns the columns that a query would read after the row has been written. */
 function toColumns(row: Pick<StoredRow, 'attestation' | 'lastSignedAtMs'>): RowColumns {
-  // Each query parameter is an array, with one value per row.
+  // Each query parameter is an array with one value per row, and there is only one row here.
   const values = toRowParameters([row]).map(([value = '']) => value)
   const [id, price, firstSigner, signData, lastSignedMs, pair, round, source, observedMs] = values
   return {

@@ -21,7 +21,7 @@ const THIRD_ID = `0x${'33'.repeat(32)}` as StatementId
 const IDS = [FIRST_ID, SECOND_ID, THIRD_ID]
 const DATABASE_SERVER_ID = `0x${'a5'.repeat(16)}` as const
 
-/** One valid request of each kind. */
+/** One valid request of each kind. The wire field `mark` is the id of the sender's database server. */
 const REQUESTS: readonly SyncRequest[] = [
   { kind: 'summary', range: RANGE, mark: DATABASE_SERVER_ID },
   { kind: 'pending', after: FIRST_ID },
@@ -62,6 +62,7 @@ export const syncRequest: Target = {
   seeds: () => REQUESTS.map((request) => encodeSyncRequest(request, NETWORK)),
   createDecoder: () => (input) => {
     const request = decodeSyncRequest(input, NETWORK)
+    // A string is the reason why decoding failed.
     if (typeof request === 'string') return request
     const decodedAgain = decodeSyncRequest(encodeSyncRequest(request, NETWORK), NETWORK)
     assertRule(isDeepStrictEqual(decodedAgain, request), 'the request survives a round trip')
@@ -76,6 +77,7 @@ export const syncResponse: Target = {
   seeds: () => createResponses().map((response) => encodeSyncResponse(response, NETWORK)),
   createDecoder: () => (input) => {
     const response = decodeSyncResponse(input, NETWORK)
+    // A string is the reason why decoding failed.
     if (typeof response === 'string') return response
     const decodedAgain = decodeSyncResponse(encodeSyncResponse(response, NETWORK), NETWORK)
     assertRule(isDeepStrictEqual(decodedAgain, response), 'the response survives a round trip')

@@ -55,7 +55,9 @@ export const timestamp: Target = {
 
 /** Removes certificate names and object identifiers from an error message. Otherwise, every mutation would count as a new outcome. */
 function removeDetails(message: string): string {
-  return message.replace(/^.* is not a trusted/, 'it is not a trusted').replace(/: .*| \d+\.[\d.]+/, '')
+  const withoutCertificateName = message.replace(/^.* is not a trusted/, 'it is not a trusted')
+  const detailsOrObjectIdentifier = /: .*| \d+\.[\d.]+/
+  return withoutCertificateName.replace(detailsOrObjectIdentifier, '')
 }
 
 function decodeBase64(base64: string): Uint8Array {

@@ -5,7 +5,7 @@ import type { VerifiedSignature } from '../protocol/statement.ts'
 /** Limits the memory that a dishonest signer can use. An honest signer needs at most {@link HISTORY_DELAY_DAYS}. */
 const MAX_CONFIRMATIONS_PER_SIGNER = 2 * HISTORY_DELAY_DAYS
 
-/** A current signer's signed claim that it has known the complete record of a day since that day was signed. */
+/** A current signer's signed claim that a day record is genuine, because the signer has known it since the day was signed. */
 export interface Confirmation extends VerifiedSignature {
   readonly day: DayNumber
   readonly id: DayRecordId
@@ -19,11 +19,11 @@ export interface CurrentSigners {
 }
 
 /**
- * Collects confirmations of day records whose signers have since left the network.
+ * Collects confirmations of *day records*, the signed summaries of a day's prices, whose signers have since left the network.
  *
  * Former signers keep their keys, so they could sign a forged record of a past day at any time. Confirmations from current
- * signers distinguish a genuine record from such a forgery. A record needs confirmations only until its day is *decided*, which
- * happens when the `history` hash of a later record covers that day.
+ * signers distinguish a genuine record from such a forgery. A record needs confirmations only until its day is *decided*. Every
+ * record contains a hash of older records, and a day is decided once that hash in a later record covers it.
  */
 export class Confirmations {
   readonly #currentSigners: CurrentSigners

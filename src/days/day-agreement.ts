@@ -17,8 +17,8 @@ import { type Confirmation, Confirmations, type CurrentSigners } from './confirm
 /** A day can be signed for this many days after it ends. */
 const OPEN_DAYS = HISTORY_DELAY_DAYS - 1
 /**
- * A record is *lost* if a later record proves it, but this node is missing its signatures. At most this many lost records are
- * signed again at a time, because every message carries the signatures of all of them.
+ * A record is *lost* if the hash in a later record proves that it exists, but this node is missing its signatures. Its signers then
+ * sign it again. They handle at most this many lost records at a time, because every message carries the signatures of all of them.
  */
 export const MAX_LOST_DAYS = 32
 
@@ -66,12 +66,12 @@ interface MissingSigners {
  * The signers' tables can differ when a day ends, but each signer may only ever sign one record per day. So there are two phases:
  *
  * 1. Each signer announces the record that it has computed, and announces again whenever that record changes.
- * 2. A record is *permitted* once it has as many announcements as it needs signatures. The signers that announced it sign it,
- *    unless they have already signed a record of that day. The others follow once more than a third have signed.
+ * 2. A record is *permitted* once its announcements reach the number of required signatures. The signers that announced it sign it,
+ *    unless they have already signed a record of that day. The other signers sign it too once more than a third have done so.
  *
  * A record with enough signatures is *complete*. Two records of one day can't both be complete as long as at most a third of the
- * signers are dishonest. But while honest tables differ, even one dishonest signer can get two records permitted and split the
- * signatures. That day then has no record, which doesn't affect any other day.
+ * signers are dishonest. But while the tables of honest signers differ, even one dishonest signer can get two records permitted and
+ * split the signatures between them. That day then has no record, which doesn't affect any other day.
  *
  * Each record has a `history`, a hash of the records that are at least {@link HISTORY_DELAY_DAYS} days older. Those days are
  * *decided*: only the record in the history is valid, and a day that isn't in the history never gets a record.
@@ -82,7 +82,7 @@ export class DayAgreement {
   #newest: SignedDay | undefined
   /** The records in the history of the newest record. */
   #decided: EarlierRecords = new Map()
-  /** Newer records whose history can't be verified yet, and the earlier records that have arrived for that history so far. */
+  /** Newer records whose history can't be verified yet, together with the earlier records that have arrived to verify it. */
   readonly #awaitingHistory = new Map<DayNumber, SignedDay>()
   readonly #candidates = new CandidatePool()
   readonly #confirmations: Confirmations
@@ -101,7 +101,7 @@ export class DayAgreement {
     return this.#newest
   }
 
-  /** Returns the complete record of a day, unless the history of the newest record rules it out. */
+  /** Returns the complete record of a day, unless the day has been decided without that record. */
   get(day: DayNumber): SignedDay | undefined {
     const complete = this.#complete.get(day)
     if (complete === undefined || this.#isRuledOut(complete)) return undefined
@@ -113,7 +113,7 @@ export class DayAgreement {
     return [...this.#complete.keys()].filter((day) => this.get(day) !== undefined)
   }
 
-  /** Returns the id that the history of the newest record contains for a day. */
+  /** Returns the id of a day's record according to the history of the newest record. */
   getDecidedId(day: DayNumber): DayRecordId | undefined {
     const record = this.#decided.get(day)
     return record && computeRecordId(record)
@@ -171,8 +171,8 @@ export class DayAgreement {
    * @returns undefined if an earlier record is missing or still awaits confirmation
    */
   getHistory(day: DayNumber): readonly DayRecord[] | undefined {
-    const isIncomplete = [...this.#awaitingConfirmation].some((earlier) => isInHistoryRange(earlier, day))
-    if (isIncomplete) return undefined
+    const isWaitingForConfirmation = [...this.#awaitingConfirmation].some((earlier) => isInHistoryRange(earlier, day))
+    if (isWaitingForConfirmation) return undefined
     return this.#buildHistory(day, this.#getUndecidedRecords())
   }
 
@@ -249,6 +249,7 @@ export class DayAgreement {
   getMissingSigners(day: DayNumber, signers: readonly Address[]): MissingSigners {
     const getSupporters = ({ announcements, signatures }: Candidate): readonly Address[] =>
       signers.filter((signer) => announcements.has(signer) || signatures.has(signer))
+    // A group consists of the signers that support the same record.
     const groups = this.#candidates.getEntries(day).map(([, candidate]) => getSupporters(candidate))
     const [largestGroup = []] = groups.toSorted((a, b) => b.length - a.length)
     const active = new Set(groups.flat())
@@ -285,7 +286,7 @@ export class DayAgreement {
     return this.#signedLocally.has(day)
   }
 
-  /** Records that the local key signs this record. The caller must have saved that to disk first. */
+  /** Notes that the local key is signing this record. The caller must have saved the record to the signing history on disk first. */
   recordSigned(unsignedDay: UnsignedDay): void {
     this.#signedLocally.set(unsignedDay.record.day, withoutRounds(unsignedDay))
   }
@@ -367,7 +368,8 @@ export class DayAgreement {
       return isNew
     }
 
-    // A record that only former signers have signed can still become complete, but only while others are signing that day.
+    // A record that only former signers have signed can become complete if current signers add their signatures. Keep it only if
+    // this day already has candidates, which means that it is still being signed.
     if (history === undefined || !this.#candidates.hasDay(dayNumber)) return false
     return this.#addToCandidate(withoutRounds(signedDay), newSignatures)
   }
@@ -429,8 +431,8 @@ export class DayAgreement {
 
     const candidate = this.#candidates.getOrCreate(dayNumber, computed.id)
     candidate.unsignedDay = withoutRounds(computed)
-    // Dishonest signers can keep changing the tables by causing disputes. Once this node has reached its limit of announcements,
-    // the day may stay without a record.
+    // Dishonest signers can keep changing the tables, and thus the computed record, by signing conflicting prices. Once this node has
+    // reached its limit of announcements, it stops announcing, even though the day might then never get a record.
     const isAnnounced = candidate.announcements.has(localSigner)
     if (!isAnnounced && this.#candidates.hasRoomForAnnouncement(dayNumber, localSigner)) {
       return { kind: 'announce', day: computed }
@@ -457,9 +459,9 @@ export class DayAgreement {
     const { requiredSignatures } = getSigners(day)
     const permitted = this.#getPermittedCandidates(day)
 
-    // A record needs more than two thirds of the signers, so half of the required signatures is more than a third. Once that many
-    // have signed one record, the rest are too few to complete another. This node then signs it even if the local table differs,
-    // so that the day doesn't depend on a signer that announced the record and then withholds its signature.
+    // A record needs more than two thirds of the signers, so half of the required signatures is more than a third of the signers.
+    // Once that many have signed one record, the rest are too few to complete another. This node then signs the record even if the
+    // local table differs, so that the day doesn't depend on a signer that announced the record and then withholds its signature.
     const halfOfRequired = requiredSignatures / 2
     const onlyViable = permitted.find(({ signatures }) => signatures.size >= halfOfRequired)
     if (onlyViable !== undefined) return onlyViable.unsignedDay
@@ -485,7 +487,8 @@ export class DayAgreement {
   }
 
   /**
-   * Looks up the records in the history of a record. The list `historyDays` isn't signed, but the hash in `history` verifies it.
+   * Looks up the records in the history of a record. Their days are listed in `historyDays`, which isn't signed, so the result is
+   * verified against the signed hash in `history`.
    *
    * @returns undefined if a record is unknown, or the hash doesn't match
    */
@@ -562,7 +565,7 @@ function isInHistoryRange(earlier: DayNumber, day: DayNumber): boolean {
   return earlier <= day - HISTORY_DELAY_DAYS
 }
 
-/** Drops the `rounds` that callers may pass along with a record. They can take megabytes per day, and records are kept forever. */
+/** Drops the `rounds` (lists of statement ids) that may come with a record. They can be megabytes per day, and records are kept forever. */
 function withoutRounds({ id, record, historyDays }: UnsignedDay): UnsignedDay {
   return { id, record, historyDays }
 }

@@ -41,17 +41,17 @@ import { type OverdueDay, explainOverdueDay, getOverdueDelayMs } from './overdue
 
 /** How often a node recomputes the records of unsigned days, and announces any that have changed. */
 const UPDATE_INTERVAL_MS = 60_000
-/** The longer update interval that applies once the last day is overdue, which usually means that too few signers are participating. */
+/** The longer update interval that applies once the newest unsigned day is overdue, usually because too few signers are online. */
 const OVERDUE_UPDATE_INTERVAL_MS = 900_000
 /** No day is reported as overdue this soon after startup, because the node first has to learn what others have signed. */
 const STARTUP_GRACE_MS = 2 * UPDATE_INTERVAL_MS
-/** The size of the cache of verified signatures. It holds more than dishonest signers can put into a message. */
+/** The size of the cache of verified signatures. It is large enough that dishonest signers can't flush it with one message. */
 const SIGNATURE_CACHE_SIZE = 16_384
 /** A short delay before saving, so that several new records are saved together. */
 const SAVE_DELAY_MS = 1_000
 /** Records of this many past days are sent to every peer that is missing them. Older records are sent only on request. */
 const RECENT_DAYS = 2 * HISTORY_DELAY_DAYS
-/** The number of outdated records that are kept after recomputing a day, in case the other signers still complete one of them. */
+/** How many outdated records are kept after recomputing a day, in case the other signers still finish signing one of them. */
 const MAX_SUPERSEDED_RECORDS = 32
 
 /** The signed days in a node's database. */
@@ -79,15 +79,19 @@ interface LedgerComponents extends Pick<Components, 'clock' | 'random' | 'logger
   readonly key: TypedDataSigner
   readonly table: DayTable
   readonly signingHistory: DaySigningHistory
-  /** Returns the Unix time from which the key's signing history is complete, or Infinity if the key must not sign. */
+  /** Returns the Unix time since which everything that the key has signed is on record, or Infinity if the key must not sign. */
   readonly signsFromMs: () => number
   readonly constants: ConstantsByRound
 }
 
 /**
- * Computes, signs and stores the record of each day, together with the other signers. A record summarizes the day's prices, and its
- * *rounds* list the statement ids behind that summary. {@link DayAgreement} makes the decisions, and this class connects it to the
- * database, the signing key and the peers.
+ * Computes, signs and stores the record of each day, together with the other signers. {@link DayAgreement} makes the decisions, and
+ * this class connects it to the database, the signing key and the peers.
+ *
+ * - A *record* summarizes a day's prices. It is *complete* once it has enough signatures.
+ * - Its *rounds* list the statement ids behind that summary. They are large, so some messages leave them out.
+ * - Its *history* is a hash of the records that are at least {@link HISTORY_DELAY_DAYS} days older. Once a complete record covers a
+ *   day in this way, that day is *decided*: no record other than the one in the history is valid for it.
  */
 export class DayLedger {
   readonly #components: LedgerComponents
@@ -112,11 +116,11 @@ export class DayLedger {
   /** The ids of the records in the table. */
   readonly #storedIds = new Map<DayNumber, DayRecordId>()
   /** Complete records that have not been written to the table yet. */
-  readonly #unsaved = new Map<DayNumber, StoredDay>()
-  /** Records computed before the table changed. Signers may still complete one of them, and then its rounds are needed. */
-  #superseded: readonly ComputedDay[] = []
+  readonly #unsavedRecords = new Map<DayNumber, StoredDay>()
+  /** Records that were computed before the table changed. If the signers complete one of them, this node needs its rounds to save it. */
+  #supersededRecords: readonly ComputedDay[] = []
   /** Days whose rounds don't fit into a message. Peers get only the signatures, and compute the rounds from their tables. */
-  readonly #oversized = new Set<DayNumber>()
+  readonly #oversizedDays = new Set<DayNumber>()
 
   constructor(components: LedgerComponents) {
     const { constants, key, signingHistory } = components
@@ -159,8 +163,10 @@ export class DayLedger {
 
   /** Reads the table again. Call this when the database may have lost records, was replaced, or is back after an outage. */
   reload(): void {
-    const needsInitialLoad = this.#recordsToRestore === undefined && !this.#isFailing
-    if (needsInitialLoad) {
+    // If an update has failed, the table is unread because of an outage, and not because the node has just started.
+    const isTableUnread = this.#recordsToRestore === undefined
+    const isStartingUp = isTableUnread && !this.#isFailing
+    if (isStartingUp) {
       // Load immediately, because the API serves signed days from startup on. If this fails, the next update reports it.
       void this.#runExclusively(() => this.#load()).catch(() => undefined)
       return
@@ -181,7 +187,7 @@ export class DayLedger {
       ...this.#agreement.getCompleteDays(),
       ...this.#agreement.getUnknownDays(),
     ])
-    return [...signedDays].filter((day) => !this.#hasFullRecord(day)).toSorted((a, b) => a - b)
+    return [...signedDays].filter((day) => !this.#hasRecordWithRounds(day)).toSorted((a, b) => a - b)
   }
 
   /** Returns the days that have been ready to sign for an hour and can still be signed, in ascending order. */
@@ -197,7 +203,8 @@ export class DayLedger {
       openDays.includes(day) && wallMs >= this.#openDays.getSettleTimeMs(day) + getOverdueDelayMs(constants)
 
     return unsignedDays.filter(isOverdue).map((day) => {
-      const unableSigner = signsFromMs() > this.#getDayEndMs(day) ? key.address : undefined
+      const isSigningHistoryTooShort = signsFromMs() > this.#getDayEndMs(day)
+      const unableSigner = isSigningHistoryTooShort ? key.address : undefined
       return { day, reason: explainOverdueDay(day, { agreement, constants, isHistoryMissing, unableSigner }) }
     })
   }
@@ -224,7 +231,7 @@ export class DayLedger {
     const { days, isHistoryMissing } = this.#openDays
     let delayMs = this.#openDays.getNextSettleTimeMs(this.#today) - wallMs
 
-    const hasUnsignedDays = days.some(({ record }) => !this.#hasFullRecord(record.day))
+    const hasUnsignedDays = days.some(({ record }) => !this.#hasRecordWithRounds(record.day))
     if (this.#isFailing || isHistoryMissing || hasUnsignedDays) {
       const lastDay = days.at(-1)?.record.day ?? this.#today - 1
       const isOverdue = wallMs - this.#openDays.getSettleTimeMs(lastDay) > getOverdueDelayMs(constants)
@@ -246,9 +253,9 @@ export class DayLedger {
     const records = this.#recordsToRestore
     const isRestored = this.#agreement.restore(records)
     if (!isRestored) {
-      // Avoid repeating the error in every update. The previous update has set this flag if the gap kept it from computing a day.
-      const isAlreadyReported = this.#openDays.isHistoryMissing
-      if (!isAlreadyReported) {
+      // Log this error only once. If the previous update already found earlier records missing, it has logged the error.
+      const wasAlreadyMissing = this.#openDays.isHistoryMissing
+      if (!wasAlreadyMissing) {
         logger.error('records of earlier days in signed_days are missing or do not match: run gossip-price verify')
       }
       this.#exchange.scheduleBroadcast()
@@ -284,11 +291,11 @@ export class DayLedger {
 
   async #computeRecords(): Promise<void> {
     const days = [...this.#agreement.getOpenDays(this.#today), ...this.#getDaysWithoutRounds(MAX_RECORDS_PER_MESSAGE)]
-    const previous = [...this.#superseded, ...this.#openDays.days]
+    const previous = [...this.#supersededRecords, ...this.#openDays.days]
     await this.#openDays.compute(days)
 
     const currentIds = new Set(this.#openDays.days.map(({ id }) => id))
-    this.#superseded = previous
+    this.#supersededRecords = previous
       .filter(({ id, record }) => days.includes(record.day) && !currentIds.has(id))
       .slice(-MAX_SUPERSEDED_RECORDS)
   }
@@ -298,7 +305,8 @@ export class DayLedger {
     const { constants, key, signsFromMs } = this.#components
     const signingHistoryStartMs = signsFromMs()
 
-    // Nobody signs a day before it ends. So a signing history that began earlier shows whether the key has already signed the day.
+    // The key must never sign a day twice, and a day can be signed only after it ends. So it is safe to sign a day if the signing
+    // history began before that day ended, because the history then contains any signature that the key has made for the day.
     const safeToSign = this.#openDays.days.filter(
       ({ record }) => this.#getDayEndMs(record.day) >= signingHistoryStartMs,
     )
@@ -318,9 +326,10 @@ export class DayLedger {
     }
 
     // A complete record can be saved as soon as this node has computed the rounds that belong to it.
-    for (const computed of [...this.#openDays.days, ...this.#superseded]) {
+    for (const computed of [...this.#openDays.days, ...this.#supersededRecords]) {
       const complete = this.#agreement.get(computed.record.day)
-      if (complete?.record.prices === computed.record.prices) this.#queueSave({ ...complete, rounds: computed.rounds })
+      const hasSamePrices = complete?.record.prices === computed.record.prices
+      if (hasSamePrices) this.#queueSave({ ...complete, rounds: computed.rounds })
     }
   }
 
@@ -343,25 +352,26 @@ export class DayLedger {
   #queueSave(storedDay: StoredDay): void {
     const { id, record, signatures } = storedDay
     // Several peers can send the same record.
-    if (this.#hasFullRecord(record.day)) return
-    this.#unsaved.set(record.day, storedDay)
+    if (this.#hasRecordWithRounds(record.day)) return
+    this.#unsavedRecords.set(record.day, storedDay)
     this.#updateTask.runWithin(SAVE_DELAY_MS)
     this.#components.logger.info(`day ${record.day} is signed`, { id, signers: signatures.size })
   }
 
   async #saveRecords(): Promise<void> {
     const { constants, table } = this.#components
-    for (const [dayNumber, storedDay] of this.#unsaved) {
-      // A later record has decided this day in the meantime, without including this record.
-      if (this.#agreement.get(dayNumber) === undefined) {
-        this.#unsaved.delete(dayNumber)
+    for (const [dayNumber, storedDay] of this.#unsavedRecords) {
+      // While this record was waiting to be saved, a newer record may have made it invalid by leaving it out of its history.
+      const isStillValid = this.#agreement.get(dayNumber) !== undefined
+      if (!isStillValid) {
+        this.#unsavedRecords.delete(dayNumber)
         continue
       }
       if (!this.#agreement.isFinal(dayNumber, this.#today)) continue
 
       await table.saveDay(storedDay, getDayRounds(dayNumber, constants))
       this.#storedIds.set(dayNumber, storedDay.id)
-      this.#unsaved.delete(dayNumber)
+      this.#unsavedRecords.delete(dayNumber)
       // Peers that have not computed this record need its rounds.
       this.#exchange.scheduleBroadcast()
     }
@@ -372,11 +382,11 @@ export class DayLedger {
     const today = this.#today
     const recentDays = this.#getRecentDays(today)
     const daysForPeer = peerMessage === undefined ? [] : this.#selectDaysForPeer(peerMessage, recentDays)
-    const daysToSend = daysForPeer.filter((day) => !this.#oversized.has(day)).slice(0, MAX_RECORDS_PER_MESSAGE)
+    const daysToSend = daysForPeer.filter((day) => !this.#oversizedDays.has(day)).slice(0, MAX_RECORDS_PER_MESSAGE)
     const complete = await this.#readRecordsForMessage(daysToSend)
 
-    // Records whose rounds are unknown or too large are sent with their signatures only.
-    const oversized = daysForPeer.filter((day) => this.#oversized.has(day)).toSorted((a, b) => b - a)
+    // Complete records whose rounds are unknown or too large are sent without their rounds, in the wire field `incomplete`.
+    const oversized = daysForPeer.filter((day) => this.#oversizedDays.has(day)).toSorted((a, b) => b - a)
     const signaturesOnly = [...this.#getDaysWithoutRounds(MAX_LOST_DAYS), ...oversized.slice(0, MAX_LOST_DAYS)]
     const pending = this.#agreement.getPending(today)
     return {
@@ -391,26 +401,30 @@ export class DayLedger {
     }
   }
 
-  /** An oversized record is complete too, but it is sent without its rounds, in the list of incomplete records. */
-  #containsCompleteRecords({ complete, incomplete }: OutgoingDaysMessage): boolean {
-    return complete.length > 0 || incomplete.some(({ record }) => this.#oversized.has(record.day))
+  /** Whether a message contains a fully signed record for the peer, either with its rounds or, if those are too large, without. */
+  #containsCompleteRecords({ complete: withRounds, incomplete: withoutRounds }: OutgoingDaysMessage): boolean {
+    return withRounds.length > 0 || withoutRounds.some(({ record }) => this.#oversizedDays.has(record.day))
   }
 
   /** Returns the days whose records this node offers to its peers without being asked. */
   #getRecentDays(today: DayNumber): readonly DayNumber[] {
-    // After a long pause, the records that the next record will add to its history can be older than RECENT_DAYS.
+    // Peers need the records of all undecided days to compute the next history. If no day has been signed for a long time, those
+    // days go back further than RECENT_DAYS.
     const lastDecidedDay = (this.#agreement.newest?.record.day ?? today) - HISTORY_DELAY_DAYS
     const firstDay = Math.min(today - RECENT_DAYS, lastDecidedDay)
-    return [...this.#storedIds.keys(), ...this.#unsaved.keys()].filter(
-      (day) => day >= firstDay && this.#hasFullRecord(day),
+    return [...this.#storedIds.keys(), ...this.#unsavedRecords.keys()].filter(
+      (day) => day >= firstDay && this.#hasRecordWithRounds(day),
     )
   }
 
   /** Returns the available days that a peer has requested, followed by the recent days that it doesn't have. */
-  #selectDaysForPeer({ has, needs }: DaysMessage, recentDays: readonly DayNumber[]): readonly DayNumber[] {
+  #selectDaysForPeer(
+    { has: peerDays, needs: requestedDays }: DaysMessage,
+    recentDays: readonly DayNumber[],
+  ): readonly DayNumber[] {
     // Newest first, because those records tell the peer which earlier records exist.
-    const newToPeer = recentDays.filter((day) => !has.includes(day)).toSorted((a, b) => b - a)
-    return [...new Set([...needs, ...newToPeer])].filter((day) => this.#hasFullRecord(day))
+    const newToPeer = recentDays.filter((day) => !peerDays.includes(day)).toSorted((a, b) => b - a)
+    return [...new Set([...requestedDays, ...newToPeer])].filter((day) => this.#hasRecordWithRounds(day))
   }
 
   /** Reads as many of the records as fit into one message. */
@@ -419,7 +433,7 @@ export class DayLedger {
     const records: JsonObject[] = []
     let totalSize = 0
     for (const day of days) {
-      const unsaved = this.#unsaved.get(day)
+      const unsaved = this.#unsavedRecords.get(day)
       const rows = unsaved ? [toStoredDayJson(unsaved)] : await table.readStoredDays([day]).catch(() => undefined)
       // If the database is unavailable, the peer still gets the other records.
       if (rows === undefined) continue
@@ -427,7 +441,7 @@ export class DayLedger {
       if (rows.length === 0) this.reload()
 
       const size = JSON.stringify(rows).length
-      if (size > MAX_RECORDS_BYTES) this.#oversized.add(day)
+      if (size > MAX_RECORDS_BYTES) this.#oversizedDays.add(day)
       if (totalSize + size > MAX_RECORDS_BYTES) continue
       totalSize += size
       records.push(...rows)
@@ -439,7 +453,7 @@ export class DayLedger {
     return decodeDaysMessage(curve, bytes, {
       constants: this.#components.constants,
       acceptedDays: new Set([...this.#agreement.getWantedDays(this.#today), ...this.#agreement.getUnknownDays()]),
-      isMissing: (day) => !this.#hasFullRecord(day),
+      isMissing: (day) => !this.#hasRecordWithRounds(day),
       isCurrentSigner: (signer) => this.#isCurrentSigner(signer),
     })
   }
@@ -474,8 +488,8 @@ export class DayLedger {
   }
 
   /** Whether this node has the complete record of a day together with its rounds, in the table or waiting to be saved. */
-  #hasFullRecord(day: DayNumber): boolean {
-    if (this.#unsaved.has(day)) return true
+  #hasRecordWithRounds(day: DayNumber): boolean {
+    if (this.#unsavedRecords.has(day)) return true
     const storedId = this.#storedIds.get(day)
     return storedId !== undefined && !this.#contradictsHistory(day, storedId)
   }
@@ -488,7 +502,7 @@ export class DayLedger {
 
   /** Returns the newest complete days whose rounds no peer has sent. The rounds may be computable from the local table. */
   #getDaysWithoutRounds(limit: number): readonly DayNumber[] {
-    const days = this.#agreement.getCompleteDays().filter((day) => !this.#hasFullRecord(day))
+    const days = this.#agreement.getCompleteDays().filter((day) => !this.#hasRecordWithRounds(day))
     return days.toSorted((a, b) => b - a).slice(0, limit)
   }
 

@@ -57,14 +57,14 @@ const MAX_TIMESTAMP_AGE_MS = 3 * DAY_MS
 const MAX_RESPONSE_BYTES = 65_536
 
 /**
- * Obtains an RFC 3161 timestamp for each signed day, as outside evidence of when the record existed. It starts running when it is
- * created. Nothing else in a node depends on it.
+ * Obtains an RFC 3161 timestamp for each *signed day*, a summary of a day's prices that the signers have signed. The timestamp is
+ * independent evidence of when that record existed. This class starts running when it is created, and nothing else depends on it.
  */
 export class DayTimestamper {
   readonly #options: TimestamperOptions
   readonly #checkTask: ScheduledTask
   readonly #stopping = new AbortController()
-  /** The joined ids of the records that the last attempt covered. The same records aren't attempted again before `retryAtMs`. */
+  /** `recordIds` lists the records of the last attempt, separated by commas. The same list isn't attempted again before `retryAtMs`. */
   #lastAttempt = { recordIds: '', retryAtMs: 0 }
   #nextRequestAtMs = 0
   /** The time of the newest timestamp, or undefined if none is known. */
@@ -86,7 +86,10 @@ export class DayTimestamper {
   /** Returns a message for the operator if timestamps are failing or outdated. */
   getProblem(): string | undefined {
     const newestMs = this.#newestTimestampMs
-    if (newestMs === undefined) return this.#lastError && `this node has no timestamp yet: ${this.#lastError}`
+    if (newestMs === undefined) {
+      if (this.#lastError === undefined) return undefined
+      return `this node has no timestamp yet: ${this.#lastError}`
+    }
 
     const ageMs = this.#options.clock.now().wallMs - newestMs
     if (ageMs <= MAX_TIMESTAMP_AGE_MS) return undefined
@@ -114,7 +117,10 @@ export class DayTimestamper {
       this.#lastError = (error as Error).message
       logger.warn(`could not get a timestamp for a signed day, retrying in an hour: ${this.#lastError}`)
     } finally {
-      if (!signal.aborted) this.#checkTask.runWithin((0.5 + random() / 2) * MAX_CHECK_INTERVAL_MS)
+      if (!signal.aborted) {
+        // Wait between half of the maximum interval and all of it.
+        this.#checkTask.runWithin((0.5 + random() / 2) * MAX_CHECK_INTERVAL_MS)
+      }
     }
   }
 
@@ -134,7 +140,8 @@ export class DayTimestamper {
       // Read the table after every pause, because another node may be timestamping the same days.
       const existing = await table.readTimestampedDays()
       if (existing.length > 0) this.#newestTimestampMs = Math.max(...existing.map(({ timeMs }) => timeMs))
-      const [next, ...later] = remaining.filter(({ record }) => existing.every(({ day }) => day !== record.day))
+      const timestampedDays = new Set(existing.map(({ day }) => day))
+      const [next, ...later] = remaining.filter(({ record }) => !timestampedDays.has(record.day))
       if (next === undefined) return
       remaining = later
 

@@ -41,7 +41,7 @@ export const DAYS_PROTOCOL = {
 export const MAX_RECORDS_PER_MESSAGE = 8
 /** The limit for the other lists in a message: 64 signers can announce 32 records for each of 7 days. */
 const MAX_LIST_ITEMS = 64 * 32 * 7
-/** A record has one daily close per pair. That can exceed {@link MAX_PAIRS}, because the pairs can change during a day. */
+/** A record contains one closing price per pair. There can be more than {@link MAX_PAIRS}, because the pairs can change during a day. */
 const MAX_CLOSES = 4 * MAX_PAIRS
 
 /**
@@ -56,16 +56,17 @@ export interface DaysMessage {
   readonly needs: readonly DayNumber[]
   /** Complete records that the receiver is missing. */
   readonly complete: readonly StoredDay[]
-  /** Earlier records, which prove the `history` of the complete ones. Release 0.3 doesn't send this field. */
+  /** Earlier records, with which the receiver verifies the `history` hash of the complete records. Release 0.3 doesn't send this field. */
   readonly earlier: EarlierRecords
+  /** Each announcement is a signer's claim that it has computed a certain record. Signers announce a record before they sign it. */
   readonly announcements: readonly Announcement[]
-  /** Release 0.3 doesn't send this field. */
+  /** With a confirmation, a current signer vouches for a record that former signers have signed. Release 0.3 doesn't send this field. */
   readonly confirmations: readonly Confirmation[]
-  /** Records without their rounds. Most of them don't have enough signatures yet. */
+  /** Records without their *rounds*, the lists of statement ids that they summarize. Most don't have enough signatures yet. */
   readonly incomplete: readonly SignedDay[]
 }
 
-/** The sender passes complete records on as it reads them from Postgres, and leaves their verification to the receiver. */
+/** The sender forwards complete records as the JSON that it reads from Postgres, and leaves their verification to the receiver. */
 export type OutgoingDaysMessage = Omit<DaysMessage, 'complete' | 'earlier'> & {
   readonly complete: readonly JsonObject[]
   readonly earlier: readonly DayRecord[]
@@ -110,7 +111,8 @@ export function decodeDaysMessage(curve: Curve, bytes: Uint8Array, context: Days
   const json = decodeJsonObject(bytes)
   if (json['network'] !== network) throw new InvalidDataError('the message is for a different network')
 
-  // A node that doesn't know of a membership change yet may count too few signatures. It skips the record, and gets it again later.
+  // Skip a record with too few signatures instead of failing, because this node may not know yet that its signers are members.
+  // Peers send the record again later.
   const complete = parseObjectArray(json['complete'], MAX_RECORDS_PER_MESSAGE)
     .filter((item) => isMissing(parseDayNumber(item)))
     .map((item) => keepSignaturesOfSigners(item, constants))

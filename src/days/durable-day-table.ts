@@ -26,7 +26,8 @@ interface DurableDayTableComponents extends Pick<Components, 'logger'> {
 }
 
 /**
- * Wraps the table of signed days to protect against a database that loses committed writes, as it can in a failover.
+ * Wraps the table of *day records*, the signed summaries of each day's prices, to protect against a database that loses committed
+ * writes, as it can in a failover.
  *
  * Each record is also saved on the node's disk, and is written to the table again if necessary. In addition, no record is computed
  * while the database is missing statements of that day.

@@ -41,7 +41,7 @@ const MAX_INCOMPLETE_ROUNDS = 10_000
 /**
  * Compares the `prices` table with the signed day records, which list every price of a day, and reports the missing prices.
  *
- * Nodes restore recent rows from their disks by themselves. Older rows can only come from a backup or from peers that use another
+ * Nodes automatically restore recent rows from their disks. Older rows can only come from a backup or from peers that use another
  * database, so the operator has to be told.
  */
 export class IncompleteRoundsMonitor {
@@ -128,7 +128,8 @@ export class IncompleteRoundsMonitor {
     }
 
     if (this.#isStopped) return
-    if (roundCount >= MAX_INCOMPLETE_ROUNDS) this.#needsFullComparison = true
+    const wasCutShort = roundCount >= MAX_INCOMPLETE_ROUNDS
+    if (wasCutShort) this.#needsFullComparison = true
     this.#recordResult(roundsByDay, [...daysWithoutRecord].toReversed())
   }
 

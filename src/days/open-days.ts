@@ -16,12 +16,15 @@ import type { DayAgreement } from './day-agreement.ts'
 
 /**
  * How many days a signer waits for current signers to confirm earlier records that only former signers have signed. The wait gives
- * operators time to restore those records. Afterwards, a day may be signed with a history that leaves them out.
+ * operators time to restore those records. After the wait, signers may leave the unconfirmed records out of a new record's history.
  */
 const CONFIRMATION_WAIT_DAYS = 3
 
 export interface StatementTable {
-  /** Reads the undisputed statements of a range of rounds, grouped by pair, round and source, and ordered by price and id. */
+  /**
+   * Reads the signed prices (statements) of a range of rounds, except those that conflict with another statement. They are grouped
+   * by pair, round and source, and ordered by price and id.
+   */
   readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]>
 }
 
@@ -54,7 +57,7 @@ export class OpenDays {
   days: readonly ComputedDay[] = []
   /** The settled days that should get a record, because they have prices or come after a signed day. */
   unsignedDays: readonly DayNumber[] = []
-  /** Whether a record could not be computed because an earlier record for its history is missing. */
+  /** Whether a day's record could not be computed, because one of the earlier records that belong in its history is missing. */
   isHistoryMissing = false
 
   constructor(components: OpenDaysComponents, agreement: DayAgreement) {

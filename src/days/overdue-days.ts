@@ -15,7 +15,7 @@ interface OverdueContext {
   readonly constants: ConstantsByRound
   /** Whether this node is missing an earlier record, which the record of the overdue day has to include in its history hash. */
   readonly isHistoryMissing: boolean
-  /** The local signer, if its signing history begins too late for it to sign the day. */
+  /** The local signer, if it can't sign the day because its list of past signatures doesn't go back far enough. */
   readonly unableSigner: Address | undefined
 }
 
@@ -63,6 +63,7 @@ function explainMissingSigners(day: DayNumber, { agreement, constants, unableSig
   const formatSigners = (signers: readonly Address[]): string =>
     signers.map((signer) => formatSignerLabel(constants, signer)).join(', ')
   const round = getFirstRoundOfDay(day + 1, constants)
+  // A silent signer has supported no record of this day. A differing signer supports a record other than the most popular one.
   const { silent, differing } = agreement.getMissingSigners(day, constants.at(round).signers.getSignersAt(round))
   const absent = silent.filter((signer) => signer !== unableSigner)
   const unable = silent.filter((signer) => signer === unableSigner)

@@ -143,6 +143,7 @@ function quoteServerMessage(message: unknown): string {
 
 /** @param code - the error code from Node.js or OpenSSL */
 function describeConnectionError(host: string, code: string): string {
+  // OpenSSL reports a TLS alert when the server aborts the handshake, and ALTNAME refers to the host names in a certificate.
   if (code.includes('ALERT')) {
     return `${host} rejected the TLS client certificate (${code}): check GP_REMOTESIGNERCERTFILE`
   }

@@ -34,8 +34,8 @@ export function generatePrivateKey(): PrivateKey {
 }
 
 /**
- * How expensive it is to try a password. `standard` takes about a second and 128 MB. `light` corresponds to geth's `--lightkdf`,
- * and is meant for random passwords that can't be guessed anyway.
+ * How expensive it is for an attacker to test one password. `standard` requires about a second and 128 MB. `light` corresponds to
+ * geth's `--lightkdf`, and is meant for random passwords that can't be guessed anyway.
  */
 export type KeystoreCost = 'standard' | 'light'
 
@@ -44,6 +44,9 @@ const SCRYPT_PARAMS: Readonly<Record<KeystoreCost, { n: number; r: number; p: nu
   light: { n: 4096, r: 8, p: 6 },
 }
 const CIPHER = 'aes-128-ctr'
+
+/** The first half of a derived key is the encryption key, and the second half is the MAC key. */
+const HALF_KEY_BYTES = 16
 
 // These limits, and the ranges in the schemas below, keep a corrupt keystore from occupying the node for minutes.
 // The work of scrypt is the product of its parameters n, r and p.
@@ -83,7 +86,8 @@ export async function encryptKeystore(
   const kdfparams = { dklen: 32, salt: randomBytes(32).toString('hex'), ...SCRYPT_PARAMS[cost] }
   const derivedKey = await deriveKey(password, 'scrypt', kdfparams)
   const iv = randomBytes(16)
-  const ciphertext = createCipheriv(CIPHER, derivedKey.subarray(0, 16), iv).update(privateKey.reveal())
+  const encryptionKey = derivedKey.subarray(0, HALF_KEY_BYTES)
+  const ciphertext = createCipheriv(CIPHER, encryptionKey, iv).update(privateKey.reveal())
 
   const { address } = toPrivateKey(privateKey)
   const crypto = {
@@ -145,11 +149,12 @@ async function decrypt(crypto: unknown, password: SecretValue<string>): Promise<
   const actualMac = computeMac(derivedKey, ciphertext)
   if (actualMac.length !== mac.length || !timingSafeEqual(actualMac, mac)) return undefined
 
-  const decipher = createDecipheriv(cipher, derivedKey.subarray(0, 16), cipherparams.iv).setAutoPadding(false)
+  const encryptionKey = derivedKey.subarray(0, HALF_KEY_BYTES)
+  const decipher = createDecipheriv(cipher, encryptionKey, cipherparams.iv).setAutoPadding(false)
   return Uint8Array.from(Buffer.concat([decipher.update(ciphertext), decipher.final()]))
 }
 
-/** Derives at least 32 bytes from a password. The first 16 are the encryption key, and the next 16 are the MAC key. */
+/** Derives a key of at least 32 bytes from a password, with the key derivation function (KDF) that a keystore specifies. */
 async function deriveKey(password: SecretValue<string>, kdf: unknown, params: unknown): Promise<Buffer> {
   const { salt, dklen, prf } = parseFields(KdfParamsSchema, params)
   const { promise, resolve, reject } = Promise.withResolvers<Buffer>()
@@ -169,7 +174,8 @@ async function deriveKey(password: SecretValue<string>, kdf: unknown, params: un
 }
 
 function computeMac(derivedKey: Buffer, ciphertext: Buffer): Buffer {
-  return Buffer.from(keccak256(Buffer.concat([derivedKey.subarray(16, 32), ciphertext])))
+  const macKey = derivedKey.subarray(HALF_KEY_BYTES, 2 * HALF_KEY_BYTES)
+  return Buffer.from(keccak256(Buffer.concat([macKey, ciphertext])))
 }
 
 /** @throws {InvalidDataError} with the name of the first invalid field. The message never contains the field's value */

@@ -22,7 +22,7 @@ export interface Secp256k1Fallback {
 
 /**
  * Returns the native libsecp256k1 if its binary loads and passes a self-test. Otherwise it returns `@noble/secp256k1`, which gives
- * the same results but is about 25 times slower. This takes a few milliseconds, and never throws.
+ * the same results but is about 25 times slower. Loading takes a few milliseconds, and never throws.
  *
  * @param options.load - returns the library, or throws. By default, it loads the optional dependency `secp256k1`
  */
@@ -144,7 +144,10 @@ export function createNativeSecp256k1(library: Libsecp256k1): Secp256k1 {
   }
 }
 
-/** RFC 6979 (section 2.3.4) derives the nonce from the digest modulo the group order, but the library uses the digest as given. */
+/**
+ * RFC 6979 (section 2.3.4) derives the nonce from the digest modulo the group order, but the library uses the digest as given.
+ * Reducing the digest first makes both implementations create the same signature.
+ */
 function reduceModuloOrder(digest: Uint8Array): Uint8Array {
   if (Buffer.compare(digest, GROUP_ORDER) < 0) return digest
   const reduced = BigInt(toHex(digest)) - BigInt(toHex(GROUP_ORDER))

@@ -18,7 +18,7 @@ import { KeyError } from './key-error.ts'
 import { SigningError, type TypedDataSigner } from './typed-data-signer.ts'
 
 const RETRY_BACKOFF: BackoffOptions = { firstMs: 250, capMs: 2_000 }
-/** The number of addresses that an error message lists. */
+/** An error message lists at most this many addresses. */
 const MAX_LISTED_ADDRESSES = 10
 
 /** A signature in hexadecimal: 65 bytes, or 64 if the server omits v. */
@@ -53,8 +53,8 @@ export async function openRemoteSigner(
   const stopping = new AbortController()
   const { signal } = stopping
   const getCertificate = certificateFile === undefined ? undefined : followCertificateFile(logger, certificateFile)
-  const call = createJsonRpcClient({ clock, signal }, url, getCertificate)
-  const requestAccounts = (): Promise<unknown> => withRetries(() => call('eth_accounts'), retryForMs)
+  const callRpc = createJsonRpcClient({ clock, signal }, url, getCertificate)
+  const requestAccounts = (): Promise<unknown> => withRetries(() => callRpc('eth_accounts'), retryForMs)
   const address = configuredAddress ?? (await discoverAddress(host, requestAccounts))
   let failureReason: string | undefined
 
@@ -69,8 +69,8 @@ export async function openRemoteSigner(
         const isTooLate = clock.now().monoMs + delayMs > deadlineMs
         if (!(error instanceof SigningError) || isTooLate) throw error
 
-        const isStillRunning = await sleepUnlessAborted(clock, delayMs, signal)
-        if (!isStillRunning) throw error
+        const hasSleptFully = await sleepUnlessAborted(clock, delayMs, signal)
+        if (!hasSleptFully) throw error
       }
     }
   }
@@ -81,7 +81,7 @@ export async function openRemoteSigner(
     const startMs = clock.now().monoMs
     let outcome = 'signed'
     try {
-      const signature = verifySignature(digest, await call('eth_signTypedData', address, data))
+      const signature = verifySignature(digest, await callRpc('eth_signTypedData', address, data))
       if (failureReason !== undefined) logger.info(`signing has resumed: the remote signer ${host} has recovered`)
       failureReason = undefined
       return signature
@@ -125,7 +125,7 @@ export async function openRemoteSigner(
   }
 }
 
-/** Recovers the signer of an unexpected signature, for an error message. Without v, the signer is ambiguous and isn't returned. */
+/** Recovers the signer of an unexpected signature, for an error message. It returns undefined if the signature has no v byte. */
 function findActualSigner(curve: Secp256k1, digest: DataToSign['digest'], signature: Uint8Array): Address | undefined {
   // Some servers encode v, the last of the 65 bytes, as 0 or 1 instead of 27 or 28.
   const normalized = signature.slice()
@@ -145,7 +145,7 @@ function followCertificateFile(logger: Logger, path: string): () => string {
   const initial = readCertificate(path)
   let lastValid = initial
   const read = (): string => {
-    // This runs for every signature, and validating takes much longer than reading, so only validate a changed file.
+    // This function runs for every signature. Validating a certificate is much slower than reading it, so skip an unchanged file.
     if (readTextFile(path) !== lastValid) lastValid = readCertificate(path)
     return lastValid
   }

@@ -23,7 +23,7 @@ import type { ProposedVersion } from './next-version.ts'
 /** The maximum length of a list in a members message. */
 export const MAX_LIST_ITEMS = 256
 
-/** The electors are the members that vote on a change. Only their signatures are verified, because anybody can create others. */
+/** The *electors* are the members that vote on a change. Signatures by other keys aren't verified, because anybody can create them. */
 interface Electorate {
   readonly network: string
   readonly electors: readonly Address[]
@@ -53,7 +53,7 @@ export function toCertificateJson(certificate: Certificate): JsonObject {
 }
 
 /**
- * Parses and verifies at most one approval per elector. Approvals for a parent other than `parentId` are skipped.
+ * Parses and verifies at most one approval per elector. Approvals are skipped unless they are for the version after `parentId`.
  *
  * @throws if an approval that isn't skipped is malformed or has an invalid signature
  */

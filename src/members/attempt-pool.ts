@@ -9,10 +9,10 @@ import {
   getVersionChange,
 } from '../protocol/members/network-version.ts'
 import { type VersionChain, getElectors } from '../protocol/members/version-chain.ts'
-import { type Certificate, addCertificate, checkCertificate, rebaseCertificate } from './certificates.ts'
+import { type Certificate, checkCertificate, rebaseCertificate, withCertificate } from './certificates.ts'
 import type { NextVersion, ProposedVersion } from './next-version.ts'
 
-/** How many incomplete versions are kept. When there are more, the version from the earliest attempt is dropped. */
+/** How many proposed versions are kept. When there are more, the version from the earliest attempt is dropped. */
 const MAX_PROPOSED_VERSIONS = 16
 
 /** The state of the agreement on the next version, as members send it to each other. */
@@ -27,7 +27,7 @@ export interface PendingVersion {
 
 interface KnownApproval {
   readonly signed: SignedApproval
-  /** The approved change and, if it is known, the change that the member reports having signed. */
+  /** The contents of the approved change and, if known, of the change that the member reports having signed in an earlier attempt. */
   readonly changes: readonly NetworkChange[]
 }
 
@@ -51,7 +51,7 @@ export class AttemptPool {
     this.next = next
   }
 
-  /** After {@link rebase}, some approvals can refer to a parent that was replaced. */
+  /** After {@link rebase}, some approvals can refer to a parent version that is no longer in the chain. */
   get approvals(): readonly SignedApproval[] {
     return Array.from(this.#approvals.values(), ({ signed }) => signed)
   }
@@ -69,7 +69,7 @@ export class AttemptPool {
   get changes(): readonly NetworkChange[] {
     const changes = [...this.#approvals.values()].flatMap((approval) => approval.changes)
     for (const { version } of this.#certificates) changes.push(getVersionChange(version))
-    // A founder's first version has no certificate, so its change is taken from the proposed version itself.
+    // While a founder is creating the network, there are no certificates, so the changes are read from the proposed versions.
     if (this.next.founder !== undefined) {
       for (const { version } of this.#proposed.values()) changes.push(getVersionChange(version))
     }
@@ -100,8 +100,8 @@ export class AttemptPool {
    * @param changes - the list in which to look up the changes that the approval refers to
    * @returns whether the approval is valid and new
    */
-  addApproval(signed: SignedApproval, changes: readonly NetworkChange[]): boolean {
-    const { approval, signer } = signed
+  addApproval(signedApproval: SignedApproval, changes: readonly NetworkChange[]): boolean {
+    const { approval, signer } = signedApproval
     if (approval.parent !== this.next.parentId || !this.next.electors.includes(signer)) return false
 
     const previous = this.getApprovalBy(signer)
@@ -112,12 +112,13 @@ export class AttemptPool {
     const approvedChange = this.#findAllowedChange(approval.change, changes)
     if (approvedChange === undefined) return false
     const referencedChanges = [approvedChange]
-    if (approval.signedNumber > 0) {
-      const signedChange = this.#findAllowedChange(approval.signedChange, changes)
-      if (signedChange !== undefined) referencedChanges.push(signedChange)
+    const hasSignedEarlierAttempt = approval.signedNumber > 0
+    if (hasSignedEarlierAttempt) {
+      const earlierChange = this.#findAllowedChange(approval.signedChange, changes)
+      if (earlierChange !== undefined) referencedChanges.push(earlierChange)
     }
 
-    this.#approvals.set(signer, { signed, changes: referencedChanges })
+    this.#approvals.set(signer, { signed: signedApproval, changes: referencedChanges })
     return true
   }
 
@@ -130,7 +131,8 @@ export class AttemptPool {
     const members = new Set([...this.next.electors, ...getElectors(offered.version)])
     const memberSignatures = [...offered.signatures].filter(([signer]) => members.has(signer))
     const signatures = new Map([...(known?.signatures ?? []), ...memberSignatures])
-    if (signatures.size === known?.signatures.size) return undefined
+    const hasNoNewSignature = signatures.size === known?.signatures.size
+    if (hasNoNewSignature) return undefined
 
     // If the version is already known, keep its stored approvals. Those were checked, and the newly offered approvals were not.
     const merged = { ...(known ?? offered), signatures }
@@ -145,7 +147,7 @@ export class AttemptPool {
     const certificate = checkCertificate(offered, this.#chain, this.next)
     if (certificate === undefined) return false
     const previous = this.#certificates
-    this.#certificates = addCertificate(previous, certificate)
+    this.#certificates = withCertificate(previous, certificate)
     return this.#certificates !== previous
   }
 

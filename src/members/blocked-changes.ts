@@ -19,15 +19,15 @@ export function formatMemberNames({ current }: Pick<Membership, 'current'>, sign
 /** Reports who claims to have signed a change, and whether to believe them. Returns no lines if there are no such claims. */
 export function describeSignatureClaims(
   membership: PendingChanges,
-  { comesFirst, claimedBy = [] }: PendingChange,
+  { comesFirst: hasPriority, claimedBy = [] }: PendingChange,
 ): readonly string[] {
   if (claimedBy.length === 0) {
     // Nodes of release 0.5 don't report who makes the claim.
-    return comesFirst ? ['A member claims to have signed it, so it may come before other changes.'] : []
+    return hasPriority ? ['A member claims to have signed it, so it may come before other changes.'] : []
   }
 
   const claim = `Reported as signed by ${formatMemberNames(membership, claimedBy)}`
-  if (comesFirst) return [`${claim}. It may already be complete, so it comes before other changes.`]
+  if (hasPriority) return [`${claim}. It may already be complete, so it comes before other changes.`]
   return [
     `${claim}, but this node has seen no proof that enough members approved it.`,
     'A dishonest member could make that up: only approve this change if you want it.',
@@ -36,15 +36,15 @@ export function describeSignatureClaims(
 
 /** Explains which signed change is blocking the change `id`, and what to run. Returns no lines if it isn't blocked. */
 export function describeBlockingChange(membership: PendingChanges, id: Hex): readonly string[] {
-  const { pending, electors, needed } = membership
+  const { pending, electors, needed: approvalsNeeded } = membership
   const blocker = pending.find((change) => change.comesFirst && change.id !== id)
   const claimedBy = blocker?.claimedBy ?? []
   if (blocker === undefined || claimedBy.length === 0) return []
 
   const names = formatMemberNames(membership, claimedBy)
-  const canOthersApprove = electors.length - claimedBy.length >= needed
+  const canOthersApprove = electors.length - claimedBy.length >= approvalsNeeded
   const whoShouldAct = canOthersApprove
-    ? `Unless ${formatCount(needed, 'other member')} can approve this one, all members`
+    ? `Unless ${formatCount(approvalsNeeded, 'other member')} can approve this one, all members`
     : 'All members'
   return [
     `This change is blocked by change ${shortenId(blocker.id)}, which is reported as signed by ${names}.`,

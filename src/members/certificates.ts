@@ -11,7 +11,7 @@ import { type NextVersion, type ProposedVersion, isSuccessor } from './next-vers
 
 /**
  * Proof that enough members approved an attempt to change the network. It consists of the version that the attempt proposed, and
- * the approvals. Once an attempt has enough approvals, no earlier attempt at a different change is complete or can become complete.
+ * the approvals. It also shows that no earlier attempt at a different change has collected enough signatures, or ever will.
  */
 export interface Certificate extends ProposedVersion {
   /**
@@ -30,15 +30,18 @@ export type Lock = Pick<Approval, 'signedNumber' | 'signedChange'>
 
 export const NO_LOCK: Lock = { signedNumber: 0, signedChange: NO_VERSION }
 
-/** Releasing a lock requires the latest certificate for any other change. Keeping those of the latest two changes always covers that. */
+/**
+ * To release its lock, a member needs the latest certificate for a change other than the one that it signed. The certificates of the
+ * two latest changes always include that certificate, whichever change the member signed.
+ */
 export const MAX_CERTIFICATES = 2
 
 /**
- * Adds a certificate to a list that keeps only the latest certificate for each of the latest two changes.
+ * Returns a list with a certificate added. The list keeps only the latest certificate for each of the two latest changes.
  *
  * @returns a new list, or `known` itself if the certificate adds nothing
  */
-export function addCertificate(known: readonly Certificate[], certificate: Certificate): readonly Certificate[] {
+export function withCertificate(known: readonly Certificate[], certificate: Certificate): readonly Certificate[] {
   const { version } = certificate
   const sameChange = findCertificate(known, getVersionChangeId(version))
   if (sameChange !== undefined && sameChange.version.number >= version.number) return known
@@ -58,12 +61,13 @@ export function toLock(version: NetworkVersion): Lock {
   return { signedNumber: version.number, signedChange: getVersionChangeId(version) }
 }
 
-/** Whether a lock still holds. It is released by a later certificate for another change, which proves that the version was abandoned. */
+/** Whether a member is still locked. A later certificate for another change releases the lock, because the signed version can then never complete. */
 export function isLockInForce({ signedNumber, signedChange }: Lock, certificates: readonly Certificate[]): boolean {
   const isReleased = certificates.some(
     ({ version }) => version.number > signedNumber && getVersionChangeId(version) !== signedChange,
   )
-  return signedNumber > 0 && !isReleased
+  const hasSignedVersion = signedNumber > 0
+  return hasSignedVersion && !isReleased
 }
 
 /**

@@ -12,9 +12,10 @@ import type { Round } from '../protocol/statement.ts'
 /**
  * Chooses between this node's chain of network versions and a valid chain that a peer offers.
  *
- * An attempt that seemed to fail may have succeeded, so two chains can contain the same changes in versions that differ in number
- * and first round. The later version is called a *repeat*. The longer chain wins, and of two equally long chains, the one whose
- * last version has the higher number.
+ * A version lists the network's members and settings. An attempt to agree on a version can succeed without all members noticing, and
+ * they then sign the same change again, with a higher number and a later first round. That second version is called a *repeat*.
+ *
+ * The longer chain wins. If both chains are equally long, the one whose last version has the higher number wins.
  *
  * @returns one of the two chains, or the reason why the offered chain is rejected
  */
@@ -24,13 +25,13 @@ export function chooseChain(known: VersionChain, offered: VersionChain, round: R
   const knownTip = known.at(-1)
   const offeredTip = offered.at(-1)
   if (offeredTip === undefined || offered.length < known.length) return known
-  // A longer chain is always safe, because enough current members have signed a version on top of it.
+  // A longer chain is always safe to adopt, because even if it contains a repeat, enough members have signed a version after it.
   if (knownTip === undefined || offered.length > known.length) return offered
   if (offeredTip.version.number <= knownTip.version.number) return known
 
-  // A late repeat needs extra proof, because former members keep their keys and could postpone their removal by signing it again
-  // with a later first round. It can't simply be rejected: one dishonest member can hide a complete version for weeks, and
-  // rejecting the repeat that honest members have signed in the meantime would split the network.
+  // A late repeat needs extra proof, because former members keep their keys and could postpone their removal by signing the change
+  // again with a later first round. But it can't simply be rejected: one dishonest member can hide a fully signed version for weeks,
+  // and rejecting the repeat that honest members have signed in the meantime would split the network.
   const isLateRepeat = isSettled(known, round) || findContradiction(known, offered) !== undefined
   if (isLateRepeat && !isSignedByCurrentMembers(offeredTip)) {
     return { error: 'the last version repeats an old change, and too few current members have signed it' }

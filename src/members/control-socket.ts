@@ -20,7 +20,7 @@ const REQUEST_TIMEOUT_MS = 30_000
 const CONNECTION_REQUEST_TIMEOUT_MS = 5_000
 
 // The client sends one request as JSON and closes its side of the connection. The node then responds and closes the other side.
-// The command and the node can be different releases, so these messages and the types in them must stay compatible.
+// The command and the node can be from different releases, so these messages and the types in them must stay compatible.
 type ControlRequest =
   | { readonly method: 'membership' }
   | { readonly method: 'connection' }
@@ -28,10 +28,10 @@ type ControlRequest =
   | { readonly method: 'dismiss'; readonly signers: readonly Address[] }
 type ControlResponse = { readonly result?: unknown } | { readonly error: string }
 
-/** Tells commands where a node stores its prices. */
+/** Tells commands how to connect to the database in which a node stores its prices. */
 export interface NodeConnection {
   readonly network: string
-  /** Includes the password, which is safe because only the node's user can connect. Undefined for an embedded Postgres. */
+  /** Includes the password, which is safe because only the node's user can open the socket. Undefined for an embedded Postgres. */
   readonly databaseUrl: string | undefined
   /** Whether the network accepts any signer, and therefore has no members. */
   readonly isOpen?: boolean
@@ -79,7 +79,7 @@ export async function startControlServer(
       }
       await once(server, 'listening')
     })
-    // Without a listener, an error such as EMFILE would crash the node.
+    // Without an error listener, an error such as EMFILE would crash the node.
     server.on('error', (error) => logger.error('the control socket failed', { error }))
   } catch (error) {
     logger.warn('cannot create a socket in GP_DATADIR, so commands such as members cannot reach this node', { error })

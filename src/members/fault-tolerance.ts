@@ -14,8 +14,8 @@ export interface FaultTolerance {
 
 export function getFaultTolerance(memberCount: number, quorum: number): FaultTolerance {
   const offline = Math.max(0, memberCount - quorum)
-  // Any two quorums share at least this many members, and one of the shared members has to be honest. A quorum with such an overlap
-  // is a majority, so the same number of approvals decides a change.
+  // Any two quorums share at least this many members. To prevent conflicting prices, one of the shared members has to be honest.
+  // The same holds for network changes: if quorums overlap, a quorum is a majority, and is therefore also enough to approve a change.
   const minOverlap = 2 * quorum - memberCount
   // A dishonest member can also refuse to sign, so no more of them are tolerated than offline members.
   const dishonest = Math.max(0, Math.min(minOverlap - 1, offline))
@@ -35,9 +35,10 @@ export function formatFaultTolerance(memberCount: number, quorum: number): strin
   const conjunction = dishonest === 0 ? 'and' : 'or'
   const summary = `A quorum of ${quorum} out of ${memberCount} tolerates ${offlineMembers} ${conjunction} ${dishonestMembers}.`
 
-  // Signing a day can require more members than signing a price.
+  // Signing a day's summary can require more members than signing a price. Mention that if it lowers the tolerance.
   const neededForDays = getRequiredDaySignatures(memberCount, quorum)
-  if (memberCount - neededForDays >= offline) return summary
+  const offlineToleratedForDays = memberCount - neededForDays
+  if (offlineToleratedForDays >= offline) return summary
   return `${summary} Days are signed only while ${neededForDays} are online.`
 }
 

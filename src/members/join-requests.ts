@@ -55,8 +55,8 @@ export class JoinRequests {
   }
 
   /**
-   * @param newest - the newest network version. Requests that it has granted are removed to make room
-   * @param online - the signers whose nodes are connected. If the list is full, their requests replace those of other signers
+   * @param newest - the newest network version. Requests from signers that have become members are removed to make room
+   * @param online - the signers whose nodes are connected. If the list is full, their requests replace those of offline signers
    * @returns whether the request was added
    */
   add(request: SignedJoinRequest, newest: NetworkVersion | undefined, online: readonly Address[] = []): boolean {
@@ -65,7 +65,8 @@ export class JoinRequests {
     }
 
     const { signer, requestedAt } = request
-    const isDismissed = requestedAt <= (this.#dismissed.get(signer) ?? -1)
+    const lastDismissedAt = this.#dismissed.get(signer)
+    const isDismissed = lastDismissedAt !== undefined && requestedAt <= lastDismissedAt
     if (isDismissed || isGranted(request, newest)) return false
     const previous = this.#bySigner.get(signer)
     if (previous !== undefined && previous.requestedAt >= requestedAt) return false
@@ -93,5 +94,8 @@ function isGranted({ signer, requestedAt }: JoinRequest, newest: NetworkVersion 
   if (newest === undefined) return false
   // A `toRound` of 0 means that the membership has not ended.
   const periods = newest.members.filter((member) => member.signer === signer)
-  return periods.some(({ toRound }) => toRound === 0 || requestedAt < toRound * newest.interval)
+  return periods.some(({ toRound }) => {
+    const lastRoundStartMs = toRound * newest.interval
+    return toRound === 0 || requestedAt < lastRoundStartMs
+  })
 }

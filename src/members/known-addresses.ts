@@ -5,7 +5,7 @@ import type { PeerManager } from '../p2p/peer-manager.ts'
 
 /** How long an address must be unreachable before it is replaced. */
 export const DEAD_ADDRESS_AFTER_MS = 3_600_000
-/** An address is replaced only if this many other nodes are reachable, because it may be the only way in for a member behind NAT. */
+/** An address is replaced only if this many other nodes are reachable, because a member behind NAT may have no other way to reconnect. */
 const MIN_REPLACEMENTS = 2
 /** The number of addresses that a node keeps, from all of its invitations together. */
 const MAX_KNOWN_ADDRESSES = 16
@@ -83,10 +83,10 @@ export function selectInvitationAddresses(
   known: readonly string[],
   unreachable: readonly string[],
 ): readonly string[] {
-  const takeBest = (addresses: readonly string[]): readonly string[] => sortPublicFirst(addresses).slice(0, 1)
-  const memberAddresses = members.flatMap(takeBest).slice(0, MAX_OTHER_MEMBERS_IN_INVITATION)
+  const selectBest = (addresses: readonly string[]): readonly string[] => sortPublicFirst(addresses).slice(0, 1)
+  const memberAddresses = members.flatMap(selectBest).slice(0, MAX_OTHER_MEMBERS_IN_INVITATION)
   const alive = known.filter((address) => !unreachable.includes(address))
-  const candidates = sortPublicFirst([...takeBest(own), ...memberAddresses, ...alive, ...own])
+  const candidates = sortPublicFirst([...selectBest(own), ...memberAddresses, ...alive, ...own])
 
   // A loopback address would lead the invited node to its own machine. It is used only if there is no other address.
   const external = candidates.filter((address) => !isLoopback(address))
@@ -94,5 +94,7 @@ export function selectInvitationAddresses(
 }
 
 function sortPublicFirst(addresses: readonly string[]): readonly string[] {
-  return addresses.toSorted((a, b) => Number(isPublic(b)) - Number(isPublic(a)))
+  const publicAddresses = addresses.filter(isPublic)
+  const otherAddresses = addresses.filter((address) => !isPublic(address))
+  return [...publicAddresses, ...otherAddresses]
 }

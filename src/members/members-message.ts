@@ -135,7 +135,7 @@ function getUnverifiedVersions({ versions }: JsonObject): readonly SignedVersion
   throw new InvalidDataError('versions are malformed')
 }
 
-/** Checks less than the narrowed type promises. The fields may be compared, but must be parsed before any other use. */
+/** This checks only that `version` is an object. Callers may compare the fields, but must parse them before any other use. */
 function hasVersionOutline(item: unknown): item is JsonObject & SignedVersionJson {
   return v.is(VersionOutlineSchema, item)
 }
@@ -240,14 +240,17 @@ function hasRequiredSignatures({ version, signatures }: SignedVersion, rules: Ne
 }
 
 /**
- * Extends a list of trusted version ids with the ids of their ancestors among `items`. Hashing is slow, so apart from the last item,
- * a version is hashed only if the `parent` field of its successor contains a trusted id.
+ * Extends a list of trusted version ids with the ids of their ancestors among `items`. A version contains the id of its parent, so a
+ * trusted version makes its parent trusted too. The items are therefore visited from newest to oldest.
+ *
+ * Hashing is slow, so apart from the last item, a version is hashed only if the `parent` field of its successor is a trusted id.
  */
 function addAncestorIds(ids: readonly VersionId[], items: readonly SignedVersionJson[]): ReadonlySet<VersionId> {
   const trustedIds = new Set(ids)
   for (const [index, { version }] of [...items.entries()].toReversed()) {
     const claimedId = items[index + 1]?.version.parent
-    if (claimedId === undefined) {
+    const isLastItem = claimedId === undefined
+    if (isLastItem) {
       if (trustedIds.has(computeVersionId(version))) trustedIds.add(version.parent)
     } else if (trustedIds.has(claimedId)) {
       if (computeVersionId(version) !== claimedId) break

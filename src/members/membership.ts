@@ -19,8 +19,9 @@ import type { SavedNetwork } from './saved-network.ts'
 import { getSignatureClaims } from './signature-claims.ts'
 
 /**
- * A network's members and pending changes, as one node sees them. The node sends this object through its control socket, so the
- * property names can't change, and optional properties may be missing from older releases. All member names are untrusted text.
+ * A network's members and pending changes, as one node sees them. Members and settings are recorded in a chain of signed *versions*.
+ * The node sends this object through its control socket, so the property names can't change, and optional properties may be missing
+ * from older releases. All member names are untrusted text.
  */
 export interface Membership {
   readonly network: string
@@ -34,13 +35,13 @@ export interface Membership {
   readonly version: { readonly id: VersionId; readonly number: number; readonly firstRound: Round } | undefined
   /** The length of a round in milliseconds, if it is known yet. */
   readonly interval?: number | undefined
-  /** The settings and members that apply until the newest version begins. Undefined once it has begun. */
+  /** If the newest version has not taken effect yet, the settings and members that apply until it does. */
   readonly before?: NetworkChange | undefined
   /** Whether the newest version begins so late that no further change can take effect. */
   readonly isBlocked?: boolean
   /** The signer of this node. */
   readonly own: Address
-  /** The settings and members on which a new change is based. Undefined on a node that is waiting for the founder. */
+  /** The latest settings and members, on which a new change is based. Undefined on a node that is waiting for the founder. */
   readonly current: NetworkChange | undefined
   /** All members, including former ones. */
   readonly members: readonly Member[]
@@ -57,18 +58,18 @@ export interface Membership {
   readonly invitation: string
 }
 
-/** A change that has been proposed, but is not part of a complete version yet. */
+/** A change that has been proposed, but that too few members have signed so far. */
 export interface PendingChange {
   readonly id: Hex
   readonly change: NetworkChange
   /** In the order of {@link Membership.electors}. */
   readonly approvedBy: readonly Address[]
-  /** Whether the change may already be complete without this node knowing, in which case other changes may have to wait for it. */
-  readonly comesFirst: boolean
   /**
-   * The members that report having signed the change. Their reports are unproven unless `comesFirst` is true. Releases up to 0.5
-   * omit this field.
+   * Whether operators should finish this change before any other. That is the case if there is proof that members have started to
+   * sign it, because it may then already have enough signatures without this node knowing.
    */
+  readonly comesFirst: boolean
+  /** The members that report having signed the change. They could be lying. Releases up to 0.5 omit this field. */
   readonly claimedBy?: readonly Address[]
   /** The members that have signed the version of the latest attempt at this change. */
   readonly signedBy?: readonly Address[]
@@ -105,7 +106,7 @@ export function describeMembership(agreement: NetworkAgreement, context: Members
     state: getState(agreement),
     version: newest && { id: newest.id, number: newest.version.number, firstRound: newest.version.firstRound },
     interval: next.parent?.interval,
-    before: findOutgoingSettings(agreement, saved.root, round),
+    before: findSettingsBeingReplaced(agreement, saved.root, round),
     isBlocked: isChainBlocked(chain, round),
     own: localSigner,
     current: getBaseForChanges(agreement, saved.name),
@@ -148,7 +149,7 @@ export function getPendingChanges(agreement: NetworkAgreement): readonly Pending
   return pending.changes.filter((change) => isLatest(change) && hasEnoughMembers(change)).map(toPendingChange)
 }
 
-/** The founder can change settings before it has added enough members for a quorum. Such a change isn't pending yet. */
+/** The founder can change settings before it has added enough members for a quorum. Such a change isn't listed as pending. */
 function hasEnoughMembers({ members, minimum }: NetworkChange): boolean {
   return members.length >= minimum
 }
@@ -159,7 +160,7 @@ function getState({ chain, next }: NetworkAgreement): Membership['state'] {
 }
 
 /** If the newest version has not begun yet, returns the settings and members that still apply in `round`. */
-function findOutgoingSettings(
+function findSettingsBeingReplaced(
   { chain, next }: NetworkAgreement,
   root: TrustRoot,
   round: Round,
@@ -170,7 +171,10 @@ function findOutgoingSettings(
   return getVersionChange(active)
 }
 
-/** A founder builds on its own last change, and starts out with itself as the only member. Others build on the newest version. */
+/**
+ * Returns the settings and members on which a new change is based, normally those of the newest version. A founder instead starts
+ * with itself as the only member, and then builds on its own last change.
+ */
 function getBaseForChanges(agreement: NetworkAgreement, localName: string): NetworkChange | undefined {
   const { localSigner, next, decisions } = agreement
   const parentSettings = next.parent && getVersionChange(next.parent)

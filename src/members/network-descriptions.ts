@@ -55,7 +55,7 @@ export function formatMemberWithStatus(
   return `${formatMember(member)} (${status})`
 }
 
-/** Warns if an invitation has no public address. The invited operator would otherwise see only that no node responds. */
+/** Warns if an invitation has no public address. Without the warning, the invited operator would only see that no node responds. */
 export function getInvitationReachWarning({ addresses }: Pick<Invitation, 'addresses'>): string | undefined {
   if (addresses.some(isPublic)) return undefined
   const where = addresses.every(isLoopback) ? 'on this machine' : 'in this local network'
@@ -147,20 +147,26 @@ export function getChangeWarnings(change: NetworkChange, before: NetworkChange =
 
 function getQuorumWarnings(change: NetworkChange): readonly string[] {
   const quorum = change.minimum
-  const size = change.members.length
+  const memberCount = change.members.length
   const warnings: string[] = []
-  if (size > 1 && quorum === size) {
-    warnings.push(`With this quorum, one lost key or offline node stops all prices: a price needs all ${size} members.`)
+  if (memberCount > 1 && quorum === memberCount) {
+    warnings.push(
+      `With this quorum, one lost key or offline node stops all prices: a price needs all ${memberCount} members.`,
+    )
   }
-  if (size > 1 && getApprovalsNeeded(change) === size) {
-    warnings.push(`If a key is lost or stolen, the others can never remove it: a change needs all ${size} approvals.`)
+  if (memberCount > 1 && getApprovalsNeeded(change) === memberCount) {
+    warnings.push(
+      `If a key is lost or stolen, the others can never remove it: a change needs all ${memberCount} approvals.`,
+    )
   }
-  if (size > 1 && isDisputePossible(quorum, size)) {
-    warnings.push(`The quorum is unsafe: with ${quorum} of ${size}, a dishonest signer can get two prices signed.`)
+  if (memberCount > 1 && isDisputePossible(quorum, memberCount)) {
+    warnings.push(
+      `The quorum is unsafe: with ${quorum} of ${memberCount}, a dishonest signer can get two prices signed.`,
+    )
   }
 
-  // A founder can change settings before adding enough members, and it is too early for a recommendation then.
-  const recommendation = size >= quorum ? recommendQuorum(size, quorum) : undefined
+  // A founder can change settings before adding enough members for a quorum. Make no recommendation until there are enough.
+  const recommendation = memberCount >= quorum ? recommendQuorum(memberCount, quorum) : undefined
   if (recommendation !== undefined) warnings.push(recommendation)
   return warnings
 }

@@ -17,7 +17,10 @@ import { type FindNetworkOptions, type SavedNetwork, isAwaitingFirstVersion, fin
 
 type NetworkConfig = Pick<Config, 'constants' | 'dialAddresses' | 'networkKey'>
 
-/** The settings that a node actually runs with. In a network with signed versions, they override the GP_* variables. */
+/**
+ * The settings that a node actually runs with. If the members have signed a network *version*, which lists the agreed members and
+ * settings, it overrides the GP_* variables.
+ */
 export interface NetworkSettings<C> {
   readonly constants: ConstantsByRound
   /** The configuration, with the values from the invitation and from the current network version applied. */
@@ -26,7 +29,7 @@ export interface NetworkSettings<C> {
 
 interface SettingsSources<C> {
   readonly config: C
-  /** Returns the current chain. It may be empty only if the network is statically configured. */
+  /** Returns the current chain of versions. It is empty only if the network is statically configured. */
   readonly chain: () => VersionChain
   readonly nowMs: number
 }
@@ -86,6 +89,7 @@ export function warnAboutIgnoredVariables(
   logger: Logger,
   { configured, current }: { readonly configured: NetworkConstants; readonly current: NetworkConstants },
 ): void {
+  // A variable counts as set if its value differs from the default.
   const defaults = requireConfig({}).constants
   const nonDefaultVariables = new Set(listDifferingVariables(configured, defaults))
   for (const variable of listDifferingVariables(configured, current)) {

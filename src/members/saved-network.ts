@@ -64,7 +64,7 @@ export interface FindNetworkOptions {
   readonly entry?: EntryOptions | undefined
 }
 
-/** The node writes the file itself, so only its outline is checked here. All signed contents are verified separately. */
+/** The node writes the file itself, so only its basic structure is checked here. All signed contents are verified separately. */
 const OutlineSchema = v.looseObject({ versions: v.array(v.unknown()), decisions: v.nonNullish(v.unknown()) })
 
 const INITIAL_STATE = { addresses: [], networkKey: undefined, draft: undefined, chain: [], decisions: NO_DECISIONS }
@@ -92,9 +92,10 @@ export async function readNetwork(curve: Secp256k1, dataDir: string): Promise<Sa
   try {
     return parseSavedNetwork(curve, JSON.parse(text))
   } catch (error) {
-    const place = `${file} is corrupt (${getErrorMessage(error)})`
-    const expected = 'a valid file or none: delete it, and join the network again with an invitation'
-    throw new ConfigError([{ variable: 'GP_DATADIR', place, expected }])
+    // The error is printed as "PROBLEM: expected …".
+    const problem = `${file} is corrupt (${getErrorMessage(error)})`
+    const advice = 'delete it, and join the network again with an invitation'
+    throw new ConfigError([{ variable: 'GP_DATADIR', place: problem, expected: `a valid file or none: ${advice}` }])
   }
 }
 
@@ -157,7 +158,7 @@ export async function findNetwork(options: FindNetworkOptions): Promise<SavedNet
   if (invitation !== undefined) return acceptInvitation(invitation, name)
   if (constants.signers.open) return undefined
 
-  // The variables may change as long as there is no version, but the node must still remember what it has signed.
+  // Until there is a version, the GP_* variables take precedence over the file. But the node must still remember what it has signed.
   const configured = createConfiguredNetwork(constants, networkKey)
   if (saved === undefined) return configured
   if (saved.network === configured.network) return { ...configured, decisions: saved.decisions }
@@ -176,7 +177,8 @@ function isRequestedNetwork(saved: SavedNetwork, { config, localSigner, entry }:
   if (invitation === undefined) return true
   if (invitation.network !== network) return false
 
-  // A pinned version may be newer than the saved chain, so only peers can show whether it belongs to this network.
+  // The invitation's *pin* is the version or founder to trust. A pinned version may be newer than the saved chain, so only peers can
+  // show whether it belongs to this network.
   const { pin } = invitation
   if (pin.kind === 'version') return true
   if (root.kind === 'founder') return root.founder === pin.founder
@@ -186,15 +188,14 @@ function isRequestedNetwork(saved: SavedNetwork, { config, localSigner, entry }:
 /**
  * Whether an invitation turns out to be for a different network with the same name.
  *
- * @param chains.chain - the local chain
- * @param chains.other - a peer's chain, which contradicts the local chain
+ * @param chains.peerChain - a peer's chain of versions, which contradicts the local chain
  */
 export function isInvitedElsewhere(
   { pin }: Invitation,
-  { chain, other }: { readonly chain: VersionChain; readonly other: VersionChain },
+  { localChain, peerChain }: { readonly localChain: VersionChain; readonly peerChain: VersionChain },
 ): boolean {
-  if (pin.kind !== 'version' || chain.some(({ id }) => id === pin.id)) return false
-  return validateChain(other, pin) === undefined
+  if (pin.kind !== 'version' || localChain.some(({ id }) => id === pin.id)) return false
+  return validateChain(peerChain, pin) === undefined
 }
 
 /** Creates the error for a data directory that belongs to a different network than the one to join or create. */

@@ -4,11 +4,11 @@ import { type Lock, findCertificate, isLockInForce, toLock } from './certificate
 import type { NetworkAgreement } from './network-agreement.ts'
 
 /**
- * The members that claim to have signed a version with a certain change. Signing *locks* a member to that change, so its approvals
- * of other changes don't count until the version is proven to be abandoned.
+ * The members that claim to have signed a network version with a certain change. Signing *locks* a member to that change, so its
+ * approvals of other changes are ignored until the version is proven to be abandoned.
  */
 export interface SignatureClaims {
-  /** The members that report having signed the change, or whose signature this node has seen, in the order of the electors. */
+  /** The members that report having signed the change, or whose signature this node has seen. */
   readonly claimedBy: readonly Address[]
   /**
    * Whether operators should complete this change before any other. A member's claim is not enough for that, because a false claim
@@ -18,18 +18,19 @@ export interface SignatureClaims {
   readonly comesFirst: boolean
 }
 
-/** Determines who may have helped to complete a change without the other members knowing. */
+/** Finds the members that may have signed a change. Their signatures may have completed it without the other members knowing. */
 export function getSignatureClaims(agreement: NetworkAgreement, changeId: Hex): SignatureClaims {
   const { localSigner, next } = agreement
   const { approvals, proposed, certificates = [] } = agreement.pending
-  // A certificate proves that enough members approved the attempt with this number.
+  // A *certificate* proves that enough members approved the attempt with this number.
   const certifiedNumber = findCertificate(certificates, changeId)?.version.number ?? 0
 
   const getLocks = (member: Address): readonly Lock[] => {
     if (member === localSigner) return [agreement.lock]
-    const reported = approvals.filter(({ signer }) => signer === member).map(({ approval }) => approval)
+    // Every approval reports the lock that its signer had at the time.
+    const reportedLocks = approvals.filter(({ signer }) => signer === member).map(({ approval }) => approval)
     const signedVersions = [...proposed, ...certificates].filter(({ signatures }) => signatures.has(member))
-    return [...reported, ...signedVersions.map(({ version }) => toLock(version))]
+    return [...reportedLocks, ...signedVersions.map(({ version }) => toLock(version))]
   }
 
   const claimedBy = new Set<Address>()

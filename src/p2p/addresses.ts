@@ -5,7 +5,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 
 /** The number of addresses that are stored and dialed for one peer. */
 export const MAX_ADDRESSES_PER_PEER = 8
-/** `networkInterfaces` takes a millisecond or two, and addresses arrive by the hundred, so its result is cached. */
+/** How long the result of `networkInterfaces` is cached. A call takes a millisecond or two, and peers send hundreds of addresses. */
 const LOCAL_NETWORKS_TTL_MS = 10_000
 
 const PRINTABLE_ASCII = /^[!-~]+$/
@@ -31,8 +31,8 @@ interface ConnectionAddresses {
 }
 
 /**
- * Returns the addresses at which a connected peer can be dialed in the future. The address that this node dialed comes first, then
- * announced addresses on the host that the peer is connected from, and then the others in order of reachability.
+ * Returns the addresses at which a connected peer can be dialed in the future. The address that this node dialed comes first. It is
+ * followed by the announced addresses that have the same host as the connection, and then by the others in order of reachability.
  *
  * @returns up to {@link MAX_ADDRESSES_PER_PEER} multiaddrs, without `/p2p/…`
  */
@@ -68,7 +68,8 @@ function getDialRank(address: string, localNetworks: BlockList): number {
   if (isLoopback(address)) return DIAL_RANK.loopback
   const host = getHost(address)
   const ipVersion = isIP(host)
-  if (ipVersion === 0 || isPrivateIp(host) !== true) return DIAL_RANK.reachable
+  const isHostName = ipVersion === 0
+  if (isHostName || isPrivateIp(host) !== true) return DIAL_RANK.reachable
   const isInLocalNetwork = localNetworks.check(host, ipVersion === 6 ? 'ipv6' : 'ipv4')
   return isInLocalNetwork ? DIAL_RANK.reachable : DIAL_RANK.foreignPrivate
 }

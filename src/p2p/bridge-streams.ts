@@ -9,7 +9,7 @@ const CLOSE_TIMEOUT_MS = 30_000
  * Forwards data between two streams in both directions, and resolves when both have ended.
  *
  * Unlike the relay server in `@libp2p/circuit-relay-v2`, this applies backpressure. A stream is read no faster than the other can be
- * written, so no more than the flow control windows of the two streams is held in memory.
+ * written, so the memory use is limited to the flow control windows of the two streams.
  *
  * @param getRateLimit - called for every chunk. It returns the byte budget for both directions together, or undefined for no limit
  */
@@ -33,6 +33,7 @@ export async function bridgeStreams(
       const { monoMs } = clock.now()
       const rateLimit = getRateLimit()
       rateLimit?.charge(data.byteLength, monoMs)
+      // A chunk may overdraw the budget. The delay is the time until the budget has recovered.
       const delayMs = rateLimit?.getDebtMs(monoMs) ?? 0
       if (canSendMore && delayMs === 0) continue
 

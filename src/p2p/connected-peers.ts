@@ -27,7 +27,7 @@ const MAX_AGENT_LENGTH = 64
 
 /**
  * Tracks the connected peers and their results from the identify protocol, which libp2p's own peer store drops after a few hours.
- * This class is registered as a libp2p service, so that it is already listening when the node starts.
+ * This class is registered as a libp2p service, so that it subscribes to libp2p's events before the first peer connects.
  */
 export class ConnectedPeers {
   /** The peer id of this node. */
@@ -117,7 +117,7 @@ export class ConnectedPeers {
     const { agentVersion, listenAddrs = [] } = this.#identified.get(peerId) ?? {}
     return {
       peerId,
-      // The peer can send any text, and it is shown in terminals and on web pages.
+      // The peer can send any text, and it is shown in terminals and on web pages, so replace everything but printable ASCII.
       agent: agentVersion?.slice(0, MAX_AGENT_LENGTH).replaceAll(/[^ -~]/g, '?'),
       addresses: getDialableAddresses({ direction, remote: String(remoteAddr), announced: listenAddrs.map(String) }),
       connectedAtMs: oldest.timeline.open,

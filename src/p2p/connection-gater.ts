@@ -31,7 +31,10 @@ export function createConnectionGater(allowPeers: readonly string[], access?: Ac
     // A relayed peer is checked twice: here with the id that the relay reports, and below like any other inbound peer.
     denyInboundRelayedConnection: (_relay, peerId) => isDenied(peerId),
     // This is the first hook that runs after the handshake has proven the peer's id.
-    denyInboundEncryptedConnection: (peerId) =>
-      isDenied(peerId) || access?.admitsConnection?.(peerId.toString()) === false,
+    denyInboundEncryptedConnection(peerId) {
+      if (isDenied(peerId)) return true
+      const isAdmitted = access?.admitsConnection?.(peerId.toString()) ?? true
+      return !isAdmitted
+    },
   }
 }

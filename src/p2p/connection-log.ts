@@ -1,7 +1,7 @@
 import type { RetrySchedule } from '../lib/backoff.ts'
 import type { Logger } from '../lib/logger.ts'
 
-/** A shorter outage of a bootstrap address isn't logged, because nodes that start together can't reach each other at first. */
+/** An outage of a bootstrap address is logged only after this time, because nodes that start together can't reach each other at first. */
 const OUTAGE_GRACE_MS = 3_000
 /** A connection that ends sooner than this counts as a failed dial, because some peers close every connection immediately. */
 export const STABLE_CONNECTION_MS = 10_000
@@ -11,6 +11,7 @@ const NO_PEERS_GRACE_MS = 30_000
 /** A bootstrap address, which the node dials whenever it isn't connected to it. */
 export interface BootstrapTarget {
   readonly address: string
+  /** When to dial the address next, and how many dials have failed. */
   readonly dials: RetrySchedule
   /** The peer id in the address, or that of the peer that last responded there. It is empty until one is known. */
   peerId: string

@@ -36,7 +36,8 @@ export function createDht({ clientMode }: { readonly clientMode: boolean }): Ret
     const dht = create(components)
     const { routingTable, routingTableRefresh, network, rpc } = dht as unknown as DhtInternals
 
-    // Refresh rarely or never, because it would keep a small network busy all the time. The peer manager searches when it needs peers.
+    // Refresh the routing table as little as possible, because refreshing would keep a small network busy all the time. The peer
+    // manager searches whenever it needs peers.
     routingTable.closestPeerTagger.refreshInterval = DHT_REFRESH_MS
     routingTableRefresh.refreshTable = () => undefined
 
@@ -49,7 +50,7 @@ export function createDht({ clientMode }: { readonly clientMode: boolean }): Ret
       if (isConnected(to)) yield* sendRequest(to, ...rest)
     }
 
-    // The other handlers would store anybody's records and providers, in memory and without a limit.
+    // Keep only these two request handlers. The others would store anybody's records and providers, in memory and without a limit.
     const { FIND_NODE, PING } = rpc.handlers
     rpc.handlers = { FIND_NODE, PING }
     return dht

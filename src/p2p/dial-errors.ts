@@ -34,7 +34,7 @@ const CODES_BY_CAUSE: Readonly<Record<string, DialErrorCode>> = {
   EPIPE: 'handshake',
 }
 
-/** A dial failed before it reached libp2p. */
+/** Thrown when a dial can't even be passed to libp2p, for example because no address is known. */
 export class DialError extends CodedError<DialErrorCode> {
   override readonly name = 'DialError'
 }

@@ -1,6 +1,6 @@
-/** The number of dials and searches that may run at the same time on a node that is not busy. */
+/** The number of dials and peer searches that may run at the same time, unless the node is short of CPU time (*busy*). */
 const CONCURRENCY = 2
-/** An operation frees its slot after this time. Its peer is probably unreachable, and waiting for that peer uses no CPU. */
+/** An operation frees its slot after this time, even if it hasn't ended. Its peer is probably unreachable, and waiting uses no CPU. */
 const STALLED_AFTER_MS = 1_000
 /** A busy node runs one operation at a time, and pauses for this long after each. */
 const BUSY_PAUSE_MS = 1_000
@@ -16,8 +16,8 @@ export class DialPacer {
   /** Returns how many operations may start now. */
   countFreeSlots(nowMs: number, { isBusy }: { readonly isBusy: boolean }): number {
     if (isBusy) {
-      const hasPaused = this.#inProgress.size === 0 && nowMs - this.#lastEndedAtMs >= BUSY_PAUSE_MS
-      return hasPaused ? 1 : 0
+      const isPauseOver = this.#inProgress.size === 0 && nowMs - this.#lastEndedAtMs >= BUSY_PAUSE_MS
+      return isPauseOver ? 1 : 0
     }
     const active = [...this.#inProgress].filter(({ startedAtMs }) => nowMs - startedAtMs < STALLED_AFTER_MS)
     return Math.max(0, CONCURRENCY - active.length)

@@ -14,8 +14,8 @@ const MAX_RELAYS_PER_DIAL = 4
 /** Network conditions change, so a node keeps trying to connect directly to a peer that it reaches through a relay. */
 const DIRECT_DIAL_BACKOFF: BackoffOptions = { firstMs: 60_000, capMs: 3_600_000 }
 /**
- * How long a relayed connection stays open next to the direct one that replaces it. Gossipsub may still be opening a stream on it,
- * and wouldn't notice if the connection closed at that moment.
+ * How long a relayed connection stays open after a direct one has replaced it. Gossipsub may still be opening a stream on the relayed
+ * connection, and wouldn't notice if that connection closed in the meantime.
  */
 const CONNECTION_OVERLAP_MS = 3_000
 

@@ -20,7 +20,7 @@ interface TopicComponents extends HostComponents<'counters' | 'logger'> {
 /** Implements the core's {@link Topic} interface with a gossipsub topic. */
 export function createTopic({ host, logger, counters, receivesFrom }: TopicComponents, name: string): Topic {
   const { pubsub } = host.services
-  const hasReceived = (peerId: string, author: string): boolean =>
+  const getsMessagesFrom = (peerId: string, author: string): boolean =>
     peerId === author || receivesFrom?.(peerId, author) === true
 
   return {
@@ -29,9 +29,11 @@ export function createTopic({ host, logger, counters, receivesFrom }: TopicCompo
         const from = peerId.toString()
         try {
           const result = await validate(data, from)
+          // If the message was dropped before validation, for example under load, let the next copy of it be validated.
           if (wasDroppedUnvalidated(result)) pubsub.forget(data)
+          // An author sends its message to all of its peers, so there is no need to forward it to those peers.
           if (isFromAuthor(result)) {
-            const alreadyReached = pubsub.getMeshPeers(name).filter((meshPeer) => hasReceived(meshPeer, from))
+            const alreadyReached = pubsub.getMeshPeers(name).filter((meshPeer) => getsMessagesFrom(meshPeer, from))
             pubsub.skipWhenForwarding(data, alreadyReached)
           }
           return GOSSIPSUB_RESULTS[result.kind]
@@ -55,11 +57,13 @@ export function createTopic({ host, logger, counters, receivesFrom }: TopicCompo
       return recipients.length
     },
 
+    // Count only the subscribers that this node can send to.
     countPeers: () => pubsub.getSubscribers(name).filter((peerId) => pubsub.streamsOutbound.has(String(peerId))).length,
 
     countMeshPeers: () => pubsub.getMeshPeers(name).length,
 
-    reachesAllPeers: (author) => pubsub.getSubscribers(name).every((peerId) => hasReceived(String(peerId), author)),
+    reachesAllPeers: (author) =>
+      pubsub.getSubscribers(name).every((peerId) => getsMessagesFrom(String(peerId), author)),
 
     onPeer(listener) {
       const onChange = ({ detail: { subscriptions } }: CustomEvent<SubscriptionChangeData>): void => {

@@ -14,15 +14,15 @@ const DECAY_TO_ZERO = 0.1
 /** A peer with n rejected messages on a topic loses this many points times n². */
 const REJECTION_PENALTY = 5
 /**
- * The highest score that a peer can earn. It equals the smallest possible penalty, that for one rejected message just before it is
- * forgotten, so good behavior never offsets a penalty. A positive score only decides which peers stay in a mesh that is too large.
+ * The highest score that a peer can earn. It equals the smallest possible penalty, which is the penalty for one rejected message that
+ * has almost decayed. So good behavior never offsets a penalty. A positive score only decides which peers stay when the mesh is too large.
  */
 const MAX_SCORE = REJECTION_PENALTY * DECAY_TO_ZERO ** 2
 /** A peer earns the highest score by being the first to deliver this many messages on each topic. */
 const FIRST_DELIVERIES_FOR_MAX_SCORE = 5
 /** Prices, statuses and refusals. */
 const TOPIC_COUNT = 3
-/** This many broken IWANT promises and premature GRAFTs go unpunished, because a busy or restarted node causes some. */
+/** A peer may break this many IWANT promises or send this many premature GRAFTs without a penalty, because busy or restarted nodes do so. */
 const TOLERATED_MISBEHAVIOR = 9
 
 /**
@@ -33,7 +33,7 @@ export const SCORE_THRESHOLDS: PeerScoreThresholds = {
   gossipThreshold: -10,
   publishThreshold: -50,
   graylistThreshold: -80,
-  // No peer can reach this score, so addresses in PRUNE messages are never used. Peers are found through the DHT instead.
+  // This is the score required for peer exchange (PX) in PRUNE messages. No peer can reach it, because peers are found through the DHT.
   acceptPXThreshold: 1,
   opportunisticGraftThreshold: MAX_SCORE / 4,
 }
@@ -78,7 +78,7 @@ export function createPeerScoreParams(
   }
 }
 
-/** Returns the factor per decay interval with which a counter falls to a tenth in the given time. */
+/** Returns the decay factor per interval that reduces a counter to a tenth in the given time. */
 function decayToTenthIn(seconds: number): number {
   return 0.1 ** (DECAY_INTERVAL_SECONDS / seconds)
 }

@@ -7,7 +7,7 @@ import { SCORE_THRESHOLDS, createPeerScoreParams } from './gossipsub-scores.ts'
 /** The largest RPC that a peer may send. It has room for all the messages that one IWANT can request. */
 const MAX_RPC_BYTES = 4 * 1024 * 1024
 const MAX_SUBSCRIPTIONS = 64
-/** The time between mesh updates. With the default of 1 second, they take a tenth of an idle node's CPU time. */
+/** The time between mesh updates. With the default of 1 second, the updates use a tenth of an idle node's CPU time. */
 const HEARTBEAT_INTERVAL_MS = 2_000
 /** How many of the messages that were dropped without validation are tracked. See {@link Gossipsub.forget}. */
 const MAX_DROPPED_MESSAGES = 16_384
@@ -20,7 +20,7 @@ export interface GossipsubOptions {
   readonly metrics?: NonNullable<GossipsubOpts['metricsRegister']> | undefined
 }
 
-/** The library's gossipsub, plus two members that its exported interface leaves out, and two methods that `createGossipsub` adds. */
+/** The library's gossipsub, plus two properties that its exported interface leaves out, and two methods that `createGossipsub` adds. */
 export interface Gossipsub extends GossipSub {
   getMeshPeers(topic: string): readonly string[]
   /** The streams on which gossipsub sends, by peer id. Streams that are still being negotiated aren't included. */
@@ -36,7 +36,7 @@ export interface Gossipsub extends GossipSub {
   skipWhenForwarding(data: Uint8Array, peerIds: readonly string[]): void
 }
 
-/** Private members of gossipsub, which its type declarations don't expose. */
+/** Private properties of gossipsub, which its type declarations don't expose. */
 interface GossipsubInternals {
   readonly streamsInbound: ReadonlyMap<string, { readonly source: AsyncIterable<unknown> }>
   pipePeerReadStream(peerId: PeerId, source: AsyncIterable<unknown>): Promise<void>

@@ -20,6 +20,7 @@ export interface SavedPeers {
 }
 
 export interface KnownPeer extends PeerAddresses {
+  /** When to dial the peer next, and how many dials have failed. */
   readonly dials: RetrySchedule
   /** False for a peer that was only discovered through the DHT. The addresses of such a peer are in libp2p's peer store. */
   readonly wasConnected: boolean
@@ -57,7 +58,10 @@ export class KnownPeers {
     return true
   }
 
-  /** Adds or updates a connected peer, and saves it to disk. If the list is full, this evicts a peer that was never or not recently reached. */
+  /**
+   * Adds or updates a connected peer, and saves it to disk. If the list is full, this evicts a peer that has never been connected or
+   * whose last dial failed.
+   */
   addConnected({ peerId, addresses }: PeerAddresses): void {
     const known = this.#peers.get(peerId)
     const isUnchanged = known?.wasConnected === true && known.addresses.join() === addresses.join()

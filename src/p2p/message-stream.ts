@@ -17,7 +17,7 @@ export function createMessageStream(stream: Stream, maxMessageBytes: number): Le
 }
 
 /**
- * Replaces the default decoder of `lpStream`, which keeps reading a length prefix for as long as the peer continues it.
+ * Decodes a length prefix of limited size. The default decoder of `lpStream` would keep reading if a peer sent an endless prefix.
  *
  * @throws {RangeError} if the prefix is incomplete, which tells `lpStream` to read another byte
  */

@@ -3,12 +3,12 @@ import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
 import { withTimeout } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
 
-/** A peer that has sent nothing for this long is pinged. Statuses arrive more often, so most connections never need a ping. */
+/** A peer that has sent nothing for this long is pinged. Nodes gossip their status more often, so most connections never need a ping. */
 const PING_AFTER_SILENCE_MS = 20_000
 /** A peer that doesn't respond to a ping within this time is disconnected. */
 const PING_TIMEOUT_MS = 5_000
 
-/** Private members of a yamux stream, which its type declarations don't expose. */
+/** Private properties of a yamux stream, which its type declarations don't expose. */
 interface YamuxStream {
   /** The size of the receive window. */
   readonly recvWindow: number

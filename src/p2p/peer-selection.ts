@@ -8,8 +8,8 @@ import type { KnownPeer } from './known-peers.ts'
 export const MIN_TARGET_PEERS = 12
 
 /**
- * The largest network in which every signer connects to every other. Other nodes stop forwarding messages between two signers only
- * if one of the two lists their connection in its status message, and each status lists a limited number of peers.
+ * The largest network in which every signer connects to every other. A direct connection saves traffic only if other nodes know of
+ * it and stop forwarding. They learn of it from the status message of either signer, which lists a limited number of peers.
  */
 export const MAX_FULL_MESH_SIZE: number = 2 * MAX_REPORTED_PEERS + 1
 
@@ -57,7 +57,7 @@ export function selectPeersToDial<Candidate extends DialCandidate>(
   random: Random,
 ): Candidate[] {
   const required = new Set(requiredPeers)
-  // Each weight exceeds the sum of all later terms, so a criterion only matters if the earlier ones are tied.
+  // A lower rank is better. Each weight exceeds the sum of all later terms, so a criterion only matters if the earlier ones are tied.
   const computeRank = ({ peerId, dials, wasConnected }: DialCandidate): number =>
     4 * dials.consecutiveFailures + (required.has(peerId) ? 0 : 2) + (wasConnected ? 0 : 1) + random()
 

@@ -26,7 +26,7 @@ const Peer = message({ id: field(1, bytes) })
 
 /** `expire` is a Unix time in seconds, and `addresses` are the relay's multiaddrs in binary form. */
 const Reservation = message({ expire: field(1, uint64), addresses: repeated(2, bytes, Infinity) })
-/** The decoded form of a reservation. (`absent` is a codec's default value, which has the decoded type.) */
+/** The decoded form of a reservation. The type is derived from the codec's default value, `absent`. */
 export type Reservation = typeof Reservation.absent
 
 /** `peer` is the peer that the client wants to connect to. */

@@ -23,22 +23,22 @@ const GOSSIP_PRICE_PROTOCOL_PREFIX = '/gossip-price/'
 /** The limits for connections between two signers' peers. A node behind NAT connects to up to 64 other signers. */
 const SIGNER_CONNECTION_LIMITS = { perPeer: 64, total: 1_000 }
 /**
- * The limits for connections that involve an unknown peer. They are counted separately, so that unknown peers can't use up the
- * capacity for signers. If a relay knows no signers, these limits apply to everybody. They are enough for 16 nodes that all depend on
- * the relay, which need 120 connections.
+ * The limits for connections that involve an *unknown* peer, which doesn't belong to a signer. These connections are counted
+ * separately, so that they can't use up the capacity for signers. If a relay knows no signers, these limits apply to everybody. They
+ * are enough to connect 16 nodes with each other, which takes 120 connections.
  */
 const UNKNOWN_CONNECTION_LIMITS = { perPeer: 16, total: 256 }
 /** The byte rate for both directions of a connection that involves an unknown peer. It is more than a whole network produces. */
 const UNKNOWN_TRAFFIC_RATE: BucketOptions = { capacity: 4 * 1024 * 1024, refillPerSecond: 64 * 1024 }
 /** Traffic is counted per pair of peers and not per connection, so that reconnecting doesn't reset the limit. */
 const MAX_TRACKED_PEER_PAIRS = 4_096
-/** The rate of connection requests from one peer. It is limited because each request costs the target a handshake. */
+/** The rate of connection requests from one peer, each of which costs the target a handshake. `limit` is the number of tracked peers. */
 const REQUEST_RATE = { capacity: 64, refillPerSecond: 1, limit: 4_096 }
 /** The time from the start of a request until the target must have responded. */
 const REQUEST_TIMEOUT_MS = 5_000
 /** This relay ignores reservations, and relays to any connected peer. It still grants them, because other implementations expect that. */
 const RESERVATION_LIFETIME_MS = 3_600_000
-/** The number of relay streams that one peer may have open: one for each of its connections, plus a few pending requests. */
+/** The number of relay streams that one peer may have open: one for each of its connections, plus 16 for pending requests. */
 export const MAX_RELAY_STREAMS: number = SIGNER_CONNECTION_LIMITS.perPeer + UNKNOWN_CONNECTION_LIMITS.perPeer + 16
 
 interface RelayedConnection {
@@ -47,7 +47,7 @@ interface RelayedConnection {
   readonly isKnown: boolean
 }
 
-/** The client's side of a request that is being handled. */
+/** The stream on which a client sends its request to the relay, using the Hop protocol. */
 interface HopStream {
   readonly source: Connection
   readonly signal: AbortSignal

@@ -43,20 +43,20 @@ export function repairTopicStreams({ host, logger }: HostComponents<'logger'>): 
       // A peer with several connections is counted once.
       if (hasStream || newCounts.has(peer)) continue
 
-      // This is undefined if the peer has not been identified.
+      // This is undefined if the peer has not been identified yet. Such a peer is treated as if it needs a stream.
       const supportsGossipsub = connectedPeers
         .getIdentifyResult(peer)
         ?.protocols.some((protocol) => protocol.startsWith(GOSSIPSUB_PROTOCOL_PREFIX))
       if (supportsGossipsub === false) continue
 
-      const count = (missedHeartbeats.get(peer) ?? 0) + 1
-      newCounts.set(peer, count)
+      const missedCount = (missedHeartbeats.get(peer) ?? 0) + 1
+      newCounts.set(peer, missedCount)
       const wasDropped = supportsGossipsub === true && !gossipPeers.has(peer)
       const disconnectAt = wasDropped ? DISCONNECT_DROPPED_PEER_AT_HEARTBEAT : DISCONNECT_AT_HEARTBEAT
-      if (count === disconnectAt) {
+      if (missedCount === disconnectAt) {
         logger.debug('disconnecting a peer that has no gossipsub stream', { peer })
         connectedPeers.disconnect(peer)
-      } else if (IDENTIFY_AT_HEARTBEATS.has(count)) {
+      } else if (IDENTIFY_AT_HEARTBEATS.has(missedCount)) {
         identifyAgain(remotePeer)
       }
     }

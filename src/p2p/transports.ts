@@ -46,7 +46,7 @@ function reportListenErrors<Components>(
   }
 }
 
-/** Private members of libp2p's TCP connections, which their type declarations don't expose. */
+/** Private properties of libp2p's TCP connections, which their type declarations don't expose. */
 interface TcpConnection {
   readonly socket?: Socket
   sendData(data: unknown): unknown

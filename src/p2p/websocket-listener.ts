@@ -25,7 +25,7 @@ interface WebSocketListener extends Listener {
   readonly onUpgrade: AcceptWebSocket
 }
 
-/** Peers send at most 64 KiB at a time. The default limit is 100 MiB, which would be buffered before the peer is even known. */
+/** Honest peers send at most 64 KiB at a time. With the default limit, anybody could make the node buffer 100 MiB before the handshake. */
 const MAX_WEBSOCKET_MESSAGE_BYTES = 1024 * 1024
 const WEBSOCKET_TRANSPORT = '@libp2p/websockets'
 

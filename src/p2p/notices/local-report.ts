@@ -34,7 +34,7 @@ interface LocalReportOptions {
 export function createReporter(options: LocalReportOptions): () => NodeReport {
   const { events, clock, localSigner, clockOffsetMs, pendingRows, history, historyRoot } = options
   const startedAtMs = clock.now().monoMs
-  /** How many statements and signatures of each other signer this node has received. */
+  /** For each other signer, how many of its proposed prices (statements) and signatures this node has received. */
   const received = new RecentMap<Address, ReceivedCount>({ limit: MAX_COUNTED_SIGNERS })
   /** The observation time of the newest row that was committed while this node was running. */
   let newestCommittedMs: number | undefined
@@ -64,7 +64,7 @@ export function createReporter(options: LocalReportOptions): () => NodeReport {
     return {
       uptimeMs: Math.floor(clock.now().monoMs - startedAtMs),
       peers: selectReportedPeers(options),
-      // Adding 0 turns -0 into 0, which is the value that gets signed.
+      // Rounding can result in -0. Adding 0 turns that into 0, so that the report equals its decoded form.
       clockOffsetMs: offsetMs === undefined ? undefined : Math.round(offsetMs) + 0,
       received: selectMostActiveSigners([...received.values()]),
       outbox: pendingRows(),
@@ -78,7 +78,7 @@ export function createReporter(options: LocalReportOptions): () => NodeReport {
  * Selects the peers to list. The peers of signers come first, because anybody can create other peer ids.
  *
  * If there are too many, the selection starts after this node's own id in sorted order, and wraps around. In a network with up to
- * twice {@link MAX_REPORTED_PEERS} nodes, every connection is then listed by at least one of its two ends.
+ * twice {@link MAX_REPORTED_PEERS} nodes, this ensures that of any two connected nodes, at least one lists the other.
  */
 function selectReportedPeers({ peerId, connectedPeers, scores }: LocalReportOptions): readonly string[] {
   const sorted = [...new Set(connectedPeers())].toSorted()

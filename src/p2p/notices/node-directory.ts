@@ -18,7 +18,7 @@ const INTERVALS_UNTIL_OFFLINE = 3
 const MAX_OPEN_NETWORK_NODES = 64
 /** The maximum number of *unlisted* nodes, which are connected peers whose signer is not in the signer set. */
 const MAX_UNLISTED_NODES = 64
-/** Replaces {@link MAX_UNLISTED_NODES} on a node without a signer set, where all nodes are unlisted. It covers all connected peers. */
+/** Replaces {@link MAX_UNLISTED_NODES} on a node without a signer set, where all nodes are unlisted. It is enough for all connected peers. */
 const MAX_CONNECTED_NODES = 256
 // The recent peer ids of signers are remembered even after they go offline.
 const MAX_REMEMBERED_PEERS_PER_SIGNER = 4
@@ -44,10 +44,10 @@ export interface NodeDirectoryOptions {
 
 /**
  * Stores the latest status of every signer until it expires, and thereby tracks which peer id belongs to which signer. A *status* is
- * the signed message in which a node regularly describes itself.
+ * the signed message in which a node regularly describes itself. A signer is *listed* if it is in the network's signer set.
  *
- * A signer *claims* a peer id by putting it into its status. Each signer can claim only one peer id at a time, because peer ids cost
- * nothing while the number of signers is limited.
+ * A signer *claims* a peer id by putting it into its status. Each signer can claim only one peer id at a time, because it could
+ * otherwise create any number of peer ids that all get a signer's privileges.
  */
 export class NodeDirectory {
   readonly #clock: Clock
@@ -88,7 +88,8 @@ export class NodeDirectory {
       if (previous.signer === signer && status.sequence === previous.status.sequence) return 'known'
       if (previous.signer === signer && status.sequence < previous.status.sequence) return 'old-status'
       if (monoMs - previous.receivedAtMs < this.getStatusIntervalMs() / 2) return 'too-soon'
-      this.#remove(previous, { keepClaim: listed && previous.status.peerId === status.peerId })
+      const isSameClaim = listed && previous.status.peerId === status.peerId
+      this.#remove(previous, { keepClaim: isSameClaim })
     }
 
     this.#nodes.set(signer, { ...signed, listed, receivedAtMs: monoMs })
@@ -145,7 +146,7 @@ export class NodeDirectory {
     return [...this.#nodes.values()]
   }
 
-  /** Returns how often each node sends its status. The interval grows with the number of online signers, which all nodes know. */
+  /** Returns how often each node sends its status. It depends on the number of online signers, so all nodes arrive at the same interval. */
   getStatusIntervalMs(): number {
     const networkSize = this.#hasSignerSet ? this.#listedCount : this.#unlistedCount
     return Math.max(STATUS_INTERVAL_MS, STATUS_INTERVAL_PER_NODE_MS * networkSize)
@@ -173,7 +174,7 @@ export class NodeDirectory {
   #findEntryToReplace({ signer, status }: SignedStatus, listed: boolean): KnownNode | undefined {
     const sameSigner = this.#nodes.get(signer)
     if (sameSigner !== undefined || listed) return sameSigner
-    // Keys cost nothing, so an unlisted peer gets only one entry, no matter which keys it signs with.
+    // Anybody can create keys, so an unlisted peer gets only one entry, no matter which keys it signs with.
     return [...this.#nodes.values()].find((node) => !node.listed && node.status.peerId === status.peerId)
   }
 

@@ -33,7 +33,7 @@ export const RefusalMessage = message({
   refusals: repeated(4, RefusalEntry, MAX_REFUSALS_PER_MESSAGE),
 })
 
-/** A refusal as it is decoded from the wire, before any validation. (`absent` is a codec's default value, which has the decoded type.) */
+/** A refusal as it is decoded from the wire, before any validation. The type is derived from the codec's default value, `absent`. */
 export type WireRefusal = Readonly<typeof RefusalEntry.absent>
 export type WireRefusalMessage = Readonly<typeof RefusalMessage.absent>
 
@@ -41,7 +41,7 @@ export type WireRefusalMessage = Readonly<typeof RefusalMessage.absent>
 export type ParsedRefusal = Omit<SignedRefusal, 'signer'>
 
 /**
- * @param refusals - 1 to {@link MAX_REFUSALS_PER_MESSAGE} refusals, all for `network`. Other nodes reject any other message
+ * @param refusals - 1 to {@link MAX_REFUSALS_PER_MESSAGE} refusals, all for `network`. Otherwise other nodes reject the message
  * @param options.attempt - makes a repeated message differ from the original, so that gossipsub doesn't drop it as a duplicate
  */
 export function encodeRefusalMessage(
@@ -87,7 +87,8 @@ export function parseRefusal(
     return { error: 'bad-price' }
   }
 
-  // Likewise, only `slot-signed` has a `signedInstead`: the id of the other statement that the signer signed for the same slot.
+  // Likewise, only the reason `slot-signed` has a `signedInstead`. It identifies the conflicting statement that the signer has
+  // already signed for the same proposer, pair and round.
   let signedInstead: StatementId | undefined
   if (reason === 'slot-signed') {
     const isOtherStatement = wire.signedInstead.length === ID_BYTES && !equalBytes(wire.signedInstead, wire.statement)

@@ -26,7 +26,7 @@ interface RefusalPublisherComponents extends Pick<Components, 'clock' | 'counter
   readonly handle: (event: EngineEvent) => void
 }
 
-/** Signs and publishes refusals, which tell other operators why this node didn't co-sign a statement. */
+/** Signs and publishes *refusals*, which tell other operators why this node didn't co-sign a proposed price (a *statement*). */
 export class RefusalPublisher {
   readonly #components: RefusalPublisherComponents
   readonly #network: string
@@ -64,8 +64,9 @@ export class RefusalPublisher {
   /** Queues a refusal for the next message. */
   publish(refusal: SignedRefusal): void {
     this.#queue.push(refusal)
+    const isFirstInQueue = this.#queue.length === 1
     // The promise rejects only if the publisher is stopped.
-    if (this.#queue.length === 1) this.#flushAfterDelay().catch(() => undefined)
+    if (isFirstInQueue) this.#flushAfterDelay().catch(() => undefined)
   }
 
   /** Drops the refusals that have not been sent yet. */

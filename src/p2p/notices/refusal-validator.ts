@@ -21,6 +21,9 @@ import {
 } from '../../core/gossip/validation-result.ts'
 import { MAX_REFUSAL_MESSAGE_BYTES, RefusalMessage, type ParsedRefusal, parseRefusal } from './refusal-message.ts'
 
+/** The code for a refusal from a signer that has already refused or signed the statement. It is a metric label for both cases. */
+const ALREADY_RESPONDED = 'second-refusal'
+
 type RefusalRules = Pick<MessageRules, 'network' | 'intervalMs' | 'signers'>
 
 export interface RefusalValidatorComponents {
@@ -89,7 +92,7 @@ export function createRefusalValidator(components: RefusalValidatorComponents, r
     const ignoreCode = findReasonToIgnore(id, round, signer, acceptedForStatement)
     if (ignoreCode === undefined) return { refusal, signer, signature }
 
-    // Cache the signer so that copies aren't verified again. The sender is charged for the wasted work only the first time.
+    // Cache the signer so that copies of this refusal aren't verified again. Only the first copy wastes time, so only its sender is blamed.
     const isFirstCopy = verifier.remember(signedDigest, signer)
     if (isFirstCopy) sender.recordWastedSignature()
     return { error: ignoreCode }
@@ -107,7 +110,8 @@ export function createRefusalValidator(components: RefusalValidatorComponents, r
     // Look the statement up again, because it may have received more signatures and refusals during the recovery.
     const state = pool.get(id)
     const hasResponded = state !== undefined && (state.refusals.has(signer) || state.findSignedBy(signer) !== undefined)
-    if (hasResponded || acceptedForStatement.some((other) => other.signer === signer)) return 'second-refusal'
+    const isRepeatedInMessage = acceptedForStatement.some((other) => other.signer === signer)
+    if (hasResponded || isRepeatedInMessage) return ALREADY_RESPONDED
 
     if (!pool.acceptsSigner(round, signer)) return 'round-full'
     return undefined

@@ -58,7 +58,7 @@ export const StatusMessage = pb.message({
   report: pb.field(10, Report),
 })
 
-/** A status as it is decoded from the wire, before any validation. (`absent` is a codec's default value, which has the decoded type.) */
+/** A status as it is decoded from the wire, before any validation. The type is derived from the codec's default value, `absent`. */
 export type WireStatus = Readonly<typeof StatusMessage.absent>
 export type WireConstants = Readonly<typeof Constants.absent>
 export type WireReport = Readonly<typeof Report.absent>
@@ -100,7 +100,7 @@ export function parseStatus(wire: WireStatus): Result<Omit<SignedStatus, 'signer
   return { status: { peerId, instance, sequence, sentAt, agent, constants, report }, signature }
 }
 
-/** Whether some valid configuration could have these constants. They don't have to match this node's constants. */
+/** Whether these network settings could come from a valid configuration. They don't have to match this node's settings. */
 function areValidConstants(constants: WireConstants): boolean {
   const { pairs, source, intervalMs, quietPeriodMs, maxDeviation } = constants
   if (pairs.length === 0 || !pairs.every(isPair) || !isAscending(pairs)) return false

@@ -25,7 +25,7 @@ interface StatusPublisherComponents extends Pick<Components, 'random' | 'clock' 
   readonly report: () => NodeReport
 }
 
-/** The information that all statuses of a node are based on. */
+/** The parts of a node's status that don't come from its current report. */
 interface NodeIdentity extends Pick<NodeStatus, 'peerId' | 'instance' | 'agent'> {
   readonly constants: ConstantsByRound
 }

@@ -23,13 +23,13 @@ export const MAX_STATUS_AGE_MS = 600_000
 export const MAX_STATUS_AHEAD_MS = 600_000
 /**
  * An *introduction* is a status that a peer sends about itself, which is how the peer becomes known. Introductions are verified even
- * if unknown peers have used up their shared time budget for verification. The rate allows one status per half interval (7.5 s),
- * which is all that the directory accepts, plus one.
+ * if unknown peers have used up their shared time budget for verification. Each peer may send one per 7.5 s, which is as often as
+ * the directory accepts a status, in bursts of two. `limit` is the number of peers that are tracked.
  */
 const INTRODUCTION_RATE = { capacity: 2, refillPerSecond: 1 / 7.5, limit: 4_096 }
 /**
- * The code for a forwarded status that this node would accept only from its author. No time budget is involved. The code `budget` is
- * reused because it marks a message as not validated, so that the author's own copy isn't dropped as a duplicate.
+ * The code for ignoring a forwarded status that this node would accept only from its author. It reuses `budget`, although no time
+ * budget is involved, because gossipsub forgets messages that are ignored with that code. The author's copy is then still validated.
  */
 const VALIDATE_NEXT_COPY = 'budget'
 
@@ -109,7 +109,7 @@ export class StatusReceiver implements Validator {
     if (listed) this.clockMonitor.update(verified, receivedAt)
 
     if (timeProblem !== undefined || (!listed && !isAboutSender)) {
-      // Don't penalize the sender. While a signer is being added, some nodes allow it earlier than others.
+      // Don't penalize the sender, because while a signer is being added, some nodes list it earlier than others.
       verifier.remember(signedDigest, signer)
       return ignore(timeProblem ?? 'signer-not-allowed')
     }

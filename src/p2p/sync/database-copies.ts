@@ -28,7 +28,7 @@ export function watchDatabaseCopies(
   components: DatabaseCopiesComponents,
 ): (peerId: string, peerServer: Hex | undefined) => void {
   const { clock, logger, table, database, formatPeer } = components
-  /** When each pair of servers was first seen in use, on the monotonic clock, or 'reported' once the error has been logged. */
+  /** When each combination of local and peer server was first seen, on the monotonic clock, or 'reported' once it has been logged. */
   const firstSeenMs = new RecentMap<string, number | 'reported'>({ limit: MAX_TRACKED_SERVER_PAIRS })
 
   return (peerId, peerServer) => {

@@ -53,11 +53,11 @@ export interface RowCounts {
   written: number
   /** Already in the table by the time they were written. */
   present: number
-  /** Stored as disputed, because another statement has the same slot. */
+  /** Stored as disputed, because the table has a conflicting statement for the same proposer, pair and round. */
   disputed: number
   /** Rejected by the database, for example by a user's trigger. */
   refused: number
-  /** Skipped, because the signers that this node allows don't make up a quorum. */
+  /** Skipped, because too few of their signatures are from signers that this node allows. */
   leftOut: number
 }
 
@@ -68,8 +68,8 @@ interface FetchedAttestations {
 }
 
 /**
- * Downloads missing history from one peer. It requests the peer's hash of each day, then the *leaves* of a differing day, which are
- * the ids of its statements, and finally the statements that are missing locally.
+ * Downloads missing *history*, the signed prices (statements) in the database, from one peer. It first requests the peer's hash of
+ * each day. For a day that differs, it requests the ids of the statements (the *leaves*), and then the statements that are missing.
  *
  * The methods throw a `SyncError` if the peer fails or misbehaves, and the abort reason if the session is aborted.
  */
@@ -109,7 +109,7 @@ export class HistorySession {
    * Downloads and writes the statements of one day that are missing locally. Each page of ids is completed before the next is
    * requested, so a peer that lists statements that it doesn't have is caught immediately.
    *
-   * @param onProgress - called after each write, with the written fraction of the missing statements that were found so far
+   * @param onProgress - called after each write, with the number of statements written divided by the number found missing so far
    * @throws {TableUnavailableError} if the local database fails
    */
   async syncDay(day: UtcDay, range: HistoryRange, onProgress: (fraction: number) => void): Promise<void> {
@@ -137,7 +137,7 @@ export class HistorySession {
     } while (cursor !== undefined)
   }
 
-  /** Only ids are compared. A leaf also has a `disputed` flag, but that flag follows from the statements in the table. */
+  /** Reads the ids of a day's local statements. Their `disputed` flags aren't compared, because they follow from the statements. */
   async #readLocalIds(day: UtcDay, range: HistoryRange): Promise<ReadonlySet<StatementId>> {
     const ids = new Set<StatementId>()
     let after: StatementId | undefined
@@ -243,7 +243,7 @@ export class HistorySession {
       const waitMs = this.#nextRequestMs - monoMs
       if (waitMs > 0) await clock.sleep(waitMs, this.#peer.signal)
 
-      // The schedule may lag behind the current time by one burst, which allows that many requests without a wait.
+      // Let the schedule fall behind the current time by at most one burst. Requests are sent without waiting until it has caught up.
       const burstStartMs = monoMs - (INITIAL_REQUEST_BURST - 1) * REQUEST_INTERVAL_MS
       this.#nextRequestMs = Math.max(this.#nextRequestMs, burstStartMs) + REQUEST_INTERVAL_MS
       try {

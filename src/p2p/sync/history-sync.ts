@@ -8,9 +8,12 @@ import { HistorySession, type HistorySyncComponents, type RowCounts } from './hi
 import { SyncError } from './sync-error.ts'
 import type { RequestOfKind, ResponseTo, SyncPeer } from './sync-peer.ts'
 
-/** A statement is written to the table at most this many quiet periods after it reaches a quorum. */
+/**
+ * A statement is written to the table at most this many quiet periods after it reaches a quorum. The *quiet period* is the time for
+ * which nodes wait for further signatures.
+ */
 const MAX_WRITE_DELAY_IN_QUIET_PERIODS = 3
-/** How many comparisons without a result are remembered. With one per day, this covers about eleven years of history. */
+/** How many comparisons that yielded no new rows are remembered. With one per day, this covers about eleven years of history. */
 const MAX_FRUITLESS_COMPARISONS = 4_096
 
 type TimingConstants = Pick<ConstantsByRound, 'intervalMs' | 'at'>
@@ -26,7 +29,7 @@ export interface HistoryProgress {
   readonly rows: number
 }
 
-/** A summary that a peer has sent, together with the range that this node requested. */
+/** A peer's summary, which contains a hash of its history, together with the range that this node requested. */
 interface SummaryExchange {
   readonly range: HistoryRange
   readonly summary: ResponseTo<'summary'>
@@ -34,7 +37,7 @@ interface SummaryExchange {
 
 interface SessionOptions {
   /** Pass this if the caller has already requested the summary. Otherwise the session starts by requesting it. */
-  readonly opened?: SummaryExchange
+  readonly summaryExchange?: SummaryExchange
   readonly onProgress?: (progress: HistoryProgress) => void
 }
 
@@ -84,7 +87,10 @@ function getMaxWriteDelayMs(constants: TimingConstants, wallMs: number): number 
   return MAX_WRITE_DELAY_IN_QUIET_PERIODS * constants.at(newestClosedRound).quietPeriodMs
 }
 
-/** Copies rows that peers have committed, but that are missing from the local table. It coordinates the sessions with all peers. */
+/**
+ * Copies *history*, the signed prices that peers have in their databases, into the local table if it is missing there. This class
+ * coordinates the sessions with all peers.
+ */
 export class HistorySync {
   readonly #components: HistorySyncComponents
   readonly #historyMs: number
@@ -104,10 +110,10 @@ export class HistorySync {
   }
 
   /**
-   * The time until the last closed round becomes part of the history, which is negative if it already is. Until then, peers serve
-   * that round neither as pending statements nor as history.
+   * The time until the last closed round becomes part of the history, which is negative if it already is. Until then, that round
+   * can't be synced: peers no longer serve it as pending statements, and don't serve it as history yet.
    */
-  get incompleteForMs(): number {
+  get untilLastRoundIsServedMs(): number {
     const { clock, constants } = this.#components
     const { wallMs } = clock.now()
     const sinceRoundStartMs = wallMs % constants.intervalMs
@@ -145,10 +151,10 @@ export class HistorySync {
   async #runSession(
     session: HistorySession,
     peer: SyncPeer,
-    { opened, onProgress }: SessionOptions,
+    { summaryExchange, onProgress }: SessionOptions,
   ): Promise<HistorySyncResult['outcome']> {
     const { history, table } = this.#components
-    const { range: requestedRange, summary } = opened ?? (await this.#requestSummary(peer))
+    const { range: requestedRange, summary } = summaryExchange ?? (await this.#requestSummary(peer))
     const { shared, mark: peerServerId, range, root } = summary
     const usesSameDatabase = shared || (peerServerId !== undefined && peerServerId === table.server)
     if (usesSameDatabase) return 'shared'

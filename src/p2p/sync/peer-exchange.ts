@@ -8,7 +8,7 @@ const BROADCAST_DELAY_MS = 50
 /** The average time between exchanges with a random peer. They recover any updates that broadcasts have failed to deliver. */
 const PERIODIC_EXCHANGE_MS = 300_000
 const REQUEST_TIMEOUT_MS = 10_000
-/** The rate of requests that this node processes from one peer. */
+/** The rate of requests that this node processes from one peer. `limit` is the number of peers that are tracked. */
 const REQUEST_RATE = { capacity: 60, refillPerSecond: 2, limit: 512 }
 /** For the rate limit, a request's size is rounded up to whole MiB, and each MiB counts as one request. */
 const BYTES_PER_REQUEST = 1024 * 1024
@@ -26,7 +26,7 @@ interface ExchangeOptions<Incoming, Outgoing> {
   readonly decode: (bytes: Uint8Array) => Incoming
   /** Describes this node's state to a peer. `peerMessage` is what that peer has sent, or undefined if this node sends first. */
   readonly createMessage: (peerMessage: Incoming | undefined) => Outgoing | Promise<Outgoing>
-  /** Whether to send a second request, because `followUp` contains something that the peer's response shows it to be missing. */
+  /** Whether to send `followUp` as a second request, because it contains something that the peer is missing. */
   readonly needsFollowUp: (followUp: Outgoing, peerMessage: Incoming) => boolean
   /** Called with every message from a peer, whether it is a request or a response. */
   readonly onMessage: (message: Incoming, peerId: string) => Promise<void>

@@ -5,11 +5,11 @@ import type { Hex } from '../../protocol/hex.ts'
 import type { HistorySync, HistorySyncResult } from './history-sync.ts'
 import { type PendingSyncComponents, computePendingDigest, getPendingEntries, syncPending } from './pending-sync.ts'
 import type { RequestStreams } from './request-streams.ts'
-import { SyncError, createTimeoutError } from './sync-error.ts'
+import { INCOMPATIBLE_PEER, SyncError, createTimeoutError } from './sync-error.ts'
 import { SyncPeer, type SyncPeerComponents } from './sync-peer.ts'
 
 export const MAX_CONCURRENT_SESSIONS = 5
-/** Syncing history takes long, so only some sessions do it. The others stay available for pending statements, which are urgent. */
+/** Syncing history is slow, so only some sessions do it. The others stay available for pending statements, which are urgent. */
 export const MAX_CONCURRENT_HISTORY_SESSIONS = 3
 const MAX_QUEUED_PEERS = 64
 /** A session starts at a random time up to this long after a peer connects, which gives the peer time to identify this node. */
@@ -32,9 +32,9 @@ export interface PeerSyncComponents
 }
 
 /**
- * Catches up on whatever this node has missed through gossip. It runs a sync session with each peer that connects, and with a random
- * peer in every interval. A session first syncs the *pending* statements, whose rounds are still collecting signatures, and then the
- * *history*, which is the rows in the database.
+ * Catches up on signed prices (*statements*) that gossip has failed to deliver. It runs a sync session with each peer that connects,
+ * and with a random peer in every interval. A session first syncs the *pending* statements, whose rounds are still collecting
+ * signatures, and then the *history*, which is the rows in the database.
  */
 export class PeerSync {
   readonly #components: PeerSyncComponents
@@ -80,8 +80,8 @@ export class PeerSync {
     this.#runAfter(delayMs, () => {
       this.#enqueue(peerId)
       // A round that has just closed is neither pending nor part of the history yet, so sync again once the history includes it.
-      const incompleteForMs = history?.incompleteForMs ?? 0
-      if (incompleteForMs > 0) this.#runAfter(incompleteForMs + delayMs, () => this.#enqueue(peerId))
+      const untilServedMs = history?.untilLastRoundIsServedMs ?? 0
+      if (untilServedMs > 0) this.#runAfter(untilServedMs + delayMs, () => this.#enqueue(peerId))
     })
   }
 
@@ -140,8 +140,7 @@ export class PeerSync {
         return
       }
       counters.add('gp_sync_sessions_total', { outcome: error.reason })
-      const isIncompatible = error.code === 'not-spoken'
-      if (isIncompatible) this.#incompatiblePeers.set(peerId, true)
+      if (error.code === INCOMPATIBLE_PEER) this.#incompatiblePeers.set(peerId, true)
       logger.debug('failed to sync with a peer', { peer: peerId, error: error.message })
     }
   }
@@ -154,7 +153,7 @@ export class PeerSync {
     const history = hasHistorySlot ? this.#components.history : undefined
     if (history !== undefined) this.#historySessionCount += 1
     try {
-      // One summary covers both the pending statements and the history. Without a range, it covers only the pending statements.
+      // A summary contains one hash of the pending statements and one of the history. Without a range, it has only the first.
       const historyRequest = history?.createSummaryRequest()
       const summary = await peer.request(historyRequest ?? { kind: 'summary', range: undefined, mark: undefined })
       const { mark: databaseServerId } = summary
@@ -165,7 +164,7 @@ export class PeerSync {
       this.#firstPendingSync.resolve()
       if (history === undefined || historyRequest === undefined) return pendingCount
 
-      const result = await history.sync(peer, { opened: { range: historyRequest.range, summary } })
+      const result = await history.sync(peer, { summaryExchange: { range: historyRequest.range, summary } })
       this.#reportHistoryResult(peerId, result)
       const totalCount = pendingCount + result.written + result.disputed
       // If the session ran out of time while making progress, continue with the same peer.

@@ -1,4 +1,4 @@
-// Syncs pending statements, which are the statements of the rounds that are still collecting signatures.
+// Syncs *pending* statements, which are the signed prices of the rounds that are still collecting signatures.
 
 import { hash } from 'node:crypto'
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
@@ -12,7 +12,7 @@ import { MAX_IDS_PER_REQUEST, type PendingEntry } from './sync-messages.ts'
 import type { SyncPeer } from './sync-peer.ts'
 import { SyncError } from './sync-error.ts'
 
-/** The number of pages that are requested from a peer in one session. */
+/** At most this many pages of the list of pending statements are requested from a peer in one session. */
 export const MAX_PENDING_PAGES = 64
 
 export interface PendingStatements extends Pick<PoolView, 'getPending'> {
@@ -95,7 +95,7 @@ function assertProcessed(result: ValidationResult): void {
   }
 }
 
-/** Whether a peer's entry shows that it has a statement or signatures that this node can use. */
+/** Whether a peer's entry shows that the peer has a statement or signatures that this node is missing and can use. */
 function isWanted(pool: PendingStatements, { id, signers }: PendingEntry): boolean {
   const state = pool.get(id)
   if (state === undefined) return true

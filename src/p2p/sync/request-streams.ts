@@ -1,7 +1,7 @@
 import type { Stream } from '@libp2p/interface'
 import type { HostComponents } from '../host-types.ts'
 import { createMessageStream } from '../message-stream.ts'
-import { SyncError, type SyncErrorCode } from './sync-error.ts'
+import { INCOMPATIBLE_PEER, SyncError, type SyncErrorCode } from './sync-error.ts'
 import { SYNC_PROTOCOL } from './sync-messages.ts'
 
 /** Returns the response to a request, or undefined to reset the stream without responding. */
@@ -37,7 +37,7 @@ interface RequestProtocol {
 }
 
 const CODES_BY_LIBP2P_ERROR: Readonly<Record<string, SyncErrorCode>> = {
-  UnsupportedProtocolError: 'not-spoken',
+  UnsupportedProtocolError: INCOMPATIBLE_PEER,
   InvalidDataLengthError: 'too-long',
   InvalidDataLengthLengthError: 'too-long',
   StreamBufferError: 'too-long',

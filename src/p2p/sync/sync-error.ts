@@ -1,10 +1,12 @@
 import { CodedError } from '../../lib/errors.ts'
 
+/** The error code for a peer that doesn't support the protocol, or that uses a different protocol version or network. */
+export const INCOMPATIBLE_PEER = 'not-spoken'
+
 /** All of these codes except `invalid-response` are also metric label values, so they must not be renamed. */
 export type SyncErrorCode =
   | 'not-connected'
-  /** The peer doesn't support the protocol, or uses a different protocol version or network. */
-  | 'not-spoken'
+  | typeof INCOMPATIBLE_PEER
   | 'timeout'
   /** A message exceeded the size limit. */
   | 'too-long'

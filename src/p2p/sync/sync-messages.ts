@@ -1,4 +1,5 @@
-// The wire format of the sync protocol, with which a node catches up on statements that it missed. See docs/protocol.md.
+// The wire format of the sync protocol, with which a node catches up on signed prices (*statements*) that it missed. Statements are
+// *pending* while their round is collecting signatures, and are part of the *history* once they are in the database. See docs/protocol.md.
 
 import { ADDRESS_BYTES, type Address, bytesToAddress } from '../../protocol/address.ts'
 import { type Hex, fromHex, toHex, writeHex } from '../../protocol/hex.ts'
@@ -73,7 +74,7 @@ const Summary = pb.message({
   mark: pb.optional(3, serverIdType),
   /** The part of the requested range that the node serves. `range` and `root` are either both present or both absent. */
   range: pb.optional(4, Range),
-  /** The history root of that range. */
+  /** The hash of the history in that range. */
   root: pb.optional(5, hashType),
 })
 const Day = pb.message<UtcDayHash>({
@@ -116,7 +117,7 @@ type FieldUnion<Fields extends Record<keyof Fields, Pick<pb.Field<unknown>, 'abs
   [Kind in keyof Fields]: { readonly kind: Kind } & Readonly<NonNullable<Fields[Kind]['absent']>>
 }[keyof Fields]
 
-/** A peer is penalized only for `malformed`. The others can be innocent: a bootstrap node may have peers from several networks. */
+/** A peer is penalized only for `malformed`. Honest peers can cause the others: a bootstrap node may have peers from several networks. */
 type DecodeFailure = 'malformed' | 'version' | 'wrong-network' | 'unknown-kind'
 
 interface Codec<Content> {

@@ -5,7 +5,7 @@ import type { PeerScores } from '../../core/gossip/peer-scores.ts'
 import { REJECT_SEVERITIES, type Severity } from '../../core/gossip/validation-result.ts'
 import { type SyncResponse, type SyncRequest, decodeSyncResponse, encodeSyncRequest } from './sync-messages.ts'
 import type { RequestStreams } from './request-streams.ts'
-import { SyncError, createTimeoutError } from './sync-error.ts'
+import { INCOMPATIBLE_PEER, SyncError, createTimeoutError } from './sync-error.ts'
 
 const REQUEST_TIMEOUT_MS = 10_000
 
@@ -41,7 +41,7 @@ export const SYNC_VIOLATIONS = {
   ...REJECT_SEVERITIES,
   /** The response is of the wrong kind. */
   'wrong-answer': 'grave',
-  /** A page is unsorted, repeats an earlier page, or is empty although it announces more. */
+  /** A page is unsorted, repeats an earlier page, or is empty although it indicates that another page follows. */
   'bad-order': 'grave',
   /** The response covers days outside the requested range. */
   'bad-range': 'grave',
@@ -81,6 +81,7 @@ export class SyncPeer {
     signal.throwIfAborted()
 
     const timeout = { clock, ms: REQUEST_TIMEOUT_MS, signal, reason: () => createTimeoutError(REQUEST_TIMEOUT_MS) }
+    // A metric label. It keeps this initial value if the session is aborted.
     let outcome = 'stopped'
     try {
       const requestBytes = encodeSyncRequest(request, constants)
@@ -131,10 +132,10 @@ export class SyncPeer {
     if (response === 'malformed') throw this.penalize('malformed')
     if (response === 'unknown-kind') throw this.penalize('wrong-answer')
     if (response === 'version') {
-      throw new SyncError('not-spoken', 'the peer uses a different protocol version', { reason: response })
+      throw new SyncError(INCOMPATIBLE_PEER, 'the peer uses a different protocol version', { reason: response })
     }
     if (response === 'wrong-network') {
-      throw new SyncError('not-spoken', 'the peer belongs to a different network', { reason: response })
+      throw new SyncError(INCOMPATIBLE_PEER, 'the peer belongs to a different network', { reason: response })
     }
     if (response.kind !== 'refused') return response
 

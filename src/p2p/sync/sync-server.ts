@@ -33,25 +33,26 @@ import type { RequestOfKind } from './sync-peer.ts'
  * requests per second.
  */
 export const PEER_REQUEST_RATE: BucketOptions = { capacity: 128, refillPerSecond: 16 }
-/** All peers that don't belong to a signer share this rate, because new peer ids cost nothing. */
+/** All peers that don't belong to a signer share this rate, because anybody can create any number of peer ids. */
 export const UNKNOWN_PEERS_REQUEST_RATE: BucketOptions = { capacity: 128, refillPerSecond: 8 }
 /** For the rate limit, a large response counts as several requests, each of this many bytes. */
 export const BYTES_PER_REQUEST = 65_536
 export const MAX_CONCURRENT_HISTORY_QUERIES = 4
 /**
  * How long a response waits for the database, which can take several seconds to read a large history after startup. Both timeouts
- * are shorter than the client's. A summary waits less, because it also reports the pending statements, which are urgent.
+ * are shorter than the client's. A summary has the shorter one, because it also reports the pending statements, which are urgent.
  */
 export const DATABASE_TIMEOUT_MS = { summary: 1_000, other: 5_000 }
 const MAX_TRACKED_PEERS = 4_096
 
 export interface SyncServerComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly constants: ConstantsByRound
+  /** The signed prices (statements) whose rounds are still collecting signatures. */
   readonly pending: PendingStatements
   /** The committed statements, or undefined if this node doesn't serve its history. */
   readonly history: PriceHistory | undefined
   readonly table: DatabaseIdentity
-  /** Returns the allowed signers whose statuses claim a peer id. */
+  /** Returns the allowed signers that have announced this peer id as their own. */
   readonly getSigners: (peerId: string) => readonly string[]
   readonly scores: Pick<PeerScores, 'isBanned' | 'penalizeRequest'>
   readonly penalize: PeerScores['penalize']
@@ -96,7 +97,8 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
   }
 
   /**
-   * Takes one token from the peer's own limit, and one from a shared limit: its signer's if possible, or else the unknown peers'.
+   * Charges a request to the peer's own rate limit, and to one shared limit. That is the limit of the peer's signer if it has room,
+   * and otherwise the limit that all unknown peers share.
    *
    * @returns `flood` if the peer's own limit is exhausted, or `overload` if the shared limits are exhausted
    */
@@ -189,7 +191,7 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
     return { kind: 'leaves', leaves: leaves.slice(0, MAX_LEAVES_PER_PAGE), more: leaves.length > MAX_LEAVES_PER_PAGE }
   }
 
-  /** Runs a query unless too many are already running. A query that times out keeps running, so the next request can benefit from it. */
+  /** Runs a query unless too many are already running. A query that times out keeps running, so that it warms the cache for a retry. */
   async function queryDatabase<T extends object>(
     query: () => Promise<T>,
     timeoutMs = DATABASE_TIMEOUT_MS.other,

@@ -5,9 +5,9 @@ import type { VersionId } from './network-version.ts'
 import type { VerifiedSignature } from '../statement.ts'
 
 /**
- * A member's vote for a change, which its node signs once the operator has approved that change. Approvals are the first phase of
- * the agreement on a network version. That agreement can take several numbered *attempts*. By approving an attempt, a member
- * promises not to sign the version of any earlier attempt.
+ * A member's vote for a change to the network's members or settings. Its node signs the vote once the operator has approved the
+ * change. With enough approvals, the members go on to sign a new network *version*. This can take several numbered *attempts*. By
+ * approving an attempt, a member promises not to sign the version of any earlier attempt.
  */
 export interface Approval {
   readonly network: string
@@ -19,7 +19,7 @@ export interface Approval {
   readonly leader: Address
   /** The id of the approved change, from `getChangeId`. */
   readonly change: Hex
-  /** The number of the last version that the member signed for this position in the chain, or 0 if there is none. */
+  /** The last earlier attempt whose version the member has signed, or 0 if there is none. It resets when the chain grows. */
   readonly signedNumber: number
   /** The id of the change in that signed version, or all zeros if there is none. */
   readonly signedChange: Hex

@@ -12,7 +12,10 @@ import { isValidName } from '../statement.ts'
 /** Everything that a node needs to join a network. An invitation with a `networkKey` is a secret. */
 export interface Invitation {
   readonly network: string
-  /** The basis for trusting the network's versions: the id of one version, or the founder's address if there is no version yet. */
+  /**
+   * What the invited node trusts. That is the id of a *version*, a signed list of the network's members and settings, or the
+   * founder's address if there is no version yet.
+   */
   readonly pin: Exclude<TrustRoot, { readonly kind: 'configured' }>
   /** The multiaddrs of some of the network's nodes. */
   readonly addresses: readonly string[]
@@ -67,7 +70,7 @@ function shortenAddress(address: string): string {
 /** Parses an invitation. It tolerates what pasting tends to add: upper case, line breaks, quotes and a leading `GP_JOIN=`. */
 export function parseInvitation(text: string): Result<Invitation> {
   const characters = text.toLowerCase().replace(/[^a-z0-9]/g, '')
-  // The bech32 alphabet has no 1, so this can't match in the middle of an invitation.
+  // Skip any text before the invitation. Its data never contains a 1, so the last `gp1` is always its start.
   const encoded = characters.slice(characters.lastIndexOf(INVITATION_START))
   if (!encoded.startsWith(INVITATION_START)) return { error: `an invitation begins with ${INVITATION_START}` }
   if (encoded.length > MAX_LENGTH) return { error: 'this is too long for an invitation: paste only the invitation' }
@@ -80,6 +83,7 @@ export function parseInvitation(text: string): Result<Invitation> {
   const words = bech32m.decodeUnsafe(encoded, MAX_LENGTH)?.words
   if (words === undefined) return { error: explainChecksumError(encoded) }
 
+  // Bech32 decodes to 5-bit *words*, which are regrouped into bytes.
   const payload = bech32m.fromWordsUnsafe(words)
   const invitation = payload && decodePayload(payload)
   return invitation ?? { error: 'this version of gossip-price cannot read the invitation: update gossip-price' }
@@ -122,7 +126,8 @@ function decodePayload(payload: Uint8Array): Invitation | undefined {
   try {
     const flags = readByte()
     const network = new TextDecoder().decode(readLengthPrefixed())
-    if (flags > ALL_FLAGS || !isValidName(network)) return undefined
+    const hasUnknownFlags = flags > ALL_FLAGS
+    if (hasUnknownFlags || !isValidName(network)) return undefined
 
     const pin = readPin((flags & FLAG_PINS_VERSION) !== 0)
     const hasNetworkKey = (flags & FLAG_HAS_NETWORK_KEY) !== 0

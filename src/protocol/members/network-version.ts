@@ -43,9 +43,9 @@ export interface NetworkVersion {
   readonly source: string
   /** The length of a round in milliseconds. */
   readonly interval: number
-  /** The quiet period in milliseconds. */
+  /** How long a statement with a quorum waits for further signatures before it is written, in milliseconds. */
   readonly quietPeriod: number
-  /** The quorum. */
+  /** The quorum: the number of signatures that a price needs. */
   readonly minimum: number
   /** The largest number of signatures that a statement collects. */
   readonly maximum: number
@@ -69,7 +69,10 @@ export const getVersionId: (version: NetworkVersion) => VersionId = memoize(
   (version) => NETWORK_VERSION.computeDigest(version.network, version) as VersionId,
 )
 
-/** What members vote on: a full snapshot of the members and changeable settings that the next version will have. */
+/**
+ * What members vote on. Despite the name, this is not a difference: it is a full snapshot of the members and changeable settings that
+ * the next version will have.
+ */
 export interface NetworkChange extends Pick<
   NetworkVersion,
   'pairs' | 'source' | 'quietPeriod' | 'minimum' | 'deviation'
@@ -87,7 +90,8 @@ export function sortDefaultPairFirst(
   firstVersion: Pick<NetworkVersion, 'pairs'> | undefined,
 ): readonly string[] {
   const defaultPair = firstVersion?.pairs[0]
-  return pairs.toSorted((a, b) => Number(b === defaultPair) - Number(a === defaultPair))
+  const isDefault = (pair: string): boolean => pair === defaultPair
+  return [...pairs.filter(isDefault), ...pairs.filter((pair) => !isDefault(pair))]
 }
 
 const CHANGE = /* @__PURE__ */ new Struct('Change', {
@@ -101,7 +105,7 @@ export const getChangeId: (change: NetworkChange) => Hex = memoize((change) => {
   return toHex(CHANGE.hash({ ...change, pairs: change.pairs.toSorted(), members }))
 })
 
-/** Extracts the snapshot that members voted on from a version: its changeable settings and its current members. */
+/** Returns the full snapshot of a version's changeable settings and current members, which is the change that led to it. */
 export const getVersionChange: (version: NetworkVersion) => NetworkChange = memoize((version) => {
   const { pairs, source, quietPeriod, minimum, deviation } = version
   const members = version.members.filter(isCurrentMember).map(({ signer, name }) => ({ signer, name }))
@@ -134,6 +138,7 @@ export function applyChange(
     ...parent,
     ...change,
     pairs: change.pairs.toSorted(),
+    // Version 0 is only a placeholder for the initial settings, so the first real version has no parent.
     parent: parent.number === 0 ? NO_VERSION : getVersionId(parent),
     number,
     firstRound,
@@ -196,7 +201,8 @@ export const getVersionConstants: (version: NetworkVersion) => NetworkConstants 
 
 /** Returns the name that a version gives to a signer, or undefined if the signer is unknown or its name is empty. */
 export function findMemberName(version: NetworkVersion | undefined, signer: Address): string | undefined {
-  return version?.members.findLast((member) => member.signer === signer)?.name || undefined
+  const name = version?.members.findLast((member) => member.signer === signer)?.name
+  return name === '' ? undefined : name
 }
 
 /** Converts members to the form of the entries in GP_SIGNERS. */

@@ -49,17 +49,17 @@ const CONTRADICTION_ADVICE =
   'former members can sign a conflicting version. Get the fingerprint of a newer version from somebody you trust, and pin that'
 
 /**
- * Builds the chain of network versions that can be trusted, given the id of one trusted (*pinned*) version. The source of the
- * versions doesn't have to be trusted. A source can add forged versions, which are ignored, and withhold newer ones, but it can't
- * alter what the members decided.
+ * Builds the chain of network versions that can be trusted, given the id of one trusted (*pinned*) version. Each version lists the
+ * network's members and settings. The node or file that supplies the versions doesn't have to be trusted. It can withhold newer
+ * versions or add forged ones, which are ignored, but it can't alter what the members decided.
  *
  * Former members keep their keys, so they can sign a second version for a position in the chain. Nothing in the two versions shows
  * which is genuine, so such a conflict is an error unless `known` rules one of them out.
  *
  * @param items - signed versions as JSON, in any order
  * @param known - an earlier result of this function for the same pin. Versions that contradict it are ignored
- * @returns the chain, in which the pinned version and its ancestors have no signatures. It is an error if one of those versions is
- *   missing, or if later versions contradict each other
+ * @returns the chain, in which the pinned version and its ancestors have no signatures. It returns an error if the pinned version
+ *   or an ancestor is missing, or if later versions contradict each other
  */
 export function buildPinnedChain(
   curve: Curve,
@@ -68,11 +68,11 @@ export function buildPinnedChain(
   known: VersionChain = [],
 ): VersionChain | ChainError {
   const supplied = groupById([...known.map(toSignedVersionJson), ...items])
-  const start = traceAncestors(supplied, pin)
-  const [first] = start
+  const upToPin = traceAncestors(supplied, pin)
+  const [first] = upToPin
   if (first === undefined) return { error: 'the pinned version is missing' }
   if (first.version.parent !== NO_VERSION) return { error: 'a version before the pinned one is missing' }
-  return extendChain(curve, supplied, { start, known })
+  return extendChain(curve, supplied, { start: upToPin, known })
 }
 
 /** Like {@link buildPinnedChain}, but for a network that started out statically configured. Trust is based on its constants. */
@@ -85,6 +85,7 @@ export function buildConfiguredChain(
   const root = { id: NO_VERSION, version: createConfiguredVersion(constants), signatures: new Map() }
   const supplied = groupById([...known.map(toSignedVersionJson), ...items])
   const chain = extendChain(curve, supplied, { start: [root], known: [root, ...known] })
+  // Remove the root again, because it only stands in for the configuration and is not a real version.
   return isErr(chain) ? chain : chain.slice(1)
 }
 
@@ -98,7 +99,8 @@ export function describeDissent(items: readonly unknown[], { error, rivals = [] 
   const supplied = groupById(items)
   const [rival, ...otherRivals] = rivals.filter(({ id }) => supplied.has(id))
   if (rival === undefined) return undefined
-  if (otherRivals.length > 0) return error
+  const suppliedBothVersions = otherRivals.length > 0
+  if (suppliedBothVersions) return error
   return `it has version ${rival.id} of the network, signed by ${rival.signedBy}, and other nodes contradict it: ${CONTRADICTION_ADVICE}`
 }
 

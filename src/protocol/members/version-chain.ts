@@ -17,7 +17,7 @@ import {
 import type { PriceRules } from '../price-rules.ts'
 import type { Round, SignatureSet } from '../statement.ts'
 
-/** A network version with signatures that have all been verified. */
+/** A *version*, which lists a network's members and settings from a certain round on, with signatures that have all been verified. */
 export interface SignedVersion {
   readonly id: VersionId
   readonly version: NetworkVersion
@@ -60,7 +60,8 @@ export function validateSuccessor(parent: NetworkVersion, next: SignedVersion): 
   if (version.firstRound <= parent.firstRound) return { error: "its first round is not later than its parent's" }
 
   // Rebuilding the version checks all immutable fields at once: `network`, `interval`, `maximum` and the signers of earlier rounds.
-  const rebuilt = applyChange(parent, getVersionChange(version), version)
+  const { number, firstRound } = version
+  const rebuilt = applyChange(parent, getVersionChange(version), { number, firstRound })
   if (getVersionId(rebuilt) !== id) return { error: 'it modifies a field that cannot change' }
 
   const signatureCount = getElectors(parent).filter((elector) => signatures.has(elector)).length
@@ -106,8 +107,8 @@ function validateFirstVersion(first: SignedVersion, root: TrustRoot): Err | unde
 }
 
 /**
- * Chooses between two valid chains. The longer chain wins, and of two equally long chains, the one whose last version has the
- * higher number.
+ * Chooses between two valid chains. The longer chain wins. If both are equally long, the one whose last version has the higher
+ * number wins.
  *
  * Members agree on only one change for each position in the chain. But an attempt that seemed to fail may have succeeded, so there
  * can be two versions with the same change that differ in number and first round. The later of them is called a *repeat*.
@@ -199,7 +200,7 @@ export function createRulesByRound(
     const version = findVersionAt(chain, round)
     const constants = getVersionConstants(version ?? getFirstVersion(chain))
     const { intervalMs, signers, minimumSigners } = constants
-    // Nobody has signed which pairs and source the network used before its first version, so they aren't checked for those rounds.
+    // The pairs and source (the `feed`) aren't checked for rounds before the first version, because no signed record of them exists.
     const feed = version === undefined ? undefined : constants
     return { intervalMs, signers, minimumSigners, feed }
   }

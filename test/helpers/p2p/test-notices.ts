@@ -73,7 +73,7 @@ export function signRefusalAgain(signer: TestSigner): SignedRefusal {
 export interface TestNotices extends TestInbox {
   readonly directory: NodeDirectory
   /** Statuses that were new. */
-  readonly taken: SignedStatus[]
+  readonly acceptedStatuses: SignedStatus[]
   /** Statuses that were used as clock samples. */
   readonly clocks: Omit<SignedStatus, 'signature'>[]
   readonly refused: SignedRefusal[]
@@ -85,7 +85,7 @@ export interface TestNotices extends TestInbox {
 export function createTestNotices(): TestNotices {
   const work = createTestInbox()
   const { engine, scores, clock, counters, logger } = work
-  const taken: SignedStatus[] = []
+  const acceptedStatuses: SignedStatus[] = []
   const clocks: Omit<SignedStatus, 'signature'>[] = []
   const refused: SignedRefusal[] = []
   const directory = new NodeDirectory({ clock }, { open: false })
@@ -108,7 +108,7 @@ export function createTestNotices(): TestNotices {
     constants: OWN_CONSTANTS,
     own: { signer: testSigner(99).address, instance: SELF_INSTANCE, onSharedKey: () => undefined },
   })
-  receiver.events.subscribe(({ signed }) => taken.push(signed))
+  receiver.events.subscribe(({ signed }) => acceptedStatuses.push(signed))
   receiver.clockMonitor.update = (signed) => void clocks.push(signed)
   const statuses = new Inbox(components, { topic: silentTopic, label: 'status', validator: receiver })
   const refusals = new Inbox(components, {
@@ -130,7 +130,7 @@ export function createTestNotices(): TestNotices {
   return {
     ...work,
     directory,
-    taken,
+    acceptedStatuses,
     clocks,
     refused,
     receiveStatus: (data, from = SIGNER_PEER) => statuses.receive(data, from),

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import {
   type Certificate,
-  addCertificate,
+  withCertificate,
   checkCertificate,
   rebaseCertificate,
 } from '../../../src/members/certificates.ts'
@@ -67,7 +67,7 @@ test('the latest certificates of two different changes are kept', () => {
     [7, 3],
     [4, 4],
   ]) {
-    kept = addCertificate(kept, certify(second, { number, deviation }))
+    kept = withCertificate(kept, certify(second, { number, deviation }))
   }
   assert.deepEqual(
     kept.map(({ version }) => version.number),

@@ -6,7 +6,7 @@ import {
   type LocalDecisions,
   type SigningTask,
 } from '../../../src/members/network-agreement.ts'
-import { TURN_MS, getLeaderOnTurn, getNumberLimit } from '../../../src/members/leader-turns.ts'
+import { TURN_MS, getScheduledLeader, getNumberLimit } from '../../../src/members/leader-turns.ts'
 import { isChainBlocked } from '../../../src/members/next-version.ts'
 import { getSignatureClaims } from '../../../src/members/signature-claims.ts'
 import type { Approval, SignedApproval } from '../../../src/protocol/members/approval.ts'
@@ -38,7 +38,7 @@ function agreementOf(decisions: Partial<LocalDecisions> = {}): NetworkAgreement 
 function turnOf({ address }: TestSigner): number {
   const { next } = agreementOf()
   const starts = [0, 1, 2, 3].map((turn) => NOW_MS + turn * TURN_MS)
-  return starts.find((startMs) => getLeaderOnTurn(next, startMs) === address) ?? assert.fail()
+  return starts.find((startMs) => getScheduledLeader(next, startMs) === address) ?? assert.fail()
 }
 
 /** Signs the next task. @returns its approval, if it is one */

@@ -63,7 +63,7 @@ describe('StatusReceiver', () => {
       [alice.address, alice.address, UNLISTED_SIGNER.address],
     )
     assert.deepEqual(
-      node.taken.map(({ signer }) => signer),
+      node.acceptedStatuses.map(({ signer }) => signer),
       [alice.address, UNLISTED_SIGNER.address],
     )
   })
