@@ -10,8 +10,9 @@ library GossipPrice {
         bytes32 vs;
     }
 
-    /// A price together with the proof that it was the price of its round. The proof links the price to the record of its day,
-    /// and that record to a signed record, which may belong to a later day. docs/protocol.md describes the records.
+    /// A price together with the proof that it was the price of its round. After each day, the network signs a record that
+    /// commits to the day's prices and to the records of earlier days. The proof links the price to its day's record, and that
+    /// record to a signed record, which may belong to a later day. docs/protocol.md describes the records.
     struct PastPrice {
         uint256 price;
         uint256 round;
@@ -22,13 +23,14 @@ library GossipPrice {
         bytes32[] ids;
         /// The Merkle path from the round to the `prices` root in the day's record.
         bytes32[] path;
-        /// The other fields of the day's record. `closes` is the hash of the record's list.
+        /// The remaining fields of the day's record: the day's number, the hash of the ids of its closing prices, and the
+        /// Merkle root of the earlier days' records.
         uint256 day;
         bytes32 closes;
         bytes32 history;
         /// The Merkle path from the day's record to the `history` root in the signed record.
         bytes32[] historyPath;
-        /// The other fields of the signed record. If `signedDay` equals `day`, the two hashes are ignored.
+        /// The remaining fields of the signed record. If `signedDay` equals `day`, `signedPrices` and `signedCloses` are ignored.
         uint256 signedDay;
         bytes32 signedPrices;
         bytes32 signedCloses;
@@ -97,6 +99,7 @@ library GossipPrice {
         internal
         pure
     {
+        // `minimum` is counted down in place: from here on, it is the number of signatures that are still missing.
         uint256 next; // The memory address of the first signer that can still be matched.
         uint256 end; // The memory address at which the list ends.
         assembly ("memory-safe") {
@@ -116,12 +119,15 @@ library GossipPrice {
                 // after a match, because an invalid signature can recover to any address and must not skip listed signers.
                 bool isListed;
                 assembly ("memory-safe") {
+                    // Skip the listed signers whose address is lower than the recovered one. Assembly has no while loop, so this stands for:
+                    // while (cursor < end && mload(cursor) < signer) cursor += 32;
                     let cursor := next
                     for {} and(lt(cursor, end), lt(mload(cursor), signer)) {} { cursor := add(cursor, 32) }
                     isListed := and(lt(cursor, end), eq(mload(cursor), signer))
                     if isListed { next := add(cursor, 32) }
                 }
-                // A minimum of 0 wraps around here, so it is never reached and the function reverts.
+                // Each listed signer lowers the number of missing signatures by one, and the price is verified once none are
+                // missing. An initial `minimum` of 0 wraps around here and never returns to 0, so the function reverts.
                 if (isListed && --minimum == 0) return;
             }
         }

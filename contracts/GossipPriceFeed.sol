@@ -92,9 +92,9 @@ contract GossipPriceFeed is AggregatorV3Interface {
         address proposer,
         GossipPrice.Signature[] calldata signatures
     ) external {
-        uint256 current = state;
+        uint256 packedState = state;
         uint256 round = observedAt / interval;
-        uint256 latestRound = _observedAt(current) / interval;
+        uint256 latestRound = _observedAt(packedState) / interval;
 
         // Nothing here can overflow, because the first check limits `observedAt` to about the current time.
         unchecked {
@@ -107,10 +107,10 @@ contract GossipPriceFeed is AggregatorV3Interface {
 
         // Only the first price of each round is accepted. This also prevents replays.
         if (round <= latestRound) revert NotNewer(round, latestRound);
-        _verify(current, price, round, observedAt, proposer, signatures);
+        _verify(packedState, price, round, observedAt, proposer, signatures);
 
-        // Replace the price and its time, and keep the bits that describe the signers.
-        state = (current >> 168 << 168) | (observedAt << 120) | price;
+        // Keep bits 168 and up, which describe the signers. Replace the time (from bit 120) and the price (from bit 0).
+        state = (packedState >> 168 << 168) | (observedAt << 120) | price;
         emit AnswerUpdated(int256(price), round, observedAt / 1000);
     }
 
@@ -126,7 +126,7 @@ contract GossipPriceFeed is AggregatorV3Interface {
     }
 
     function _verify(
-        uint256 current,
+        uint256 packedState,
         uint256 price,
         uint256 round,
         uint256 observedAt,
@@ -135,7 +135,7 @@ contract GossipPriceFeed is AggregatorV3Interface {
     ) private view returns (bytes32 id) {
         if (price == 0 || price >= PRICE_LIMIT) revert InvalidPrice();
         id = GossipPrice.idOf(domain, pairHash, price, round, observedAt, sourceHash, proposer);
-        GossipPrice.verify(id, signatures, _signers(current), _minimum(current));
+        GossipPrice.verify(id, signatures, _signers(packedState), _minimum(packedState));
     }
 
     /// @notice Returns the newest price, and reverts if it is older than `maxAgeSeconds`.
@@ -193,28 +193,32 @@ contract GossipPriceFeed is AggregatorV3Interface {
         // Without a majority, two disjoint groups of signers could each sign a different price.
         if (newMinimum <= newSigners.length / 2) revert GossipPrice.InvalidSigners();
 
-        uint256 current = state;
-        uint256 number;
+        uint256 packedState = state;
+        uint256 listNumber;
         unchecked {
-            number = (current >> 176) + 1;
+            listNumber = (packedState >> 176) + 1;
         }
-        // The addresses differ after 127 lists, and on a chain that doesn't derive contract addresses as Ethereum does.
-        if (address(new SignerList(newSigners)) != _listAddress(number)) revert GossipPrice.InvalidSigners();
-        state = (number << 176) | (uint256(newMinimum) << 168) | uint168(current);
+        // The feed finds its list by computing the list's address, so the new list must be deployed at exactly that address.
+        // This check fails after 127 lists, and on a chain that doesn't derive contract addresses as Ethereum does.
+        if (address(new SignerList(newSigners)) != _listAddress(listNumber)) revert GossipPrice.InvalidSigners();
+        // Replace the list's number (from bit 176) and the minimum (from bit 168). Keep the price and its time in the lower bits.
+        state = (listNumber << 176) | (uint256(newMinimum) << 168) | uint168(packedState);
         emit SignersChanged(newSigners, newMinimum);
     }
 
-    function _observedAt(uint256 current) private pure returns (uint256) {
-        return uint48(current >> 120);
+    /// Extracts the price's time from a copy of {state}.
+    function _observedAt(uint256 packedState) private pure returns (uint256) {
+        return uint48(packedState >> 120);
     }
 
-    function _minimum(uint256 current) private pure returns (uint256) {
-        return uint8(current >> 168);
+    /// Extracts the number of signatures that a price needs from a copy of {state}.
+    function _minimum(uint256 packedState) private pure returns (uint256) {
+        return uint8(packedState >> 168);
     }
 
     /// Reads the signers from the code of the current {SignerList}.
-    function _signers(uint256 current) private view returns (address[] memory list) {
-        address holder = _listAddress(current >> 176);
+    function _signers(uint256 packedState) private view returns (address[] memory list) {
+        address holder = _listAddress(packedState >> 176);
         assembly ("memory-safe") {
             let free := mload(0x40)
             let size := extcodesize(holder)
@@ -231,6 +235,7 @@ contract GossipPriceFeed is AggregatorV3Interface {
         // 0xd6 starts an RLP list of 22 bytes, and 0x94 starts a string of 20 bytes. A number below 128 encodes as itself.
         uint256 rlp = (0xd694 << 168) | (uint256(uint160(address(this))) << 8) | number;
         assembly ("memory-safe") {
+            // The 23 bytes of the encoding end up in bytes 9 to 31 of the word. An address is the last 20 bytes of the hash.
             mstore(0, rlp)
             list := and(keccak256(9, 23), 0xffffffffffffffffffffffffffffffffffffffff)
         }

@@ -83,7 +83,7 @@ function groupByFile(tables: readonly PaymentTable[], openedFiles: readonly Open
 /**
  * Returns the mappings of some files in a form that can be saved.
  *
- * @param previous - the mapping file with which they were read. Its mappings for other tables are kept.
+ * @param previous - the mapping file with which the files were read. Its mappings for other tables are kept.
  */
 export function createMappingFile(files: readonly PaymentFile[], previous?: MappingFile): MappingFile {
   const tables = files.flatMap((file) => file.tables)
@@ -105,9 +105,13 @@ export function createMappingFile(files: readonly PaymentFile[], previous?: Mapp
 
 /** Leaves out what the program detected about this particular file, because it has to be detected again for the next one. */
 function toSavedMapping({ mapping, table }: PaymentTable): Mapping {
-  // The user's overrides are saved. They can be recognized by their missing `reason` field, which only the program sets.
-  // A refused row (`treat: null`) is saved as well, so that the user can decide about it by editing the mapping file.
-  const overrides = mapping.rows.filter(({ reason, treat }) => reason === undefined || treat === null)
+  const overrides = mapping.rows.filter(({ reason, treat }) => {
+    // Only the program sets `reason`.
+    const isSetByUser = reason === undefined
+    // A refused row has no price yet. Saving it lets the user decide about it by editing the mapping file.
+    const isRefused = treat === null
+    return isSetByUser || isRefused
+  })
   // Detection only ever sets `swapDayAndMonth` to true, so false is the user's choice and has to be kept.
   const isSwapDisabledByUser = mapping.swapDayAndMonth === false
   return {
@@ -125,7 +129,7 @@ async function openFile(input: NamedBytes, isOneOfSeveral: boolean, options: Rea
   const fileName = name.replace(/.*[/\\]/, '')
 
   const sheets = tables.map((table) => {
-    // Messages only mention the file and the sheet if there is more than one.
+    // Messages only mention the file if there are several files, and the sheet if there are several sheets.
     const labelParts = [isOneOfSeveral ? name : '', tables.length > 1 ? (table.sheet ?? '') : '']
     const label = labelParts.filter((part) => part !== '').join(', ')
     return prepareSheet({ name: label, fileName, table }, options)

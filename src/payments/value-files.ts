@@ -99,6 +99,7 @@ function choosePair({ answers, rates, pairs: networkPairs }: ValueRequest): stri
   }
 
   const matching = candidates.filter((pair) => quoteCurrency === undefined || pair.endsWith(`-${quoteCurrency}`))
+  // The set removes duplicates, so there is only a second pair if the choice is ambiguous.
   const [pair, anotherPair] = new Set(matching)
   const prefix = networkPairs.length === 0 ? '' : `the network has prices for ${networkPairs.join(', ')}: `
   if (pair === undefined) {
@@ -128,7 +129,7 @@ export async function valueFiles(opened: OpenedPayments, request: ValueRequest):
   const currencies = { from: quoteCurrency, to: answers.currency?.toUpperCase() ?? '' }
   const rates = request.rates && (await readOfficialRates(request.rates, currencies))
 
-  // A pair that the network no longer signs may still have past prices, so it is only an error if no price is found.
+  // A pair that the network no longer signs may still have past prices. Such a pair is therefore only an error if no price is found.
   const isUnlistedPair = chain === undefined && networkPairs.length > 0 && !networkPairs.includes(pair)
   let valued: ValuedPayments
   try {

@@ -46,7 +46,10 @@ export interface TransactionRequest {
   /** The address of the feed contract, or `0x` to deploy a contract. */
   readonly to: Hex
   readonly data: Hex
-  /** Identifies the request, so that it is never paid for twice. It must be higher than in all earlier requests for this feed. */
+  /**
+   * Identifies the request, so that it is never paid for twice. It must be higher than the sequence numbers of all earlier
+   * requests for this feed.
+   */
   readonly sequence: number
   /** Simulates the call, and throws if it would revert. */
   readonly estimateGas: () => Promise<bigint>
@@ -61,7 +64,7 @@ export interface TransactionRequest {
   readonly reservedTransactions: bigint
 }
 
-/** The newest transaction that was signed with a nonce that the chain has not used yet. */
+/** The account's most recently signed transaction, while the chain has not used its nonce yet. */
 interface PendingTransaction<Request> extends Fees {
   readonly request: Request
   readonly nonce: bigint
@@ -121,8 +124,8 @@ export interface SettledTransaction<Request> {
 export class Account<Request extends TransactionRequest = TransactionRequest> {
   readonly address: Address
   /**
-   * How many heartbeat updates this account pays for per day. Those are the updates that a feed needs even if the price doesn't
-   * move. Each feed adds its share.
+   * How many heartbeat updates this account pays for per day, across all of its feeds. A heartbeat update refreshes a feed's price
+   * even if the price hasn't moved.
    */
   pushesPerDay = 0
   /** The balance when it was last read, in wei. */
@@ -225,7 +228,7 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
   async send(request: Request, state: AccountState): Promise<SendResult> {
     const { block, nonce, balance } = state
     const nowMs = this.#clock.now().monoMs
-    const signed = this.getSignedTransactions(request.to)
+    const signedTransactions = this.getSignedTransactions(request.to)
     const pending = this.#findPending(nonce)
     const isSameRequest = pending?.request === request
     const isStuck = this.#isStuck(pending, block, nowMs)
@@ -234,7 +237,7 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
       const wasAcceptedRecently = this.rejectionReason === undefined && nowMs < this.#lastBroadcastMs + REPLACE_AFTER_MS
       return wasAcceptedRecently ? 'pending' : this.#rebroadcast(pending)
     }
-    if (!signed.canSign(request.sequence, nonce)) return 'already-signed'
+    if (!signedTransactions.canSign(request.sequence, nonce)) return 'already-signed'
     if (pending === undefined && (await this.#isWaitingForForeignTransaction(nonce))) return 'pending'
 
     const gas = isSameRequest ? pending.gas : addGasMargin(await request.estimateGas())
@@ -245,7 +248,7 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
     // `limit` is the maximum price per unit of gas. It leaves room for the base fee to double before the transaction is included.
     const currentFees = { limit: 2n * block.baseFee + tip, tip }
     const desiredFees = pending === undefined ? currentFees : computeReplacementFees(currentFees, pending, isStuck)
-    // If fees this far above the market didn't help, the transaction is stuck for another reason.
+    // If the fees would have to rise this far above the market's, the transaction is stuck for some other reason.
     if (pending !== undefined && desiredFees.limit > MAX_FEE_MULTIPLE * currentFees.limit) {
       return this.#rebroadcast(pending)
     }
@@ -258,7 +261,8 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
     if (pending === undefined && !coversCurrentPrice) return resultIfUnaffordable
 
     if (pending !== undefined) {
-      // Even if fees are too high right now, it is better to have a feed's newer price waiting than its older one.
+      // Even if the transaction can't be included at the current fees, it is better for the feed's newer price to be the one that
+      // is waiting.
       const isNewerForSameFeed = pending.request.to === request.to && !isSameRequest
       const shouldReplace = (coversCurrentPrice || isNewerForSameFeed) && canReplace(fees, pending)
       if (!shouldReplace) {
@@ -269,9 +273,10 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
 
     const maxCost = gas * fees.limit + this.#rollupFee
     const reserve = minBigInt(request.reservedTransactions * maxCost, request.maxFeePerDay / 2n)
-    if (signed.getDailyFees(nowMs, nonce) + maxCost + reserve > request.maxFeePerDay) return 'day-limit'
+    const otherDailyFees = signedTransactions.getDailyFees(nowMs, nonce)
+    if (otherDailyFees + maxCost + reserve > request.maxFeePerDay) return 'day-limit'
 
-    signed.add(request.sequence, { nonce, atMs: nowMs, fee: maxCost })
+    signedTransactions.add(request.sequence, { nonce, atMs: nowMs, fee: maxCost })
     this.#waitingSinceMs = undefined
     const { raw, hash } = this.#sign(request, { nonce, gas, fees })
     const attempts = [...(pending?.attempts ?? []), { hash, request }]
@@ -303,7 +308,7 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
 
   /** RPC endpoints can lose a transaction, and sending the same one again costs nothing. */
   #rebroadcast(pending: PendingTransaction<Request>): Promise<SendResult> {
-    // If the endpoints rejected the last broadcast, then this is the one that actually sends the transaction.
+    // If the endpoints rejected the last broadcast, this broadcast is the first to deliver the transaction, so it counts as `sent`.
     const wasRejected = this.rejectionReason !== undefined
     const resultIfAccepted = wasRejected ? 'sent' : 'pending'
     return this.#broadcast(pending, resultIfAccepted)
@@ -328,7 +333,7 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
     return false
   }
 
-  /** Starts a wait unless one is already under way, and returns whether it has lasted less than the timeout. */
+  /** Starts the timer for a wait unless it is already running, and returns true until the timeout has passed. */
   #keepWaiting(timeoutMs: number): boolean {
     const nowMs = this.#clock.now().monoMs
     this.#waitingSinceMs ??= nowMs

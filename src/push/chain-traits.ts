@@ -4,7 +4,7 @@ export interface ChainTraits {
   readonly maxFee: bigint
   /** The lowest tip that RPC endpoints accept, in wei per unit of gas. Some endpoints suggest a lower tip than they accept. */
   readonly minTip: bigint
-  /** Whether the chain keeps producing blocks while it is idle. Only on such a chain does a long gap since the last block indicate a problem. */
+  /** Whether the chain keeps producing blocks while it is idle. If it does, a long gap since the last block indicates a problem. */
   readonly hasRegularBlocks: boolean
 }
 

@@ -132,7 +132,7 @@ export class Chain {
     return this.#endpoints.filter(({ chainId }) => chainId === this.#chainId)
   }
 
-  /** Returns the endpoint with the highest block. One that recently failed a request is only used if there is no other. */
+  /** Returns the endpoint with the highest block. An endpoint that recently failed a request is only used if there is no other. */
   #selectEndpoint(nowMs: number): Endpoint | undefined {
     const responding = this.#endpointsOnChain.filter(({ block }) => block !== undefined)
     const preferred = responding.filter(({ demotedAtMs }) => !isInGracePeriod(demotedAtMs, nowMs))
@@ -141,8 +141,9 @@ export class Chain {
   }
 
   /**
-   * A block below the newest known one usually comes from a lagging server behind a load balancer. It is therefore ignored
-   * unless the endpoints keep returning such blocks for the whole grace period.
+   * Records a block as the newest one, and returns the block to use. A block with a lower number than the newest known block
+   * usually comes from a lagging server behind a load balancer. It is therefore ignored, unless the endpoints keep returning such
+   * blocks for the whole grace period.
    */
   #updateNewestBlock(block: Block, nowMs: number): Block {
     const hasRegressed = block.number < (this.#newestBlock?.number ?? 0)
@@ -211,6 +212,7 @@ export function formatBlockTag(number: number): Hex {
   return `0x${number.toString(16)}`
 }
 
+/** Whether something started less than {@link GRACE_PERIOD_MS} ago. It returns false if it never started. */
 function isInGracePeriod(startMs: number | undefined, nowMs: number): boolean {
   return startMs !== undefined && nowMs < startMs + GRACE_PERIOD_MS
 }

@@ -52,8 +52,8 @@ function unchecked<Value>(): v.GenericSchema<Value> {
 }
 
 /**
- * The fields of a node's `/v1/network` response that a deployment uses. The two checks rule out nodes that don't know their
- * network's settings, and open networks, which have no signer list.
+ * The fields of a node's `/v1/network` response that a deployment uses. Only two are validated: `quietPeriodMs` rules out nodes that
+ * don't know their network's settings, and `signers` rules out open networks, which have no signer list.
  */
 const ClosedNetworkSchema = v.object({
   network: unchecked<NetworkRules['network']>(),
@@ -65,6 +65,7 @@ const ClosedNetworkSchema = v.object({
     minimumSigners: unchecked<number>(),
     maximumSigners: unchecked<number>(),
   }),
+  // Any truthy value passes.
   signers: v.custom<readonly string[]>(Boolean),
   /** Null or missing in a statically configured network. */
   version: unchecked<{ readonly id: string } | null | undefined>(),
@@ -120,7 +121,10 @@ export async function deployFeed(options: DeployOptions): Promise<Deployment> {
   return { feed: toChecksumAddress(feed), chainId: chain.id, submissionWindowMs, owner, ...transfer }
 }
 
-/** Returns the network's settings. The signers come from `--signers` or from signed versions, and never from a node's claims. */
+/**
+ * Returns the network's settings. The signers come from `--signers`, or from the signed membership documents (versions) that `--pin`
+ * identifies. A node's unsigned claim about the signers is never trusted.
+ */
 async function fetchNetworkSettings({ nodes, pin, signers }: DeployOptions): Promise<NetworkRules> {
   if (pin !== undefined) return fetchPinnedSettings(nodes, pin)
 
@@ -301,6 +305,7 @@ async function sendAndWait(sender: Sender, call: Call): Promise<Receipt> {
       const status = describeAttempt(result, { name: `${name} on chain ${chain.id}` }, { account })
       const wasNeverSent = result !== 'pending' && !account.isPending
       if (wasNeverSent) throw new Error(`${status}: the estimated fee is ${formatEther(account.lastFee)}`)
+      // There is nothing new to report while this process's own transaction is still pending.
       const isUnchanged = result === 'pending' && account.isPending
       if (!isUnchanged) printStatus(status)
     } catch (error) {

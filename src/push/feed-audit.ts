@@ -30,10 +30,11 @@ const NO_ROUND = -1
 interface AuditedPrice extends SubmittedPrice {
   transaction: string | undefined
   verdict: 'pending' | 'signed' | 'unsigned'
-  readonly seenMs: number
+  /** When the audit first saw the price. */
+  readonly firstSeenMs: number
   nextLookupMs: number
   /** When a node first contradicted the price. */
-  contradictedMs: number | undefined
+  firstContradictedMs: number | undefined
 }
 
 /**
@@ -63,12 +64,12 @@ export class FeedAudit {
     this.#history = new FeedHistory(components, state.contract.address)
   }
 
-  /** Prices that the network did not sign, unless they have been both acknowledged and replaced. */
+  /** Prices that the network did not sign. A price stays listed until the operator acknowledges it and the feed replaces it. */
   get unsignedPrices(): readonly SubmittedPrice[] {
     return this.#listUnresolved().filter(({ verdict }) => verdict === 'unsigned')
   }
 
-  /** Prices that no node has been able to prove or refute for a long time, unless they have been acknowledged and replaced. */
+  /** Prices that no node has been able to prove or refute for a long time. They stay listed in the same way as unsigned prices. */
   get unverifiedPrices(): readonly SubmittedPrice[] {
     return this.#listUnresolved().filter((price) => price.verdict === 'pending' && this.#isOverdue(price))
   }
@@ -151,8 +152,9 @@ export class FeedAudit {
   }
 
   /**
-   * With `--pin`, the network's signed versions specify the trusted signers. Without `--pin`, the audit trusts the signer list with
-   * which the nodes' newest price was last verified, because an attacker may have set the feed's current list.
+   * Returns a function that gives the trusted signers and the quorum of a round. With `--pin`, they come from the network's signed
+   * membership documents. Without `--pin`, the audit trusts the signer list with which the nodes' newest price was last verified,
+   * because an attacker may have set the feed's current list.
    */
   #getTrustedRules(): PriceLookup['getRules'] | undefined {
     const { network, lastVerifiedSigners, constants } = this.#state
@@ -177,7 +179,10 @@ export class FeedAudit {
     }
   }
 
-  /** Feeds from releases before 0.5 emit no event for a price, so an unknown signer list is the only trace of a forgery. */
+  /**
+   * Warns if the feed was given an unknown signer list, and audits the price that the feed stored at that time. Feeds from releases
+   * before 0.5 emit no event for a price, so a signer change may be the only trace of a forgery.
+   */
   async #inspectSignerChange(change: SignersEvent): Promise<void> {
     const { logger, clock } = this.#components
     const key = `${change.transaction} ${change.signers.join()}`
@@ -223,9 +228,9 @@ export class FeedAudit {
     this.#prices.set(key, {
       ...price,
       verdict: 'pending',
-      seenMs: monoMs,
+      firstSeenMs: monoMs,
       nextLookupMs: monoMs,
-      contradictedMs: undefined,
+      firstContradictedMs: undefined,
     })
   }
 
@@ -233,7 +238,8 @@ export class FeedAudit {
     const { clock, requestNode } = this.#components
     const nodes = [...new Set(this.#state.options.nodes)]
     const due = this.#listUnresolved().filter(({ nextLookupMs }) => nextLookupMs <= clock.now().monoMs)
-    // The price that the feed stores now is the most urgent. The others go in the order in which they became due, so none starves.
+    // The price that the feed stores now is the most urgent. The others go in the order in which they became due, so that every
+    // price gets its turn.
     due.sort((a, b) => Number(this.#isStored(b)) - Number(this.#isStored(a)) || a.nextLookupMs - b.nextLookupMs)
     const lookups = due.slice(0, MAX_LOOKUPS_PER_RUN).map(async (price) => {
       const results = await Promise.all(nodes.map((node) => lookUpPrice(requestNode, node, { feed, price, getRules })))
@@ -245,8 +251,9 @@ export class FeedAudit {
   }
 
   /**
-   * One valid proof settles the matter, so no node can raise a false alarm while an honest one responds. Nor can a node
-   * suppress the alarm: without a proof, all that it can do is delay the verdict by the grace period.
+   * Decides whether a price is signed, from the nodes' lookup results. One valid proof is enough, so no node can raise a false
+   * alarm as long as an honest node responds. A node can't suppress an alarm either: without a proof, it can only delay the verdict
+   * by the grace period.
    */
   #updateVerdict(price: AuditedPrice, results: readonly LookupResult[]): void {
     const { clock, logger } = this.#components
@@ -265,10 +272,10 @@ export class FeedAudit {
     }
     if (price.verdict === 'unsigned' || results.every((result) => result === 'unknown')) return
 
-    price.contradictedMs ??= monoMs
+    price.firstContradictedMs ??= monoMs
     const refutations = results.filter((result) => result === 'other-prices').length
     const isRefutedByMajority = refutations > results.length / 2
-    const isInGracePeriod = monoMs < price.contradictedMs + GRACE_MS
+    const isInGracePeriod = monoMs < price.firstContradictedMs + GRACE_MS
     if (!isRefutedByMajority && isInGracePeriod) return
 
     price.verdict = 'unsigned'
@@ -290,17 +297,17 @@ export class FeedAudit {
   #listUnresolved(): readonly AuditedPrice[] {
     const acknowledgedRound = this.#acknowledgedRound ?? NO_ROUND
     const unproven = Array.from(this.#prices.values()).filter(({ verdict }) => verdict !== 'signed')
-    const open = unproven.filter((price) => price.round > acknowledgedRound || this.#isStored(price))
-    return open.toSorted((a, b) => b.round - a.round)
+    const unresolved = unproven.filter((price) => price.round > acknowledgedRound || this.#isStored(price))
+    return unresolved.toSorted((a, b) => b.round - a.round)
   }
 
   #isStored(price: FeedPrice): boolean {
     return getPriceKey(price) === this.#lastStoredKey
   }
 
-  #isOverdue({ seenMs }: AuditedPrice): boolean {
+  #isOverdue({ firstSeenMs }: AuditedPrice): boolean {
     const { intervalMs = 0 } = this.#state.constants ?? {}
-    return this.#components.clock.now().monoMs >= seenMs + intervalMs + VERDICT_MARGIN_MS
+    return this.#components.clock.now().monoMs >= firstSeenMs + intervalMs + VERDICT_MARGIN_MS
   }
 }
 

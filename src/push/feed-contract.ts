@@ -15,7 +15,7 @@ type Method = NonNullable<(typeof FUNCTIONS)[string]>
 
 /** The selector of `verify`, which has the same arguments as `submit` but accepts a price with any timestamp. */
 const VERIFY_SELECTOR = toHex(hashString('verify(uint256,uint256,address,(bytes32,bytes32)[])').subarray(0, 4))
-/** An upper bound for the gas that `submit` needs in addition to that of `verify`, in order to store the price. */
+/** An upper bound for the gas that storing a price costs, which is what `submit` needs in addition to `verify`. */
 const STORE_GAS = 25_000n
 
 /** The settings that are fixed when a feed is deployed. */
@@ -102,7 +102,7 @@ export class FeedContract {
     } catch (error) {
       if (decodeRevertReason(error)?.startsWith('InFuture') !== true) throw error
       // The simulation uses the time of the newest block. On a chain that only produces blocks for transactions, that time can
-      // be so old that a fresh price seems to be in the future. `verify` doesn't check the time.
+      // be so old that a fresh price seems to be in the future. So simulate `verify` instead, which doesn't check the time.
       const encodedArguments = data.slice(VERIFY_SELECTOR.length)
       return (await estimate(`${VERIFY_SELECTOR}${encodedArguments}`)) + STORE_GAS
     }

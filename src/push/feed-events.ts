@@ -29,10 +29,13 @@ export interface FeedEvents {
 const ANSWER_UPDATED_TOPIC = toHex(hashString('AnswerUpdated(int256,uint256,uint256)'))
 const SIGNERS_CHANGED_TOPIC = toHex(hashString('SignersChanged(address[],uint256)'))
 
-/** A feed stores its time in milliseconds in 48 bits, so it can't have emitted a time or round that is this large. */
+/** A feed stores a price's time, in milliseconds, in 48 bits. An event with a time of this size or more must be malformed. */
 const TIME_LIMIT_MS = 2 ** 48
 
-/** The fields of an `eth_getLogs` entry. `QuantitySchema` is reused for all of them, because they are all hexadecimal strings. */
+/**
+ * The fields of an `eth_getLogs` entry. They are not all numbers, but `QuantitySchema` fits them all, because it only checks for a
+ * hexadecimal string.
+ */
 const LogSchema = v.object({
   topics: v.array(QuantitySchema),
   data: QuantitySchema,

@@ -8,7 +8,7 @@ import { type FeedEvents, fetchFeedEvents } from './feed-events.ts'
 
 /** How far back the events are read at startup, so that a restart doesn't clear an alert. */
 export const LOOKBACK_MS = DAY_MS
-/** The first guess at the number of blocks in the lookback. It is enough for Ethereum, and is doubled for faster chains. */
+/** The first guess at how many blocks cover {@link LOOKBACK_MS}. It is enough for Ethereum, and is doubled as needed for faster chains. */
 const FIRST_LOOKBACK_BLOCKS = 8_192
 /** A range starts this many blocks early, because a reorg may have replaced blocks that were already read. */
 const OVERLAP_BLOCKS = 8
@@ -27,10 +27,10 @@ const BlockTimeSchema = v.object({ timestamp: QuantitySchema })
 
 /** Blocks whose events have not been read yet. Both ends are inclusive. */
 interface BlockRange {
-  /** Undefined for the start of the lookback, until that block has been found. */
+  /** It is undefined in the range that is queued at startup, until a block that is {@link LOOKBACK_MS} old has been found. */
   first: number | undefined
   last: number
-  /** When to read it, on the monotonic clock. */
+  /** When to read the range, on the monotonic clock. */
   readonly dueMs: number
 }
 

@@ -85,7 +85,7 @@ export class FeedPusher {
     this.account.pushesPerDay += DAY_MS / options.heartbeatMs
   }
 
-  /** How long the feed has needed an update, even if the network has no newer price to send. */
+  /** How long the feed has needed an update. Time past the heartbeat is included even if the network has no newer price to send. */
   get dueForMs(): number {
     const { ageMs = 0, options } = this.state
     const waitingMs = this.due === undefined ? 0 : this.#now.monoMs - this.due.since.monoMs
@@ -165,6 +165,7 @@ export class FeedPusher {
     try {
       const result = await this.account.send(push, accountState)
       this.status.recordAttempt(result, push)
+      // The other results mean that this push won't be sent for now, so another push may use the account.
       return result === 'sent' || result === 'replaced' || result === 'pending' || result === 'refused'
     } catch (error) {
       if (!(error instanceof ChainError)) throw error
@@ -223,8 +224,9 @@ export class FeedPusher {
 
     const { signers, minimum, version } = signerUpdate
     const round = getRoundAt(this.#now.wallMs, intervalMs)
-    // A price's sequence number is its round. The signer change gets a number halfway before the next price's, so it is paid for
-    // at most once before that price, whatever the RPC endpoints report.
+    // Sequence numbers make sure that no request is paid for twice (see `SignedTransactions`). A price's sequence number is its
+    // round. The signer change gets the next price's round minus 0.5, which puts it between two prices. It is therefore paid for at
+    // most once before the next price, whatever the RPC endpoints report.
     const nextPriceRound = storedPrice?.round === round ? round + 1 : round
     return {
       ...this.#createCall(encodeSetSigners(signerUpdate)),
@@ -262,7 +264,8 @@ export class FeedPusher {
       isUseful: () => {
         const isNewer = round > (this.state.storedPrice?.round ?? -1)
         const isWithinWindow = price.time.getTime() + maxAgeMs > this.#now.wallMs
-        return isNewer && isWithinWindow && this.#findDueReason(toFeedPrice(price)) === undefined
+        const wouldBeUpToDate = this.#findDueReason(toFeedPrice(price)) === undefined
+        return isNewer && isWithinWindow && wouldBeUpToDate
       },
     }
   }

@@ -36,7 +36,10 @@ const SIGNERS_REFRESH_MS = 240_000
 const SIGNERS_ADVICE =
   "If the network's signers differ from the feed's, call setSigners. If any other setting differs, deploy a new feed"
 
-/** What failed: reading the feed, fetching the newest price, fetching the network's versions, or updating the feed's signers. */
+/**
+ * What failed: reading the feed (`chain`), fetching the newest price (`nodes`), fetching the network's signed membership documents
+ * (`versions`), or updating the feed's signers (`signers`).
+ */
 type ProblemSource = 'chain' | 'nodes' | 'versions' | 'signers'
 
 interface Problem {
@@ -49,7 +52,7 @@ interface Problem {
 export class FeedState {
   readonly options: FeedOptions
   readonly contract: FeedContract
-  /** Undefined without `--pin`. */
+  /** Follows the network's membership. It is undefined without `--pin`. */
   readonly network: PinnedNetwork | undefined
 
   /** Undefined until the feed has been read. */
@@ -119,9 +122,10 @@ export class FeedState {
     if (feedSigners === undefined || signerUpdate === undefined) return []
     const added = signerUpdate.signers.filter((signer) => !feedSigners.signers.includes(signer))
 
-    // A list that the network has never had must have been set by hand. This check also works after a restart, when
-    // `#removedSigners` is empty.
-    if (network?.hasEverHadSigners(feedSigners) !== true) return added
+    // If the network has never had the feed's list, the owner must have set it by hand, so every missing member counts as removed.
+    // Unlike `#removedSigners`, this check also works after a restart.
+    const isListFromNetwork = network?.hasEverHadSigners(feedSigners) === true
+    if (!isListFromNetwork) return added
     return added.filter((signer) => this.#removedSigners.includes(signer))
   }
 
@@ -159,7 +163,7 @@ export class FeedState {
         return
       }
 
-      // With `--pin`, the network's versions already reveal new members.
+      // Look for signers that the feed doesn't list. With `--pin`, that is unnecessary, because the network's members are known.
       if (price.id !== this.networkPrice?.id && this.network === undefined) {
         const priceSigners = await fetchPriceSigners(nodes, price.id)
         this.unlistedSigners = priceSigners.filter((signer) => !signers.includes(signer))
@@ -179,8 +183,8 @@ export class FeedState {
   }
 
   #recordPriceError({ code, message }: PriceError, intervalMs: number): void {
-    // With a short submission window, one missed round makes the newest price too old to submit. That is not reported yet,
-    // because the feed only needs a price by its next heartbeat.
+    // A feed only accepts prices that are younger than its submission window. If that window is short, one missed round makes the
+    // newest price too old. That is not reported yet, because the feed only needs a price by its next heartbeat.
     const priceAgeMs = this.#components.clock.now().wallMs - (this.networkPrice?.time.getTime() ?? -Infinity)
     if (code === 'too-old' && priceAgeMs < getToleratedAgeMs(intervalMs)) {
       this.problems.delete('nodes')

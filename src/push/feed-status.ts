@@ -45,7 +45,7 @@ interface FeedProgress {
  * whereas a warning is only listed there.
  */
 export class FeedStatus {
-  /** The number of transactions for each event. The keys are label values of a metric. */
+  /** The number of transactions for each event. The keys are label values of a metric, in which `taken` means accepted by the feed. */
   readonly transactions = { sent: 0, replaced: 0, refused: 0, taken: 0, reverted: 0, displaced: 0 }
   /** How many prices from this process the feed has accepted. */
   acceptedPrices = 0
@@ -114,8 +114,8 @@ export class FeedStatus {
 
     if (reason !== 'signer change') return
     if (isNewTransaction) this.#warnOfRestoredSigners()
-    // Price updates may be sent in the meantime, and they overwrite `#lastAttempt`. Recording a problem keeps the result of the
-    // signer change visible until the feed has the new list.
+    // Price updates may be sent before the signer change succeeds, and they overwrite `#lastAttempt`. Recording a problem keeps the
+    // result of the signer change visible until the feed has the new list.
     if (result !== 'already-signed') {
       this.#state.recordProblem('signers', `the feed is still missing ${name}: ${message}`)
     }
@@ -165,7 +165,8 @@ export class FeedStatus {
     const { fatalError, networkPrice } = this.#state
     if (networkPrice !== undefined) this.#hasSeenPrice = true
 
-    // While there is no price to send, only the age of the stored price can be a problem.
+    // While the network has no price that is recent enough to send, a due update is not reported as overdue. Only the age of the
+    // stored price is checked.
     const dueSince = isWaitingForRound ? undefined : due?.since
     const problems = fatalError === undefined ? this.#collectProblems(dueSince) : [fatalError.message]
     const warnings = [...this.#collectWarnings(dailyFeeRatio), ...this.#audit.warnings]
@@ -207,7 +208,7 @@ export class FeedStatus {
     return [...failures, `an update of the feed has been due since ${formatUtcTime(dueSince.wallMs)}: ${cause}`]
   }
 
-  /** RPC endpoints and nodes often fail briefly. After a successful start, only failures that last are reported. */
+  /** Lists the current failures. RPC endpoints and nodes often fail briefly, so once a price has arrived, brief failures are left out. */
   #listLastingFailures(nowMs: number): readonly string[] {
     const failures: string[] = []
     for (const { message, sinceMs } of this.#state.problems.values()) {

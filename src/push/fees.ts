@@ -27,6 +27,7 @@ export function computeReplacementFees(current: Fees, pending: Fees, isStuck: bo
   const raisedTip = isStuck ? 2n * pending.tip + current.limit / 32n : addOneEighth(pending.tip)
   // Integer division rounds down, so one wei is added to the tip and to the limit to be sure that they rise enough.
   const tip = maxBigInt(current.tip, raisedTip + 1n)
+  // The part of the current limit that is meant for the base fee.
   const baseFeeAllowance = current.limit - current.tip
   const limit = maxBigInt(baseFeeAllowance + tip, addOneEighth(pending.limit) + 1n)
   return { limit, tip }

@@ -11,7 +11,7 @@ import { recoverAddress } from '../protocol/recover-address.ts'
 
 const REQUEST_TIMEOUT_MS = 10_000
 
-/** The secp256k1 operations that recover a signature's signer. They are cached, because the nodes return the same signatures in every poll. */
+/** Recovers the signer of a secp256k1 signature. The results are cached, because the nodes return the same signatures in every poll. */
 export const CURVE = createCachingCurve({ recover: recoverAddress })
 
 /** A node could not be reached, responded with an error status, or sent a malformed response. */
@@ -71,7 +71,10 @@ export async function fetchPriceSigners(nodeUrls: readonly string[], priceId: st
   return signers
 }
 
-/** Returns each node's list of signed network versions, as unverified JSON. The list is empty for a node that fails. */
+/**
+ * Returns each node's list of network versions, which are the signed documents with the network's members and settings. They are
+ * returned as unverified JSON. The list is empty for a node that fails.
+ */
 export async function fetchVersions(nodeUrls: readonly string[]): Promise<readonly (readonly unknown[])[]> {
   const responses = await Promise.allSettled(nodeUrls.map((nodeUrl) => requestNode(nodeUrl, '/v1/network/versions')))
   return responses.map((response) => {

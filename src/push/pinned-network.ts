@@ -15,9 +15,9 @@ export type NetworkRules = Omit<NetworkConstants, 'maxDeviation'>
 
 /** The signer list that a feed needs in order to accept a network's prices. */
 interface RequiredSigners extends FeedSigners {
-  /** Set if a feed with this list would reject some of the network's prices. */
+  /** Explains why a feed with this list would reject some of the network's prices, if it would. */
   readonly warning?: string
-  /** Set if this list must not be given to a feed, for example because the feed would reject all prices. */
+  /** Explains why this list must not be given to a feed, for example because the feed would reject all prices. */
   readonly blocker?: string
 }
 
@@ -119,8 +119,8 @@ export class PinnedNetwork {
     }
 
     // The feed's list matches no earlier version, so it may come from a newer version that this process hasn't seen. The list is
-    // only replaced if every node has responded. Otherwise, a lagging node or a former member's node could make a restarted
-    // process restore former signers.
+    // therefore only replaced if every node has responded. Otherwise, after a restart, outdated versions from a lagging node or from
+    // a former member's node could make this process put former signers back on the list.
     if (this.#haveAllResponded) return current
     return {
       ...current,
@@ -180,11 +180,12 @@ export function getRequiredSigners(network: NetworkRules, round: Round): Require
  */
 function listSignerPeriods(version: NetworkVersion, endRound = Infinity): readonly SignerPeriod[] {
   const { firstRound, members, interval } = version
+  // The signers change in a member's first round, and in the round after its last.
   const boundaries = members.flatMap(({ fromRound, toRound }) => [fromRound, (toRound + 1) as Round])
-  const changes = boundaries.filter((round) => round > firstRound && round < endRound).toSorted((a, b) => a - b)
+  const changeRounds = boundaries.filter((round) => round > firstRound && round < endRound).toSorted((a, b) => a - b)
 
   const periods: SignerPeriod[] = []
-  for (const round of [firstRound, ...changes]) {
+  for (const round of [firstRound, ...changeRounds]) {
     periods.push({ ...getRequiredSigners(getVersionConstants(version), round), version, sinceMs: round * interval })
   }
   return periods

@@ -146,8 +146,8 @@ async function pollChainAndSend(
 
   const readSucceeded = await Promise.all(feeds.map((feed) => feed.state.readFeed(block)))
   if (readSucceeded.includes(false)) chain.demoteEndpoint()
-  const readFeeds = feeds.filter((_, index) => readSucceeded[index])
-  for (const feed of readFeeds) {
+  const readableFeeds = feeds.filter((_, index) => readSucceeded[index])
+  for (const feed of readableFeeds) {
     feed.audit.recordPoll(block)
     feed.updateDue()
   }
@@ -158,11 +158,12 @@ async function pollChainAndSend(
   // If the newest block is old, the feeds may have changed since then, so no new transaction is started. Replacing a pending
   // one is still safe, because the chain executes only one of the two.
   const pending = account.getPendingRequest(accountState)
+  // A block time problem can also mean that the block is in the future, which is harmless here.
   const isBlockStale = chain.blockTimeProblem !== undefined && block.timeMs < clock.now().wallMs
   if (isBlockStale && pending === undefined) return
 
   // The pending push goes first, followed by the others in the order in which they became due.
-  const pushes = readFeeds.flatMap((feed) => feed.listDuePushes(pending))
+  const pushes = readableFeeds.flatMap((feed) => feed.listDuePushes(pending))
   pushes.sort((a, b) => Number(b === pending) - Number(a === pending) || a.dueSinceMs - b.dueSinceMs)
   for (const push of pushes) {
     const mustOthersWait = await push.pusher.send(push, accountState)

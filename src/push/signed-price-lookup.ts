@@ -81,8 +81,8 @@ async function searchNode(request: Request, lookup: PriceLookup): Promise<Lookup
   const roundStart = new Date(price.round * feed.intervalMs).toISOString()
   const roundEnd = new Date((price.round + 1) * feed.intervalMs).toISOString()
 
-  // Provisional rows have a quorum but are not written yet. They are requested first, so that a row which is written between
-  // the two requests is in one of the lists.
+  // Provisional rows have a quorum but are not written to the database yet. They are requested first, so that a row can't be
+  // missed if it is written between the two requests.
   const provisional = await fetchProvisionalRows(request, feed)
   const listed = await fetchWrittenRows(request, feed, `from=${roundStart}&to=${roundEnd}&limit=${MAX_ROWS_PER_ROUND}`)
   const written = listed.filter(({ statement }) => statement.round === price.round)
@@ -91,10 +91,11 @@ async function searchNode(request: Request, lookup: PriceLookup): Promise<Lookup
   // Either the node invented the row, or it was signed by signers that we don't know. Other nodes have to decide.
   if (matches.length > 0) return 'unknown'
 
+  // Without the provisional rows, the round's written rows may not be all of its proposals yet.
   const hasRound = includesValidRow(written, lookup)
   if (hasRound && provisional !== undefined) return 'other-prices'
 
-  // A valid row from a later round shows that the node has finished writing this one.
+  // A valid row from a later round shows that the node has finished writing the round in question.
   const newest = await fetchWrittenRows(request, feed, `from=${roundEnd}&limit=${MAX_VERIFIED_ROWS}`)
   const later = newest.filter(({ statement }) => statement.round > price.round)
   if (!includesValidRow(later, lookup)) return 'unknown'
@@ -113,6 +114,7 @@ function isMatch(statement: PriceStatement, { feed, price }: PriceLookup): boole
   return isSamePrice && isTimeConsistent && statement.source === feed.source
 }
 
+/** Whether any of the first few rows has valid signatures from a quorum of trusted signers. */
 function includesValidRow(rows: readonly ListedRow[], { getRules }: PriceLookup): boolean {
   return rows.slice(0, MAX_VERIFIED_ROWS).some(({ statement, signatures }) => {
     const rules = getRules(statement.round)
@@ -125,7 +127,7 @@ function includesValidRow(rows: readonly ListedRow[], { getRules }: PriceLookup)
   })
 }
 
-/** @returns undefined if the request fails, as it does with release 0.1 */
+/** @returns undefined if the request fails. It always fails on nodes of release 0.1, which don't have this route. */
 async function fetchProvisionalRows(request: Request, feed: FeedConstants): Promise<readonly ListedRow[] | undefined> {
   try {
     return parseRows(getPrices(await request(`/v1/prices/provisional?pair=${feed.pair}`)), feed)

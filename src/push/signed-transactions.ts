@@ -23,7 +23,7 @@ export class SignedTransactions {
 
   /** A request may only ever be signed with one nonce, because the chain could execute it once for each nonce. */
   canSign(sequence: number, nonce: bigint): boolean {
-    return sequence > this.#lastSequence || this.#isLast(sequence, nonce)
+    return sequence > this.#lastSequence || this.#isLastSigned(sequence, nonce)
   }
 
   /** Records a transaction that is about to be signed. It replaces any earlier transaction with the same nonce. */
@@ -36,7 +36,9 @@ export class SignedTransactions {
 
   /** Allows the last request to be signed with a new nonce, after the chain has used its nonce for a different transaction. */
   release(sequence: number, nonce: bigint): void {
-    if (this.#isLast(sequence, nonce)) this.#lastSequence--
+    if (!this.#isLastSigned(sequence, nonce)) return
+    // `canSign` accepts any sequence above `#lastSequence`, so lowering it makes this request count as not signed yet.
+    this.#lastSequence = sequence - 1
   }
 
   /**
@@ -53,7 +55,8 @@ export class SignedTransactions {
     return total
   }
 
-  #isLast(sequence: number, nonce: bigint): boolean {
+  /** Whether the most recently signed transaction had this sequence number and nonce. */
+  #isLastSigned(sequence: number, nonce: bigint): boolean {
     return sequence === this.#lastSequence && nonce === this.#lastNonce
   }
 }

@@ -64,22 +64,23 @@ export function matchAsset(text: string, asset: string): AssetMatch {
   if (text === asset) return 0
   const names = listNames(asset)
   const upper = text.toUpperCase().replace(/[\s.:]+$/, '')
-  const exponent = UNIT_EXPONENTS[asset]?.[upper]
-  if (exponent !== undefined) return exponent
+  const unitExponent = UNIT_EXPONENTS[asset]?.[upper]
+  if (unitExponent !== undefined) return unitExponent
   if (DERIVATIVE_WORDS.test(upper.toLowerCase())) return 'other'
 
   const { mainName = upper, inParentheses = '' } = NAME_WITH_PARENTHESES.exec(upper)?.groups ?? {}
   const isAssetInParentheses = names.includes(inParentheses)
   if (isCurrency(inParentheses) && !isAssetInParentheses) {
-    // `Wrapped Ether (WETH)` is a token. `Ethereum (USDC)` may be a token too, with the name of its network in front.
+    // `Wrapped Ether (WETH)` is clearly another token. `Ethereum (USDC)` is unclear: it may mean USDC on the Ethereum network.
     return names.includes(mainName) ? 'unclear' : 'other'
   }
   const isAssetName = names.some(
     (name) => mainName === name || isMisspelled(mainName, name) || isNameWithSuffix(mainName, name),
   )
   if (isAssetName) return 0
-  // In `USDC (Ethereum)`, the parentheses contain the token's network.
-  if (isAssetInParentheses && /^[A-Z\d]{2,6}$/.test(mainName)) return 'other'
+  // In `USDC (Ethereum)`, the ticker is the token, and the parentheses only specify its network.
+  const isMainNameTicker = /^[A-Z\d]{2,6}$/.test(mainName)
+  if (isAssetInParentheses && isMainNameTicker) return 'other'
 
   const isName = /[\p{L}\p{Sc}]/u.test(upper) && !PLACEHOLDERS.has(upper) && !LOOKALIKE_CHARACTER.test(upper)
   return isName && !resemblesAsset(upper, asset) ? 'other' : 'unclear'
@@ -109,7 +110,7 @@ export function isQuotedIn(text: string, asset: string): boolean {
   return listNames(asset).some((name) => {
     if (!upper.endsWith(name)) return false
     const prefix = upper.slice(0, -name.length)
-    // Without a separator, only upper case distinguishes a pair from a name such as Elizabeth.
+    // Without a separator, only upper case distinguishes a pair from a word that happens to end in "eth", such as Elizabeth.
     const looksLikePair = text === upper || /[/_-]$/.test(prefix)
     return looksLikePair && prefix.length > 1 && !TOKEN_PREFIXES.has(prefix)
   })

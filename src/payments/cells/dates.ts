@@ -91,7 +91,8 @@ export function parseCellTime(cell: Cell | undefined, order: DateOrder, currentY
 
 function parseUnixTimestamp(text: string): WrittenTime {
   const isMilliseconds = /^\d{13}/.test(text)
-  const isoTime = new Date(Number(text) * (isMilliseconds ? 1 : 1_000)).toISOString()
+  const timeMs = Number(text) * (isMilliseconds ? 1 : 1_000)
+  const isoTime = new Date(timeMs).toISOString()
   return { day: isoTime.slice(0, 10), time: isoTime.slice(11, 23), offset: '+00:00' }
 }
 
@@ -114,7 +115,10 @@ export function isDate(cell: Cell | undefined): boolean {
   return DATE_ORDERS.some((order) => parseCellTime(cell, order) !== undefined)
 }
 
-/** Whether a date includes a time of day. Midnight without an offset is treated as no time, since spreadsheets store plain dates that way. */
+/**
+ * Whether a date includes a time of day. Midnight without an offset is treated as no time, because spreadsheets store plain
+ * dates that way.
+ */
 export function hasTimeOfDay(cell: Cell): boolean {
   const { time, offset } = parseCellTime(cell, 'day-first') ?? parseCellTime(cell, 'month-first') ?? {}
   return time !== undefined && (offset !== undefined || !time.startsWith('00:00:00'))
@@ -131,7 +135,7 @@ export function parseTimeOfDay(cell: Cell | undefined): Omit<WrittenTime, 'day'>
   }
   const text = formatCell(cell)
   if (!STARTS_WITH_TIME.test(text)) return undefined
-  // The parser needs a date, but callers ignore it.
+  // `parseCellTime` requires a date, so a placeholder is added. It is not part of the return type.
   return parseCellTime(`2000-01-01 ${text}`, 'day-first')
 }
 

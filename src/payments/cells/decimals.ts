@@ -40,7 +40,7 @@ export function parseCellDecimal(cell: Cell | undefined, mark: DecimalMark): Dec
   if (cell instanceof Quantity) return convertNumber(cell.number, cell.unit)
 
   const text = formatCell(cell)
-  // This shortcut covers most cells.
+  // Most cells are already in canonical form, and can skip the slower parser.
   if (mark === '.' && CANONICAL_NUMBER.test(text)) return { text, unit: '' }
   return parseFormattedNumber(normalizeNumberText(text), mark)
 }
@@ -86,6 +86,9 @@ function parseFormattedNumber(text: string, mark: DecimalMark): Decimal | undefi
   const hasParentheses = isInParentheses || (before.includes('(') && after.includes(')'))
   const magnitude = `${integerPart.replace(/\D/g, '')}.${fractionPart}`
   const signed = hasMinus || hasParentheses ? `-${magnitude}` : magnitude
-  const unit = `${before} ${after}`.replace(/^[-+]|\( +\)/, '').trim()
+  // The unit is the text around the number, without the sign or parentheses: `-$20` and `$(20)` both have the unit `$`. With the
+  // number cut out, the second example is `$( )`, so the parentheses are empty by now.
+  const textAroundNumber = `${before} ${after}`
+  const unit = textAroundNumber.replace(/^[-+]|\( +\)/, '').trim()
   return { text: shiftDecimal(signed, Number(exponent)), unit }
 }

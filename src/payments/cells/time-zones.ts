@@ -60,7 +60,7 @@ const ABBREVIATED_ZONES: readonly AbbreviatedZone[] = [
   { offsetHours: 13, abbreviations: ['NZDT'] },
 ]
 
-/** The time zones that a table can specify by the last part of their name. */
+/** The time zones that a table can specify by city or region alone, for example `Berlin` for `Europe/Berlin`. */
 const CITY_ZONES = [...Intl.supportedValuesOf('timeZone'), 'US/Eastern', 'US/Central', 'US/Mountain', 'US/Pacific']
 
 /** No time zone is further from UTC than this. */
@@ -71,7 +71,7 @@ function findZonesByAbbreviation(abbreviation: string): readonly AbbreviatedZone
   return ABBREVIATED_ZONES.filter(({ abbreviations }) => abbreviations.includes(abbreviation))
 }
 
-/** Converts an offset such as `+9` or `+0900` to the form `+09:00`. Any other text, including an empty one, becomes `+00:00`. */
+/** Converts an offset such as `+9` or `+0900` to the form `+09:00`. Any other string, even an empty one, becomes `+00:00`. */
 export function normalizeOffset(text: string): string {
   const {
     sign = '+',
@@ -174,7 +174,10 @@ export function resolveTime(written: WrittenTime, zone: string | undefined): Res
   if (Number.isNaN(parsedMs)) return { error: 'there is no such time' }
   if (fixedOffset !== undefined) return parsedMs
 
-  /** A local time occurs once, twice if the clocks go back, or never if the clocks go forward over it. */
+  /**
+   * Returns the timestamps at which clocks in a time zone showed this local time. There is usually one. There are two if the
+   * clocks were set back, and none if they were set forward past this time.
+   */
   function listOccurrences(timeZone: string): readonly number[] {
     const offsetMs = getStableOffsetMs(parsedMs, timeZone)
     if (offsetMs !== undefined) return [parsedMs - offsetMs]
@@ -185,7 +188,7 @@ export function resolveTime(written: WrittenTime, zone: string | undefined): Res
   const occurrences = zone === undefined ? [] : listOccurrences(zone)
   const [firstOccurrenceMs] = occurrences
   for (const { offsetHours, dstZone } of abbreviatedZones) {
-    // Taken literally, `12:00 CET` is 11:00 UTC. That is certain if the same local time in `zone` is also 11:00 UTC.
+    // Taken literally, `12:00 CET` is 11:00 UTC. That reading is certainly right if 12:00 in `zone` is 11:00 UTC too.
     const literalMs = parsedMs - offsetHours * HOUR_MS
     if (occurrences.includes(literalMs)) return literalMs
 

@@ -33,7 +33,7 @@ export const HEADERS = {
   amount:
     compileTerms(`*amount*, *quantit*, *qty*, *volume*, size, *menge*, *betrag*, *anzahl*, stuck*, montant*, nombre, cantidad*,
     importe*, importo, 数量, 金額, 枚数`),
-  /** Weaker signs of an amount column, because such a column may also contain a value in another currency. */
+  /** These headers suggest amounts less strongly than `amount`, because the column may contain a value in another currency. */
   value: compileTerms('*value*, *wert*, valeur*, received, sent, credit*, debit*, recu*, envoye*, valor*'),
   asset:
     compileTerms(`*asset*, *currenc*, cur, ccy, *coin*, *symbol*, *token*, *ticker*, unit, *einheit*, *wahrung*, *waehrung*,
@@ -83,7 +83,7 @@ export const WORDS = {
     =* error, error:, =fehler, fehlgeschlagen, abgelehnt, abgebrochen, abgelaufen, storniert, erstattet, entwurf, unbezahlt, nicht bezahlt,
     echoue, annule, annulee, anulad*, annullat*, geannuleerd, anulowan*, estornad*, reembolsad*, rembourse, remboursee, fallid*,
     fallit*, cancelad*, rechazad*, 取消, キャンセル, 失敗, 失败`),
-  /** Rows with such a status are often not payments, but that depends on the program. */
+  /** A row with one of these statuses is often not a payment, but that depends on the program that exported the table. */
   doubtfulStatus:
     compileTerms(`pending, unconfirmed, processing, waiting, awaiting, on hold, on-hold, overdue, internal, reversal,
     chargeback, charge back, error, ausstehend, en attente, pendiente, partial*, teilweise, not, nicht, =open, =offen, =new, =due, =self`),
@@ -109,6 +109,7 @@ export const WORDS = {
     compileTerms(`total, totals, subtotal*, sub-total*, sum, sums, *summe, gesamt*, balance, *saldo, *vortrag, *bestand, stand,
     kontostand, ubertrag, carried forward, carried over, brought forward, brought over, solde, somme, suma, soma, razem, totale,
     totaal, 合計, 小計, 残高`),
+  /** `yes` and `no` match the cells of a checkbox-like column. The lone `=` matches an empty cell. */
   yes: compileTerms('=1, =x, =y, =yes, =true, =ja, =wahr, =oui, =✓'),
   no: compileTerms('=, =0, =n, =no, =false, =nein, =falsch, =non, =-'),
 } as const

@@ -8,13 +8,13 @@ const SAMPLE_ROWS = 200
 
 /** A byte order mark, as it appears in the raw text of a UTF-16 or a UTF-8 file. */
 const BYTE_ORDER_MARK = /^(?:\u{feff}|\xef\xbb\xbf)/u
-/** A field that opens a quotation mark and never closes it. */
+/** Matches a field that has an opening quotation mark but no closing one. */
 const UNCLOSED_QUOTE = /^ *"[^"]*(?:""[^"]*)*$/
-/** A quoted field. Like spreadsheets, it treats anything after the closing quotation mark as part of the value. */
+/** Matches a quoted field. As in spreadsheets, anything after the closing quotation mark is part of the value too. */
 const QUOTED_FIELD = /^ *"(?<content>[^"]*(?:""[^"]*)*)"?(?<trailing>[^]*)$/
 /** The characters that make a spreadsheet evaluate a cell as a formula. */
 const FORMULA_START = /^[=+@\t\r-]/
-/** A reference to another program (`|`) or file (`!`), or a function call. */
+/** Matches what makes a formula dangerous: a reference to another program (`|`) or file (`!`), or a function call. */
 const ACTIVE_FORMULA_CONTENT = /[|!]|[\p{L}\d._]\s*\(/u
 
 /** A row whose fields are still quoted and encoded as they are in the file. */
@@ -148,7 +148,7 @@ function* splitRows(text: string, separator: string): Generator<RawRow> {
   let position = 0
   let fields: string[] = []
 
-  // If the text ends with a separator, its last row still has an empty field to come.
+  // If the text ends with a separator, one more iteration is needed to add the empty last field and yield the row.
   while (position < text.length || fields.length > 0) {
     quotedPart.lastIndex = position
     const isQuoted = quotedPart.test(text)

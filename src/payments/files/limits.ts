@@ -4,7 +4,7 @@ import { TableError } from './table.ts'
 
 /** The documented maximum number of payments in one table. */
 export const MAX_PAYMENTS = 10_000
-/** Release 0.5 accepted this many payments beyond {@link MAX_PAYMENTS}, so such tables still work. */
+/** Release 0.5 accepted this many payments beyond {@link MAX_PAYMENTS}. They are still accepted, for compatibility. */
 export const TOLERATED_EXTRA_PAYMENTS = 100
 /** The maximum number of rows in one table, counted up to its last row with content. */
 export const MAX_ROWS = 200_000

@@ -17,7 +17,7 @@ interface Extent {
   columns: number
 }
 
-/** Empty cells within this distance of the content are still read, so that they keep their format in the output. */
+/** How far beyond the content empty cells are still read, so that they keep their formatting in the output. */
 const MARGIN: Extent = { rows: 1_000, columns: 20 }
 
 /**
@@ -38,35 +38,35 @@ export async function findRangeToRead(bytes: Uint8Array): Promise<string | undef
   if (!sheetXmls.some((xml) => DISTANT_CELL.test(xml))) return undefined
 
   const content: Extent = { rows: 0, columns: 0 }
-  const formatted: Extent = { rows: 0, columns: 0 }
+  const emptyCells: Extent = { rows: 0, columns: 0 }
   for (const xml of sheetXmls) {
     const sheet = measureSheet(xml)
     extend(content, sheet.content.rows, sheet.content.columns)
-    extend(formatted, sheet.formatted.rows, sheet.formatted.columns)
+    extend(emptyCells, sheet.emptyCells.rows, sheet.emptyCells.columns)
   }
 
   const rows = content.rows + MARGIN.rows
   const columns = content.columns + MARGIN.columns
-  if (formatted.rows <= rows && formatted.columns <= columns) return undefined
+  if (emptyCells.rows <= rows && emptyCells.columns <= columns) return undefined
   return `A1:${formatColumnLetter(columns - 1)}${rows}`
 }
 
 /**
- * Returns two extents of a sheet: `content` encloses the cells with a value or formula, and `formatted` encloses the empty cells,
+ * Returns two extents of a sheet: `content` encloses the cells with a value or formula, and `emptyCells` encloses the other cells,
  * which a workbook only stores for their format.
  *
  * @throws {TableError} if the content exceeds a limit
  */
-function measureSheet(xml: string): { readonly content: Extent; readonly formatted: Extent } {
+function measureSheet(xml: string): { readonly content: Extent; readonly emptyCells: Extent } {
   const content: Extent = { rows: 0, columns: 0 }
-  const formatted: Extent = { rows: 0, columns: 0 }
+  const emptyCells: Extent = { rows: 0, columns: 0 }
   for (const { groups = {} } of xml.matchAll(CELL_TAG)) {
     const isEmpty = groups['content'] === undefined
-    extend(isEmpty ? formatted : content, Number(groups['row']), parseColumnLetters(groups['letters'] ?? '') + 1)
+    extend(isEmpty ? emptyCells : content, Number(groups['row']), parseColumnLetters(groups['letters'] ?? '') + 1)
     if (content.rows > MAX_ROWS) throw createLimitError(MAX_ROWS, 'rows')
     if (content.rows * content.columns > MAX_CELLS) throw createLimitError(MAX_CELLS, 'cells in one sheet')
   }
-  return { content, formatted }
+  return { content, emptyCells }
 }
 
 function extend(extent: Extent, rows: number, columns: number): void {

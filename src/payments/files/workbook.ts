@@ -146,7 +146,7 @@ function appendColumns(sheet: Worksheet, added: AddedCells): void {
       while (row.length < column) row.push(null)
       row[column] = styled.value
 
-      // Text needs no format, and a cell with a format takes several times as long to write.
+      // Text cells get no style. They don't need one, and a styled cell takes several times as long to write.
       if ('text' in cell) {
         sheet.cells?.delete(getCellKey(rowIndex, column))
       } else {

@@ -55,7 +55,7 @@ export function listZipEntries(bytes: Uint8Array): readonly ZipEntry[] {
 
   // Sizes are read from the central directory, because an archive that was written as a stream has none in its local headers.
   const entries: ZipEntry[] = []
-  // At least one entry is read, so that an empty archive throws as a truncated one does.
+  // Reading at least one entry makes an empty archive throw, just like a truncated archive.
   const entryCount = Math.max(1, readUint16(endRecord + END_RECORD.entryCount))
   let entryOffset = readUint32(endRecord + END_RECORD.directoryOffset)
   while (entries.length < entryCount) {

@@ -3,8 +3,9 @@ import type { KnownExport } from './export-format.ts'
 
 // The layouts of the CSV files that exchanges and brokers export. `export-format.ts` explains the notation.
 //
-// In `types`, each field lists values of a column: `in` for received amounts, `out` for sent amounts, `skip` for rows that are
-// not payments, and `as signed` for rows whose direction follows from the amount's plus or minus sign, or from its column.
+// In `types`, each field lists values of a column: `in` for received amounts, `out` for sent amounts, and `skip` for rows that
+// are not payments. `as signed` means "count the row, and leave its direction to the amount's plus or minus sign, its column, or
+// another type column". It has nothing to do with signatures.
 // In `amounts`, the direction `opposite` marks the other side of a trade, such as the ETH that was paid for some LINK.
 //
 // The column names and types were checked against the importers of BittyTax (https://github.com/BittyTax/BittyTax, July 2026).
@@ -22,7 +23,11 @@ const treatCoinbaseConversion: KnownExport['treatRow'] = (readCell, base) => {
   const isBase = (asset: string): boolean => asset === base || asset === `${base}2`
   if (isBase(source) && isBase(target)) return { treat: 'skip', reason: `a conversion from ${source} to ${target}` }
   if (readCell('Asset') !== target) return undefined
-  return { treat: isBase(target) ? 'in' : 'out', reason: 'the receiving side of a conversion' }
+
+  // The treatment describes what happened to the base asset. If another asset was received, the base asset can only be what was
+  // given up for it.
+  const baseDirection = isBase(target) ? 'in' : 'out'
+  return { treat: baseDirection, reason: 'the receiving side of a conversion' }
 }
 
 const COINBASE: readonly KnownExport[] = [
@@ -225,7 +230,10 @@ const BITTREX_ORDERS: Omit<KnownExport, 'layouts' | 'types'> = {
 
 const BITTREX_SIDES = { in: 'LIMIT_BUY, MARKET_BUY, CEILING_MARKET_BUY', out: 'LIMIT_SELL, MARKET_SELL' }
 
-/** `Quantity` is what was ordered, so it overstates a partly filled order. The order's total is correct either way. */
+/**
+ * Leaves a partly filled order for the user to decide. `Quantity` is what was ordered, so it overstates such an order. That only
+ * matters if `Quantity` is in the base asset, because the order's total in the other currency is always correct.
+ */
 const refusePartialFill: KnownExport['treatRow'] = (readCell, base) => {
   const isQuantityInBase = readCell('Exchange').endsWith(`-${base}`)
   const hasRemainder = /[1-9]/.test(readCell('QuantityRemaining'))
@@ -273,8 +281,8 @@ const KRAKEN: readonly KnownExport[] = [
         skip: `spottostaking, stakingtospot, spotfromstaking, stakingfromspot, spottofutures, spotfromfutures, allocation,
           deallocation, autoallocate, autoallocation, migration`,
       },
-      // Kraken first lists a pending entry without an id, and lists it again with an id once it is final. The `flag` reader
-      // turns an id into `final`, and a blank cell into `preliminary`.
+      // Kraken first lists a pending entry without an id, and lists it again with an id once it is final. With `read: 'flag'`,
+      // the value of a `txid` column is `final` if the cell is filled, and `preliminary` if it is blank. See `FLAG_LABELS`.
       { column: 'txid', read: 'flag', 'as signed': 'final', skip: 'preliminary' },
     ],
   },

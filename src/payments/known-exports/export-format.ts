@@ -9,7 +9,7 @@ import type { AmountMapping, Treatment, TypeMapping } from '../mapping/mapping.t
 export interface KnownExport {
   /** The name of the exchange or wallet. */
   readonly program: string
-  /** Each layout is a comma-separated list of all columns. A column that ends in `?` is missing in some versions. */
+  /** Each layout is a comma-separated list of all columns. A trailing `?` marks a column that some versions of the export omit. */
   readonly layouts: readonly string[]
   /** The column with each payment's time. */
   readonly time: string
@@ -44,7 +44,8 @@ interface KnownAmount extends AmountMapping {
  *
  * - `in`: the amount was received.
  * - `out`: the amount was sent.
- * - `as signed`: the row is a payment, and the amount's plus or minus sign, or the column that it is in, gives the direction.
+ * - `as signed`: the row is a payment, but this value doesn't determine its direction. The direction comes from another type
+ *   column, from the amount's plus or minus sign, or from the amount's column. The term has nothing to do with signatures.
  * - `skip`: the row is not a payment.
  */
 interface KnownTypes extends Pick<TypeMapping, 'read'>, Partial<Readonly<Record<Treatment, string>>> {

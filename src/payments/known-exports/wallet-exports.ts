@@ -4,8 +4,9 @@ import type { KnownExport } from './export-format.ts'
 // The layouts of the CSV files that wallets, block explorers and tax programs export. `export-format.ts` explains the notation.
 // Like the layouts in `exchange-exports.ts`, they were checked against the importers of BittyTax.
 //
-// In `types`, each field lists values of a column: `in` for received amounts, `out` for sent amounts, `skip` for rows that are
-// not payments, and `as signed` for rows whose direction follows from the amount's plus or minus sign, or from its column.
+// In `types`, each field lists values of a column: `in` for received amounts, `out` for sent amounts, and `skip` for rows that
+// are not payments. `as signed` means "count the row, and leave its direction to the amount's plus or minus sign, its column, or
+// another type column". It has nothing to do with signatures. In a status column, it simply lists the successful statuses.
 
 /** Extracts `BNB` from a header such as `Value_IN(BNB)`. The explorers of other chains share Etherscan's layouts. */
 const findExplorerCoin = (header: string): string => header.replace(/^.*\(|\)$/g, '')
@@ -147,7 +148,8 @@ const KOINLY: readonly KnownExport[] = [
     ],
     types: [
       KOINLY_TYPES,
-      // This column contains yes or no. The `flag` reader turns yes into `failed`, and no or a blank cell into `ok`.
+      // Deleted rows are skipped. With `read: 'flag'`, a yes-or-no cell becomes a label that depends on the column's header (see
+      // `FLAG_LABELS`). `Deleted` shares its labels with headers such as `isError`, so yes is `failed` and no is `ok`.
       { column: 'Deleted', read: 'flag', 'as signed': 'ok', skip: 'failed' },
     ],
   },

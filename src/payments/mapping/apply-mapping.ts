@@ -34,8 +34,12 @@ export interface Payment extends ClassifiedRow, PaymentTime {
 /** A row that gets no price. */
 export interface OtherRow extends ClassifiedRow {
   /**
-   * A `refused` row may be a payment but can't be valued, so it makes the command fail. The other kinds are not errors. These
-   * strings appear in the JSON output.
+   * These strings appear in the JSON output. Only `refused` is an error.
+   *
+   * - `refused`: the row may be a payment but can't be valued, which makes the command fail.
+   * - `other-asset`: the row's amount is not in the base asset.
+   * - `no-payment`: the row was skipped, for example because it is a total or a failed payment.
+   * - `no-amount`: the row's amount is empty or zero.
    */
   readonly kind: 'refused' | 'other-asset' | 'no-payment' | 'no-amount'
   /** Why the row gets no price. This message is written to the user's table and to the proof. */
@@ -126,6 +130,7 @@ export function applyMapping(sheet: Sheet, mapping: Mapping, rows = readRows(she
   }
 }
 
+/** Creates the result for a skipped row, whose kind is called `no-payment` in the JSON output. */
 function skip(reason: string): Exclusion {
   return { kind: 'no-payment', reason }
 }
@@ -152,11 +157,13 @@ function decideTreatment(
   { sheet, mapping }: { readonly sheet: Sheet; readonly mapping: Mapping },
 ): PaymentTreatment | Exclusion {
   const { override, legs } = row
+  // A leg is one amount of the row. A payment has one leg, and a trade has two. Legs in the base asset come first.
   const [leg, secondLeg] = legs
 
   // First, the reasons that exclude a row regardless of its type.
   if (override?.treat === 'skip') return skip(override.reason ?? 'skipped by the mapping')
   if (override?.treat === null) {
+    // An override with `treat: null` means that the user has yet to decide how to treat the row.
     const remedy = leg === undefined ? REMEDIES.setAmount : REMEDIES.countOrSetAmount
     return refuse(override.reason ?? 'the mapping leaves it open', remedy)
   }
@@ -165,6 +172,7 @@ function decideTreatment(
   const removalReason = findRemovalReason(row, sheet)
   if (removalReason !== undefined) return skip(removalReason)
 
+  // `count` only declares that the row is an ordinary row. Like a missing override, it leaves the direction to the type columns.
   const overrideTreatment = override?.treat === 'count' ? undefined : override?.treat
   if (leg.isBase && leg.source.direction === 'skip' && overrideTreatment === undefined) {
     return skip(`in "${leg.source.column.name}", which was not chosen`)
@@ -204,6 +212,7 @@ function getLegRemedy({ problem, asset }: Leg, { base }: Sheet): string {
  * doesn't list, `out`, `in`, and `as signed`.
  */
 function combineTreatments(typeValues: readonly string[], { types }: Mapping): PaymentTreatment | Exclusion {
+  // A value that the mapping doesn't list becomes null.
   const treatments = types.map(({ values }, index) => getOwnProperty(values, typeValues[index] ?? '') ?? null)
   const describeValue = (index: number): string => `"${types[index]?.column ?? 'the title'}" says ${typeValues[index]}`
 
@@ -222,6 +231,7 @@ function combineTreatments(typeValues: readonly string[], { types }: Mapping): P
 
 /** Returns a payment's amount with its final sign, and the treatment as it affects the base asset. */
 function applySign({ legs, override }: Row, treatment: PaymentTreatment): Pick<Payment, 'amount' | 'treatment'> {
+  // If the base asset is in both the incoming and the outgoing column, the incoming amount is used.
   const leg = (legs.find(({ isBase, isOutgoing }) => isBase && !isOutgoing) ?? legs[0]) as Leg
   const magnitude = leg.amount.replace('-', '')
   const incoming = { amount: magnitude, treatment: 'in' } as const
@@ -249,8 +259,9 @@ function applySign({ legs, override }: Row, treatment: PaymentTreatment): Pick<P
 }
 
 /**
- * Finds the rows that would count a trade twice. Some exports give each side of a trade a row, with the same time and note. If the
- * note mentions the amount of the base asset, that amount is read from both rows, so the other asset's row has to be skipped.
+ * Finds the rows that would count a trade twice. Some exports have one row for each side of a trade, with the same time and note.
+ * The amount of the base asset is then read twice: from its own row, and from the note in the other asset's row. The other asset's
+ * row has to be skipped.
  */
 function findMirroredRows(rows: readonly Row[], { time }: TimeColumns): ReadonlySet<Row> {
   const otherSideRows = rows.filter((row) => row.legs[0]?.source.direction === 'opposite' && !isOverriddenByUser(row))
@@ -266,7 +277,7 @@ function findMirroredRows(rows: readonly Row[], { time }: TimeColumns): Readonly
   return new Set(otherSideRows.filter((row) => hasNote(row) && mainKeys.has(getTradeKey(row))))
 }
 
-/** Only the overrides that the program proposes have a `reason`. */
+/** The user's overrides are recognized by their missing `reason`, which only the program sets. */
 function isOverriddenByUser({ override }: Row): boolean {
   return override !== undefined && override.reason === undefined
 }

@@ -20,7 +20,7 @@ export function skipDuplicates(tables: readonly PaymentTable[]): readonly Paymen
   const results: PaymentTable[] = []
   for (const table of tables) {
     const idColumn = table.columns.find(({ normalizedName }) => HEADERS.transactionId.test(normalizedName))
-    // Only the overrides that the program proposes have a `reason`. Overrides number the rows from 1.
+    // The user's overrides are recognized by their missing `reason`, which only the program sets. Their row numbers start at 1.
     const userOverrides = table.mapping.rows.filter(({ reason }) => reason === undefined)
     const rowsDecidedByUser = new Set(userOverrides.map(({ row }) => row - 1))
     const overrides: RowOverride[] = []
@@ -44,18 +44,19 @@ export function skipDuplicates(tables: readonly PaymentTable[]): readonly Paymen
         continue
       }
 
-      // Equal amounts on the same day are common, so rows without a time of day must be identical to deserve a note.
+      // Equal amounts on the same day are common. So without a time of day, only completely identical rows are reported.
       const isSimilar = hasTime ? seenTimesAndAmounts.has(timeAndAmount) : tablesByRowKey.has(rowKey)
       if (isSimilar) similarRows.push(row)
       seenTimesAndAmounts.add(timeAndAmount)
       tablesByRowKey.set(rowKey, table)
     }
-    results.push(applyFindings(table, overrides, similarRows))
+    results.push(applyDuplicateOverrides(table, overrides, similarRows))
   }
   return results
 }
 
-function applyFindings(
+/** Applies the overrides for duplicate rows to a table, and adds a note about the rows that only look like duplicates. */
+function applyDuplicateOverrides(
   table: PaymentTable,
   overrides: readonly RowOverride[],
   similarRows: readonly number[],

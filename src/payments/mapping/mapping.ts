@@ -51,8 +51,8 @@ export const VALUATION_RULES = ['moment', 'close', 'mean'] as const
 export type ValuationRule = (typeof VALUATION_RULES)[number]
 
 /**
- * The ways to treat a row: as received (`in`), as sent (`out`), as either according to its amount's plus or minus sign
- * (`as signed`), or as no payment at all (`skip`).
+ * The ways to treat a row: as received (`in`), as sent (`out`), as received or sent depending on its amount's plus or minus sign
+ * (`as signed`), or as not being a payment (`skip`).
  */
 export const TREATMENTS = ['in', 'out', 'as signed', 'skip'] as const
 export type Treatment = (typeof TREATMENTS)[number]
@@ -82,7 +82,7 @@ export interface AmountMapping {
   readonly onlyTypes?: readonly string[] | undefined
 }
 
-/** The ways to derive a row's type, other than using a cell's text as it is. `readTypeValues` explains and implements them. */
+/** The ways to derive a row's type when the cell's text isn't used directly. `readTypeValues` explains and implements them. */
 export const TYPE_READERS = ['flag', 'keyword', 'address', 'sign', 'balance', 'title'] as const
 
 /** A column that classifies the rows, for example by type or status, and the treatment for each of its values. */
@@ -94,14 +94,14 @@ export interface TypeMapping {
   readonly values: Readonly<Record<string, Treatment | null>>
 }
 
-/** `count` treats a row like any other, even if it is hidden or looks like a total or a duplicate. */
+/** The treatments for a single row. `count` treats it as an ordinary row, even if it is hidden or looks like a total or duplicate. */
 export const ROW_TREATMENTS = [...TREATMENTS, 'count'] as const
 
 /** A decision about a single row, made by the user or proposed by the program. */
 export interface RowOverride {
   /** Starts at 1, as in a spreadsheet. */
   readonly row: number
-  /** The row's cells. With them, the override follows its row to another position and never applies to a different row. */
+  /** The row's cells, joined into one string. It lets a saved override find its row again after the row has moved. */
   readonly content?: string | undefined
   /** With null, the row is refused: it gets no price, and is reported until the user decides about it. */
   readonly treat?: (typeof ROW_TREATMENTS)[number] | null | undefined

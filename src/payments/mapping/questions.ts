@@ -36,7 +36,7 @@ export interface Answers {
   readonly row?: readonly string[] | undefined
   /** The comma-separated names of the sheets to read. */
   readonly sheet?: string | undefined
-  /** `ignore` continues even if the prices in the file differ from the network's. */
+  /** With `ignore`, the command continues even if a price column in the user's file disagrees with the network's prices. */
   readonly ownPrices?: 'ignore' | undefined
 }
 
@@ -52,8 +52,8 @@ export interface Question {
 }
 
 /**
- * A table for which a mapping, the specification of how to read it, is being proposed. The draft collects the open questions, so
- * that the user gets all of them together.
+ * A table whose mapping is still being worked out. A mapping specifies how to read the table. The draft collects the open
+ * questions, so that the user gets all of them together.
  */
 export interface MappingDraft extends Sheet {
   /** Where the mapping's columns come from. `proposal` means that they are inferred from the table's content. */

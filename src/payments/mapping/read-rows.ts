@@ -53,7 +53,7 @@ export interface Row {
   readonly override: RowOverride | undefined
 }
 
-/** A longer text on a row of its own is a remark rather than a title, and may mention any currency. */
+/** If a row's only cell has more words than this, it is a remark. A currency in a remark is not the unit of the rows below. */
 const MAX_TITLE_WORDS = 4
 
 /** @throws {TableError} if a column doesn't exist */
@@ -101,7 +101,8 @@ export function readRows(sheet: Sheet, mapping: Mapping): readonly Row[] {
       title = index < headerRow ? `${title} ${text}` : text
       if (text.split(' ').length <= MAX_TITLE_WORDS) titleUnit = findUnit(text, base) ?? titleUnit
     }
-    if (isBelowHeader || legs.some(({ amount }) => amount !== '')) rows.push({ index, cells, legs, title, override })
+    const hasNumericAmount = legs.some(({ amount }) => amount !== '')
+    if (isBelowHeader || hasNumericAmount) rows.push({ index, cells, legs, title, override })
   }
   return rows
 }
@@ -119,7 +120,10 @@ type ColumnReader = (cells: readonly Cell[], titleUnit: string | undefined) => L
 interface LegContext {
   readonly base: string
   readonly mark: DecimalMark
-  /** Matches a name against the base asset, after applying the mapping's aliases. */
+  /**
+   * Matches a name against the base asset, after applying the mapping's aliases. For the base asset or one of its units, the
+   * result is the unit's power of ten, such as 0 for ETH and -9 for gwei.
+   */
   readonly matchBase: (name: string) => AssetMatch
 }
 
@@ -167,7 +171,10 @@ function createBaseMatcher(base: string, { aliases }: Mapping): LegContext['matc
   return (name) => getOrInsert(cache, name, () => matchAsset(assetsByAlias.get(name.toUpperCase()) ?? name, base))
 }
 
-/** The other side of a trade, or a skipped column, only matters if it contains the base asset and the main columns don't. */
+/**
+ * Keeps the legs from the main amount columns. The other side of a trade, or a skipped column, is only kept if it contains the base
+ * asset and no main column does. Legs in the base asset are moved to the front.
+ */
 function selectRelevantLegs(legs: readonly Leg[]): readonly Leg[] {
   const hasBaseInMainColumn = legs.some((leg) => leg.isBase && isMainAmount(leg.source))
   const relevant = legs.filter((leg) => isMainAmount(leg.source) || (leg.isBase && !hasBaseInMainColumn))

@@ -22,6 +22,7 @@ interface TimeError extends Err {
   readonly needsTimeZone?: boolean
 }
 
+/** The columns that determine a payment's time. `time` and `clock` are named after the corresponding fields of a mapping file. */
 export interface TimeColumns {
   /** The column with the date, and usually the time of day. */
   readonly time: Column
@@ -47,16 +48,32 @@ export function getResultTimeZone({ timeZone, fileTimeZone }: Mapping): string {
   return isIanaZone ? fileTimeZone : 'UTC'
 }
 
-/** Many programs write a plain date as midnight. With `--rule moment`, the user confirms that midnight is a real time. */
-function isPlaceholderMidnight(cell: Cell, { rule }: Mapping): boolean {
-  return rule !== 'moment' && /[ T]0?0:00(?::00[.0]*Z)?$/.test(formatCell(cell))
+/**
+ * Whether the user has confirmed with `--rule moment` that midnight is a real time. Many programs write a plain date as midnight,
+ * so it isn't enough that `moment` is the default rule.
+ */
+function isMidnightConfirmed({ rule }: Mapping): boolean {
+  return rule === 'moment'
+}
+
+/** Whether a cell ends in a midnight that probably only stands for "no time of day". */
+function isPlaceholderMidnight(cell: Cell, mapping: Mapping): boolean {
+  return !isMidnightConfirmed(mapping) && /[ T]0?0:00(?::00[.0]*Z)?$/.test(formatCell(cell))
+}
+
+/** Whether a cell is only a date, in a table whose other rows have times of day. */
+function isDateWithoutTime(cell: Cell, mapping: Mapping): boolean {
+  // A workbook stores a plain date and a time of midnight in the same way.
+  const mayBePlaceholder = cell instanceof Date ? !isMidnightConfirmed(mapping) : isPlaceholderMidnight(cell, mapping)
+  return mayBePlaceholder && !hasTimeOfDay(cell)
 }
 
 /** Whether a table has times of day, and not only dates. */
-export function hasTimesOfDay({ time, clock }: TimeColumns, mapping: Mapping): boolean {
-  if (clock !== undefined) return true
-  const areAllMidnight = time.cells.length > 1 && time.cells.every(({ cell }) => isPlaceholderMidnight(cell, mapping))
-  return !areAllMidnight && time.cells.some(({ cell }) => hasTimeOfDay(cell))
+export function hasTimesOfDay({ time: dateColumn, clock: timeOfDayColumn }: TimeColumns, mapping: Mapping): boolean {
+  if (timeOfDayColumn !== undefined) return true
+  const { cells } = dateColumn
+  const areAllMidnight = cells.length > 1 && cells.every(({ cell }) => isPlaceholderMidnight(cell, mapping))
+  return !areAllMidnight && cells.some(({ cell }) => hasTimeOfDay(cell))
 }
 
 /** Turns `2026-03-04` into `2026-04-03`. */
@@ -70,16 +87,17 @@ export function swapDayAndMonth(date: string): string {
 /** Returns a function that reads the time of a row, according to a mapping's time columns, date format and time zones. */
 export function createTimeReader(sheet: Sheet, mapping: Mapping): (row: Row) => PaymentTime | TimeError {
   const columns = resolveTimeColumns(sheet, mapping)
+  const { time: dateColumn, clock: timeOfDayColumn, zone: zoneColumn } = columns
   const { dates: dateOrder = 'day-first', rule = 'moment' } = mapping
   const currentYear = new Date(sheet.nowMs).getUTCFullYear()
   const tableHasTimes = hasTimesOfDay(columns, mapping)
   const resultZone = getResultTimeZone(mapping)
   const fileZone = mapping.fileTimeZone === undefined ? undefined : parseZone(mapping.fileTimeZone)
-  const inheritedDates = mapping.fillDates === true ? fillDownDates(sheet, columns.time) : []
+  const inheritedDates = mapping.fillDates === true ? fillDownDates(sheet, dateColumn) : []
 
   /** Parses a row's date and time. The result has no time of day if the row only has a date. */
   function readWrittenTime({ index, cells, override }: Row): WrittenTime | TimeError {
-    let cell = override?.time ?? cells[columns.time.index] ?? null
+    let cell = override?.time ?? cells[dateColumn.index] ?? null
     if (!isFilled(cell)) cell = inheritedDates[index] ?? null
     if (!isFilled(cell)) return { error: 'no time' }
 
@@ -90,27 +108,29 @@ export function createTimeReader(sheet: Sheet, mapping: Mapping): (row: Row) => 
     // Excel only swaps day and month in the cells that it converts to dates.
     const isSwapped = cell instanceof Date && mapping.swapDayAndMonth === true
     const day = isSwapped ? swapDayAndMonth(written.day) : written.day
-    if (columns.clock !== undefined) {
-      return { ...written, time: undefined, ...readTimeOfDayColumn(cells, columns.clock), day }
+    if (timeOfDayColumn !== undefined) {
+      // The separate column replaces any time of day in the date column, even if its cell is empty.
+      return { ...written, time: undefined, ...readTimeOfDayColumn(cells, timeOfDayColumn), day }
     }
 
-    const mayBePlainDate = cell instanceof Date ? mapping.rule !== 'moment' : isPlaceholderMidnight(cell, mapping)
-    const isPlainDate = !tableHasTimes || (mayBePlainDate && !hasTimeOfDay(cell))
+    const isPlainDate = !tableHasTimes || isDateWithoutTime(cell, mapping)
     return { ...written, day, time: isPlainDate ? undefined : written.time }
   }
 
   /** Uses the first time zone that is stated: in the time itself, for the whole file, in the row's zone column, or by the user. */
   function applyTimeZone(written: WrittenTime, { cells }: Row): PaymentTime | TimeError {
-    const zoneColumn = fileZone === undefined ? columns.zone : undefined
-    const zoneText = zoneColumn === undefined ? '' : formatCell(cells[zoneColumn.index])
-    const rowZone = fileZone ?? parseZone(zoneText)
-    const isUserZone = zoneText === '' || zoneText.toLowerCase().startsWith('local')
-    if (rowZone === undefined && !isUserZone && written.offset === undefined) {
-      return { error: `"${zoneText}" is not a time zone` }
+    const usesZoneColumn = fileZone === undefined && zoneColumn !== undefined
+    const zoneCell = usesZoneColumn ? formatCell(cells[zoneColumn.index]) : ''
+    // The zone that the table states, either for the whole file or for this row.
+    const statedZone = fileZone ?? parseZone(zoneCell)
+    const isBlankOrLocal = zoneCell === '' || zoneCell.toLowerCase().startsWith('local')
+    if (statedZone === undefined && !isBlankOrLocal && written.offset === undefined) {
+      return { error: `"${zoneCell}" is not a time zone` }
     }
 
-    const timeZone = rowZone?.zone ?? mapping.timeZone
-    const timeMs = resolveTime({ ...written, abbreviation: written.abbreviation ?? rowZone?.abbreviation }, timeZone)
+    const timeZone = statedZone?.zone ?? mapping.timeZone
+    const abbreviation = written.abbreviation ?? statedZone?.abbreviation
+    const timeMs = resolveTime({ ...written, abbreviation }, timeZone)
     if (isErr(timeMs)) {
       return { error: timeMs.error, needsTimeZone: timeZone === undefined && written.offset === undefined }
     }

@@ -34,8 +34,9 @@ interface FlagLabels {
 }
 
 /**
- * A flag column contains yes or no, and its header determines what they mean. These are the values that yes and no are turned into
- * for each kind of header. The first matching entry applies.
+ * A flag column contains yes or no, and its header determines what they mean. Each entry gives the labels that replace yes and no
+ * under one kind of header. The first matching entry applies. Cells such as "no", "false", "0" and blanks are no, and anything else
+ * is yes.
  */
 const FLAG_LABELS: readonly (FlagLabels & { readonly header: Terms })[] = [
   { header: compileTerms('=confirmations'), yes: 'confirmed', no: 'unconfirmed' },
@@ -127,7 +128,7 @@ function findRemarkKeyword(remark: string): string {
 function findOutgoingWord(text: string): string | undefined {
   const word = WORDS.outgoing.find(text)
   if (word === undefined) return undefined
-  // A fee in a remark or title is usually one that the user charged, and therefore income.
+  // A fee in a remark or title is usually a fee that the user charged to a customer, and is therefore income.
   const isFee = word.startsWith('fee') || word.startsWith('gebuhr')
   return !isFee && findDirection(word) === 'out' ? word : undefined
 }

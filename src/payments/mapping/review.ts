@@ -48,6 +48,7 @@ export function groupRows(table: PaymentTable): readonly RowGroup[] {
       sum: sumDecimals(rows.flatMap(({ amount }) => amount ?? [])),
     })
   }
+  // The sort is stable, so it only moves the groups of other assets to the end.
   return groups.toSorted((a, b) => Number(a.treatment === 'other asset') - Number(b.treatment === 'other asset'))
 }
 
@@ -84,8 +85,9 @@ export function describeTreatment({ treatment, reason }: RowGroup): string {
 }
 
 /**
- * Returns a mapping in which a group has another treatment. Where possible it changes the treatment of a type, which then also
- * applies to next month's rows. If that would affect other groups or not be enough, it overrides the group's rows instead.
+ * Returns a mapping in which a group has another treatment. Where possible, the function changes the treatment of one of the group's
+ * type values, so that the change also applies to next month's rows. If that would affect other groups, or wouldn't take effect,
+ * it overrides each of the group's rows instead.
  */
 export function changeTreatment(group: RowGroup, treatment: Treatment): Mapping {
   const { table, typeValues, rows } = group
@@ -116,6 +118,7 @@ function findTypeToChange(group: RowGroup, newTreatment: Treatment): number | un
   // A trade's type refers to its main column, so the other side would get the opposite of what the user chose.
   if (newTreatment !== 'skip' && hasOtherSideRows(group)) return undefined
 
+  // A group is identified by its first row.
   const otherGroups = groupRows(table).filter((other) => other.asset === table.base && other.rows[0] !== rows[0])
   for (const [index, value] of typeValues.entries()) {
     const isShared = otherGroups.some((other) => other.typeValues[index] === value)

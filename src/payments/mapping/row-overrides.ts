@@ -40,8 +40,8 @@ export function relocateOverrides(overrides: readonly RowOverride[], table: Tabl
     if (index === undefined) continue
 
     const row = index + 1
-    // `treat: null` marks a row that the program refused. The user resolves that by adding an amount or a time in the mapping
-    // file, so only those two fields are kept.
+    // `treat: null` marks a row that the program refused. The user resolves that by adding an amount or a time to the override in
+    // the mapping file, so those two fields are kept, and the refusal and its reason are dropped.
     relocated.push(treat === null ? { row, amount, time } : { ...override, row })
   }
   return relocated
@@ -97,7 +97,7 @@ export function mergeOverrides(
   const overridesByRow = new Map(overrides.map((override) => [override.row, override]))
   for (const edit of edits) {
     const previous = overridesByRow.get(edit.row)
-    // The previous override is the user's if it omits the `reason` field, which only the program sets.
+    // Only the program sets `reason`, so an override without that field is an earlier edit by the user.
     const earlierEdit = previous?.reason === undefined ? previous : undefined
     const { row, treat = earlierEdit?.treat, amount = earlierEdit?.amount, time = earlierEdit?.time } = edit
     overridesByRow.set(row, { row, treat, amount, time })

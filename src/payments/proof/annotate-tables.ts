@@ -8,10 +8,10 @@ import { type AddedCell, type AddedCells, type Cell, type Table, formatCell, isF
 import type { PaymentTable } from '../mapping/apply-mapping.ts'
 import type { PaymentPrice } from '../valuation/day-prices.ts'
 import type { OfficialRates } from '../valuation/official-rates.ts'
-import { type UnvaluedRow, type ValuedPayment, getRuleKey } from '../valuation/valued-payment.ts'
+import { type UnvaluedRow, type ValuedPayment, getPriceRequestKey } from '../valuation/valued-payment.ts'
 import {
   type Binding,
-  type BoundLedger,
+  type BoundUnvaluedRows,
   type BoundPayment,
   type BoundTable,
   CODE_HEADER,
@@ -24,8 +24,9 @@ import {
 const PRICE_ID_HEADER = 'Price id'
 
 interface Valuation {
-  /** The payments of all tables, in the order of the tables. */
+  /** The valued payments of all tables, in the order of the tables. */
   readonly valued: readonly ValuedPayment[]
+  /** The rows that got no value. */
   readonly others: readonly UnvaluedRow[]
   readonly proof: MomentsProof
   readonly sealer: Sealer
@@ -43,10 +44,10 @@ export function annotateTables(
   { valued, others, proof, sealer, currency, rates }: Valuation,
 ): { readonly added: ReadonlyMap<Table, AddedCells>; readonly binding: Binding } {
   const headers = listAddedHeaders(currency, proof.timeZone, rates)
-  const priceIndexes = new Map(proof.moments.map((moment, index) => [getRuleKey(moment), index]))
+  const priceIndexes = new Map(proof.moments.map((moment, index) => [getPriceRequestKey(moment), index]))
   const added = new Map<Table, AddedCells>()
   const boundTables: BoundTable[] = []
-  const ledgers: BoundLedger[] = []
+  const unvaluedTables: BoundUnvaluedRows[] = []
 
   for (const table of tables) {
     const unvaluedRows = others.filter((row) => row.table === table)
@@ -57,23 +58,24 @@ export function annotateTables(
     // A payment's proof code contains the payment's index among the payments of all tables.
     for (const [index, valuedPayment] of valued.entries()) {
       if (valuedPayment.table !== table) continue
-      const { payment, rule } = valuedPayment
+      const { payment, priceRequest } = valuedPayment
       const cells = createValuedCells(valuedPayment)
       addedCells.set(payment.row, [{ text: sealer.createCode(index) }, ...cells])
 
-      // The cells that follow from a proven price are not stored, because the verifier computes them.
-      const priceIndex = priceIndexes.get(getRuleKey(rule)) ?? -1
+      // The index is -1 if the proof doesn't contain the price. Otherwise the verifier computes the first cells from the proven
+      // price, so they are not stored.
+      const priceIndex = priceIndexes.get(getPriceRequestKey(priceRequest)) ?? -1
       const storedCells = priceIndex === -1 ? cells : cells.slice(PROVEN_COLUMN_COUNT)
-      const readCells = formatBoundCells(table.table.rows[payment.row] ?? [], columns)
-      boundRows.push([priceIndex, payment.amount, readCells, storedCells.map(formatAddedCell)])
+      const inputCells = formatBoundCells(table.table.rows[payment.row] ?? [], columns)
+      boundRows.push([priceIndex, payment.amount, inputCells, storedCells.map(formatAddedCell)])
     }
 
     added.set(table.table, addedCells)
-    const read = columns.map(({ name, index }) => ({ name, place: index }))
-    boundTables.push({ read, added: headers, rows: boundRows, hasLedger: true })
-    ledgers.push(createLedger(table, columns, unvaluedRows))
+    const inputColumns = columns.map(({ name, index }) => ({ name, place: index }))
+    boundTables.push({ read: inputColumns, added: headers, rows: boundRows, hasLedger: true })
+    unvaluedTables.push(listUnvaluedRows(table, columns, unvaluedRows))
   }
-  return { added, binding: { payments: boundTables, ledger: ledgers } }
+  return { added, binding: { payments: boundTables, ledger: unvaluedTables } }
 }
 
 /** Returns the headers for the cells of {@link createValuedCells}. */
@@ -86,13 +88,15 @@ function listAddedHeaders(currency: string, timeZone: string, rates: OfficialRat
 function createValuedCells({
   table,
   payment,
-  rule,
+  priceRequest,
   price,
   value,
   converted,
   rate,
 }: ValuedPayment): readonly AddedCell[] {
-  const time = rule.rule === 'mean' ? payment.day : formatLocalDateTime(getPriceTimeMs(price), table.timeZone)
+  // A day's mean price has no time of day.
+  const isDayMean = priceRequest.rule === 'mean'
+  const time = isDayMean ? payment.day : formatLocalDateTime(getPriceTimeMs(price), table.timeZone)
   const cells = [{ decimal: price.price }, { decimal: value }, { time }, { text: formatPriceId(price) }]
   if (converted === undefined || rate === undefined) return cells
   return [...cells, { decimal: converted }, { decimal: rate.rate }, { time: rate.day }, { text: rate.source }]
@@ -114,7 +118,7 @@ function formatAddedCell(cell: AddedCell): string {
   return 'time' in cell ? cell.time : cell.text
 }
 
-/** Returns the added cells for a table's header row and for its rows without a value. Such a row only gets the reason why. */
+/** Returns the added cells for a table's header row and for its rows without a value, which only show why they have none. */
 function createUnvaluedCells(
   { headerRow }: PaymentTable,
   unvaluedRows: readonly UnvaluedRow[],
@@ -144,17 +148,20 @@ function formatBoundCells(cells: readonly Cell[], columns: readonly Column[]): r
   return columns.map(({ index }) => formatCell(cells[index]))
 }
 
-/** Lists the rows that have an amount but no value. The selection must match that of `compareSheet` in `compare-tables.ts`. */
-function createLedger(
+/**
+ * Creates a table's entry in the proof's `ledger` field, which lists only the rows that have an amount but got no value. The
+ * selection of rows must match that of `compareSheet` in `compare-tables.ts`.
+ */
+function listUnvaluedRows(
   table: PaymentTable,
   columns: readonly Column[],
   unvaluedRows: readonly UnvaluedRow[],
-): BoundLedger {
+): BoundUnvaluedRows {
   const { mapping, amounts, time, headerRow } = table
   const reasonsByRow = new Map(unvaluedRows.map(({ row, reason }) => [row, reason]))
   const valuedRows = new Set(table.payments.map(({ row }) => row).filter((row) => !reasonsByRow.has(row)))
 
-  const rows: BoundLedger['rows'][number][] = []
+  const rows: BoundUnvaluedRows['rows'][number][] = []
   for (const [row, cells] of table.table.rows.entries()) {
     const isData = row > headerRow || isDate(cells[time.index])
     if (!isData || valuedRows.has(row)) continue

@@ -5,15 +5,16 @@ import type { Mapping } from '../mapping/mapping.ts'
 import { type Cell, formatCell } from '../files/table.ts'
 
 // A proof of payments is bound to the valued tables, which are the user's tables with the prices added, by two encrypted fields.
-// These fields, `payments` and `ledger`, contain a copy of the tables' relevant cells. The encryption key exists only in the
-// tables: each valued row has a "proof code" that consists of the row's position in the proof and the key. Someone with both files
-// can see what was changed, and someone with only the proof learns no amounts.
+// These fields contain a copy of the tables' relevant cells: `payments` has the rows that got a value, and `ledger`, despite its
+// name, has only the rows that got none. The encryption key exists only in the tables: each valued row has a "proof code" that
+// consists of the row's position in the proof and the key. Someone with both files can see what was changed, and someone with only
+// the proof learns no amounts.
 //
 // The field names of the following types are part of the proof's format.
 
 /** One table in the field `payments`. */
 export interface BoundTable {
-  /** The columns that were read, starting with the time column. `place` is the column's index. */
+  /** The input columns, which are those that the mapping reads, starting with the time column. `place` is a column's index. */
   readonly read: readonly { readonly name: string; readonly place: number }[]
   /** The headers of the columns that were added after the proof code. */
   readonly added: readonly string[]
@@ -25,28 +26,35 @@ export interface BoundTable {
 /**
  * One valued row.
  *
- * - `price`: the index of the payment's price in the proof, or -1 if the proof doesn't contain it.
- * - `amount`: the signed amount.
- * - `read`: the row's cells in the columns that were read.
- * - `added`: the cells that were added. If the price is in the proof, the cells that can be computed from it are left out.
+ * - `priceIndex`: the index of the payment's price in the proof, or -1 if the proof doesn't contain it.
+ * - `amount`: the amount, which is negative for an outgoing payment.
+ * - `inputCells`: the row's cells in the input columns.
+ * - `addedCells`: the cells that were added. If the price is in the proof, the cells that can be computed from it are left out.
  */
-export type BoundPayment = readonly [price: number, amount: string, read: readonly string[], added: readonly string[]]
+export type BoundPayment = readonly [
+  priceIndex: number,
+  amount: string,
+  inputCells: readonly string[],
+  addedCells: readonly string[],
+]
 
 /**
  * One table in the field `ledger`, which records the rows that got no value. The tables are in the same order as in `payments`.
  * These rows can't be stored in `payments`, because release 0.5 would report each of them as a missing payment.
  */
-export interface BoundLedger {
+export interface BoundUnvaluedRows {
   readonly mapping: Mapping
-  /** The positions of the amount columns in the table's `read`. */
+  /** The positions of the amount columns among the table's input columns. */
   readonly amountColumns: readonly number[]
-  /** Every row that has an amount but no value, with its cells in the columns that were read. */
-  readonly rows: readonly (readonly [read: readonly string[], reason: string])[]
+  /** Every row that has an amount but no value, with its cells in the input columns. */
+  readonly rows: readonly (readonly [inputCells: readonly string[], reason: string])[]
 }
 
 export interface Binding {
+  /** The rows that got a value, by table. */
   readonly payments: readonly BoundTable[]
-  readonly ledger: readonly BoundLedger[]
+  /** The rows that got no value, by table. */
+  readonly ledger: readonly BoundUnvaluedRows[]
 }
 
 /** The header of the added column that contains the proof codes. */

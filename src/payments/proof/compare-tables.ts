@@ -7,7 +7,14 @@ import { computeValue, formatGrouped, getDecimalPlaces, sumDecimals } from '../c
 import { type NamedBytes, openTableFile } from '../files/table-file.ts'
 import { type Cell, type Table, TableError, formatCell, isFilled } from '../files/table.ts'
 import type { Mapping } from '../mapping/mapping.ts'
-import { type BoundLedger, type BoundTable, CODE_HEADER, MEAN_PRICE_ID, parseProofCode, unseal } from './binding.ts'
+import {
+  type BoundTable,
+  type BoundUnvaluedRows,
+  CODE_HEADER,
+  MEAN_PRICE_ID,
+  parseProofCode,
+  unseal,
+} from './binding.ts'
 import { isSameCell } from './same-cell.ts'
 import { matchUnvaluedRows } from './unvalued-rows.ts'
 
@@ -56,6 +63,7 @@ interface ValuedSheet {
 
 /** A row of the user's table that has an amount but no value. */
 interface UnvaluedRow {
+  /** Identifies the row in messages, by its file and row number. */
   readonly place: string
   readonly cells: readonly Cell[]
   /** Whether it may be a total that someone added below the payments. */
@@ -66,7 +74,8 @@ interface UnvaluedRow {
 interface Comparison {
   readonly key: string
   readonly tables: readonly BoundTable[]
-  readonly ledgers: readonly BoundLedger[] | undefined
+  /** The rows without a value that the proof lists for each table. It is undefined if the proof has no such list. */
+  readonly unvaluedLists: readonly BoundUnvaluedRows[] | undefined
   readonly payments: readonly ProvenPayment[]
   /** The payments that have not been found in any sheet yet. */
   readonly missing: Set<ProvenPayment>
@@ -78,7 +87,7 @@ interface Comparison {
 }
 
 /**
- * Checks that the tables which `gossip-price value` wrote still match their proof, and reports every row that was changed, removed
+ * Checks that the output tables of `gossip-price value` still match their proof, and reports every row that was changed, removed
  * or added. This works even after a spreadsheet has sorted the tables or saved them in another format. `binding.ts` explains how
  * the proof codes in a table link it to its proof.
  *
@@ -104,9 +113,16 @@ export async function compareTables(files: readonly NamedBytes[], proof: PriceLi
   }
 
   const tables = unseal('payments', proof.payments, key) ?? []
-  const ledgers = unseal('ledger', proof.ledger, key)
+  const unvaluedLists = unseal('ledger', proof.ledger, key)
   const payments = tables.flatMap((table) => listProvenPayments(table, proof))
-  const comparison = { key, tables, ledgers, payments, missing: new Set(payments), unvaluedRowsByLayout: new Map() }
+  const comparison = {
+    key,
+    tables,
+    unvaluedLists,
+    payments,
+    missing: new Set(payments),
+    unvaluedRowsByLayout: new Map(),
+  }
 
   const valuedResults = sheets.flatMap((sheet) => compareSheet(sheet, comparison))
   for (const { time, description } of comparison.missing) {
@@ -117,7 +133,7 @@ export async function compareTables(files: readonly NamedBytes[], proof: PriceLi
     rows,
     isRight: rows.every(({ state }) => state === 'right'),
     sentence: summarizeComparison(rows, comparison, proof),
-    mappings: ledgers?.map(({ mapping }) => mapping),
+    mappings: unvaluedLists?.map(({ mapping }) => mapping),
   }
 }
 
@@ -143,7 +159,7 @@ function isCodeOrItsHeader(cell: Cell): boolean {
   return cell === CODE_HEADER || parseProofCode(cell) !== undefined
 }
 
-/** Returns the distinct encryption keys in the sheets' proof codes. There are several if a user has merged several runs' results. */
+/** Returns the distinct encryption keys in the sheets' proof codes. There are several if a user has merged the output of several runs. */
 function listKeys(sheets: readonly ValuedSheet[]): readonly string[] {
   const keys = new Set<string>()
   for (const { rows, codeColumn } of sheets) {
@@ -160,8 +176,8 @@ function listProvenPayments(table: BoundTable, { pair, prices }: PriceList): rea
   const [base = '', currency = ''] = pair.split('-')
   const places = getDecimalPlaces(currency)
 
-  return table.rows.map(([priceIndex, amount, readCells, storedCells]) => {
-    const [writtenTime = ''] = readCells
+  return table.rows.map(([priceIndex, amount, inputCells, storedCells]) => {
+    const [writtenTime = ''] = inputCells
     const listedPrice = prices[priceIndex]
     const [time = writtenTime, price, ...priceTimeAndId] = listedPrice?.texts ?? []
     const isProven = price !== undefined
@@ -176,7 +192,7 @@ function listProvenPayments(table: BoundTable, { pair, prices }: PriceList): rea
     const [, value] = addedCells
     let description = `${amount} ${base} at ${time}, worth ${formatGrouped(value ?? '')} ${currency}`
     if (!isProven) description += ', whose price is not proven'
-    return { table, expectedCells: [...readCells, ...addedCells], time: writtenTime, value, isProven, description }
+    return { table, expectedCells: [...inputCells, ...addedCells], time: writtenTime, value, isProven, description }
   })
 }
 
@@ -186,7 +202,7 @@ function getLayoutKey({ read }: BoundTable): string {
 
 /** Compares a sheet's valued rows with the proof. It updates `missing`, and collects the other rows in `unvaluedRowsByLayout`. */
 function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly ComparedRow[] {
-  const { key, tables, ledgers, payments, missing, unvaluedRowsByLayout } = comparison
+  const { key, tables, unvaluedLists, payments, missing, unvaluedRowsByLayout } = comparison
   const { rows, codeColumn, headerRow } = sheet
   const header = rows[headerRow]?.map(formatCell) ?? []
   const paymentsByRow = rows.map((cells) => {
@@ -197,8 +213,8 @@ function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly Comp
   if (table === undefined) return []
 
   const columns = locateColumns(table, header, codeColumn)
-  const readCount = table.read.length
-  const amountPositions = ledgers?.[tables.indexOf(table)]?.amountColumns ?? []
+  const inputColumnCount = table.read.length
+  const amountPositions = unvaluedLists?.[tables.indexOf(table)]?.amountColumns ?? []
   // Users often add a row with the totals, which is not reported as long as it is correct.
   const totalValue = sumDecimals(paymentsByRow.flatMap((payment) => payment?.value ?? []))
   const totalAmount = sumDecimals(table.rows.map(([, amount]) => amount))
@@ -217,9 +233,9 @@ function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly Comp
     }
 
     // The row is not one of the proof's payments, or it repeats one. The added columns are price, value, price time and price id,
-    // and in a row without a value, the last of them contains the reason instead.
+    // and in a row without a value, the price id column contains the reason instead.
     const [time] = cells
-    const [, value, , reason] = cells.slice(readCount)
+    const [, value, , reason] = cells.slice(inputColumnCount)
     const isDated = /\d/.test(formatCell(time))
     const isTotalValue = !isDated && isSameCell(value, totalValue)
     const claimsValue = isFilled(value) && !isTotalValue
@@ -228,11 +244,11 @@ function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly Comp
     if (isData && amounts.length > 0 && !claimsValue) {
       const isTotal = !isDated && (isTotalValue || amounts.every((amount) => isSameCell(amount, totalAmount)))
       const unvaluedRows = getOrInsert(unvaluedRowsByLayout, getLayoutKey(table), () => [])
-      unvaluedRows.push({ place, cells: cells.slice(0, readCount), isTotal })
+      unvaluedRows.push({ place, cells: cells.slice(0, inputColumnCount), isTotal })
       continue
     }
 
-    // A row below the header was added if it shows a value, or if it has a date but neither a value nor a reason.
+    // A row below the header is reported as added if it shows a value, or if it has a date but neither a value nor a reason.
     const isInBody = headerRow === -1 ? isDated : index > headerRow
     const isUnexplained = isDated && !isFilled(value) && !isFilled(reason)
     if (isInBody && (claimsValue || isUnexplained)) {
@@ -248,17 +264,17 @@ function findTableByHeader(header: readonly string[], tables: readonly BoundTabl
   return matching.find(({ rows }) => rows.length === 0) ?? matching[0] ?? tables[0]
 }
 
-/** Returns the current positions of the columns that were read and added. The user may have moved or inserted columns. */
+/** Returns the current position (`place`) of each input and added column. The user may have moved or inserted columns. */
 function locateColumns(table: BoundTable, header: readonly string[], codeColumn: number): BoundTable['read'] {
-  function locate(name: string, originalPlace: number, searchFrom: number): BoundTable['read'][number] {
-    const foundPlace = header.indexOf(name, searchFrom)
-    const hasMoved = header[originalPlace] !== name && foundPlace !== -1
-    return { name, place: hasMoved ? foundPlace : originalPlace }
+  function locate(name: string, originalIndex: number, searchFrom: number): BoundTable['read'][number] {
+    const foundIndex = header.indexOf(name, searchFrom)
+    const hasMoved = header[originalIndex] !== name && foundIndex !== -1
+    return { name, place: hasMoved ? foundIndex : originalIndex }
   }
 
-  const readColumns = table.read.map(({ name, place }) => locate(name, place, 0))
+  const inputColumns = table.read.map(({ name, place }) => locate(name, place, 0))
   const addedColumns = table.added.map((name, index) => locate(name, codeColumn + 1 + index, codeColumn))
-  return [...readColumns, ...addedColumns]
+  return [...inputColumns, ...addedColumns]
 }
 
 /** @param copiedPayment - the payment that the row duplicates, if an earlier row has the same proof code */
@@ -285,8 +301,8 @@ function describeDifferences(
 }
 
 /** Compares the rows that have an amount but no value with the list of such rows in the proof's `ledger` field. */
-function compareUnvaluedRows({ tables, ledgers, unvaluedRowsByLayout }: Comparison): readonly ComparedRow[] {
-  if (ledgers === undefined) {
+function compareUnvaluedRows({ tables, unvaluedLists, unvaluedRowsByLayout }: Comparison): readonly ComparedRow[] {
+  if (unvaluedLists === undefined) {
     if (!tables.some(({ hasLedger }) => hasLedger)) return []
     return [
       { state: 'missing', place: 'the proof', text: 'its list of the rows without a value was removed or changed' },
@@ -298,8 +314,8 @@ function compareUnvaluedRows({ tables, ledgers, unvaluedRowsByLayout }: Comparis
   for (const [layout, tableIndexes] of tableIndexesByLayout) {
     const [firstIndex = 0] = tableIndexes
     const columns = tables[firstIndex]?.read ?? []
-    const amountPositions = ledgers[firstIndex]?.amountColumns ?? []
-    const boundRows = tableIndexes.flatMap((index) => ledgers[index]?.rows ?? [])
+    const amountPositions = unvaluedLists[firstIndex]?.amountColumns ?? []
+    const boundRows = tableIndexes.flatMap((index) => unvaluedLists[index]?.rows ?? [])
     const { changed, added, missing } = matchUnvaluedRows(
       unvaluedRowsByLayout.get(layout) ?? [],
       boundRows,
@@ -326,7 +342,7 @@ function formatCells(cells: readonly Cell[]): string {
 
 function summarizeComparison(
   rows: readonly ComparedRow[],
-  { payments, ledgers }: Comparison,
+  { payments, unvaluedLists }: Comparison,
   { pair }: PriceList,
 ): string {
   const [, currency] = pair.split('-')
@@ -335,7 +351,7 @@ function summarizeComparison(
   const unproven = unprovenCount === 0 ? '' : `, ${unprovenCount} without a proven price`
   const sentences = [`The proof has ${formatCount(payments.length, 'payment')} worth ${total} ${currency}${unproven}.`]
 
-  const unvaluedCount = ledgers?.reduce((sum, ledger) => sum + ledger.rows.length, 0)
+  const unvaluedCount = unvaluedLists?.reduce((sum, list) => sum + list.rows.length, 0)
   if (unvaluedCount === undefined) sentences.push('It does not cover rows without a value.')
   else if (unvaluedCount > 0) sentences.push(`It also covers ${formatCount(unvaluedCount, 'row')} without a value.`)
 

@@ -20,29 +20,29 @@ type DayProofJson = ListedDay & Pick<PriceDayProof, 'signed' | 'stamp'>
  * Creates the proof of the prices that were used for some payments. It contains no amounts.
  *
  * After each day, the network signs a record of that day's prices. A price from such a day is proven with the record, which also
- * shows that no other price applies. For a more recent price, the proof only includes the price's signatures. A price that has
- * neither, such as the mean of a day that is not signed yet, is left out.
+ * shows that no other price applies. For a more recent price, the proof only includes the price's signatures. A price with neither
+ * a record nor signatures, such as the mean of a day that is not signed yet, is left out.
  *
  * @param days - the days that contain the prices, in ascending order
  */
 export function createPaymentsProof(
-  payments: readonly Pick<ValuedPayment, 'rule' | 'price'>[],
+  payments: readonly Pick<ValuedPayment, 'priceRequest' | 'price'>[],
   days: readonly PricesOfDay[],
   { pair, timeZone }: Pick<MomentsProof, 'pair' | 'timeZone'>,
 ): MomentsProof {
   const neededRounds = new Set<number>()
   const moments: MomentProof[] = []
-  for (const { rule, price } of payments) {
+  for (const { priceRequest, price } of payments) {
     const { first, last } = price.rounds
     const rounds = Array.from({ length: last - first + 1 }, (_, index) => first + index)
     const areDaysSigned = rounds.every((round) => findDayOfRound(days, round)?.proof !== undefined)
     if (areDaysSigned) {
       for (const round of rounds) neededRounds.add(round)
-      moments.push(rule)
+      moments.push(priceRequest)
     } else if (price.verifiedPrice !== undefined && price.verifiedPrice.signatures.length > 0) {
       const { price: decimal, round, time, source, proposer, signatures } = price.verifiedPrice
       const signedPrice = { price: decimal, round, observedAt: time.getTime(), source, proposer, signatures }
-      moments.push({ ...rule, signedPrice } as MomentProof)
+      moments.push({ ...priceRequest, signedPrice } as MomentProof)
     }
   }
   const { signedRecords, provenDays, timestamps } = proveDays(neededRounds, days)

@@ -1,9 +1,9 @@
 import { type Cell, formatCell } from '../files/table.ts'
-import type { BoundLedger } from './binding.ts'
+import type { BoundUnvaluedRows } from './binding.ts'
 import { isSameCell } from './same-cell.ts'
 
 /** A row as the proof recorded it: its cells, and the reason why it has no value. */
-type BoundRow = BoundLedger['rows'][number]
+type BoundRow = BoundUnvaluedRows['rows'][number]
 
 /** A row as it is in the user's table now. */
 interface TableRow {
@@ -20,7 +20,7 @@ interface RowDifferences<Row> {
 
 /**
  * Comparing all unmatched rows of the table with all those of the proof takes quadratic time. If there are more pairs than this,
- * the rows are simply reported as added and missing.
+ * the unmatched rows are simply reported as added and missing.
  */
 const MAX_PAIRS = 250_000
 
@@ -37,14 +37,15 @@ export function matchUnvaluedRows<Row extends TableRow>(
 ): RowDifferences<Row> {
   const missing = new Set(boundRows)
 
-  // Each pass tolerates more reformatting than the one before, and is slower. The first pass pairs rows with identical text, the
-  // second those whose amounts start with the same digits, and the third tries all remaining pairs.
   const getAmountKey = (cells: readonly Cell[]): string =>
     amountPositions.map((index) => getLeadingDigits(cells[index])).join()
 
+  // Each pass tolerates more reformatting than the one before, and is slower. The first pass pairs rows with identical text, the
+  // second those whose amounts start with the same digits, and the third tries all remaining pairs.
   let unmatched = removeMatches(tableRows, missing, (cells) => cells.map(formatCell).join('\n'))
   unmatched = removeMatches(unmatched, missing, getAmountKey)
   if (unmatched.length * missing.size > MAX_PAIRS) return { changed: [], added: unmatched, missing: [...missing] }
+  // With the same key for every row, each row is compared with every missing row.
   unmatched = removeMatches(unmatched, missing, () => '')
 
   const changed: (readonly [Row, BoundRow])[] = []

@@ -60,7 +60,7 @@ export function isFeeColumn({ index, normalizedName }: Column, columns: readonly
   return isNameRepeated && leftNeighbor !== undefined && isFeeHeader(leftNeighbor.normalizedName)
 }
 
-/** Returns the column that is closest to another one. Of two equally close columns, it returns the first. */
+/** Returns the candidate that is closest to `target`. Of two equally close candidates, it returns the first. */
 export function findNearestColumn(candidates: readonly Column[], target: Column): Column | undefined {
   const getDistance = ({ index }: Column): number => Math.abs(index - target.index)
   return candidates.toSorted((a, b) => getDistance(a) - getDistance(b))[0]

@@ -4,7 +4,7 @@ import type { Column } from '../files/columns.ts'
 import { type Cell, formatCell, isFilled } from '../files/table.ts'
 import type { AmountColumn, Row } from '../mapping/read-rows.ts'
 
-/** How sure it is that a row is a total. A `certain` total is skipped, and the user has to decide about a `possible` one. */
+/** How likely a row is to be a total. A `certain` total is skipped, and the user has to decide about a `possible` total. */
 type Certainty = 'certain' | 'possible'
 
 /** The words that can accompany "total" or "balance" in a label, to give its period or its account. */
@@ -40,7 +40,7 @@ class RunningSums {
     }
   }
 
-  /** Whether a row's amount equals the sum so far, and that sum covers at least `minCount` rows. */
+  /** Whether a row's amount equals the sum so far, and that sum covers at least `minCount` amounts. */
   matches({ legs: [leg] }: Row, minCount: number): boolean {
     const { sum, count } = leg?.isOutgoing === true ? this.outgoing : this.incoming
     const amount = Number(leg?.amount)
@@ -57,15 +57,17 @@ export function findTotals(
   const totals = new Map<Row, Certainty>()
   const overallSums = new RunningSums()
   let sumsSinceLastTotal = new RunningSums()
-  // The fewest filled cells in an ordinary row so far. A total usually has fewer.
-  let minFilledCells = Infinity
+  // The lowest number of filled cells in any ordinary row so far. A total usually fills fewer cells than that.
+  let minFilledCellCount = Infinity
 
-  function classify(row: Row, filledCells: number): Certainty | undefined {
+  function classify(row: Row, filledCellCount: number): Certainty | undefined {
     const { cells } = row
     const labels = listTotalLabels(cells)
     const timeCell = cells[timeColumn.index]
+    // A label is also clear if it is in the time column, where a payment would have its date.
+    const isFirstRow = overallSums.isEmpty
     const hasClearLabel = labels.some(
-      (label) => isClearTotalLabel(label, overallSums.isEmpty) || label === normalizeText(timeCell),
+      (label) => isClearTotalLabel(label, isFirstRow) || label === normalizeText(timeCell),
     )
     if (hasClearLabel) return 'certain'
     if (amounts.some(({ column }) => SUM_FORMULA.test(formatCell(cells[column.index])))) return 'certain'
@@ -77,7 +79,7 @@ export function findTotals(
     if (!hasLabel && !isSum) return undefined
 
     const isUndated = !isDate(timeCell)
-    const isSparse = filledCells < minFilledCells - 1
+    const isSparse = filledCellCount <= minFilledCellCount - 2
     if (hasLabel) {
       const isConfirmed = isSum || (isUndated && isSparse)
       return isConfirmed ? 'certain' : undefined
@@ -87,16 +89,16 @@ export function findTotals(
     if (isUndated) return isSparse || isLast ? 'certain' : 'possible'
 
     // A dated row can be a real payment of exactly this sum, made by someone who forwards everything that came in.
-    const isSuspicious = filledCells < minFilledCells || (isLast && hasSeveralDecimals(row))
+    const isSuspicious = filledCellCount < minFilledCellCount || (isLast && hasSeveralDecimals(row))
     return isSuspicious && !hasDirectionWord(row) ? 'possible' : undefined
   }
 
   for (const row of rows) {
     if (row.legs.length === 0) continue
-    const filledCells = row.cells.filter(isFilled).length
-    const certainty = classify(row, filledCells)
+    const filledCellCount = row.cells.filter(isFilled).length
+    const certainty = classify(row, filledCellCount)
     if (certainty === undefined) {
-      minFilledCells = Math.min(minFilledCells, filledCells)
+      minFilledCellCount = Math.min(minFilledCellCount, filledCellCount)
       overallSums.add(row)
       sumsSinceLastTotal.add(row)
     } else {
@@ -110,7 +112,10 @@ export function findTotals(
   return totals
 }
 
-/** A total above its rows has been added to the overall sum like a payment, so it makes up exactly half of that sum. */
+/**
+ * Whether the first row may be a total of the rows below it. Such a total has been added to the overall sum like a payment, so it
+ * makes up exactly half of that sum.
+ */
 function isLeadingTotal(row: Row, { incoming }: RunningSums): boolean {
   const isHalfOfSum = incoming.count > 2 && Math.abs(incoming.sum - 2 * Number(row.legs[0]?.amount)) < EPSILON
   return isHalfOfSum && hasSeveralDecimals(row) && !hasDirectionWord(row)

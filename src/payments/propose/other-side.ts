@@ -23,20 +23,22 @@ interface Mention {
 }
 
 /** Adds a question to the draft if some rows have no amount of the base asset, but mention it in a trading pair or a note. */
-export function askAboutOtherSide(draft: MappingDraft, result: PaymentTable): void {
+export function askAboutOtherSide(draft: MappingDraft, paymentTable: PaymentTable): void {
   const { base, table, questions } = draft
-  const isAmountColumnOpen = questions.some(({ option }) => option === 'amount')
-  if (result.mapping.ignoreOtherSide === true || isAmountColumnOpen) return
+  const hasAmountQuestion = questions.some(({ option }) => option === 'amount')
+  if (paymentTable.mapping.ignoreOtherSide === true || hasAmountQuestion) return
 
-  const unreadColumns = listUnreadColumns(result)
-  const mentions = findMentions(draft, result, unreadColumns)
+  const unreadColumns = listUnreadColumns(paymentTable)
+  const mentions = findMentions(draft, paymentTable, unreadColumns)
   const [first] = mentions
   if (first === undefined) return
 
   // The amount is either in the text that mentions the asset, or in one of the row's other numeric cells.
   const firstText = readCell(table, first.row, first.column)
   const isNumericInFirstRow = (column: Column): boolean =>
-    column !== result.time && hasAmounts(column) && parseAnyDecimal(table.rows[first.row]?.[column.index]) !== undefined
+    column !== paymentTable.time &&
+    hasAmounts(column) &&
+    parseAnyDecimal(table.rows[first.row]?.[column.index]) !== undefined
   const candidates = hasAmountInText(firstText, base) ? [first.column] : unreadColumns.filter(isNumericInFirstRow)
 
   const columnNames = formatList([...new Set(mentions.map(({ column }) => `"${column.name}"`))])
@@ -66,10 +68,14 @@ function listUnreadColumns({ columns, amounts }: PaymentTable): readonly Column[
   })
 }
 
-function findMentions(draft: MappingDraft, result: PaymentTable, unreadColumns: readonly Column[]): readonly Mention[] {
+function findMentions(
+  draft: MappingDraft,
+  paymentTable: PaymentTable,
+  unreadColumns: readonly Column[],
+): readonly Mention[] {
   const { base, table, answers } = draft
-  const { mapping, amounts, payments, others } = result
-  const readTime = (row: number): string => readCell(table, row, result.time)
+  const { mapping, amounts, payments, others } = paymentTable
+  const readTime = (row: number): string => readCell(table, row, paymentTable.time)
   const assetColumns = amounts.filter(isMainAmount).flatMap(({ asset }) => asset ?? [])
   const paymentsByTime = Map.groupBy(payments, ({ row }) => readTime(row))
   const overriddenRows = new Set(mapping.rows.map(({ row }) => row - 1))
@@ -88,7 +94,9 @@ function findMentions(draft: MappingDraft, result: PaymentTable, unreadColumns: 
   function mentionsBase({ row, kind }: OtherRow, column: Column): boolean {
     const text = readCell(table, row, column)
     if (hasAmountInText(text, base)) return true
-    if (mapping.export !== undefined) return false
+    // The columns of a known export are understood, so the weaker kinds of evidence below don't apply to it.
+    const isKnownExport = mapping.export !== undefined
+    if (isKnownExport) return false
     if (isQuotedIn(text, base)) return true
     if (HEADERS.asset.test(column.normalizedName)) return isAsset(text, base)
     // Under any other header, a bare ticker is weak evidence, because it may just as well be the name of a network.

@@ -67,9 +67,10 @@ export function proposeAmounts(
 }
 
 /**
- * Infers the amount columns from a table's headers and content. Of two columns, the second is the outgoing one.
+ * Infers the amount columns from a table's headers and content. If it returns two columns, the second is the outgoing one.
  *
- * @param hasUserChoice - whether the user has chosen a column. Only an obvious pair is inferred then, and nothing is asked.
+ * @param hasUserChoice - whether the user has chosen a column. In that case, this function adds no questions, and only looks for
+ *   an obvious pair of incoming and outgoing columns.
  */
 function inferAmounts(draft: MappingDraft, timeColumn: Column, hasUserChoice: boolean): readonly AmountMapping[] {
   const { columns, base } = draft
@@ -207,16 +208,16 @@ function findAmountColumns(numeric: readonly Column[], draft: MappingDraft): rea
     return pair
   }
 
-  const rivals = findRivals(favorite, { possible, numeric }, base)
-  const candidates = removeDuplicateColumns([...new Set([...likeliest, ...rivals])])
+  const alternatives = findAlternativeColumns(favorite, { possible, numeric }, base)
+  const candidates = removeDuplicateColumns([...new Set([...likeliest, ...alternatives])])
   return [chooseColumn(candidates, 'amount', draft)]
 }
 
 /**
- * Returns the columns that may contain the real amounts although their headers are less likely than that of `favorite`. That
- * column may turn out to contain a running total, the amount that was requested, or the number of items sold.
+ * Returns the columns that may contain the real amounts, although the header of `favorite` looks more promising than theirs.
+ * `favorite` may turn out to contain a running total, the amount that was requested, or the number of items sold.
  */
-function findRivals(
+function findAlternativeColumns(
   favorite: Column,
   { possible, numeric }: { readonly possible: readonly Column[]; readonly numeric: readonly Column[] },
   base: string,
@@ -224,21 +225,23 @@ function findRivals(
   const hasUnitInHeader = findUnit(favorite.name, base) !== undefined
   const mayCountItems =
     !hasUnitInHeader && !hasFractions(favorite) && !/amount|betrag|montant/.test(favorite.normalizedName)
-  const isAmountWithBaseUnit = (cell: Cell): boolean =>
-    /^\P{L}/u.test(formatCell(cell)) && isAsset(parseAnyDecimal(cell)?.unit, base)
+  function isAmountWithBaseUnit(cell: Cell): boolean {
+    const startsWithNonLetter = /^\P{L}/u.test(formatCell(cell))
+    return startsWithNonLetter && isAsset(parseAnyDecimal(cell)?.unit, base)
+  }
 
-  function isRival(column: Column): boolean {
+  function isAlternative(column: Column): boolean {
     if (mostCellsMatch(column, isAmountWithBaseUnit) || isRunningTotal(favorite, column)) return true
     if (!hasUnitInHeader && /paid|received|actual|^filled$|^executed$/.test(column.normalizedName)) return true
     return mayCountItems && hasFractions(column) && mostCellsMatch(column, isSmallPlainNumber)
   }
 
-  if (!mayCountItems) return possible.filter(isRival)
+  if (!mayCountItems) return possible.filter(isAlternative)
   // If the favorite column contains numbers of items, a price column may contain the amount that was paid.
   const priceColumns = numeric.filter(
     ({ name, normalizedName }) => HEADERS.price.test(normalizedName) && findOtherCurrency(name, base) === undefined,
   )
-  return [...possible, ...priceColumns].filter(isRival)
+  return [...possible, ...priceColumns].filter(isAlternative)
 }
 
 /** Everyday amounts of ether or bitcoin are below this limit. */

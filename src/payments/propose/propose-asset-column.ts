@@ -62,12 +62,12 @@ function narrowCandidates(
   const { amount, amountColumns, isOutgoing } = search
   // `Sent Amount` and `Sent Currency`, for example, share a word.
   const amountWords = new Set(listHeaderWords(amount).filter((word) => word !== 'amount'))
-  const sharingWord = columns.filter((column) => listHeaderWords(column).some((word) => amountWords.has(word)))
+  const withSharedWord = columns.filter((column) => listHeaderWords(column).some((word) => amountWords.has(word)))
   const isAdjacent = ({ index }: Column): boolean => Math.abs(index - amount.index) === 1
 
   if (amountColumns.length <= 1) {
     const remaining = withBase.length > 0 ? withBase : columns
-    return findSingleMatch([sharingWord, withBase, remaining.filter(isAdjacent)]) ?? remaining
+    return findSingleMatch([withSharedWord, withBase, remaining.filter(isAdjacent)]) ?? remaining
   }
 
   // With separate columns for incoming and outgoing amounts, the base asset may appear in only one of their asset columns.
@@ -78,9 +78,12 @@ function narrowCandidates(
     return amount.normalizedName.includes(firstWord)
   })
   const onCommonSide = findOnCommonSide(search, columns)
-  return findSingleMatch([sameDirection, sharingWord, columns.filter(isAdjacent), samePrefix, onCommonSide]) ?? columns
+  return (
+    findSingleMatch([sameDirection, withSharedWord, columns.filter(isAdjacent), samePrefix, onCommonSide]) ?? columns
+  )
 }
 
+/** Returns the matches of the first criterion that matches exactly one column. */
 function findSingleMatch(matchesByCriterion: readonly (readonly Column[])[]): readonly Column[] | undefined {
   return matchesByCriterion.find((matches) => matches.length === 1)
 }
@@ -105,7 +108,7 @@ function hasAssetContent(column: Column, base: string): boolean {
     (cell) => isCurrency(formatCell(cell)) || isQuotedIn(formatCell(cell), base),
   )
   if (hasCurrencies) return true
-  // A wallet or a network can be called "Ethereum" too.
+  // An account column is excluded, because "Ethereum" in such a column is the name of a wallet or network.
   return !HEADERS.account.test(column.normalizedName) && hasAssetNames(column) && containsAsset(column, base)
 }
 

@@ -62,7 +62,7 @@ export function decideDirections(columns: readonly TypeDraft[], draft: MappingDr
 
   // If nothing in the rows suggests a direction, the table as a whole may still look like a list of withdrawals.
   const hasNoDirection =
-    !evidence.hasMinus && evidence.directedRows.size === 0 && allRows.some((row) => isUnmarked(row, evidence))
+    !evidence.hasMinus && evidence.directedRows.size === 0 && allRows.some((row) => isReceivedByDefault(row, evidence))
   const title = columns.find(({ read }) => read === 'title') as TypeDraft
   const isTitleUndecided = !title.isPreset && title.rowsByValue.has(OTHER_VALUE)
   const shouldCheckLayout =
@@ -80,7 +80,7 @@ export function decideDirections(columns: readonly TypeDraft[], draft: MappingDr
     setDefaultTreatment(openValues, null)
     questions.push(createSentQuestion(openValues, title, layoutReason))
   } else if (hasNoDirection && !hasOutgoingRows(columns, allRows)) {
-    // The web page removes the part in parentheses.
+    // The web page has no command-line options, so it removes the part of this note that is in parentheses.
     notes.push('all amounts were taken as received (--sent all changes that)')
   }
 }
@@ -101,8 +101,8 @@ function guessDirections(column: TypeDraft, evidence: DirectionEvidence): void {
     for (const row of rows) directedRows.add(row)
     if (!mayGuess) continue
 
-    // A direction is only recorded if it is needed. If the amount columns give the direction, that is the case for rows with an
-    // amount in both columns. Otherwise only `out` is recorded, and only if it doesn't contradict the table's minus signs.
+    // A direction is only recorded where it is needed. If the amount columns give the direction, it is only needed for rows with
+    // an amount in both columns. Otherwise only `out` is recorded, and only if it doesn't contradict the table's minus signs.
     const agreesWithSigns = direction === 'out' && (!hasMinus || rows.every(isNegative))
     const shouldRecord = hasColumnDirections ? hasBaseOnBothSides : agreesWithSigns
     if (shouldRecord) column.treatments.set(value, direction)
@@ -122,11 +122,11 @@ function findValueDirection(value: string, { rowsByValue }: TypeDraft): 'in' | '
 }
 
 /** Whether a row is not skipped, and neither a minus sign nor its column marks it as outgoing. */
-function isUnmarked(row: Row, { skippedRows }: DirectionEvidence): boolean {
+function isReceivedByDefault(row: Row, { skippedRows }: DirectionEvidence): boolean {
   return !skippedRows.has(row) && !isNegative(row) && row.legs[0]?.isOutgoing !== true
 }
 
-/** Returns the undecided values of a column whose unsigned rows may be outgoing, or undefined if there are none. */
+/** Returns a column's undecided values whose rows may be outgoing despite having no minus sign, or undefined if there are none. */
 function findPossiblyOutgoing(column: TypeDraft, evidence: DirectionEvidence): OpenValues | undefined {
   const { isKnownExport, hasMinus, skippedRows, directedRows } = evidence
   // A known export's columns are trusted, but its file name may still reveal that it lists withdrawals.
@@ -136,7 +136,7 @@ function findPossiblyOutgoing(column: TypeDraft, evidence: DirectionEvidence): O
   const doubtfulValues = new Set(countedValues.filter((value) => mayBeOutgoing(value, column, countedValues)))
   const rowsByValue = filterRows(column, (row, value) => {
     const isDecided = (column.treatments.get(value) ?? null) !== null
-    if (isDecided || !isUnmarked(row, evidence)) return false
+    if (isDecided || !isReceivedByDefault(row, evidence)) return false
     // In a table that uses minus signs, a row without one is only doubtful if its type sounds outgoing. A positive "refund", for
     // example, could have been sent or received.
     if (hasMinus) return column.role === 'type' && findDirection(value) === 'out'
@@ -179,7 +179,10 @@ function hasOutgoingRows(columns: readonly TypeDraft[], rows: readonly Row[]): b
   return findRowsTreatedAs(columns, 'out').size > 0 || rows.some(({ legs }) => legs[0]?.isOutgoing === true)
 }
 
-/** Asks whether the whole table is outgoing if only its title or layout raises the doubt, and otherwise asks about each value. */
+/**
+ * Creates the question for `--sent`. If only the table's title or layout suggests outgoing payments, the question is about the
+ * whole table. Otherwise it is about each doubtful value.
+ */
 function createSentQuestion(
   openValues: readonly OpenValues[],
   title: TypeDraft,

@@ -14,7 +14,7 @@ const MAX_ROWS_TO_FIRST_DATE = 3
  */
 export function findHeaderRow({ rows }: Table): number {
   const filledRowIndexes = [...rows.keys()].filter((index) => rows[index]?.some(isFilled))
-  // The initial width rules out titles, which have a single cell.
+  // Starting with a width of 1 rules out titles, which have a single cell.
   let best = { index: -1, knownHeaderCount: 0, width: 1 }
   let hasDataSinceBest = true
 

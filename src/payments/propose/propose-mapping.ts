@@ -49,7 +49,7 @@ export function proposeMapping(sheet: SheetWithPreset, answers: Answers): Mappin
   if (mapping.rows.length > 0) notes.push(`overridden: ${formatRowNumbers(mapping.rows.map(({ row }) => row - 1))}`)
   const rows = readRows(draft, mapping)
 
-  // Set aside single rows, such as totals.
+  // Skip or refuse single rows that are not ordinary payments, such as totals.
   const detectedOverrides = [
     ...proposeRowOverrides(draft, mapping, rows),
     ...proposeExportOverrides(draft, mapping, rows),
@@ -58,6 +58,7 @@ export function proposeMapping(sheet: SheetWithPreset, answers: Answers): Mappin
 
   // Work out the types, the time format and the unit from the remaining rows.
   const candidateRows = selectCandidateRows(rows, mapping, draft)
+  // An override other than `count` already decides how its row is treated, so that row's type doesn't matter.
   const rowsDecidedByType = candidateRows.filter(({ override }) => (override?.treat ?? 'count') === 'count')
   const { types, values: typeValues } = proposeTypes(draft, mapping, rowsDecidedByType)
   mapping = proposeTimeFormat(draft, { ...mapping, types }, candidateRows)
@@ -104,7 +105,7 @@ function proposeLayout(draft: MappingDraft, preset: Mapping | undefined): Mappin
   return applyOtherSideAnswer(mapping, draft)
 }
 
-/** Finds the rows of a mapping file's overrides in the table, and adds a note if some of them are gone. */
+/** Moves a mapping file's overrides to the current positions of their rows, and adds a note if some of those rows are gone. */
 function restoreSavedOverrides({ table, notes }: MappingDraft, saved: readonly RowOverride[]): readonly RowOverride[] {
   // `treat: null` marks a row that the program refused. Unless the user has added an amount or a time, that override is dropped,
   // and the problem will be detected again if it still exists.

@@ -1,6 +1,6 @@
 import { isDate } from '../cells/dates.ts'
 import { WORDS, isStatusHeader, normalizeText } from '../cells/vocabulary.ts'
-import { formatRowCells, isNonZero } from '../files/columns.ts'
+import { isNonZero } from '../files/columns.ts'
 import { formatCell, isFilled } from '../files/table.ts'
 import type { Mapping, RowOverride } from '../mapping/mapping.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
@@ -22,13 +22,13 @@ export function proposeRowOverrides(
   const { time } = resolveTimeColumns(draft, mapping)
   const amounts = resolveAmountColumns(draft, mapping)
   const totals = findTotals(rows, time, amounts)
-  const isSplitAtComma = createCommaCheck(draft, rows, amounts)
+  const isSplitAtComma = createSplitAmountCheck(draft, rows, amounts)
   const explainMissingAmount = createMissingAmountCheck(draft, mapping, rows)
   const isKnownExport = mapping.export !== undefined
 
   function findRefusalReason(row: Row): string | undefined {
     if (totals.get(row) === 'possible') {
-      // Known exports never have totals that look like transactions.
+      // A known export never puts a date in a total, so a dated row is a transaction even if it equals a sum.
       const isExportedTransaction = isKnownExport && isDate(row.cells[time.index])
       if (!isExportedTransaction) return 'it equals the sum of other rows'
     }
@@ -54,7 +54,7 @@ export function proposeRowOverrides(
 const NUMBER_WITH_DECIMAL_COMMA = /^-?\d+,\d+(?: ?\p{L}+)?$/u
 
 /** Returns a check for CSV rows that are longer than the header because an unquoted amount such as `0,85` was split in two. */
-function createCommaCheck(
+function createSplitAmountCheck(
   draft: MappingDraft,
   rows: readonly Row[],
   amounts: readonly AmountColumn[],
@@ -66,15 +66,16 @@ function createCommaCheck(
   const headerWidth = table.rows[headerRow]?.length ?? Infinity
   const hasDecimalPoint = ({ cells }: Row): boolean =>
     amounts.some(({ column }) => formatCell(cells[column.index]).includes('.'))
-  // Many programs end every row with a separator, which also makes rows longer than the header. That is assumed here if the layout
-  // is known, if the user chose the decimal point, or if a row is too long although its amount has a decimal point.
-  const allowsTrailingSeparator =
+  // Many programs end every row with a separator, which also makes rows longer than the header. Trailing empty cells are therefore
+  // ignored if the layout is known, if the user chose the decimal point, or if some row is too long although its amount has a
+  // decimal point.
+  const ignoresTrailingEmptyCells =
     origin !== 'proposal' ||
     answers.decimal === 'point' ||
     rows.some((row) => row.cells.length > headerWidth && hasDecimalPoint(row))
 
   return ({ cells }) => {
-    const width = allowsTrailingSeparator ? formatRowCells(cells).length : cells.length
+    const width = ignoresTrailingEmptyCells ? cells.findLastIndex(isFilled) + 1 : cells.length
     if (width <= headerWidth) return false
     return amounts.some(({ column: { index } }) => {
       const rejoined = `${formatCell(cells[index])},${formatCell(cells[index + 1])}`
@@ -83,7 +84,7 @@ function createCommaCheck(
   }
 }
 
-/** Returns a function that explains why a row without an amount probably should have one, or returns undefined if it is fine. */
+/** Returns a check for rows without an amount. The check explains why a row probably should have one, or returns undefined. */
 function createMissingAmountCheck(
   draft: MappingDraft,
   mapping: Mapping,

@@ -34,15 +34,15 @@ export function proposeTimeColumns(draft: MappingDraft, preset: Mapping | undefi
   }
 
   const otherColumns = columns.filter((column) => column !== timeColumn)
-  const clockColumn = findTimeOfDayColumn(otherColumns, timeColumn)
+  const timeOfDayColumn = findTimeOfDayColumn(otherColumns, timeColumn)
   const zoneColumn = isPresetColumn ? undefined : otherColumns.find(isZoneColumn)
   const presetZone = isPresetColumn ? preset.fileTimeZone : undefined
   const titleZone = zoneColumn === undefined ? findTitleZone(draft) : undefined
   return {
     time: getColumnId(timeColumn, columns),
-    clock: clockColumn && getColumnId(clockColumn, columns),
+    clock: timeOfDayColumn && getColumnId(timeOfDayColumn, columns),
     zoneColumn: zoneColumn && getColumnId(zoneColumn, columns),
-    fileTimeZone: findHeaderZone(timeColumn) ?? findHeaderZone(clockColumn) ?? presetZone ?? titleZone,
+    fileTimeZone: findHeaderZone(timeColumn) ?? findHeaderZone(timeOfDayColumn) ?? presetZone ?? titleZone,
   }
 }
 
@@ -71,7 +71,9 @@ function findTimeColumn(draft: MappingDraft): Column {
     throw new TableError('no column contains dates with a day, month and year, such as 2026-11-05 14:05 or 5 Nov 2026')
   }
 
-  let likely = dateColumns.filter((column) => !HEADERS.dueDate.test(column.normalizedName) && !isNumbering(column))
+  let likely = dateColumns.filter(
+    (column) => !HEADERS.dueDate.test(column.normalizedName) && !mayBeInvoiceNumbers(column),
+  )
   // If a table has both UTC and local times, UTC is better, because it needs no time zone.
   if (likely.some(({ normalizedName }) => normalizedName.includes('utc'))) {
     likely = likely.filter(({ normalizedName }) => !normalizedName.includes('local'))
@@ -89,7 +91,7 @@ function hasDates({ cells }: Column): boolean {
 }
 
 /** Whether a column probably contains invoice numbers, which can look like dates such as `20260131`. */
-function isNumbering(column: Column): boolean {
+function mayBeInvoiceNumbers(column: Column): boolean {
   return !HEADERS.time.test(column.normalizedName) && mostCellsMatch(column, (cell) => /^\d+$/.test(formatCell(cell)))
 }
 
@@ -128,10 +130,12 @@ export function proposeTimeFormat(draft: MappingDraft, mapping: Mapping, rows: r
   const hasTimes = hasTimesOfDay(columns, mapping)
   askAboutRule(draft, mapping, { timeColumn, hasTimes })
 
+  // The user is told which time zone was detected, unless the time column's header shows it and no `--timezone` competes with it.
   const isZoneObvious = findHeaderZone(timeColumn) !== undefined && answers.timezone === undefined
   if (hasTimes && mapping.fileTimeZone !== undefined && !isZoneObvious) {
     const isOffset = /^[+-]/.test(mapping.fileTimeZone)
-    notes.push(`the file's times are in ${isOffset ? 'UTC' : ''}${mapping.fileTimeZone}`)
+    const zoneLabel = isOffset ? `UTC${mapping.fileTimeZone}` : mapping.fileTimeZone
+    notes.push(`the file's times are in ${zoneLabel}`)
   }
 
   const undatedRows = listUndatedRows(timeColumn, rows)
@@ -183,7 +187,7 @@ interface DateReading {
   readonly days: ReadonlyMap<DateOrder, string | undefined>
 }
 
-/** Returns the order of day and month if the dates reveal it. It adds a question if the order matters and they don't. */
+/** Returns the order of day and month if the dates reveal it. If the order matters but is unclear, it adds a question instead. */
 function inferDateOrder(column: Column, { questions, notes, nowMs }: MappingDraft): DateOrder | undefined {
   const readings = listDateReadings(column, new Date(nowMs).getUTCFullYear())
   const findCounterexample = (order: DateOrder): CellWithRow | undefined =>
@@ -239,7 +243,7 @@ function listUndatedRows(timeColumn: Column, rows: readonly Row[]): readonly num
   return rows.map(({ index }) => index).filter((index) => !datedRows.has(index))
 }
 
-/** Whether a table gives each date only once, for all the rows below it. */
+/** Whether a table states each date only once, at the start of a group of rows that all belong to that date. */
 function areDatesGrouped({ cells, normalizedName }: Column, undatedCount: number, rowCount: number): boolean {
   // If only a single row or less than a fifth of the rows have no date, those dates were probably just forgotten.
   if (undatedCount < Math.max(2, rowCount / 5)) return false
@@ -254,9 +258,10 @@ function areDatesGrouped({ cells, normalizedName }: Column, undatedCount: number
 const CLEAR_DISORDER_FACTOR = 1.5
 
 /**
- * Detects that Excel has swapped day and month. When Excel opens dates from another locale, it leaves those that it can't read as
- * text, and swaps day and month in the others. A column of correct dates, a few of which were typed as text, looks the same. To
- * tell the two cases apart, it checks which reading puts the rows in better chronological order.
+ * Detects whether Excel has swapped day and month. When Excel opens a file with dates from another locale, it keeps the dates that
+ * it can't parse as text, and converts the others with day and month swapped. But a column of correct dates, a few of which were
+ * typed as text, looks the same. To tell the two cases apart, this function checks which reading puts the rows in better
+ * chronological order.
  *
  * @returns undefined if nothing was swapped
  */

@@ -59,7 +59,7 @@ export function proposeTypes(draft: MappingDraft, mapping: Mapping, rows: readon
  */
 function createTypeDrafts(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): readonly TypeDraft[] {
   const { answers } = draft
-  // A known export needs no other columns, but the user's options may refer to them.
+  // A known export already lists all the type columns that it needs, but `--types` and `--sent` may refer to other columns.
   const needsCandidates = mapping.export === undefined || answers.types !== undefined || answers.sent !== undefined
   const candidates = needsCandidates ? [...findTypeCandidates(draft, mapping, rows)] : []
   if (!mapping.types.some(({ read }) => read === 'title')) candidates.push({ role: 'hint', read: 'title', values: {} })
@@ -91,8 +91,8 @@ function createTypeDraft(
     const negativeIndexes = valueRows.filter(isNegative).map(({ index }) => index)
     if (negativeIndexes.length === 0) continue
 
-    // An exchange only writes such an amount to reverse a payment, so its minus sign is respected. In a user's mapping, `in` may
-    // be meant to override the sign, so the user only gets a note.
+    // An exchange only writes a negative incoming amount to reverse a payment, so the minus sign is respected. In a user's
+    // mapping, `in` may be meant to override the sign, so the user only gets a note.
     if (draft.origin === 'known export') {
       treatments.set(value, 'as signed')
     } else {
@@ -184,7 +184,7 @@ function mayHaveNonPayments({ column, rowsByValue }: OpenValues): boolean {
   return hasUnknownValue || hasFees || hasSentInvoices
 }
 
-/** If a known export or a mapping file doesn't list a value, the user is asked about it. It never gets a default. */
+/** Asks the user about each value that a known export or a mapping file doesn't list. Such a value never gets a default. */
 function askAboutUnlistedValues(
   columns: readonly TypeDraft[],
   { answers, questions }: MappingDraft,
@@ -225,7 +225,10 @@ function belongsInMapping({ role, isPreset, treatments }: TypeDraft, { origin }:
   return isPreset || isMainTypeColumn || treatments.size > 0
 }
 
-/** Converts a column to its entry in the mapping. In a guessed column, undecided values keep the sign of their amounts. */
+/**
+ * Converts a column to its entry in the mapping. In a guessed column, the undecided values become `as signed`, which leaves the
+ * direction to each amount's plus or minus sign.
+ */
 function toTypeMapping(typeDraft: TypeDraft, skippedRows: ReadonlySet<Row>): TypeMapping {
   const { column, read, role, isPreset } = typeDraft
   const treatments = new Map(typeDraft.treatments)

@@ -39,7 +39,7 @@ type Meaning = 'failed' | 'doubtful' | 'paid' | 'in' | 'out' | 'side'
 export function findMeaning(value: string): Meaning | undefined {
   // The `keyword` reader returns `with …` for a word that is only part of a longer remark.
   if (value.startsWith('with ') || WORDS.doubtfulRemark.test(value) || WORDS.total.test(value)) return 'doubtful'
-  // On block explorers, `Error(1)` means that only an inner call failed.
+  // Block explorers mark a failed transaction with `Error(0)`. `Error(1)` is different: it means that only an inner call failed.
   if (/^error\W*\d+\W*$/.test(value) && value !== 'error(1)') return 'failed'
   if (WORDS.failed.test(value) && !/partial|teilweise/.test(value)) return 'failed'
   if (WORDS.side.test(value)) return 'side'
@@ -47,7 +47,7 @@ export function findMeaning(value: string): Meaning | undefined {
   return findDirection(value) ?? (WORDS.paid.test(value) ? 'paid' : undefined)
 }
 
-/** Returns the role of a type column that a known export or a mapping file already has. */
+/** Returns the role of a type column that is listed in a known export or a mapping file. */
 export function getTypeRole({ column = '', read }: TypeMapping, { columns }: MappingDraft): TypeRole {
   if (read === 'keyword') return 'remark'
   if (read === 'flag') return 'status'
@@ -117,6 +117,10 @@ const VALUE_HEADERS = compileTerms('*value*, *wert*, *total*, *amount*, *betrag*
 const PAID_STATUSES = compileTerms(
   '=paid, =unpaid, =bezahlt, =paye, =payee, =pagad*, =pagat*, =pago, =paga, =betaald, =opłacon*',
 )
+/** Longer cells are ruled out without normalizing them. */
+const MAX_PAID_STATUS_LENGTH = 11
+/** In an unknown language, a column with more distinct values than this is not considered a type column. */
+const MAX_DISTINCT_TYPES = 5
 
 /** Decides from its header and content how a column should be read. It returns undefined if the column classifies nothing. */
 function classifyColumn(column: Column, context: TableContext): Classification | undefined {
@@ -126,7 +130,7 @@ function classifyColumn(column: Column, context: TableContext): Classification |
   // An empty column goes into the mapping too, because it may be filled next month.
   if (cells.length === 0) return hasTypeHeader ? { role } : undefined
 
-  // A date can serve as a flag too: under "Paid on", it means yes.
+  // A flag column contains yes or no. A date can stand for yes too, for example under the header "Paid on".
   const mayBeFlags = header === 'confirmations' || mostCellsMatch(column, (cell) => isFlag(cell) || isDate(cell))
   if (mayBeFlags) {
     // `meaningOfYes` is what a yes stands for under this header: `out` under "Sent?", for example, or `failed` under "Error".
@@ -145,7 +149,7 @@ function classifyColumn(column: Column, context: TableContext): Classification |
   if (hasTypeHeader || hasTypeContent(column, context)) return { role }
   if (HEADERS.balance.test(header)) return { role: 'hint', read: 'balance' }
 
-  // A value in another currency may have a minus sign although the amount has none.
+  // A column with the value in another currency can reveal the direction, since it may have a minus sign where the amount has none.
   const isValueHeader = VALUE_HEADERS.test(header) && !isFeeHeader(header)
   if (isValueHeader && mostCellsMatch(column, (cell) => /\d/.test(formatCell(cell)))) {
     return { role: 'hint', read: 'sign' }
@@ -174,13 +178,13 @@ function hasTypeContent(column: Column, { isJournal, isUnknownLanguage }: TableC
   // In a journal, the account tells the two entries of a payment apart.
   if (isJournal && /account|konto/.test(header)) return true
 
-  // In an unknown language, a few words that keep repeating are the only sign of a type.
-  const hasFewValues = values.length < Math.min(6, cells.length)
+  // In an unknown language, the only sign of a type column is that it repeats a few distinct words.
+  const hasFewValues = values.length <= MAX_DISTINCT_TYPES && values.length < cells.length
   return isUnknownLanguage && hasFewValues && values.every((value) => /^[\p{L} ]+$/u.test(value))
 }
 
 function isPaidStatus(value: string): boolean {
-  return value.length < 12 && PAID_STATUSES.test(normalizeType(value))
+  return value.length <= MAX_PAID_STATUS_LENGTH && PAID_STATUSES.test(normalizeType(value))
 }
 
 function isSingleSymbol(cell: Cell): boolean {

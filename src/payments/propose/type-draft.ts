@@ -41,7 +41,7 @@ export function isNegative({ legs }: Row): boolean {
   return legs.find(({ source }) => isMainAmount(source))?.amount.startsWith('-') === true
 }
 
-/** Returns the rows that have, in any of the columns, a value with one of these treatments. */
+/** Returns the rows whose value in any of the columns has one of the wanted treatments. */
 export function findRowsTreatedAs(columns: readonly TypeDraft[], ...wanted: readonly Treatment[]): Set<Row> {
   const result = new Set<Row>()
   for (const { rowsByValue, treatments } of columns) {

@@ -18,19 +18,19 @@ import { isFeeColumn } from './choose-column.ts'
  */
 export function askAboutUnits(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): void {
   if (mapping.export !== undefined) return
-  const isAmountColumnOpen = draft.questions.some(({ option }) => option === 'amount')
+  const hasAmountQuestion = draft.questions.some(({ option }) => option === 'amount')
 
   for (const amount of resolveAmountColumns(draft, mapping).filter(isMainAmount)) {
     if (amount.unit !== undefined) continue
     const isAssumed = rows.some(({ legs }) => legs.some((leg) => leg.source.column === amount.column && leg.isAssumed))
     let question = isAssumed ? checkForOtherAssets(draft, mapping, amount.column) : undefined
     // The size of the numbers means nothing while the user still has to choose the column.
-    if (question === undefined && !isAmountColumnOpen) question = checkAmountSizes(draft, amount, rows)
+    if (question === undefined && !hasAmountQuestion) question = checkAmountSizes(draft, amount, rows)
     if (question !== undefined) draft.questions.push(question)
   }
 }
 
-/** The headers of columns whose short upper-case codes are not tickers. */
+/** Under these headers, short upper-case words are initials, country codes or references, and not tickers. */
 const CODE_HEADERS = compileTerms(
   '*name*, customer*, client*, kunde*, country, land, code, ref*, by, initials, dep*, project*',
 )
@@ -66,7 +66,10 @@ function checkForOtherAssets(draft: MappingDraft, mapping: Mapping, amountColumn
   return undefined
 }
 
-/** Finds a cell such as `SOL`, `SOL_USDT` or `3.5 SOL`. A label such as `SOL wallet` is only accepted if most rows have such a label. */
+/**
+ * Finds a cell that mentions a well-known asset other than the base asset, such as `SOL`, `SOL_USDT` or `3.5 SOL`. A label such as
+ * `SOL wallet` is only accepted if most rows have such a label.
+ */
 function findKnownOtherAsset(column: Column, amountColumn: Column, base: string): CellWithRow | undefined {
   function isOtherAsset(text: string): boolean {
     const isKnownTicker = /^[A-Z\d/_-]{3,}$/.test(text) && (isCurrency(text) || isTradingPair(text))
@@ -153,7 +156,7 @@ function checkAmountSizes(draft: MappingDraft, source: AmountColumn, rows: reado
     return createQuestion(finding, smallerUnits)
   }
 
-  // Amounts with a unit in the cell leave no doubt, and fiat amounts never have fractions of a cent.
+  // An amount can only be fiat money if its cell has no unit, and if it has no fractions of a cent.
   const withoutUnit = amounts.filter(({ written }) => !/[\p{L}₿]/u.test(written))
   const moneyLike = withoutUnit.filter(({ written }) => !hasManyDecimals(written))
   const isStated = isAssetStated(source, draft)
@@ -167,7 +170,7 @@ function checkAmountSizes(draft: MappingDraft, source: AmountColumn, rows: reado
   }
 
   // `computeMedian` returns the higher of two middle numbers. Negating its input and its result gives the lower one, so that in a
-  // table with two amounts, the smaller is treated as the usual one.
+  // table with two amounts, the smaller amount is treated as the usual size.
   const usualSize = -computeMedian(amounts.map(({ size }) => -size))
   const factor = isStated || isBaseInHeader ? OUTLIER.factorWithStatedAsset : OUTLIER.factor
   const outliers = moneyLike.filter(({ size }) => size >= OUTLIER.minSize && size > usualSize * factor)
@@ -197,6 +200,7 @@ function listAmountSizes(column: Column, rows: readonly Row[]): readonly AmountS
   return sizes
 }
 
+/** Returns the limit from {@link MIN_MONEY_MEDIAN} that applies when no asset column states the asset. */
 function getMinMedianWithoutAssetColumn(column: Column, amounts: readonly AmountSize[]): number {
   const areAllAssumed = amounts.every(({ isAssumed }) => isAssumed)
   const lookLikeCents = areAllAssumed && mostCellsMatch(column, (cell) => hasCents(formatCell(cell)))
@@ -214,7 +218,7 @@ function hasManyDecimals(written: string): boolean {
   return /[.,]\d{3,}\D*$/.test(written) && !mayBeThousands
 }
 
-/** Whether an amount column has an asset column that specifies the asset of these amounts, and not that of something else. */
+/** Whether an amount column has an asset column that really refers to these amounts, and not to something else in the row. */
 function isAssetStated({ column, asset }: AmountColumn, { columns }: MappingDraft): boolean {
   if (asset === undefined) return false
 

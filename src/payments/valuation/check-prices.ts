@@ -44,6 +44,7 @@ export interface CheckedRow {
 export interface CheckedPrices {
   /** Whether the column turned out to contain the payments' total values, rather than prices per unit. */
   readonly areValues: boolean
+  /** The result for each row that has both an amount and a price. */
   readonly lines: readonly CheckedRow[]
   /** The rule that explains the most rows comes first. */
   readonly rules: readonly RuleCheck[]
@@ -55,9 +56,9 @@ export interface CheckedPrices {
 interface LedgerRow extends Pick<CheckedRow, 'row' | 'prices'> {
   /** The absolute amount of the payment. */
   readonly amount: number
-  /** The absolute value of the checked cell, which is either a price or a value. */
-  readonly number: number
-  /** The most by which rounding can have changed `number`, which is half a unit of its last digit. */
+  /** The absolute value of the number in the checked column, which is either a price per unit or the payment's total value. */
+  readonly priceOrValue: number
+  /** The most by which rounding can have changed `priceOrValue`, which is half a unit of its last digit. */
   readonly roundingError: number
 }
 
@@ -91,9 +92,9 @@ export async function checkPrices(
   for (const payment of payments) {
     const { row } = payment
     const text = parseCellDecimal(table.rows[row]?.[column.index], decimalMark ?? '.')?.text ?? '0'
-    const number = Math.abs(Number(text))
+    const priceOrValue = Math.abs(Number(text))
     const amount = Math.abs(Number(payment.amount))
-    if (number === 0 || amount === 0) continue
+    if (priceOrValue === 0 || amount === 0) continue
 
     const prices: Partial<Record<ValuationRule, string>> = {}
     for (const rule of getApplicableRules(payment)) {
@@ -101,21 +102,21 @@ export async function checkPrices(
       if (!isErr(result)) prices[rule] = result.price
     }
     const decimalPlaces = text.split('.')[1]?.length ?? 0
-    ledger.push({ row, amount, number, roundingError: 10 ** -decimalPlaces / 2, prices })
+    ledger.push({ row, amount, priceOrValue, roundingError: 10 ** -decimalPlaces / 2, prices })
   }
 
   // The column may contain prices per unit or total values. The interpretation that is closer to the network's prices wins.
-  const asPrices = ledger.map((row) => checkRow(row, row.number))
-  const asValues = ledger.map((row) => checkRow(row, row.number / row.amount))
-  const areValues =
+  const asPrices = ledger.map((row) => checkRow(row, row.priceOrValue))
+  const asValues = ledger.map((row) => checkRow(row, row.priceOrValue / row.amount))
+  const hasTotalValues =
     computeMedian(asValues.map(computeSmallestDifference)) < computeMedian(asPrices.map(computeSmallestDifference))
-  const rows = areValues ? asValues : asPrices
+  const rows = hasTotalValues ? asValues : asPrices
 
   const added = new Map(rows.map((row) => [row.row, createAddedCells(row)]))
   if (headerRow >= 0) added.set(headerRow, createAddedHeaders(source.pair))
   const rules = VALUATION_RULES.map((rule) => checkRule(rows, rule))
   rules.sort((a, b) => b.explained - a.explained || a.median - b.median)
-  return { areValues, lines: rows, rules, added, decimalMark }
+  return { areValues: hasTotalValues, lines: rows, rules, added, decimalMark }
 }
 
 /** A payment that only has a date can't be valued at its exact time. */
@@ -123,8 +124,8 @@ function getApplicableRules({ hasTime }: Payment): readonly ValuationRule[] {
   return VALUATION_RULES.filter((rule) => hasTime || rule !== 'moment')
 }
 
-/** @param price - the price per unit that the ledger's number implies */
-function checkRow({ row, number, roundingError, prices }: LedgerRow, price: number): CheckedRow {
+/** @param price - the price per unit that the ledger's row implies */
+function checkRow({ row, priceOrValue, roundingError, prices }: LedgerRow, price: number): CheckedRow {
   const getDifference = (rule: ValuationRule): number => computeDifference({ price, prices }, rule)
   const closestFirst = VALUATION_RULES.toSorted((a, b) => getDifference(a) - getDifference(b))
   const listRulesWithin = (tolerance: number): readonly ValuationRule[] =>
@@ -132,7 +133,8 @@ function checkRow({ row, number, roundingError, prices }: LedgerRow, price: numb
 
   // If some rule's price equals the ledger's apart from rounding, rules that are merely close are not listed. The extra 1% allows
   // for floating-point error.
-  const identical = listRulesWithin((1.01 * roundingError) / number)
+  const relativeRoundingError = (1.01 * roundingError) / priceOrValue
+  const identical = listRulesWithin(relativeRoundingError)
   const explainedBy = identical.length > 0 ? identical : listRulesWithin(PRICE_TOLERANCE)
   return { row, price, prices, explainedBy }
 }

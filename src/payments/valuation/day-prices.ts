@@ -25,13 +25,13 @@ export interface PaymentPrice {
   readonly verifiedPrice?: VerifiedPrice
   /** The rounds that a proof must cover to show that this price, and no other, applies. It is empty for a computed price. */
   readonly rounds: Range
-  /** Set if nobody has signed the price, and it was computed from the chain instead. For a mean, it is the last round's price. */
+  /** Set if nobody has signed the price, and it was computed from the chain instead. For a mean, this describes the day's last round. */
   readonly computed?: ComputedPrice
 }
 
 /** Computes the prices of past rounds from a blockchain, for `--rpc`. */
 export interface ChainPrices {
-  /** Returns the round length to use, given the network's round length. That is undefined if no network has prices for the pair. */
+  /** Returns the round length to use. The argument is the network's round length, or undefined if no network has the pair. */
   chooseIntervalMs(networkIntervalMs: number | undefined): number
   /** Returns the prices of rounds, by their start times. */
   compute(roundStartsMs: readonly number[]): Promise<ReadonlyMap<number, ComputedPrice>>
@@ -54,7 +54,7 @@ interface DayPrices {
 }
 
 interface NoSignedPrice extends Err {
-  /** True if the network doesn't have such a price at all. Otherwise the price may just be unavailable right now. */
+  /** True if the network has no such price at all. Otherwise the price may only be unavailable for now. */
   readonly isMissing?: boolean
 }
 
@@ -151,8 +151,8 @@ function findSignedPrice(rule: MomentRule, history: SignedHistory): PaymentPrice
 
   // Until the last round is final, the network can still write a late proposal that changes the round's price, and an audit would
   // then find a different value.
-  const lastDay = days.findLast((day) => day.start.getTime() <= rounds.last * intervalMs)
-  const finalMs = computeFinalTimeMs(rounds.last, intervalMs, lastDay?.quietPeriodMs)
+  const dayOfLastRound = days.findLast((day) => day.start.getTime() <= rounds.last * intervalMs)
+  const finalMs = computeFinalTimeMs(rounds.last, intervalMs, dayOfLastRound?.quietPeriodMs)
   if (finalMs > Date.now()) {
     const reason = isExactTime ? 'its price can still change' : 'the day has not ended'
     return { error: `${reason}: try again after ${formatUtcTime(finalMs)}` }
@@ -182,7 +182,9 @@ function findSignedPrice(rule: MomentRule, history: SignedHistory): PaymentPrice
     const value = computeMeanPrice(prices.map((price) => price.value)) as Price
     return { value, price: formatPrice(value), rounds }
   }
-  return { value: last.value, price: last.price, verifiedPrice: last, rounds: { first: last.round, last: rounds.last } }
+  // To prove that this is the last price, the proof must also cover the later candidate rounds.
+  const roundsToProve = { first: last.round, last: rounds.last }
+  return { value: last.value, price: last.price, verifiedPrice: last, rounds: roundsToProve }
 }
 
 /** Returns the start times of the rounds whose prices have to be computed for a rule. */

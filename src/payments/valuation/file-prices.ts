@@ -65,8 +65,8 @@ export async function compareFilePrices(
     if (worst === undefined) continue
 
     const median = computeMedian(prices.map(({ difference }) => difference))
-    // If the median is too high, the whole table is suspect, and all rows that exceed the limit for the median are reported.
-    // Otherwise only rows that exceed the higher limit for a single row are.
+    // If the median difference is too high, the whole table is suspect, and the stricter limit applies to every row. Otherwise a
+    // row is only reported if it exceeds the more generous limit for single rows.
     const isWholeTableSuspect = median > MAX_MEDIAN_DIFFERENCE
     const rowLimit = isWholeTableSuspect ? MAX_MEDIAN_DIFFERENCE : MAX_SINGLE_DIFFERENCE
     const outliers = prices.filter(({ difference }) => difference > rowLimit)
@@ -100,7 +100,10 @@ function formatPercent(fraction: number): string {
   return `${(100 * fraction).toFixed(1)}%`
 }
 
-/** Returns one price for each payment that has any. If several columns contain one, it is the closest to the network's. */
+/**
+ * Returns the price that the table itself states for each payment, where there is one. If several columns state a price, the one
+ * that is closest to the network's is used.
+ */
 function listClosestFilePrices(
   table: PaymentTable,
   payments: readonly ValuedPayment[],
@@ -129,7 +132,7 @@ interface FileNumber extends Pick<FilePrice, 'valued' | 'column' | 'networkPrice
   readonly number: number
 }
 
-/** Reads a column's numbers that are in a currency for which there is a price to compare them with. */
+/** Reads the prices that a column implies. It leaves out numbers in a currency for which no network price is available. */
 function readFilePrices(
   column: Column,
   {
@@ -202,6 +205,7 @@ function computeDistance(prices: readonly FilePrice[]): number {
 /** A way in which the times of a table may have been misread. */
 interface TimeMistake {
   readonly explanation: string
+  /** Returns the time that the payment would have without this mistake. */
   readonly correct: (timeMs: number) => number
 }
 
@@ -236,7 +240,7 @@ async function findCause(
     return 'The amounts are probably in another unit or currency: see --amount and --unit'
   }
 
-  const withTimes = prices.filter(({ valued }) => isExactTimeRule(valued.rule))
+  const withTimes = prices.filter(({ valued }) => isExactTimeRule(valued.priceRequest))
   const minRows = areOutliers ? 1 : 3
   if (withTimes.length < minRows) return undefined
 
@@ -247,7 +251,10 @@ async function findCause(
   const pastRules = correctedRules.filter(({ at }) => at < Date.now())
   const history = await fetchDayPrices(pastRules, withTimes[0]?.valued.table.timeZone ?? 'UTC', source)
 
-  function computeDifferenceAfter({ correct }: TimeMistake, { filePrice, networkPrice, valued }: FilePrice): number {
+  function computeCorrectedDifference(
+    { correct }: TimeMistake,
+    { filePrice, networkPrice, valued }: FilePrice,
+  ): number {
     const corrected = history.find({ at: correct(valued.payment.timeMs) })
     if (isErr(corrected)) return Infinity
     // `networkPrice` may have been converted to the file's currency. Scaling it by the ratio between the corrected and the
@@ -258,7 +265,7 @@ async function findCause(
   }
 
   const medians = mistakes.map((mistake) =>
-    computeMedian(withTimes.map((price) => computeDifferenceAfter(mistake, price))),
+    computeMedian(withTimes.map((price) => computeCorrectedDifference(mistake, price))),
   )
   const bestMedian = Math.min(...medians)
   const currentMedian = computeMedian(withTimes.map(({ difference }) => difference))
@@ -266,7 +273,7 @@ async function findCause(
   return isConvincing ? mistakes[medians.indexOf(bestMedian)]?.explanation : undefined
 }
 
-/** A day after the 12th can't be a month, so such a time is returned unchanged. */
+/** Swaps the day and month of a time. A day after the 12th can't be a month, so such a time is returned unchanged. */
 function swapUtcDayAndMonth(timeMs: number): number {
   const date = new Date(timeMs)
   const day = date.getUTCDate()

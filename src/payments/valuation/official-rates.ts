@@ -87,19 +87,21 @@ export async function readOfficialRates(file: NamedBytes, currencies: Currencies
           }
         }
 
-        // A weekday after the file's last date is not a holiday: it has a rate that the file doesn't include yet. An older rate
-        // must not be used instead.
+        // If the file ends before this weekday, the day can't be assumed to be a holiday. It probably has a rate that the file
+        // doesn't include yet, so an older rate must not be used instead.
         const isWeekend = date.getUTCDay() === SATURDAY || date.getUTCDay() === SUNDAY
         if (day > newestDay && !isWeekend) break
       }
 
       const error = `${name} has no rate for ${wantedDay}`
-      return { error: wantedDay > newestDay ? `${error}: its last one is of ${newestDay}` : error }
+      const isFileOutdated = wantedDay > newestDay
+      // For an outdated file, add the date of its newest rate. Proofs store this message, so its wording has to stay the same.
+      return { error: isFileOutdated ? `${error}: its last one is of ${newestDay}` : error }
     },
   }
 }
 
-/** Returns the rates of each day on which the file has both currencies. */
+/** Returns the rates by day. Days on which either currency has no rate are left out. */
 function parseRates({ name, bytes }: NamedBytes, currencies: Currencies): ReadonlyMap<string, EuroRates> {
   const [table] = readCsv(bytes).tables
   const [headers = [], ...rows] = (table?.rows ?? []).map((row) => row.map(formatCell))

@@ -10,7 +10,7 @@ import type { PaymentFile } from '../read-files.ts'
 import { type PaymentPriceSource, fetchDayPrices, toMomentRule } from './day-prices.ts'
 import { compareFilePrices } from './file-prices.ts'
 import type { OfficialRates } from './official-rates.ts'
-import { type UnvaluedRow, type ValuedPayment, getRuleKey } from './valued-payment.ts'
+import { type UnvaluedRow, type ValuedPayment, getPriceRequestKey } from './valued-payment.ts'
 
 /** The result of valuing the payments in some files. Amounts and values are exact decimal strings. */
 export interface ValuedPayments {
@@ -59,16 +59,16 @@ export async function valuePayments(files: readonly PaymentFile[], options: Valu
   const places = getDecimalPlaces(currency)
   const convertedPlaces = getDecimalPlaces(rates?.currency ?? currency)
 
-  const requests = tables.flatMap((table) =>
-    table.payments.map((payment) => ({ table, payment, rule: toMomentRule(payment, table.rule) })),
+  const pendingPayments = tables.flatMap((table) =>
+    table.payments.map((payment) => ({ table, payment, priceRequest: toMomentRule(payment, table.rule) })),
   )
-  const rules = requests.map(({ rule }) => rule)
-  const { days, find } = await fetchDayPrices(rules, timeZone, options)
+  const priceRequests = pendingPayments.map(({ priceRequest }) => priceRequest)
+  const { days, find: findPrice } = await fetchDayPrices(priceRequests, timeZone, options)
 
   const valued: ValuedPayment[] = []
   const others = tables.flatMap((table) => table.others.map((row): UnvaluedRow => ({ ...row, table })))
-  for (const { table, payment, rule } of requests) {
-    const price = find(rule)
+  for (const { table, payment, priceRequest } of pendingPayments) {
+    const price = findPrice(priceRequest)
     const rate = rates?.findRate(payment.day)
     if (isErr(price)) {
       others.push(refusePayment(table, payment, price.error))
@@ -77,7 +77,7 @@ export async function valuePayments(files: readonly PaymentFile[], options: Valu
     } else {
       const value = computeValue(payment.amount, price.value, places)
       const converted = rate && computeValue(payment.amount, rate.convert(price.value), convertedPlaces)
-      valued.push({ table, payment, rule, price, value, converted, rate })
+      valued.push({ table, payment, priceRequest, price, value, converted, rate })
     }
   }
   const notes = ownPrices === 'ignore' ? [] : await compareFilePrices(valued, { pair, client })
@@ -85,13 +85,13 @@ export async function valuePayments(files: readonly PaymentFile[], options: Valu
   // The proof lists each price once, in chronological order, so that it reveals nothing about the order of the rows.
   const signed = valued.filter(({ price }) => price.computed === undefined)
   const chronological = signed.toSorted((a, b) => a.payment.timeMs - b.payment.timeMs)
-  const paymentsByRule = new Map(chronological.map((payment) => [getRuleKey(payment.rule), payment]))
-  const proof = createPaymentsProof([...paymentsByRule.values()], days, { pair, timeZone })
+  const onePaymentPerPrice = new Map(
+    chronological.map((payment) => [getPriceRequestKey(payment.priceRequest), payment]),
+  )
+  const proof = createPaymentsProof([...onePaymentPerPrice.values()], days, { pair, timeZone })
 
-  // A proof entry only carries a `signedPrice` as a fallback, if its day is not signed yet. All other entries are fully proven.
-  const provenMoments = proof.moments.filter(({ signedPrice }) => signedPrice === undefined)
-  const provenRuleKeys = new Set(provenMoments.map(getRuleKey))
-  const unproven = chronological.filter(({ rule }) => !provenRuleKeys.has(getRuleKey(rule)))
+  const provenKeys = new Set(proof.moments.filter(isProvenByDayRecord).map(getPriceRequestKey))
+  const unproven = chronological.filter(({ priceRequest }) => !provenKeys.has(getPriceRequestKey(priceRequest)))
 
   const sealer = createSealer()
   const { added, binding } = annotateTables(tables, { valued, others, proof, sealer, currency, rates })
@@ -110,6 +110,14 @@ export async function valuePayments(files: readonly PaymentFile[], options: Valu
     computed: valued.length - signed.length,
     proof: proof.moments.length === 0 ? undefined : { ...proof, ...sealer.seal(binding) },
   }
+}
+
+/**
+ * Whether an entry of a proof is fully proven by the signed record of its day. If the day is not signed yet, the entry instead
+ * includes the price's own signatures in `signedPrice`, which can't show that no other price applies.
+ */
+function isProvenByDayRecord({ signedPrice }: MomentsProof['moments'][number]): boolean {
+  return signedPrice === undefined
 }
 
 function refusePayment(table: PaymentTable, payment: ValuedPayment['payment'], reason: string): UnvaluedRow {

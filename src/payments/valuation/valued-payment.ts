@@ -8,7 +8,7 @@ export interface ValuedPayment {
   readonly table: PaymentTable
   readonly payment: Payment
   /** Specifies which price applies: the last one before the payment's time, or its day's close or mean. */
-  readonly rule: MomentRule
+  readonly priceRequest: MomentRule
   readonly price: PaymentPrice
   /** The amount times the price, as a decimal string that is rounded to the currency's decimal places. */
   readonly value: string
@@ -23,7 +23,7 @@ export interface UnvaluedRow extends OtherRow {
   readonly table: PaymentTable
 }
 
-/** Returns a key that is the same for all payments that get the same price: their exact time, or their day and its rule. */
-export function getRuleKey(rule: MomentRule): string | number {
-  return isExactTimeRule(rule) ? rule.at : `${rule.day} ${rule.rule}`
+/** Returns a key that is the same for all requests for the same price: the exact time, or the day with `close` or `mean`. */
+export function getPriceRequestKey(request: MomentRule): string | number {
+  return isExactTimeRule(request) ? request.at : `${request.day} ${request.rule}`
 }
