@@ -18,8 +18,8 @@ const MAX_ATTEMPTS = 3
 const RETRY_DELAY_MS = 1_000
 
 /**
- * RPC providers charge credits for each request. We pace our requests by Infura's prices, so that we stay below its free plan's limit
- * of 500 credits per second.
+ * RPC providers charge credits for each request. We pace our requests according to the credits that Infura charges, so that we stay
+ * below its free plan's limit of 500 credits per second.
  */
 const REQUEST_CREDITS = 80
 const ESTIMATE_GAS_CREDITS = 300
@@ -55,7 +55,7 @@ interface ChainClientOptions {
   readonly name?: string
   /** Replaces the global `fetch`. */
   readonly send?: Fetch
-  /** If a logger is given and the URL came from a file, the file is reloaded for each request. Long-running processes use this. */
+  /** Long-running processes pass a logger, which turns on reloading: a URL that came from a file is then read again for each request. */
   readonly logger?: Logger | undefined
 }
 
@@ -100,7 +100,7 @@ export class ChainClient {
   #lastRequestId = 0
   /** The factor by which the request rate is currently reduced. */
   #slowdown = 1
-  /** When we were last rate-limited, or last raised the rate again, on the monotonic clock. */
+  /** When we were last rate-limited, or last raised our request rate again, on the monotonic clock. */
   #slowdownChangedAtMs = -Infinity
   /** No request is sent before this time on the monotonic clock. */
   #pausedUntilMs = -Infinity
@@ -208,7 +208,7 @@ export class ChainClient {
     } catch (error) {
       const { name, message, cause } = error as Error & { readonly cause?: { readonly code?: string } }
       const hasTimedOut = name === 'TimeoutError'
-      // In Node.js the error's own message is only "fetch failed", and the useful code is in its cause.
+      // In Node.js, the error's message is only "fetch failed". The useful error code is in its `cause`.
       const reason = hasTimedOut ? `timed out after ${REQUEST_TIMEOUT_MS / 1_000} s` : (cause?.code ?? message)
       const description = `${this.host} cannot be reached: ${redactSecrets(reason, endpoint)}`
       throw new ChainError(description, { isTemporary: !hasTimedOut })

@@ -18,7 +18,7 @@ export class ComputedPriceCache {
   readonly #path: string
   #writeErrorCode: string | undefined
 
-  /** Each run of a command (a job) has its own file, whose name is a hash of the RPC endpoint and the start of the oldest round. */
+  /** The file's name is a hash of the RPC URL and the start of the oldest round, so a repeated command finds the same file. */
   constructor(rpcUrl: SecretValue<string>, oldestStartMs: number) {
     // The prefix "checked" keeps us from reusing files from release 0.5, which saved wrong prices from some pruned RPC endpoints.
     const name = createHash('sha256').update(`checked ${rpcUrl.reveal()} ${oldestStartMs}`).digest('hex')
@@ -43,10 +43,10 @@ export class ComputedPriceCache {
     return prices
   }
 
-  /** Saves prices. This never throws: after the first failure, the job simply continues without a cache. */
+  /** Saves prices. This never throws: after the first failure, the command simply continues without a cache. */
   async append(prices: readonly ComputedPrice[]): Promise<void> {
     if (this.#writeErrorCode !== undefined) return
-    // Each line starts with the newline, so that it isn't joined to a line that an interrupted write left incomplete.
+    // The newline comes first, so that a new line is never joined to one that an interrupted write left incomplete.
     const lines = prices.map(({ startMs, block, price }) => `\n${startMs} ${block} ${price ?? ''};`)
     try {
       await mkdir(dirname(this.#path), { recursive: true, mode: 0o700 })
@@ -56,7 +56,7 @@ export class ComputedPriceCache {
     }
   }
 
-  /** Deletes the file once the job is complete. */
+  /** Deletes the file. Call it once all prices have been computed. */
   async remove(): Promise<void> {
     if (this.#writeErrorCode === undefined) await rm(this.#path, { force: true })
   }

@@ -12,11 +12,11 @@ import {
   encodeObserve,
 } from './pool-abi.ts'
 
-/** Ethereum produces at most one block per slot. */
+/** Ethereum divides time into slots of this length, and produces at most one block in each. */
 export const ETHEREUM_SLOT_MS = 12_000
 /**
- * How far back we can get prices from a single block. The pool keeps an observation for each of the last 723 blocks with a swap, which
- * covers at least 8,664 s. This limit leaves room for the window over which a price is averaged.
+ * How far before a block's time we can read prices from that block. The Uniswap pool keeps an observation (a price sample) for each of the
+ * last 723 blocks with a swap, which covers at least 8,664 s. Our limit is lower, to leave room for the price's averaging window.
  */
 const MAX_LOOKBACK_MS = 8_100_000
 /** Uniswap's limit for the absolute value of a tick. Ticks and observations are explained in pool-abi.ts. */
@@ -27,7 +27,7 @@ const OLD_REASON_HEX = '4f4c44'
 const NOT_AN_ARCHIVE_NODE = 'it is not an archive node, which is required for prices older than about two hours'
 const NOT_SYNCED = 'it is missing the state of its newest block, so it may still be syncing'
 
-/** The result is null for an unknown block, which is treated as a block without any fields. */
+/** An endpoint returns null for an unknown block. This schema treats null as a block without any fields. */
 const BlockSchema = v.fallback(
   v.object({ number: v.optional(v.unknown()), hash: v.optional(v.unknown()), timestamp: v.optional(v.unknown()) }),
   {},
@@ -106,7 +106,7 @@ export class PoolReader {
       const newestStartMs = roundStarts[batchStart] as number
       block = await this.#findBlockAfter(newestStartMs, { laterBlock: block, toleranceMs: lookbackMs })
 
-      // If the block is much later than the round, there were no blocks in between, and so no observations were overwritten either.
+      // A block beyond the tolerance is the first one after the round's start. Without blocks, no observations were overwritten in that gap.
       const isAfterGap = block.timeMs > newestStartMs + lookbackMs
       const oldestStartMs = (isAfterGap ? newestStartMs : block.timeMs) - lookbackMs
       let batchEnd = batchStart + 1
@@ -138,9 +138,10 @@ export class PoolReader {
     timeMs: number,
     { laterBlock, toleranceMs }: { readonly laterBlock: Block; readonly toleranceMs: number },
   ): Promise<Block> {
-    // Aiming a little after the time makes it less likely that a guess is too early.
+    // Aiming a little after `timeMs` (by a sixteenth of the tolerance) makes it less likely that a guess is too early.
     const targetMs = timeMs + toleranceMs / 16
     let upper = laterBlock
+    // The block that we want lies between `lower`, which is too early, and `upper`, which is late enough.
     let lower: Block | undefined
     let minBlockNumber = 0
     while (upper.timeMs > timeMs + toleranceMs && upper.number > minBlockNumber) {
@@ -204,7 +205,7 @@ export class PoolReader {
     }
 
     if (result === '0x') {
-      // An empty result normally means that the contract doesn't exist, but the client Erigon also returns it for pruned state.
+      // An empty result normally means that the contract doesn't exist. But Erigon, an Ethereum client, also returns it for pruned state.
       if (windowEdges.every((timeMs) => timeMs < UNISWAP.createdMs + UNISWAP.windowMs)) return 'no-pool'
       throw this.#createResultError('nothing', block, 'missing-state')
     }
@@ -234,7 +235,7 @@ export class PoolReader {
     if (observedMs > block.timeMs) throw this.#createResultError('a later state', block, 'missing-state')
   }
 
-  /** Specifies the block by its hash. Behind a load balancer or after a reorganization, its number may refer to another block. */
+  /** Calls the pool at a block. We specify the block by hash, because behind a load balancer or after a reorg its number is ambiguous. */
   #callPool(data: string, block: Block): Promise<unknown> {
     return this.#client.call('eth_call', { to: UNISWAP.pool, data }, { blockHash: block.hash })
   }
@@ -247,7 +248,7 @@ export class PoolReader {
   }
 }
 
-/** Whether the pool reverted with the reason `OLD`, which means that it has no observation that old. */
+/** Whether the pool reverted with the reason `OLD`, which means that the requested time is before its oldest observation. */
 function isOldRevert(error: unknown): boolean {
   if (!(error instanceof ChainError)) return false
   // Some servers return the reason only as bytes.

@@ -27,7 +27,8 @@ export function parseEndpoint(url: string, { isHostSecret }: { readonly isHostSe
   // `fetch` rejects URLs that contain credentials, so they are moved to a header.
   const headers: Record<string, string> = { 'content-type': 'application/json', 'user-agent': 'gossip-price' }
   if (username !== '' || password !== '') headers['authorization'] = `Basic ${basicAuth}`
-  return { url: href.replace(/\/\/[^/]*@/, '//'), headers, secrets }
+  const urlWithoutCredentials = href.replace(/\/\/[^/]*@/, '//')
+  return { url: urlWithoutCredentials, headers, secrets }
 }
 
 /** Removes the endpoint's secrets from a message. */

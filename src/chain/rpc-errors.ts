@@ -48,7 +48,7 @@ const RULES: readonly Rule[] = [
   {
     kind: 'rate-limited',
     isTemporary: true,
-    // These are the codes of EIP-1474, Alchemy, QuickNode (two), Base and TheRPC.
+    // The first code is from EIP-1474. The others are used by the providers Alchemy, QuickNode (two codes), Base and TheRPC.
     codes: [-32_005, 429, -32_007, -32_012, -32_016, -32_029],
     matchesStatus: (status) => status === 429,
     patterns: [
@@ -63,7 +63,7 @@ const RULES: readonly Rule[] = [
     // Behind a load balancer, a retry may reach a server that has the state. These errors also occur while a new block is executed.
     kind: 'missing-state',
     isTemporary: true,
-    // This is the code for blocks that have expired under EIP-4444.
+    // Servers use this code for old blocks that they have deleted (EIP-4444).
     codes: [4_444],
     patterns: [
       /missing ?trie ?node/i,
@@ -134,12 +134,12 @@ interface ErrorField {
 
 function parseErrorField(error: unknown): ErrorField {
   if (error === undefined || error === null) return {}
-  // Ankr sends a string instead of an object.
+  // The provider Ankr sends a string instead of an object.
   if (typeof error === 'string') return { message: error }
 
   const { code, message, data } = v.parse(ErrorObjectSchema, error)
   let fullMessage = typeof message === 'string' ? message : JSON.stringify(error)
-  // Nethermind sends a generic message, and puts the details into `data`.
+  // Nethermind, an Ethereum client, sends a generic message and puts the details into `data`.
   if (typeof data === 'string' && !data.startsWith('0x')) fullMessage += ` (${data})`
   return { code, message: fullMessage, data: parseRevertData(data) }
 }

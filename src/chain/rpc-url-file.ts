@@ -2,7 +2,7 @@ import { followFile } from '../lib/follow-file.ts'
 import type { Logger } from '../lib/logger.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 
-/** Whether the URL came from a file. This avoids `instanceof`, because the separate bundle for `push` has its own copy of the class. */
+/** Whether the URL came from a file. `instanceof` wouldn't work, because the `push` command is bundled with its own copy of the class. */
 export function isFromFile(url: SecretValue<string>): url is RpcUrlFromFile {
   return 'follow' in url
 }

@@ -150,6 +150,7 @@ function parseVariable<T>(
   if (text !== undefined && text !== '') return variable.parse(text, files)
   if (text === '' && variable.empty !== undefined) return { value: variable.empty }
   if (typeof variable.default === 'string') return variable.parse(variable.default, files)
+  // Any other default already contains its parsed `value`.
   return variable.default
 }
 
@@ -159,7 +160,7 @@ function toConfigProblem(
   { item, expected, suggestion }: ParseProblem,
   files?: FileReader,
 ): ConfigProblem {
-  // Suggestions are only guesses, so we drop those that would be rejected too.
+  // A suggestion is only a guess, so we drop it if the parser would reject it too.
   const isSuggestionValid = suggestion !== undefined && !isErr(parse(suggestion, files))
   return {
     variable: name,

@@ -68,10 +68,10 @@ function findSourceConflicts(values: ParsedValues, isSet: IsSet): Conflict[] {
   const { source: sources, priceUrl, dataDir } = values
   if (sources === undefined) return []
   const source = toSignedSource(sources)
-  // In a network with members, the name and the source come from its signed settings, so GP_NETWORK and GP_SOURCE don't apply.
-  const isMember = isSet('join') || (dataDir !== undefined && existsSync(getNetworkFilePath(dataDir)))
+  // A network with members stores its name and source in its signed settings, so GP_NETWORK and GP_SOURCE don't apply to it.
+  const hasSignedSettings = isSet('join') || (dataDir !== undefined && existsSync(getNetworkFilePath(dataDir)))
 
-  const conflicts = isMember ? [] : findSimulationConflicts(source, values, isSet)
+  const conflicts = hasSignedSettings ? [] : findSimulationConflicts(source, values, isSet)
   const hasQueryString = priceUrl !== undefined && priceUrl.search !== ''
   if (sources.length > 1 && hasQueryString) {
     const expected = "a base URL without a query string, because each exchange's name and path are appended to it"
@@ -81,14 +81,14 @@ function findSourceConflicts(values: ParsedValues, isSet: IsSet): Conflict[] {
   // A bootstrap node doesn't fetch prices.
   if (values.bootstrap === true) return conflicts
   if (source === UNISWAP.source) {
-    if (!isMember) conflicts.push(...findUniswapConflicts(values, isSet))
+    if (!hasSignedSettings) conflicts.push(...findUniswapConflicts(values, isSet))
   } else if (!sources.every(isExchange) && !isSet('priceUrl')) {
     conflicts.push(createUnknownSourceConflict(source))
   }
   return conflicts
 }
 
-/** The simulated source and a network name that marks it as simulated must be used together: neither is allowed without the other. */
+/** Checks that the simulated source is used if, and only if, the network's name ends in {@link SIMULATED_SUFFIX}. */
 function findSimulationConflicts(source: string, { network, bootstrap }: ParsedValues, isSet: IsSet): Conflict[] {
   if (network === undefined) return []
   const isNetworkSimulated = isSimulatedNetwork(network)

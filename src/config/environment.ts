@@ -5,7 +5,7 @@ import { findClosestName } from '../lib/closest-name.ts'
 import { stripInvisible } from '../lib/text.ts'
 import { type Warn, expandHome, warnOnce } from './home-path.ts'
 import { parseCertificates } from './parse-keys.ts'
-import { parseFilePath, parseDirectoryPath, describeReadError } from './parse.ts'
+import { REPLACEMENT_CHARACTER, parseFilePath, parseDirectoryPath, describeReadError } from './parse.ts'
 import { ConfigError, type ConfigProblem } from './problem.ts'
 import { type Environment, VARIABLES, VARIABLE_NAMES, type Variable } from './variables.ts'
 
@@ -70,7 +70,7 @@ export function readEnvironment(warn: Warn = warnOnce): Environment {
 function readEnvFile(warn: Warn): Environment {
   let text
   try {
-    // Invalid UTF-8 only matters in the values of our own variables, which `parseEnvFile` checks.
+    // Invalid UTF-8 is tolerated here. It only matters in the values of our variables, and `parseEnvFile` checks those.
     text = readTextFileLeniently('.env')
   } catch (error) {
     if (getErrorCode(error) === 'ENOENT') return {}
@@ -111,7 +111,7 @@ export function parseEnvFile(text: string, isOverridden: (name: string) => boole
     if (value === undefined) {
       const expected = `a closing quote on an earlier line: without it, ${name} is part of the previous value`
       problems.push({ variable: name, place, expected })
-    } else if (value.includes('\uFFFD')) {
+    } else if (value.includes(REPLACEMENT_CHARACTER)) {
       problems.push({ variable: name, place, expected: `${name} in UTF-8: save the file as UTF-8` })
     } else if (!value.includes('\n') && !isPortable(rawValue)) {
       warnings.push(
@@ -129,19 +129,19 @@ function isPortable(rawValue: string): boolean {
 
 /** Returns a problem if the line looks like a failed attempt to set one of our variables. */
 function findMalformedAssignment(line: string, place: string): ConfigProblem | undefined {
-  const writtenName = MALFORMED_ASSIGNMENT.exec(line)?.groups?.['name']
-  if (writtenName === undefined) return undefined
-  const variable = findIntendedVariable(writtenName)
+  const typedName = MALFORMED_ASSIGNMENT.exec(line)?.groups?.['name']
+  if (typedName === undefined) return undefined
+  const variable = findIntendedVariable(typedName)
   if (variable === undefined) return undefined
-  return { variable, place, expected: `${variable}=VALUE, because this syntax does not set ${writtenName}` }
+  return { variable, place, expected: `${variable}=VALUE, because this syntax does not set ${typedName}` }
 }
 
-function findIntendedVariable(writtenName: string): string | undefined {
+function findIntendedVariable(typedName: string): string | undefined {
   // PGPASSWORD must match exactly, because a lower-case `pgpassword` is probably meant for another program.
-  if (writtenName === 'PGPASSWORD') return writtenName
-  const closestName = findClosestName(writtenName, VARIABLE_NAMES)
+  if (typedName === 'PGPASSWORD') return typedName
+  const closestName = findClosestName(typedName, VARIABLE_NAMES)
   if (closestName !== undefined) return closestName
-  return writtenName.startsWith('GP_') ? writtenName : undefined
+  return typedName.startsWith('GP_') ? typedName : undefined
 }
 
 /**
@@ -157,10 +157,10 @@ export function normalizeValues(env: Environment, warn: Warn): Environment {
 }
 
 function normalizeValue(name: string, text: string, warn: Warn): string {
-  const written = stripInvisible(text).trim()
-  const value = unquote(written)
-  if (value.startsWith('@')) return `@${expandHome(value.slice(1), { written: written.slice(1), warn })}`
-  if (PATH_VARIABLES.has(name)) return expandHome(value, { written, warn })
+  const rawValue = stripInvisible(text).trim()
+  const value = unquote(rawValue)
+  if (value.startsWith('@')) return `@${expandHome(value.slice(1), { literalPath: rawValue.slice(1), warn })}`
+  if (PATH_VARIABLES.has(name)) return expandHome(value, { literalPath: rawValue, warn })
   return value
 }
 

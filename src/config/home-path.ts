@@ -22,8 +22,8 @@ export function warnOnce(message: string): void {
 }
 
 interface ExpandOptions {
-  /** The path exactly as the user wrote it, including any quotes. */
-  readonly written?: string
+  /** The path exactly as the user typed it. It differs from `path` if the caller has removed quotes. */
+  readonly literalPath?: string
   readonly warn?: Warn
 }
 
@@ -33,14 +33,15 @@ interface ExpandOptions {
  * Release 0.1 used paths literally, so it could create a directory that is actually named `~`. If the literal path contains data, we
  * keep using it, and warn with instructions for moving it.
  */
-export function expandHome(path: string, { written = path, warn = warnOnce }: ExpandOptions = {}): string {
-  const expanded = replaceHomePrefix(path)
-  if (expanded === written || !containsData(written)) return expanded
+export function expandHome(path: string, { literalPath = path, warn = warnOnce }: ExpandOptions = {}): string {
+  const expandedPath = replaceHomePrefix(path)
+  const hasDataAtLiteralPath = literalPath !== expandedPath && containsData(literalPath)
+  if (!hasDataAtLiteralPath) return expandedPath
 
-  const literalPath = resolve(written)
-  const advice = describeMove(literalPath, resolve(expanded))
-  warn(`still using ${literalPath}, which an earlier release created by taking ${written} literally; ${advice}`)
-  return literalPath
+  const oldLocation = resolve(literalPath)
+  const advice = describeMove(oldLocation, resolve(expandedPath))
+  warn(`still using ${oldLocation}, which an earlier release created by taking ${literalPath} literally; ${advice}`)
+  return oldLocation
 }
 
 function replaceHomePrefix(path: string): string {

@@ -27,8 +27,9 @@ const EXPECTED_PEM_FILE =
 export const parsePrivateKey: Parser<SecretValue<Uint8Array>> = (text) => {
   const key = parseHexKey(text)
   if (key === undefined) return rejectValue('0x and 64 hexadecimal digits')
-  if (deriveAddress(key) === undefined)
+  if (deriveAddress(key) === undefined) {
     return rejectValue('a private key above 0 and below the group order of secp256k1')
+  }
   return { value: new SecretValue(key) }
 }
 
@@ -49,6 +50,7 @@ export const parseNetworkKey: Parser<SecretValue<Uint8Array>> = allowFromFile((c
 function extractSwarmKey(text: string): string | undefined {
   const [format, encoding, key = '', ...extraLines] = text.split(/\s+/).filter((line) => line !== '')
   if (format !== '/key/swarm/psk/1.0.0/' || extraLines.length > 0) return undefined
+  // In base64, 32 bytes are 43 characters and one padding character.
   if (encoding === '/base64/' && /^[\w+/]{43}=$/.test(key)) return toHex(Buffer.from(key, 'base64'))
   return encoding === '/base16/' ? key : undefined
 }
@@ -93,7 +95,7 @@ export const parseSigners: Parser<SignerSet> = allowFromFile((content, fileLabel
   }
   if (problems.length > 0) return { error: problems }
 
-  // An empty list would let anybody sign, and an accidentally empty file must not have that effect.
+  // An empty list would let anybody sign, which must not happen just because a file is accidentally empty.
   if (entries.length === 0) return rejectValue('at least one address, or an empty GP_SIGNERS for an open network')
   return { value: createSignerSet(entries) }
 })
@@ -135,6 +137,7 @@ export const parseCertificates: Parser<readonly string[]> = (text, files) => {
 }
 
 const parsePem = allowFromFile((content) => {
+  // If the file has no PEM block, its whole content is tried as a certificate.
   const blocks = content.match(PEM_CERTIFICATE) ?? [content]
   try {
     return { value: blocks.map((block) => new X509Certificate(block).raw.toString('base64')) }

@@ -157,7 +157,7 @@ function guessAddress(text: string): GuessedAddress | undefined {
   return { ...defaults, host: ipv6 ?? (name || '0.0.0.0'), port }
 }
 
-/** A node can only listen on an IP address, and without TLS. */
+/** Suggests a listen address. A node can only listen on an IP address and without TLS, so host names and `wss` are replaced. */
 function suggestListenAddress({ host, port, suffix }: GuessedAddress): string {
   const canListenOnHost = host === 'localhost' || isIP(host) > 0
   const isWebSocket = /^\/(?:tls\/)?wss?(?:\/|$)/.test(suffix)

@@ -10,7 +10,7 @@ import { type Parser, allowFromFile, createIntegerParser, createListParser, reje
 
 const EXPECTED_HTTP_URL = 'a URL that begins with http:// or https://'
 
-/** Where the HTTP API listens. With `exact`, the port must be free. With `first-free`, the first free port from `port` upwards is used. */
+/** Where the HTTP API listens. `exact` requires that very port, while `first-free` uses the first free port from `port` upwards. */
 export type HttpAddress =
   | { readonly kind: 'off' }
   | { readonly kind: 'exact' | 'first-free'; readonly host: string; readonly port: number }
@@ -79,17 +79,17 @@ export const parseSecretUrl: Parser<SecretValue<URL>> = (text) => {
 
 /** Parses the URL of an RPC endpoint, and treats the whole URL as secret. With `@FILE`, the result can reload that file later. */
 export const parseRpcUrl: Parser<SecretValue<string>> = (text, files) => {
-  const parsed = parseRpcUrlOnce(text, files)
+  const parsed = parseCurrentRpcUrl(text, files)
   if (isErr(parsed) || !text.startsWith('@')) return parsed
 
   const readAgain = (): string | undefined => {
-    const current = parseRpcUrlOnce(text, files)
+    const current = parseCurrentRpcUrl(text, files)
     return isErr(current) ? undefined : current.value.reveal()
   }
   return { value: new RpcUrlFromFile(parsed.value.reveal(), text.slice(1), readAgain) }
 }
 
-const parseRpcUrlOnce: Parser<SecretValue<string>> = allowFromFile((content) => {
+const parseCurrentRpcUrl: Parser<SecretValue<string>> = allowFromFile((content) => {
   const url = content.trim()
   const parsed = parseHttpUrl(url)
   // The suggestion is dropped, because it would repeat the secret URL.

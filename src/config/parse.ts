@@ -47,7 +47,7 @@ const READ_ERROR_REASONS: Readonly<Record<string, string>> = {
 }
 
 /** The character that replaces bytes which aren't valid UTF-8. */
-const REPLACEMENT_CHARACTER = '\uFFFD'
+export const REPLACEMENT_CHARACTER = '\uFFFD'
 
 /** The longest duration that can be configured is a week, which is well within the 24 days that timers support. */
 const MAX_SECONDS = 7 * 24 * 3600
@@ -109,7 +109,7 @@ export function createListParser<T>(parseItem: (item: string) => ParseResult<T>)
 
 /**
  * Extends a parser so that it also accepts `@FILE`, and then parses that file's contents. Comments that start with `#` are removed
- * first, so they may be in any encoding. If the user gives a valid file but forgets the `@`, the error suggests it.
+ * first, so their encoding doesn't matter. If the user gives a valid file but forgets the `@`, the error suggests adding it.
  *
  * @param parse - receives the text to parse. If the text came from a file, it also receives `@FILE` as a label for messages.
  */
@@ -118,7 +118,7 @@ export function allowFromFile<T>(parse: (content: string, fileLabel: string | un
     const file = files.read(path)
     if ('text' in file) return parse(cleanFileContent(file.text), `@${path}`)
 
-    // A file with invalid UTF-8 is still usable if that only affects its comments.
+    // A file with invalid UTF-8 is still usable if the invalid bytes are all in its comments.
     const content = file.partialText === undefined ? undefined : cleanFileContent(file.partialText)
     if (content !== undefined && !content.includes(REPLACEMENT_CHARACTER)) return parse(content, `@${path}`)
     return rejectValue(`a readable file after the @ (${file.reason})`)
@@ -230,6 +230,7 @@ export const parseDirectoryPath: Parser<string> = (text, files = systemFileReade
   if (suspiciousPrefix === undefined) return { value: text }
 
   const file = files.read(suspiciousPrefix)
+  // The prefix is normally a directory, which can't be read as a file. Any result other than "no such file" counts as existing.
   const exists = 'text' in file || file.reason !== NO_SUCH_FILE
   if (exists) return { value: text }
   return rejectValue('a path without quotes, comments or variables, except for a leading ~ or $HOME')

@@ -25,7 +25,7 @@ export interface ConfigProblem {
   readonly expected: string
   /** What the user probably meant. */
   readonly suggestion?: string | undefined
-  /** How to redact `value`. In `expected` and `suggestion`, which may quote the value, anything that looks secret is always redacted. */
+  /** How to redact `value`. `expected` and `suggestion` may quote the value, so keys and URL passwords are always removed from them. */
   readonly secrecy?: Secrecy | undefined
 }
 
@@ -95,7 +95,7 @@ function redactSingleUrl(text: string): string {
   // A value that isn't a URL at all may be a bare password.
   if (scheme === undefined) return REDACTED
 
-  // If the password isn't percent-encoded, it can contain anything, so it may extend up to the last `@`.
+  // A password that isn't percent-encoded can contain `@` itself, so we assume that it extends to the last `@`.
   const atIndex = text.lastIndexOf('@')
   if (atIndex === -1) return URL.canParse(text) ? redactQueryParameters(text) : scheme + REDACTED
 

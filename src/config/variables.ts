@@ -49,7 +49,7 @@ export type Section = 'network' | 'connections' | 'storage' | 'source' | 'key' |
 export interface Variable<T> {
   readonly name: `GP_${string}`
   readonly section: Section
-  /** The default, as a user would write it. A default that can't be written that way has a `text` for the docs and a parsed `value`. */
+  /** The default as a user would type it. If there is no way to type it, this holds a description for the docs and the parsed value. */
   readonly default: string | { readonly text: string; readonly value: T }
   /** The value to use if the variable is set to an empty string. By default, an empty variable is treated as unset. */
   readonly empty?: T
@@ -69,7 +69,7 @@ function define<T>(variable: Variable<T>): Variable<T> {
   return variable
 }
 
-/** Defines a variable without a default value. `unset` tells readers of the documentation what happens if it is not set. */
+/** Defines a variable without a default value. `unset` is shown in the documentation as the default, for example "embedded Postgres". */
 function defineOptional<T>({
   unset = 'none',
   ...variable

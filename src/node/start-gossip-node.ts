@@ -194,7 +194,7 @@ function startSignedDays(context: EnteredContext, backends: SignedDaysBackends):
   const daysContext = { ...withChildLogger(context, 'days'), table: table.table }
   const durableTable = createDurableDayTable({
     ...daysContext,
-    disk: disk.openCompleteDays(constants.network),
+    disk: disk.openDayBackup(constants.network),
     countMissing: (rounds) => node.writer.countMissing(rounds),
   })
 
@@ -205,7 +205,7 @@ function startSignedDays(context: EnteredContext, backends: SignedDaysBackends):
       ...daysContext,
       key,
       table: durableTable,
-      signingHistory: disk.openSignedDays({ signer: key.address, network: constants.network }),
+      signingHistory: disk.openDaySigningHistory({ signer: key.address, network: constants.network }),
       // A signer that has stopped because its key is used elsewhere must not sign days either.
       signsFromMs: () => (node.signer.getProblem() === undefined ? node.signer.completeFromMs : Infinity),
     })

@@ -16,8 +16,8 @@ const MAX_BLOCK_AGE_MS = 3 * ETHEREUM_SLOT_MS + BLOCK_PROPAGATION_MS
 /**
  * Creates the source `uniswap-v3`, which reads prices from Uniswap's pool on Ethereum.
  *
- * A round's price is only used once it is confirmed, which means that there is a block at least `confirmationMs` after the round's start.
- * `fetch` waits for that block, and doesn't treat the wait as a failure.
+ * A round's price is only used once it is confirmed, which means that the chain has a block dated `confirmationMs` or more after the round's
+ * start. `fetch` waits for that block, and doesn't treat the wait as a failure.
  */
 export function createChainSource(
   components: SourceComponents,
@@ -48,6 +48,7 @@ export function createChainSource(
     }
 
     const { value: firstBatch } = await pool.computePrices([roundStartMs], newestBlock).next()
+    // `computePrices` yields batches of rounds. We request a single round, so it is the first entry of the first batch.
     const price = firstBatch?.[0]?.price
     if (price === undefined) throw new ChainError('the endpoint in GP_RPC returned no pool price for this round')
     return { observations: [{ pair, price, observedAtMs: clock.now().wallMs }], failures: [] }

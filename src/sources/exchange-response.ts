@@ -12,7 +12,7 @@ import {
 
 /** An exchange that serves an older price than this is considered broken. */
 const MAX_PRICE_AGE_MS = 5 * 60_000
-/** We treat Unix times below this value as seconds. As milliseconds, they would be dates in 1973 or earlier. */
+/** We treat Unix times below this value as seconds. Read as milliseconds, they would be dates in 1973 or earlier. */
 export const MIN_MILLISECOND_TIMESTAMP = 1e11
 /** How many characters of a response are quoted in a message. */
 const MAX_QUOTED_LENGTH = 60
@@ -118,7 +118,7 @@ function checkBaseCurrency(json: unknown, { exchange, serverName, pairs }: Respo
   throw new SourceError('unexpected-shape', message)
 }
 
-/** Returns the price of one pair. An error message starts with a verb, because the caller puts the server's name in front of it. */
+/** Returns the price of one pair. Its error messages start with a verb, because the caller puts the server's name in front of them. */
 function extractPrice(json: unknown, pair: string, context: ResponseContext): Result<Price> {
   const { exchange } = context
   const quote = pair.slice(getBaseCurrency(pair).length + 1)
@@ -168,8 +168,8 @@ function validateFreshness(json: unknown, pair: string, context: ResponseContext
 }
 
 /**
- * Returns a warning if a response has an old `Date` header but no `Age` header. That is not a reason to reject its price, because
- * either the local clock or the server's may simply be wrong.
+ * Returns a warning if a response has an old `Date` header but no `Age` header. Such a response may come from a cache, but we still accept
+ * its price, because the local clock or the server's may simply be wrong.
  */
 export function getOldDateWarning({ serverName, observedAtMs, times }: ResponseContext): string | undefined {
   if (times?.dateMs === undefined || times.cacheAgeMs !== undefined) return undefined
@@ -219,7 +219,7 @@ export function locatePath(json: unknown, path: string): { readonly parent: obje
 function getValueAt(json: unknown, path: string): unknown {
   const location = locatePath(json, path)
   if (location === undefined) return undefined
-  // Inherited properties such as `constructor` must not count.
+  // Unlike `parent[key]`, this ignores inherited properties such as `constructor`.
   return Object.getOwnPropertyDescriptor(location.parent, location.key)?.value
 }
 

@@ -11,7 +11,7 @@ export interface Exchange {
   readonly timePath?: string
   /** The path to the base currency, if the response repeats it. */
   readonly basePath?: string
-  /** The exchange's own symbols for currencies that it names differently. */
+  /** Maps our currency codes to the exchange's, where they differ. */
   readonly symbols?: ReadonlyMap<string, string>
   /** A response for ETH-USD in the documented format, with invented values. The simulated exchanges use it as a template. */
   readonly example: unknown

@@ -53,7 +53,7 @@ interface Route {
 interface RequestOptions {
   /** The source's name, for messages. */
   readonly source: string
-  /** The timeout after which the caller aborts the signal. It is only used in the error message. */
+  /** How long the caller waits before it aborts the signal. This value is only used in the error message. */
   readonly timeoutMs: number
   readonly clock: Clock
 }
@@ -67,8 +67,8 @@ interface SuccessfulResponse {
 /**
  * Sends a GET request to a price source, through the proxy from the environment if there is one.
  *
- * @param signal - must abort when the request times out. We don't use axios's own timeout, because every received byte restarts it.
- * @throws {SourceError} with advice for the operator, unless the response has a 2xx status
+ * @param signal - must abort when the request times out. We don't use axios's timeout, because every received byte restarts it.
+ * @throws {SourceError} with advice for the operator, if the request fails or the response's status is not 2xx
  */
 export async function sendRequest(
   url: string,
@@ -95,7 +95,7 @@ export async function sendRequest(
   if (isLocal) config.proxy = false
   const outcome = await http.get<string>(url, config).catch((error: unknown) => ({ error }))
 
-  // axios doesn't tell us whether NO_PROXY applied, so we check whether it connected to the server itself.
+  // axios doesn't report whether it used a proxy, so we check whether any connection went directly to the server.
   const hostWithoutBrackets = parsedUrl.hostname.replace(/^\[|\]$/g, '')
   const wasDirect = isLocal || connectedHosts.has(hostWithoutBrackets)
   const proxy = wasDirect ? undefined : findEnvironmentProxy(parsedUrl)

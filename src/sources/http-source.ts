@@ -32,7 +32,7 @@ export function createHttpSource(components: SourceComponents, options: HttpSour
   const { source, exchange, timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options
   const server = `${source} (${new URL(exchange.url).host})`
   let pausedUntilMs = Number.NEGATIVE_INFINITY
-  /** The URLs whose last response had an old `Date` header. To avoid repeating the warning, we only log it while this set is empty. */
+  /** The URLs whose last response had an old `Date` header. The warning is only logged for the first of them, so that it isn't repeated. */
   const urlsWithOldDate = new Set<string>()
 
   function warnAboutOldDate(url: string, context: ResponseContext): void {
@@ -77,7 +77,7 @@ export function createHttpSource(components: SourceComponents, options: HttpSour
         try {
           return await measureRequest(components, { server, pairs, signal }, () => fetchUrl(url, pairs, signal))
         } catch (error) {
-          // A failed request doesn't affect the other pairs, because the exchange may simply not list this pair.
+          // One failed request must not fail the pairs in the other requests, because the exchange may simply not list this pair.
           if (pairsByUrl.size === 1 || !(error instanceof SourceError)) throw error
           return { observations: [], failures: pairs.map((pair) => ({ pair, reason: error.message })) }
         }

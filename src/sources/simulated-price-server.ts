@@ -160,7 +160,7 @@ function computeServedRates(base: string, state: SimulationState): Readonly<Reco
   return wrongRates
 }
 
-/** Expresses a time in the same unit and JSON type as the example. */
+/** Expresses a time in the same unit and JSON type as the example. Exchanges that send the time as a string use whole seconds. */
 function formatTimeLike(exampleTime: unknown, timeMs: number): string | number {
   if (typeof exampleTime === 'string') return String(Math.floor(timeMs / 1_000))
   const isInSeconds = Number(exampleTime) < MIN_MILLISECOND_TIMESTAMP

@@ -114,7 +114,7 @@ function hashString(text: string): number {
   return mixBits(hash)
 }
 
-/** Uses at least two decimals and six significant digits, so that the rounding error is small compared with a step's change. */
+/** Formats a rate with at least two decimals and six significant digits, so that rounding doesn't hide small price changes. */
 function formatRate(rate: number): string {
   let decimals = 2
   for (let scaled = rate * 100; scaled < 100_000; scaled *= 10) decimals++

@@ -41,6 +41,7 @@ interface CombinedSource extends PriceSource {
   getLatestPrices(): readonly SourcePrice[]
 }
 
+/** A node's price source, which follows the network's settings from round to round. */
 interface NetworkSource extends CombinedSource {
   /** Explains why this node's configuration can't provide prices for these network settings. Returns undefined if there is no problem. */
   readonly getSourceProblem: (constants: NetworkConstants) => string | undefined
@@ -54,6 +55,12 @@ interface SourceSettings {
    * called. With several, it is a base URL to which each exchange's name and path are appended.
    */
   readonly priceUrl: URL | undefined
+}
+
+interface NetworkSourceOptions extends SourceSettings {
+  /** Reads prices from the Uniswap pool on Ethereum. It is undefined unless GP_RPC is set. */
+  readonly pool?: PoolReader | undefined
+  readonly constants: ConstantsByRound
 }
 
 /**
@@ -181,12 +188,10 @@ export function createExchangeSources(
  * Creates a node's price source. A network's members can change its source from one round to the next, so this delegates to whichever
  * source applies to the requested round.
  */
-export function createNetworkSource(
-  components: SourceComponents,
-  options: SourceSettings & { readonly pool?: PoolReader | undefined; readonly constants: ConstantsByRound },
-): NetworkSource {
+export function createNetworkSource(components: SourceComponents, options: NetworkSourceOptions): NetworkSource {
   const { clock, logger } = components
-  const { sources, priceUrl, pool, constants: constantsByRound } = options
+  const { sources, priceUrl, pool: uniswapReader, constants: constantsByRound } = options
+  const canReadChain = uniswapReader !== undefined
 
   function getExchangeNames({ source }: NetworkConstants): readonly string[] {
     const usesConfiguredNames = source === SIMULATED_SOURCE || source === toSignedSource(sources)
@@ -195,7 +200,7 @@ export function createNetworkSource(
 
   function getSourceProblem(constants: NetworkConstants): string | undefined {
     const { source } = constants
-    if (source === UNISWAP.source && pool !== undefined) {
+    if (source === UNISWAP.source && canReadChain) {
       const [problem] = findUniswapProblems(constants)
       return problem && `the network needs ${problem.expected}`
     }
@@ -207,15 +212,15 @@ export function createNetworkSource(
   }
 
   function createSource(constants: NetworkConstants): CombinedSource {
-    const wrapSingle = (source: PriceSource): CombinedSource =>
+    const toCombinedSource = (source: PriceSource): CombinedSource =>
       combineSources({ logger, exchanges: new Map([[constants.source, source]]) }, constants)
 
     const problem = getSourceProblem(constants)
     if (problem !== undefined) {
-      return wrapSingle({ fetch: () => Promise.reject(new SourceError('unknown-source', problem)) })
+      return toCombinedSource({ fetch: () => Promise.reject(new SourceError('unknown-source', problem)) })
     }
-    if (constants.source === UNISWAP.source && pool !== undefined) {
-      return wrapSingle(createChainSource(components, { ...constants, pool }))
+    if (constants.source === UNISWAP.source && canReadChain) {
+      return toCombinedSource(createChainSource(components, { ...constants, pool: uniswapReader }))
     }
     return createExchangeSources(components, { ...constants, sources: getExchangeNames(constants), priceUrl })
   }
@@ -227,10 +232,15 @@ export function createNetworkSource(
     async fetch(pairs, signal, round) {
       const source = getSource(constantsByRound.at(round ?? getCurrentRound()))
       const response = await source.fetch(pairs, signal, round)
-      // Only the blockchain can provide the price of a past round. An HTTP server always returns the current price.
-      const isForRequestedRound = round === undefined || pool !== undefined || round === getCurrentRound()
-      if (isForRequestedRound) return response
-      throw new SourceError('unknown-source', 'without GP_RPC, this node can only get the price of the current round')
+      // Only the chain can provide the price of a past round.
+      if (canReadChain) return response
+
+      // An HTTP server always returns the current price. We check the round after the request, because it may have ended in the meantime.
+      const isOtherRoundRequested = round !== undefined && round !== getCurrentRound()
+      if (isOtherRoundRequested) {
+        throw new SourceError('unknown-source', 'without GP_RPC, this node can only get the price of the current round')
+      }
+      return response
     },
     getLatestPrices: () => getSource(constantsByRound.at(getCurrentRound())).getLatestPrices(),
     getSourceProblem,

@@ -1,4 +1,4 @@
-import { roundOrNull } from '../api/formats/price-json.ts'
+import { toWholeMsOrNull } from '../api/formats/price-json.ts'
 import type { ApiJson } from '../api/schemas/api-schemas.ts'
 import type { NodeDirectory } from '../p2p/notices/node-directory.ts'
 import type { StatusReceiver } from '../p2p/notices/status-receiver.ts'
@@ -17,8 +17,8 @@ interface BootstrapViewOptions extends NetworkViewOptions {
 }
 
 /**
- * Creates the view behind a bootstrap node's HTTP API. A bootstrap node has no statements, rounds or database, so it can only show the
- * network as the other nodes describe it in their status messages.
+ * Creates the view behind a bootstrap node's HTTP API. A bootstrap node only helps other nodes find each other. It has no statements,
+ * rounds or database, so it can only show what the other nodes report in their status messages.
  */
 export function createBootstrapView(options: BootstrapViewOptions): RunningView {
   const { receiver, directory, peerList, clock, constants } = options
@@ -26,7 +26,7 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
   const isOpenNetwork = constants.signers.open
   // In an open network one peer can sign with any number of keys, so nodes are remembered by peer id instead of by signer.
   const getKey = isOpenNetwork ? ({ status }: SignedStatus) => status.peerId : undefined
-  const seen = new SeenNodes({ directory, peerList, clock, getKey })
+  const seenNodes = new SeenNodes({ directory, peerList, clock, getKey })
 
   /** Returns a peer's signer. Unlike the directory's `findSigner`, this also finds keys that aren't in the network's list of signers. */
   function findAnySigner(peerId: string): Address | undefined {
@@ -34,13 +34,15 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
   }
 
   function listNodes(): readonly ApiJson<'Node'>[] {
-    const nodes = seen.listRecent()
+    const nodes = seenNodes.listRecent()
     const linkedPeers = findLinkedPeers(nodes)
 
     function toShownNode(node: ApiJson<'Node'>): ApiJson<'Node'> {
+      // In the API, `listed` means that the node is allowed to sign, and the state `here` means that it is online.
       const listed = node.listed || isOpenNetwork
+      const isOnline = node.state === 'here'
       const isPastStartup = node.uptimeMs !== null && node.uptimeMs > STARTUP_GRACE_MS
-      const isIsolated = nodes.length > 1 && node.state === 'here' && isPastStartup && !linkedPeers.has(node.peerId)
+      const isIsolated = nodes.length > 1 && isOnline && isPastStartup && !linkedPeers.has(node.peerId)
       if (isIsolated) return { ...node, listed, state: 'behind', behindBecause: ISOLATED_REASON }
       return { ...node, listed }
     }
@@ -49,7 +51,7 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
 
   const view = createNetworkView(options, {
     directory: isOpenNetwork ? { findSigner: findAnySigner } : directory,
-    seen,
+    seenNodes,
     // A bootstrap node doesn't depend on anything, so it is always ready.
     getReadinessProblems: () => [],
     describeRole: () => ({
@@ -59,14 +61,15 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
       outage: null,
       nextPrice: null,
       requests: [],
-      clockOffsetMs: roundOrNull(receiver.clockMonitor.getOthersAheadMs()),
+      // The offset is positive if this node's clock is behind the signers' clocks.
+      clockOffsetMs: toWholeMsOrNull(receiver.clockMonitor.getOthersAheadMs()),
       sources: [],
       stampRoots: [],
     }),
   })
 
   receiver.events.subscribe(({ signed, listed }) => {
-    seen.update(signed, { listed: listed || isOpenNetwork })
+    seenNodes.update(signed, { listed: listed || isOpenNetwork })
     const node = listNodes().find(({ signer }) => signer === signed.signer)
     if (node !== undefined) view.publish({ kind: 'node', data: node })
   })
@@ -86,7 +89,7 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
   }
 }
 
-/** Returns the peer ids of the nodes that are connected to another one of these nodes, according to either end of the connection. */
+/** Returns the peer ids of the given nodes that are connected to another given node. It is enough if one end reports the connection. */
 function findLinkedPeers(nodes: readonly ApiJson<'Node'>[]): ReadonlySet<string> {
   const knownPeerIds = new Set(nodes.map(({ peerId }) => peerId))
   const linkedPeers = new Set<string>()

@@ -11,11 +11,12 @@ import { MAX_REPORTED_SIGNERS } from '../protocol/status.ts'
 
 // This file contains the English text that `gossip-price why` and the dashboard show about statements and rounds.
 
-/** The API's explanation of one statement (`Story` in its schema): the phase, the signers, and why any signatures are missing. */
+/** The API's explanation of one statement, which its schema calls a story: the phase, the signers, and why any signatures are missing. */
 export type Story = ApiJson<'Story'>
 
 /** What we know about a statement apart from its own fields. */
 interface StatementContext {
+  /** The statement's row in the table, or a string that explains why we have no row. */
   readonly row: RowLookupResult
   /** The time until the row is due. A row is written once its statement has had no new signature for a while (the quiet period). */
   readonly quietEndsInMs?: number | undefined
@@ -25,7 +26,7 @@ interface StatementContext {
   readonly databaseProblem?: string | undefined
 }
 
-/** Why a proposal got no quorum although others in its round did. Each text follows the words "was left out because". */
+/** A proposal is "left out" if it gets no quorum although others in its round do. Each text follows the words "was left out because". */
 const LEFT_OUT_CAUSES: Readonly<Record<LeftOutReason, string>> = {
   edge: "its price is at the edge of the round's proposals, and no single signer may pull the price up or down",
   late: 'it was observed after the other signers had already agreed on a price',
@@ -117,6 +118,7 @@ function describeRow(phase: Story['phase'], row: RowLookupResult): string | unde
 
   if (phase === 'committed') {
     if (row === 'unavailable') return 'It was committed. The database is not responding.'
+    // 'no table' means that this node has no database, or that the caller didn't look for the row.
     if (row === 'no table') return 'It was committed.'
     return 'It was committed, but its row is no longer in the table, so it must have been deleted or changed.'
   }
@@ -139,7 +141,7 @@ interface AbsentSigner {
   readonly node: ApiJson<'Node'> | undefined
   /** Whether the signer is this node. */
   readonly isLocal: boolean
-  /** When its signature arrived, as a Unix timestamp, if that was after the statement had stopped accepting signatures. */
+  /** When its signature arrived, as a Unix timestamp. It is only set if the statement had already stopped accepting signatures. */
   readonly lateAtMs: number | undefined
   /** The statement's proposer. */
   readonly proposer: Address
@@ -181,6 +183,7 @@ function describeAbsentNode(
 ): AbsenceExplanation {
   const connection = node.connection ?? 'direct'
   const lastStatusAt = formatUtcTime(nowMs - node.heardAgoMs)
+  // `lostTime` is when our connection to the node ended. It is null if the node has sent a status message since then.
   if (node.lostTime !== null) {
     const disconnectedAt = formatUtcTime(Date.parse(node.lostTime))
     return { reason: 'not-connected', text: `disconnected at ${disconnectedAt}, and has sent no status message since` }
@@ -236,7 +239,7 @@ const FAILURES_AFTER_QUORUM: Readonly<Partial<Record<Story['phase'], string>>> =
 interface RoundFailureContext {
   /** Returns how the message refers to a signer. */
   readonly formatSigner: (signer: Address) => string
-  /** Why this node failed to propose a price. It is undefined if it did propose one, or isn't a signer. */
+  /** Why this node failed to propose a price. It is undefined if the node did propose one, or isn't a signer. */
   readonly localFailure: string | undefined
   readonly isDatabaseDown: boolean
 }

@@ -28,7 +28,7 @@ const CHECK_TIMEOUT_MS = 2_000
 /** How many characters of a signer's address are shown when a log line lists several signers. */
 const SHORT_ADDRESS_LENGTH = 10
 
-/** The problems that make a node unhealthy even though it is ready, and the signers that have stopped signing. */
+/** The problems that make a node unhealthy even if it passes the readiness check, and the signers that have stopped signing. */
 export type PriceProblems = Pick<ApiJson<'Health'>, 'problems' | 'notSigning'>
 
 type Problem = PriceProblems['problems'][number]
@@ -80,7 +80,9 @@ export class PriceHealth {
     } else if (activity.kind === 'engine') {
       for (const effect of activity.effects) {
         // A statement is `closed` once it has a quorum and accepts no more signatures, so its list of signers is complete.
-        if (effect.kind === 'moved' && effect.to === 'closed') this.#signerActivity.recordQuorum(effect.held)
+        if (effect.kind !== 'moved' || effect.to !== 'closed') continue
+        const { held: snapshot } = effect
+        this.#signerActivity.recordQuorum(snapshot)
       }
     }
   }
@@ -97,7 +99,7 @@ export class PriceHealth {
     if (this.#overduePrices.needsRefresh()) void this.#refresh({ mayUseConfirmations: true })
   }
 
-  /** Queries the table now. If the database is slow, this resolves early, and {@link getProblems} gets the result later. */
+  /** Queries the table now. If the database is slow, this resolves without waiting, and {@link getProblems} reflects the result later. */
   async check(): Promise<void> {
     await waitAtMost(this.#options.clock, CHECK_TIMEOUT_MS, this.#refresh({ mayUseConfirmations: false }))
   }
@@ -117,7 +119,7 @@ export class PriceHealth {
       problems.push({ code: 'unreadable', pairs: [], sentence })
     }
 
-    // This node is unhealthy if it has stopped signing itself, but not if another signer has.
+    // An inactive signer only makes this node unhealthy if it is this node's own signer.
     const local = notSigning.find(({ signer }) => signer === this.#options.localSigner)
     if (local !== undefined) problems.push({ code: 'not-signing', pairs: local.pairs, sentence: local.sentence })
     return { problems, notSigning }
@@ -186,7 +188,7 @@ export class PriceHealth {
   #getLastDueRound(): Round {
     const { clock, constants } = this.#options
     const { wallMs } = clock.now()
-    // Round 0 starts at time 0, so this is the delay from the start of any round.
+    // Round 0 starts at time 0, so the time at which its price is due equals the delay from the start of any round.
     const delayMs = getPriceExpectedAtMs(0 as Round, getConstantsAtTime(constants, wallMs)) + WRITE_ALLOWANCE_MS
     return getRoundAt(wallMs - delayMs, constants.intervalMs)
   }
@@ -213,6 +215,7 @@ export class PriceHealth {
     const localFailure = signer === localSigner ? this.#proposalFailures.get(pair) : undefined
     if (localFailure !== undefined) return toSentence(`it is not proposing a price: ${localFailure}`)
 
+    // We only need the missing signers, so we pass 'no table' instead of looking up the statement's row.
     const { missing } = statements.explain(lastStatement, 'no table')
     const absence = missing.find((entry) => entry.signer === signer)
     // The previous sentence already identifies the signer, so its label is replaced with a pronoun.

@@ -79,7 +79,7 @@ export class RoundExplainer {
     const rememberedIds = statementExplainer.listIdsInRound(round)
     const rowsById = new Map(page?.prices.map((row) => [row.attestation.id, row]))
     const hasAllRows = page !== undefined && page.next === undefined
-    // A statement is only known to have no row if we have seen all rows. Otherwise we make no claim about the table.
+    // 'no row' claims that the table has no row for a statement, which we only know if the page is complete. 'no table' claims nothing.
     const resultIfNoRow = hasAllRows ? 'no row' : 'no table'
     const ids = new Set([...rememberedIds, ...rowsById.keys()])
     const statements = Array.from(ids, (id) => statementExplainer.explain(id, rowsById.get(id) ?? resultIfNoRow))
@@ -144,7 +144,7 @@ export class RoundExplainer {
       const isWaitingForChain = clock.now().wallMs < round * constants.intervalMs + getSourceDelayMs(source)
       if (isWaitingForChain) sentences.push('The chain has not confirmed its price yet.')
       else sentences.push('No statements arrived for this round: no reachable node proposed a price.')
-      // If there are statements, their own explanations already mention this.
+      // If there are statements, their explanations already mention the reachability problem.
       if (reachabilityProblem !== undefined) sentences.push(toSentence(reachabilityProblem))
     }
 
@@ -185,7 +185,7 @@ export class RoundExplainer {
     const formatSigner = (signer: Address): string => formatSignerLabel(constants, signer)
     const isDatabaseDown = node.writer.getProblem() !== undefined
     const hasMissedStart = round * constants.intervalMs < this.#startedAtMs
-    // The node keeps a round's record for longer than the round's statements, so some of them may no longer be in memory.
+    // The node remembers a round's `RoundRecord` for longer than the round's statements, so some statements may no longer be in memory.
     const hasForgottenStatements = record !== undefined && statements.length < record.statementCount
 
     function explainFailure(pair: string, pairStatements: readonly Story[]): string {

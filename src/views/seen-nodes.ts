@@ -1,4 +1,4 @@
-import { roundOrNull, formatApiTime } from '../api/formats/price-json.ts'
+import { toWholeMsOrNull, formatApiTime } from '../api/formats/price-json.ts'
 import type { ApiJson } from '../api/schemas/api-schemas.ts'
 import { MAX_CO_SIGN_AHEAD_MS } from '../core/consensus/timing.ts'
 import type { Clock } from '../lib/clock.ts'
@@ -17,9 +17,9 @@ interface NodeWithStatus extends Pick<KnownNode, 'signer' | 'listed' | 'received
 }
 
 const MAX_REMEMBERED_NODES = 256
-/** How long an offline node is still listed as recent. */
+/** How long a node stays in `listRecent` after its last status message. */
 const MAX_OFFLINE_MS = 24 * 3_600_000
-/** A status message is considered missed after this many status intervals. */
+/** If no status message has arrived for this many status intervals, we assume that the node has missed one. */
 const MISSED_STATUS_INTERVALS = 1.5
 /** A row is written at most this many quiet periods (GP_QUIETPERIOD) after its statement reaches a quorum. */
 const MAX_QUIET_PERIODS = 3
@@ -30,7 +30,7 @@ export interface SeenNodesOptions {
   readonly clock: Clock
   /** Returns the key under which a node is remembered after it goes offline. By default, that is its signer. */
   readonly getKey?: ((signed: SignedStatus) => string) | undefined
-  /** Returns the network's current timing. Without this, each node is judged by the timing that it reports itself. */
+  /** Returns the network's round length and quiet period. If this is omitted, we use the values that each node reports. */
   readonly getTiming?: () => Pick<AgreedConstants, 'intervalMs' | 'quietPeriodMs'>
   /** Returns the local node. A bootstrap node leaves this out, because it sends no status messages. */
   readonly getLocalNode?: () => NodeWithStatus
@@ -43,7 +43,7 @@ export interface SeenNodesOptions {
 export class SeenNodes {
   readonly #options: SeenNodesOptions
   readonly #getKey: (signed: SignedStatus) => string
-  /** The last status of each listed node, which is a node whose signer is in the signer set. */
+  /** The last status of each node that is `listed`, which means that it is allowed to sign. */
   readonly #rememberedNodes = new RecentMap<string, KnownNode>({ limit: MAX_REMEMBERED_NODES })
   /** When our connection to a remembered node ended, by peer id, on the monotonic clock. */
   readonly #disconnectedAtMs = new RecentMap<string, number>({ limit: MAX_REMEMBERED_NODES })
@@ -97,13 +97,13 @@ export class SeenNodes {
   }
 
   /**
-   * Returns the time of the newest row that at least half of the nodes have. Nodes without any row are included in the total. Because
-   * this is a median, a few false reports or a clock that is ahead can't make everybody else look behind.
+   * Returns the time of the newest row that at least half of the nodes have reported. Nodes that report no row still count towards the
+   * number of nodes. Because this is a median, a few false reports or a clock that is ahead can't make everybody else look behind.
    */
   #findMajorityRowTimeMs(localNode: NodeWithStatus | undefined): number | undefined {
     const otherNodes = this.#listOtherOnlineNodes(localNode)
     let comparedNodes: readonly NodeWithStatus[] = otherNodes.filter(({ listed }) => listed)
-    // Anybody can create nodes that aren't in the signer set, so we only consider those if we know of no other nodes.
+    // Anybody can create nodes that aren't allowed to sign, so we only compare with such nodes if we know of no others.
     if (localNode !== undefined) comparedNodes = [...comparedNodes, localNode]
     else if (comparedNodes.length === 0) comparedNodes = otherNodes
 
@@ -123,7 +123,7 @@ export class SeenNodes {
     const majorityRowTimeMs = this.#findMajorityRowTimeMs(localNode)
     const connections = peerList.connections()
 
-    // Searching the whole network is only necessary if we have no connection to one of the nodes.
+    // Finding all reachable peers requires a graph search, so we only do it once we meet a node that we aren't connected to.
     let reachablePeers: ReadonlySet<string> | undefined
     function getConnection(peerId: string): SeenNode['connection'] {
       const connection = connections.get(peerId)
@@ -154,7 +154,7 @@ export class SeenNodes {
         sentTime: formatApiTime(sentAt),
         uptimeMs: report.uptimeMs,
         peers: report.peers,
-        clockOffsetMs: roundOrNull(report.clockOffsetMs),
+        clockOffsetMs: toWholeMsOrNull(report.clockOffsetMs),
         received: report.received,
         outbox: report.outbox,
         lastCommittedTime: report.lastCommittedAtMs === undefined ? null : formatApiTime(report.lastCommittedAtMs),
@@ -185,7 +185,7 @@ export class SeenNodes {
     if (majorityRowTimeMs === undefined || timing === undefined) return undefined
     const { intervalMs, quietPeriodMs } = timing
     const { lastCommittedAtMs, uptimeMs } = status.report
-    // A node that hasn't seen a row yet is judged by its start time, because it needn't know about earlier rows.
+    // For a node that hasn't seen a row yet, we use its start time instead, because it isn't expected to know about earlier rows.
     const upToDateAsOfMs = lastCommittedAtMs ?? status.sentAt - uptimeMs
     const roundsBehind = getRoundAt(majorityRowTimeMs, intervalMs) - getRoundAt(upToDateAsOfMs, intervalMs)
 

@@ -30,8 +30,11 @@ const NO_RESPONSE_REASONS: ReadonlySet<string> = new Set(['silent', 'not-connect
 
 /** What this node knew about a statement at one point in time. */
 interface StatementAnalysis extends Pick<Story, 'phase' | 'missing'> {
-  /** A sentence about what the statement still needs for a quorum, or null if that doesn't apply. The API calls it `wouldPass`. */
-  readonly whatIsNeeded: Story['wouldPass']
+  /**
+   * A sentence about what the statement still needs for a quorum, or null if it isn't collecting signatures or was left out. Despite its
+   * name, the API field `wouldPass` contains this sentence.
+   */
+  readonly whatIsNeeded: string | null
   readonly statement: NonNullable<Story['statement']>
   /** Why the proposal got no quorum although others in its round did, or undefined if that didn't happen. */
   readonly leftOut: Story['leftOut']
@@ -91,13 +94,17 @@ export class StatementExplainer {
     return [...ids]
   }
 
-  /** @param row - the result of looking up the statement in the table. A row takes precedence over what this node remembers. */
-  explain(id: StatementId, row: RowLookupResult): Story {
+  /**
+   * @param rowLookup - the statement's row in the table, or a string that explains why we have no row. A row takes precedence over what
+   * this node remembers.
+   */
+  explain(id: StatementId, rowLookup: RowLookupResult): Story {
     const { constants, node } = this.#options
     const analysis = this.#finished.get(id) ?? this.#analyzeFromPool(id)
-    const fields = typeof row === 'string' ? toFieldsWithoutRow(id, analysis) : toFieldsWithRow(id, analysis, row)
+    const hasRow = typeof rowLookup !== 'string'
+    const fields = hasRow ? toFieldsWithRow(id, analysis, rowLookup) : toFieldsWithoutRow(id, analysis)
     const sentences = describeStatement(fields, constants, {
-      row,
+      row: rowLookup,
       quietEndsInMs: analysis?.quietEndsInMs,
       causes: analysis?.causes,
       databaseProblem: node.writer.getProblem(),
@@ -125,7 +132,8 @@ export class StatementExplainer {
     const missing = this.#listMissingSigners(snapshot, incompatiblePeerMessages.length > 0)
 
     const causes: string[] = []
-    // A proposal is left out if its price is at the edge of its round, or if it is late. That is normal and needs no further cause.
+    // Signers deliberately leave out a proposal whose price is among the highest or lowest of its round, or that was observed too late.
+    // That is normal, so we don't look for connection problems in that case.
     const needsQuorum = (phase === 'collecting' || phase === 'expired') && leftOut === undefined
     const reachabilityProblem = needsQuorum ? node.findReachProblem() : undefined
     if (reachabilityProblem !== undefined) causes.push(toSentence(reachabilityProblem.reason))
@@ -133,8 +141,8 @@ export class StatementExplainer {
       ({ signer, reason }) => signer !== localSigner && NO_RESPONSE_REASONS.has(reason),
     )
     if (hasSilentPeer) causes.push(...incompatiblePeerMessages)
-    const unlistedCount = missing.length - MAX_LISTED_MISSING
-    if (unlistedCount > 0) causes.push(`${formatCount(unlistedCount, 'more signer')} did not sign.`)
+    const omittedCount = missing.length - MAX_LISTED_MISSING
+    if (omittedCount > 0) causes.push(`${formatCount(omittedCount, 'more signer')} did not sign.`)
 
     const canReachQuorum = phase === 'collecting' && leftOut === undefined
     return {

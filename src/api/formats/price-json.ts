@@ -17,7 +17,7 @@ export function formatApiTime(timeMs: number): string {
 }
 
 /** Rounds a duration to whole milliseconds for JSON, where an unknown duration is null. */
-export function roundOrNull(ms: number | undefined): number | null {
+export function toWholeMsOrNull(ms: number | undefined): number | null {
   return ms === undefined ? null : Math.round(ms)
 }
 

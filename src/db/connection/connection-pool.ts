@@ -18,7 +18,11 @@ const DEFAULT_QUEUE_TIMEOUT_MS = 10_000
  */
 const CLIENT_TIMEOUT_FACTOR = 1.25
 
-/** Finds a table on which row-level security is active for this role, without a policy that exposes all rows. */
+/**
+ * Finds a table on which row-level security is active for this role, without a policy that exposes all rows.
+ *
+ * In `pg_policy`, the command `r` means SELECT, `*` means all commands, and the role 0 means PUBLIC.
+ */
 const FIND_RESTRICTED_TABLE = `
 SELECT relname AS name, current_user AS role
 FROM pg_class
@@ -64,7 +68,7 @@ interface PoolOptions {
   readonly maxQueueLength?: number
   /** An additional server setting for every statement, for example `row_security = off`. */
   readonly setting?: string
-  /** Called when an idle connection breaks. Setting this keeps idle connections open, so that a break can be noticed. */
+  /** Called when an idle connection breaks. If this is set, idle connections stay open, because otherwise no break could be noticed. */
   readonly onConnectionLost?: () => void
 }
 
@@ -139,6 +143,7 @@ export class ConnectionPool {
     } finally {
       this.#runningQueries.delete(running)
       const nextInQueue = this.#queue.shift()
+      // This query's capacity passes directly to the next waiting query, if there is one.
       if (nextInQueue === undefined) this.#freeCapacity += 1
       else nextInQueue.resolve()
     }
@@ -192,7 +197,7 @@ export class ConnectionPool {
     if (idleClient !== undefined) this.#removeIdle(idleClient)
     const client = idleClient ?? (await this.#connect())
     this.#busy.add(client)
-    // If the pool was closed while we were connecting, this makes the statements below fail.
+    // If the pool was closed while we were connecting, destroying the socket makes the statements below fail.
     if (this.#closing.signal.aborted) client.connection.stream.destroy()
 
     const pipeline = [

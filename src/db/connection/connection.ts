@@ -36,7 +36,7 @@ interface Primary {
   readonly timeline: number
 }
 
-/** The sets of competing primaries that have been logged, so that not every new connection logs them again. */
+/** The groups of competing primaries that have already been logged, so that each group is only logged once. */
 const loggedConflicts = new Set<string>()
 
 /**
@@ -102,7 +102,7 @@ async function connectToSuitableServer(context: ConnectContext): Promise<Client>
   throw failure
 }
 
-/** Whether the error is a rejected login or an unknown database. All servers are replicas, so trying another one wouldn't help. */
+/** Whether the error is a rejected login or an unknown database. The servers are replicas of each other, so all would respond alike. */
 function wouldFailOnAllServers(error: unknown): boolean {
   if (!(error instanceof DatabaseError)) return false
   return isAuthorizationFailure(error.code ?? '') || error.code === SQL_STATE.unknownDatabase
@@ -149,7 +149,7 @@ async function connectToNewestPrimary(context: ConnectContext, requiredAttribute
 }
 
 function logCompetingPrimaries(logger: Logger, primaries: readonly Primary[], chosen: Primary): void {
-  // Several poolers can lead to the same server, which is not a conflict.
+  // Several addresses, for example of poolers, can lead to the same server. That is not a conflict, so we count servers by start time.
   const addressByServer = new Map(primaries.map(({ startedAt, address }) => [startedAt, address]))
   const addresses = [...addressByServer.values()].toSorted().join(' and ')
   if (addressByServer.size === 1 || loggedConflicts.has(addresses)) return

@@ -20,7 +20,7 @@ import { getOrInsert } from '../../lib/memoize.ts'
 import { ConnectError } from './connect-error.ts'
 import type { DatabaseServer, DatabaseTarget } from './database-target.ts'
 
-/** The permission bits for the group and for other users. libpq, the official Postgres client, ignores a password file with any set. */
+/** The permission bits for the group and for other users. libpq, the official Postgres client, ignores a password file that has any. */
 const GROUP_AND_WORLD_ACCESS = 0o077
 
 /** A field in a line of the password file. A backslash escapes a colon or another backslash. */
@@ -60,7 +60,7 @@ function splitPasswordLine(line: string): readonly string[] {
   return escapedFields.map((field) => field.replace(/\\(.)/g, '$1'))
 }
 
-/** Returns the lines of the file without comments, or no lines if the file can't or shouldn't be used. */
+/** Returns the file's lines, except for comments. Returns an empty list if the file is unreadable or its permissions are unsafe. */
 async function readPasswordFile(logger: Logger, file: string): Promise<readonly string[]> {
   try {
     const stats = await stat(file)
@@ -92,8 +92,10 @@ function findPathInHome(...segments: readonly string[]): string | undefined {
  * Translates libpq's `sslmode`, `sslrootcert`, `sslcert` and `sslkey` into Node's TLS options.
  *
  * As in libpq, `sslmode=require` accepts any certificate if there is no root certificate file, and acts like `verify-ca` if there
- * is one. Unlike in libpq, `verify-ca` and `verify-full` also work without that file: they then accept a certificate from a public
- * authority, provided that it matches the host name.
+ * is one.
+ *
+ * libpq needs a root certificate file for `verify-ca` and `verify-full`, but we don't. Without that file, we accept a certificate from a
+ * public authority, provided that it matches the host name.
  *
  * @throws {ConnectError} if one of the files is missing or invalid
  */
@@ -131,7 +133,7 @@ function loadClientCertificate(logger: Logger, settings: ConnectionSettings): Se
   } catch (error) {
     const isConfigured = settings['sslcert'] !== undefined || settings['sslkey'] !== undefined
     if (isConfigured || !(error instanceof ConnectError)) throw error
-    // A broken default certificate shouldn't prevent connecting. Few servers require a certificate, and those return a clear error.
+    // A broken default certificate shouldn't prevent connecting. Few servers require a certificate, and those that do report a clear error.
     warnOnce(logger, `ignoring the client certificate in ~/.postgresql: ${error.message}`)
     return {}
   }
@@ -168,7 +170,8 @@ function readTlsFile(
   try {
     return readTextFileLeniently(path)
   } catch (cause) {
-    // A missing default file is normal. It also seems missing if we may not enter the home directory, for example after `su`.
+    // It is normal for a default file to be missing. `existsSync` also returns false if we don't have permission to enter the home
+    // directory, for example after `su`, and we treat that case in the same way.
     if (configuredPath === undefined && !existsSync(path)) return undefined
     if (getErrorCode(cause) === 'ENOENT') {
       warnOnce(logger, `ignoring ${parameter}: the file ${path} does not exist`)

@@ -5,7 +5,7 @@ import { ConnectError, isTlsNegotiationError } from './connect-error.ts'
 import { type DatabaseTarget, describeDatabase, resolveDatabaseTarget } from './database-target.ts'
 import { SQL_STATE, isAuthorizationFailure, isConnectionFailure } from './sql-state.ts'
 
-/** The settings that can supply the connection string, as messages refer to them. */
+/** How messages refer to the settings that supply the connection string. */
 const URL_SETTING = 'GP_DATABASEURL (or --database)'
 
 const PGPASSWORD_ADVICE =
@@ -65,16 +65,16 @@ export function createForeignTableError(url: string, tables: string): TableUnava
   return new TableUnavailableError('foreign-table', describeTableConflict(describeDatabase(url), tables))
 }
 
-/** Whether the server only accepts encrypted connections. Postgres, poolers and managed services all word this differently. */
+/** Whether the server only accepts encrypted connections. Postgres, poolers and managed services each use a different message for that. */
 export function requiresTls({ message }: DatabaseError): boolean {
   return /no encryption|\b(?:SSL|TLS)\b.*\brequired|insecure/i.test(message)
 }
 
 function getReason(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
-  // If a host has several addresses and all of them fail, Node throws one error without a message.
+  // If a host has several addresses and all of them fail, Node throws an `AggregateError`, which has a code but no message.
   if (error.message === '') return getErrorCode(error)
-  // The rest of a TLS error is advice about Node's command-line options, which doesn't apply here.
+  // After the first semicolon or line, a TLS error has advice about Node's command-line options, which doesn't apply here.
   if (isTlsNegotiationError(error)) return error.message.split(/[;\n]/)[0] ?? ''
   return error.message
 }
@@ -242,7 +242,7 @@ function explainServerState({ reason, sqlState, database }: Failure): Explanatio
   if (MISSING_SCHEMA_STATES.has(sqlState)) return { code: 'not-migrated', message: describeMissingMigration(database) }
 
   if (sqlState === SQL_STATE.duplicateTable) {
-    // The migrations create `networks` first, and don't start at all if another program owns that table. So a duplicate is our own.
+    // If the duplicate is `networks`, it is our own table: `migrate` would have stopped earlier if that table were another program's.
     const isOurTable = /\bnetworks\b/.test(reason)
     if (!isOurTable) return { code: 'foreign-table', message: describeTableConflict(database, reason) }
     return {

@@ -95,8 +95,8 @@ export function describeDatabase(url: string): string {
 }
 
 /**
- * Clears the PG* variables of this process, or in the environment for a child process. A process that uses the embedded Postgres
- * needs this, because the variables are meant for another server. They are emptied instead of deleted, so that `.env` can't set
+ * Clears the PG* variables in `env`, which is this process's environment by default. A process that uses the embedded Postgres must
+ * ignore those variables, because they are meant for another server. They are emptied instead of deleted, so that `.env` can't set
  * them again.
  */
 export function clearPgVariables(env = process.env): void {
@@ -106,7 +106,7 @@ export function clearPgVariables(env = process.env): void {
 /** Returns this process's environment, with the PG* variables that make `psql` connect to the same database as we do. */
 export function createLibpqEnvironment(url: string): NodeJS.ProcessEnv {
   const { user, database, settings } = resolveDatabaseTarget(url)
-  // libpq doesn't know `no-verify`, but `require` has the same effect if there is no root certificate file.
+  // `no-verify` is specific to the package `pg`. In libpq, `require` has the same effect if there is no root certificate file.
   const sslmode = settings['sslmode'] === 'no-verify' ? 'require' : settings['sslmode']
   const values: Readonly<Record<string, string | undefined>> = { ...settings, user, dbname: database, sslmode }
 

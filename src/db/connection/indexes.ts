@@ -20,18 +20,19 @@ const INDEXES = [
 type Index = (typeof INDEXES)[number]
 
 /** Makes autovacuum run more often, because an index-only scan still has to visit the table for rows inserted since the last VACUUM. */
-const VACUUM_OFTEN = 'ALTER TABLE public.prices SET (autovacuum_vacuum_insert_scale_factor = 0.01)'
+const INCREASE_VACUUM_FREQUENCY = 'ALTER TABLE public.prices SET (autovacuum_vacuum_insert_scale_factor = 0.01)'
 
 /** Creates all indexes immediately, inside the current transaction. Use it only while the table is empty. */
-export const CREATE_INDEXES = [VACUUM_OFTEN, ...INDEXES.map(({ name, on }) => `CREATE INDEX ${name} ON ${on}`)].join(
-  ';\n',
-)
+export const CREATE_INDEXES = [
+  INCREASE_VACUUM_FREQUENCY,
+  ...INDEXES.map(({ name, on }) => `CREATE INDEX ${name} ON ${on}`),
+].join(';\n')
 
 /**
  * Lists the indexes that are missing or unfinished, or nothing if this role doesn't own the table.
  *
- * The names are inlined on purpose. The server keeps the snapshot of a parameterized query until its transaction ends, and the
- * index build would wait for that forever.
+ * The index names are inlined instead of being passed as a parameter. The server keeps the snapshot of a parameterized query until its
+ * transaction ends, and CREATE INDEX CONCURRENTLY would wait forever for that snapshot to be released.
  */
 const FIND_MISSING_INDEXES = `
 SELECT name
@@ -106,7 +107,7 @@ async function buildIndex(logger: Logger, { name, on }: Index, { url, signal }: 
     'SET statement_timeout = 0; SET lock_timeout = 0',
     `DROP INDEX CONCURRENTLY IF EXISTS public.${name}`,
     `CREATE INDEX CONCURRENTLY ${name} ON ${on}`,
-    VACUUM_OFTEN,
+    INCREASE_VACUUM_FREQUENCY,
     'RESET statement_timeout; RESET lock_timeout',
   ]
   const finished = Promise.all(statements.map((statement) => client.query(statement)))

@@ -1,12 +1,17 @@
 /**
  * Finds the oldest transaction that holds a lock on one of our tables and isn't itself waiting. $1 is a lock mode to ignore.
  *
- * The start time is only visible to administrators and to the transaction's own role. Sessions without a role are skipped, because
- * they belong to autovacuum, which releases its locks when somebody waits for them.
+ * `concat_ws` leaves out the details that are null: an empty application name, or the transaction's start time, which is only visible to
+ * administrators and to the transaction's own role.
+ *
+ * Sessions without a role are skipped, because they belong to autovacuum, which releases its locks when somebody waits for them.
  */
 const FIND_LOCK_HOLDER = `
-SELECT format('connection %s (%srole %s%s)', pid, nullif(application_name, '') || ', ', usename,
-  ', since ' || to_char(xact_start AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS "UTC"')) AS holder
+SELECT format('connection %s (%s)', pid, concat_ws(', ',
+  nullif(application_name, ''),
+  'role ' || usename::text,
+  'since ' || to_char(xact_start AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS "UTC"')
+)) AS holder
 FROM pg_stat_activity
 WHERE datname = current_database() AND pid <> pg_backend_pid() AND usename IS NOT NULL
   AND pid IN (
@@ -19,7 +24,7 @@ LIMIT 1`
 
 /**
  * Describes the connection that is most likely blocking a query, for example `connection 123 (psql, role alice)`. Returns
- * undefined if there is none, or if the lookup fails too.
+ * undefined if there is none, or if this lookup fails.
  *
  * @param ignoredLockMode - pass `AccessShareLock` to ignore read locks. They only block statements that alter a table.
  */

@@ -41,8 +41,8 @@ const DELETE_FROM_LEGACY_TABLE = `DELETE FROM public.pgmigrations WHERE name = A
  * Which migrations have been applied to a database. Two tables record this:
  *
  * - `gossip_price_migrations` is the current history table.
- * - `pgmigrations` is the legacy table, which releases up to 0.4 read. It is node-pg-migrate's default, so another program in the
- *   same database may use it too.
+ * - `pgmigrations` is the legacy table, which releases up to 0.4 use. It is the default table of the library node-pg-migrate, so
+ *   another program in the same database may use it too.
  */
 export interface MigrationHistory {
   /** All migrations that this release contains. A newer release may have applied more. */
@@ -106,8 +106,9 @@ async function updateLegacyTable(logger: Logger, client: Client, history: Migrat
   }
 
   const ourEntries = known.filter((name) => legacyEntries.includes(name))
+  const isUsedOnlyByUs = ourEntries.length === legacyEntries.length
   if (ourEntries.length === 0) return
-  if (ourEntries.length === legacyEntries.length) {
+  if (isUsedOnlyByUs) {
     await client.query(SYNC_LEGACY_SEQUENCE)
     await client.query(INSERT_INTO_LEGACY_TABLE, [pending])
     return

@@ -18,8 +18,8 @@ SELECT WHERE has_schema_privilege('public', 'CREATE')
   AND NOT EXISTS (SELECT FROM pg_class WHERE oid = to_regclass('public.prices') AND NOT pg_has_role(relowner, 'USAGE'))`
 
 /**
- * Lists the required tables that are `missing`, and those that are `foreign`: a table with the right name but without a column
- * that we expect belongs to another program. Views are checked too, because dropping a table with CASCADE also drops its views.
+ * Lists the required tables and views that are `missing`, and those that are `foreign` (they belong to another program). A table is
+ * foreign if it has the right name, but not the column that we expect. Views are included because DROP TABLE … CASCADE drops them too.
  */
 const CHECK_TABLES = `
 SELECT
@@ -33,8 +33,8 @@ LEFT JOIN pg_class ON oid = to_regclass('public.' || name)
 LEFT JOIN pg_attribute ON attrelid = oid AND attname = expected_column`
 
 /**
- * The lock timeout is short because a migration that waits for a long query or a backup blocks every node that needs the same
- * tables. It is better to give up quickly and try again.
+ * The lock timeout is only one second. While a migration waits for a long query or a backup, it blocks every node that needs the same
+ * tables, so it is better to give up quickly and try again.
  */
 const BEGIN_MIGRATION = `
 BEGIN ISOLATION LEVEL READ COMMITTED;
@@ -42,7 +42,7 @@ SET LOCAL search_path = public;
 SET LOCAL statement_timeout = 0;
 SET LOCAL lock_timeout = 1000`
 
-/** Limits the retries while other sessions use the tables. With the lock timeout, all attempts together take about a minute. */
+/** Limits the retries while other sessions use the tables. Including the lock timeouts, all attempts together take about a minute. */
 const MAX_BUSY_ATTEMPTS = 20
 const BUSY_RETRY_MS = 2_000
 
@@ -54,7 +54,7 @@ const BUSY_RETRY_MS = 2_000
  */
 const TRY_MIGRATION_LOCK = `SELECT pg_try_advisory_xact_lock(7241865325823964) AS acquired`
 
-/** A process that holds the migration lock for more than a minute is considered stuck. */
+/** These attempts take a minute in total. A process that holds the migration lock for longer is considered stuck. */
 const MAX_LOCK_ATTEMPTS = 300
 const LOCK_RETRY_MS = 200
 

@@ -112,7 +112,7 @@ async function openConnection(client: Client, context: ConnectContext): Promise<
   try {
     await client.connect()
   } catch (cause) {
-    // Otherwise the server may keep waiting for a password.
+    // If we left the socket open, the server might keep waiting for a password.
     connection.stream.destroy()
     const message = getErrorMessage(cause)
     if (isInTlsHandshake && cause !== timeoutError) throw new ConnectError('tls-handshake-failed', message, { cause })
@@ -126,7 +126,8 @@ async function openConnection(client: Client, context: ConnectContext): Promise<
 
 /**
  * Like `setTimeout`, but mostly ignores time during which the event loop was blocked. A plain timer would fire right after such a
- * stall, even though the response may have arrived in the meantime. This timer waits for ten shorter ticks, and a stall uses up only one.
+ * stall, even though the response may have arrived in the meantime. This timer instead counts ten ticks of a tenth of the timeout each, and
+ * a stall of any length only counts as one tick.
  *
  * @returns a function that cancels the timeout
  */
@@ -141,7 +142,7 @@ function setStallTolerantTimeout(callback: () => unknown, timeoutMs: number): ()
   return () => clearInterval(timer)
 }
 
-/** Converts `connect_timeout` to milliseconds. Returns the default if it is unset, too large, or 0 (which means no limit in libpq). */
+/** Converts `connect_timeout` to milliseconds. Returns our default if the setting is missing, too large, or 0 (unlimited in libpq). */
 function getConnectTimeoutMs({ connect_timeout: seconds }: ConnectionSettings): number {
   const timeoutMs = 1_000 * Number(seconds)
   const isUsable = timeoutMs > 0 && timeoutMs <= MAX_CONNECT_TIMEOUT_MS

@@ -24,7 +24,7 @@ const SIGNATURE_HEX_LENGTH = 132
 /** Limits the evidence on a node's disk to about 5 MB. In a network without a list of signers, anybody can create unlimited evidence. */
 export const MAX_EVIDENCE_FILES = 1_000
 
-/** The fields that are needed to rebuild an equivocation. {@link parseEvidence} checks the other fields by formatting the result again. */
+/** The fields that are needed to rebuild an equivocation. {@link parseEvidence} checks the rest by comparing with what we would write. */
 const EvidenceSchema = v.object({
   network: v.string(),
   signer: v.string(),
@@ -47,6 +47,7 @@ export function getEvidenceFileName({ signer, slot, statements }: Equivocation):
   const ids = statements.map(({ id }) => id)
   const hashInput = [slot.network, ...ids].join(' ')
   const shortHash = createHash('sha256').update(hashInput).digest('hex').slice(0, 8)
+  // The first two characters of an address are `0x`.
   const shortProposer = slot.proposer.slice(2, 10)
   const shortSigner = signer.slice(2, 10)
   return `${slot.round}-${slot.pair}-${shortProposer}-${shortSigner}-${shortHash}.json`
@@ -138,7 +139,7 @@ export function readEvidenceFile(file: string): string | undefined {
  * Creates a store that saves each equivocation in its own file, unless that file already exists. `save` writes atomically, resolves
  * once the file is on disk, and rejects if the write fails.
  *
- * Once the directory is full, new equivocations are dropped. They are counted in a metric, and only the first causes a warning.
+ * Once the directory is full, new equivocations are dropped. A metric counts all of them, but only the first one is logged.
  */
 export function createEvidenceStore(
   { logger, counters }: Pick<Components, 'logger' | 'counters'>,

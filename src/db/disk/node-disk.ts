@@ -12,14 +12,19 @@ import type { Address } from '../../protocol/address.ts'
 import { createPendingRowStore, createSigningHistory } from './sqlite-attestations.ts'
 import { CURRENT_SCHEMA_VERSION, openOrReplaceDatabase } from './sqlite-file.ts'
 import { QuorumHistoryStore } from './sqlite-quorums.ts'
-import { createCompleteDayStore, createSignedDayStore } from './sqlite-signed-days.ts'
+import { createDayBackup, createDaySigningHistory } from './sqlite-signed-days.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 
 const FILE_NAME = 'node.sqlite'
 
+/** The start time of the history of a key that was generated on this disk. Such a key can't have signed anywhere else. */
+const COMPLETE_FROM_CREATION_MS = 0
+/** A placeholder start time for a history that was discarded. Because it is above 0, {@link START_SIGNING_HISTORY} replaces it. */
+const DISCARDED_HISTORY_MS = 1
+
 /**
  * Records the time from which a signer's history is complete, in the table `memory` (the signer "remembers" everything since then).
- * An existing entry is replaced, unless the key was generated here (its time is 0) or has already signed something here.
+ * An existing entry is replaced, unless it is 0 ({@link COMPLETE_FROM_CREATION_MS}) or the key has already signed something here.
  */
 const START_SIGNING_HISTORY = `
 INSERT INTO memory (signer, complete_from_ms) VALUES (?, ?)
@@ -72,19 +77,19 @@ export class NodeDisk {
    * history is only complete from now on. Each restart moves that time forward again, until the key first signs something here.
    */
   openSigningHistory(signer: Address, { isNew }: { readonly isNew: boolean }): SigningHistory {
-    const completeFromMs = isNew ? 0 : Math.ceil(this.#clock.now().wallMs) + MAX_CLOCK_SKEW_MS
+    const completeFromMs = isNew ? COMPLETE_FROM_CREATION_MS : Math.ceil(this.#clock.now().wallMs) + MAX_CLOCK_SKEW_MS
     this.#database.write(START_SIGNING_HISTORY, signer, completeFromMs)
     return createSigningHistory(this.#database, signer)
   }
 
-  /** Opens the local backup of a network's most recent signed days. */
-  openCompleteDays(network: string): SavedDays {
-    return createCompleteDayStore(this.#database, network)
+  /** Opens the local backup of a network's most recent signed days, which is used if Postgres loses them. */
+  openDayBackup(network: string): SavedDays {
+    return createDayBackup(this.#database, network)
   }
 
   /** Opens the history of the daily records that a signer has signed. */
-  openSignedDays(key: { readonly signer: Address; readonly network: string }): DaySigningHistory {
-    return createSignedDayStore(this.#database, key)
+  openDaySigningHistory(key: { readonly signer: Address; readonly network: string }): DaySigningHistory {
+    return createDaySigningHistory(this.#database, key)
   }
 
   /** Throws if the disk doesn't accept writes. The check writes a few kilobytes, but changes no data. */
@@ -131,10 +136,9 @@ function resetHistoryIfCopied(database: SqliteDatabase, file: string): boolean {
     database.run('INSERT INTO place VALUES (?)', inode)
     if (savedInode === undefined) return false
 
-    // Any value above 0 makes `openSigningHistory` restart the history. Keys that haven't signed yet are left alone, so that a key
-    // can be generated on one machine and used on another.
-    const markIncomplete = 'UPDATE memory SET complete_from_ms = 1 WHERE signer IN (SELECT signer FROM signed)'
-    const affectedSigners = database.run(markIncomplete)
+    // Keys that haven't signed yet are left alone, so that a key can be generated on one machine and used on another.
+    const markDiscarded = `UPDATE memory SET complete_from_ms = ${DISCARDED_HISTORY_MS} WHERE signer IN (SELECT signer FROM signed)`
+    const affectedSigners = database.run(markDiscarded)
     database.exec('DELETE FROM signed; DELETE FROM low_water')
     return affectedSigners > 0
   })

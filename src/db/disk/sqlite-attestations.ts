@@ -47,9 +47,8 @@ function toPriceRow(record: RowRecord): PriceRow {
 }
 
 /**
- * The rows that have been written to Postgres, which we keep in case Postgres loses them. The primary key covers the query that
- * compares their ids with those in Postgres. The table is created without a new schema version, so that release 0.3 can still open
- * the file.
+ * The rows that have been written to Postgres, which we keep in case Postgres loses them. The primary key doubles as the index for
+ * {@link SELECT_WRITTEN_IDS}. The table is created without a new schema version, so that release 0.3 can still open the file.
  */
 const CREATE_WRITTEN = `
 CREATE TABLE IF NOT EXISTS written (
@@ -83,14 +82,15 @@ const SELECT_USED_BYTES = `
 SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size`
 
 /**
- * Selects the rows in `outbox` that should still be written. The others are parked: they can never be written, and the column
- * `parked` says why.
+ * A row that Postgres rejects as invalid is parked: it stays in `outbox`, but isn't retried. The column `parked` holds the reason.
  *
- * Releases up to 0.5 also parked rows that a user's trigger or constraint had rejected, although the operator can fix that. We therefore
- * retry every row whose reason is in the old format, which ends with the SQLSTATE. If such a row really is invalid, it is parked again
- * with a reason in the current format, which starts with the SQLSTATE.
+ * This condition matches the rows that were parked by releases up to 0.5, whose reasons end like "… (SQLSTATE 23514)". Current reasons
+ * start with "SQLSTATE" instead. Those releases also parked valid rows that a user's trigger or constraint had rejected.
  */
-const IS_WAITING = `(parked IS NULL OR parked GLOB '* (SQLSTATE 2[23]???)')`
+const WAS_PARKED_BY_OLD_RELEASE = `parked GLOB '* (SQLSTATE 2[23]???)'`
+
+/** Matches the rows in `outbox` that should still be written. Rows parked by an old release get another try, because they may be valid. */
+const IS_WAITING = `(parked IS NULL OR ${WAS_PARKED_BY_OLD_RELEASE})`
 
 /** While the file is at least this large, every write also deletes the oldest hour of rows from the table `written`. */
 const MAX_FILE_BYTES = 1_000_000_000
@@ -136,7 +136,9 @@ export function createPendingRowStore(database: SqliteDatabase): PendingRowStore
       return Number(database.getValue(`SELECT count(*) FROM outbox WHERE NOT ${IS_WAITING}`))
     },
 
-    write({ keep: waitingRows, release: writtenRows, park: parkReasons }) {
+    write(changes) {
+      // The caller tracks the rows that aren't in Postgres yet. It `keep`s a row that is still waiting, and `release`s one that is written.
+      const { keep: waitingRows, release: writtenRows, park: parkReasons } = changes
       database.transaction(() => {
         for (const { attestation, lastSignedAtMs } of waitingRows) {
           database.run(INSERT_WAITING, ...toColumnValues(attestation), Math.floor(lastSignedAtMs))
@@ -200,7 +202,8 @@ export function createSigningHistory(database: SqliteDatabase, signer: Address):
     },
 
     forgetBefore(network, round) {
-      // A low-water mark is the newest round that was deleted from the history. The signer can no longer tell what it signed up to then.
+      // A low-water mark is the newest round that was deleted from the history. For rounds up to that mark, the signer can no longer tell
+      // what it has signed.
       const raiseLowWaterMarks = `
       INSERT INTO low_water (signer, network, pair, proposer, round)
       SELECT signer, network, pair, proposer, max(round) FROM signed WHERE signer = ? AND network = ? AND round < ?

@@ -86,8 +86,8 @@ const SCHEMA_UPGRADES: readonly string[] = [
 export const CURRENT_SCHEMA_VERSION = SCHEMA_UPGRADES.length
 
 /**
- * The suffixes of a database and the files that SQLite keeps next to it, in the order in which they are renamed. The database goes
- * first, because it would be incomplete if it stayed behind without its journal.
+ * The suffixes of a database file (none) and of the files that SQLite keeps next to it, in the order in which they are renamed. The
+ * database is renamed first, so that a crash can't leave it in place without its journal.
  */
 const FILE_SUFFIXES = ['', '-wal', '-journal', '-shm']
 
@@ -141,7 +141,7 @@ function openDatabase(file: string): SqliteDatabase {
 
     database = new SqliteDatabase(file)
     database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL;')
-    // SQLite only acquires the lock in the first transaction, so this is where we find out whether another process holds it.
+    // SQLite only locks the file in the first transaction, so this is where we find out whether another process holds the lock.
     database.exec('BEGIN EXCLUSIVE')
     upgradeSchema(database, file)
     database.exec('COMMIT')

@@ -14,7 +14,7 @@ export interface QuorumChange {
 const TRANSITION_ROUNDS = 2
 
 /**
- * Adds the currently configured quorum to the history. The first quorum also applies to all earlier rows.
+ * Returns the history with the currently configured quorum added. The first quorum in a history also applies to all earlier rows.
  *
  * Around a change, the lower quorum is enough: an increase takes effect two rounds after now, and a decrease is backdated by two rounds.
  *

@@ -17,7 +17,7 @@ CREATE TABLE IF NOT EXISTS signed_days (
 ) STRICT, WITHOUT ROWID`
 
 /** Stores which record a key has signed for each day, so that it never signs a different one for the same day. */
-export function createSignedDayStore(
+export function createDaySigningHistory(
   database: SqliteDatabase,
   { signer, network }: { readonly signer: Address; readonly network: string },
 ): DaySigningHistory {
@@ -47,8 +47,8 @@ CREATE TABLE IF NOT EXISTS complete_days (
 /** How many of the newest days are kept. With 16 signers and three pairs, each day needs about a megabyte. */
 const MAX_COMPLETE_DAYS = 14
 
-/** Stores a network's newest complete days (records with enough signatures), in case Postgres loses them. */
-export function createCompleteDayStore(database: SqliteDatabase, network: string): SavedDays {
+/** Keeps a copy of a network's newest complete days (records with enough signatures), in case Postgres loses them. */
+export function createDayBackup(database: SqliteDatabase, network: string): SavedDays {
   database.exec(CREATE_COMPLETE_DAYS)
   return {
     load() {

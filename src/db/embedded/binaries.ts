@@ -74,8 +74,8 @@ export async function findBinaries(fallbackDirectory: string, module = getPlatfo
 /**
  * Does the work of the package's install script, which npm may have skipped. A package that is already complete isn't modified.
  *
- * If this user can't write to the package, for example after a global installation, the binaries are copied to `fallbackDirectory`
- * along with symlinks to everything else, and that copy is repaired instead.
+ * If this user can't write to the package, for example after a global installation, we repair a copy in `fallbackDirectory` instead.
+ * The copy contains the binaries themselves, and symlinks to the package's other files.
  *
  * @param nativeDirectory - the package's directory that contains `bin` and `lib`
  */

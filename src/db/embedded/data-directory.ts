@@ -78,7 +78,7 @@ export async function ensureDataDirectory(paths: ServerPaths, binaries: Binaries
     await writeFileAtomically(paths.password, `${randomBytes(24).toString('hex')}\n`, { mode: 0o600 })
   }
 
-  // Only we can read the password file, so `initdb` gets a copy in case it runs as another user.
+  // `initdb` may run as another user, who can't read our password file, so it gets its own copy.
   await mkdir(stagingDirectory, { mode: 0o700 })
   const passwordCopy = join(stagingDirectory, 'password')
   await writeFile(passwordCopy, await readFile(paths.password), { mode: 0o600 })
@@ -125,7 +125,7 @@ export async function requireDataOwnership({ data }: ServerPaths): Promise<void>
 
 /**
  * Throws unless the file system supports file ownership and permissions, which Postgres requires. exFAT and many network shares
- * either ignore or reject them, so this tries them out on a temporary file.
+ * either ignore or reject `chown` and `chmod`, so we test both on a temporary file.
  *
  * @throws {EmbeddedPostgresError} with the code `cannot-run`
  */

@@ -39,8 +39,10 @@ const FORCED_STOP_TIMEOUT_MS = 5_000
 const MIN_RESTART_DELAY_MS = 1_000
 const MAX_RESTART_DELAY_MS = 30_000
 /**
- * A watcher process stops the server once nobody uses it (see {@link Lease}). A server without a watcher is either shutting down or was
- * started manually. If `postmaster.pid` shows no sign of a shutdown after this long, the server was started manually.
+ * How long a ready server must be seen without a watcher before we conclude that it was started manually.
+ *
+ * The watcher is the process that stops the server once nobody uses it (see {@link Lease}). A server that is about to shut down has no
+ * watcher either, but it stops being ready within this time.
  */
 const UNWATCHED_TIMEOUT_MS = 2_000
 /** How many characters from the end of the server's log are included in an error. */
@@ -154,7 +156,7 @@ async function joinOrLaunch(context: Context): Promise<RunningServer> {
     const postmaster = await findPostmaster(paths.data)
     const server = postmaster === undefined ? await tryLaunch(context) : tryJoin(postmaster)
     if (server === undefined) return false
-    return (await tryToUse(context, server)) ? server : false
+    return (await confirmServerIsUsable(context, server)) ? server : false
   })
   if (result !== false) return result
 
@@ -187,6 +189,7 @@ async function supervise(context: Context, server: RunningServer, signal: AbortS
       return supervise(context, restarted, signal)
     } catch (error) {
       const level = delayMs === MIN_RESTART_DELAY_MS ? 'warn' : 'debug'
+      // Only the first failure is logged as a warning.
       logger[level]('failed to restart Postgres, retrying', { error })
     }
   }
@@ -278,7 +281,7 @@ async function createStartFailedError(paths: ServerPaths, logOffset: number): Pr
 }
 
 /** Connects and creates our database if necessary. If the server isn't usable, this releases the lease and returns false. */
-async function tryToUse(context: Context, { postmaster, lease }: RunningServer): Promise<boolean> {
+async function confirmServerIsUsable(context: Context, { postmaster, lease }: RunningServer): Promise<boolean> {
   try {
     await ensureDatabase(context, postmaster.port)
     const isShuttingDown = lease !== undefined && !lease.isWatched()
@@ -321,7 +324,7 @@ async function ensureDatabase({ logger, paths, database }: Context, port: number
 async function releaseServer({ logger, clock, paths }: Context, { postmaster, lease }: RunningServer): Promise<void> {
   if (lease === undefined) return
   const { pid, port } = postmaster
-  const hasOtherUsers = lease.release()
+  const { hasOtherUsers } = lease.release()
   if (hasOtherUsers) {
     logger.debug('leaving Postgres running, because other processes use it', { port })
     return

@@ -37,12 +37,8 @@ export class Lease {
     return true
   }
 
-  /**
-   * Releases the lease. It is safe to call more than once.
-   *
-   * @returns whether any other leases remain
-   */
-  release(): boolean {
+  /** Releases the lease, and reports whether other processes still hold one. It is safe to call more than once. */
+  release(): { readonly hasOtherUsers: boolean } {
     if (this.#writeEnd !== undefined) closeSync(this.#writeEnd)
     this.#writeEnd = undefined
 
@@ -50,10 +46,10 @@ export class Lease {
     try {
       // A non-blocking read returns end-of-file if the pipe has no writers, and fails with EAGAIN if it has any.
       readSync(readEnd, new Uint8Array(1))
-      return false
+      return { hasOtherUsers: false }
     } catch (error) {
       if (getErrorCode(error) !== 'EAGAIN') throw error
-      return true
+      return { hasOtherUsers: true }
     } finally {
       closeSync(readEnd)
     }
@@ -74,7 +70,8 @@ function openWriteEnd(pipePath: string): number | undefined {
  * A shell script that runs the server (its arguments) and the watcher. The watcher reads the lease pipe, which is passed as standard
  * input, until end-of-file. It then sends SIGINT, which is Postgres's fast shutdown.
  *
- * The shell remains the parent of both processes, so that neither outlives the other and neither is left for process 1 to reap.
+ * The shell stays alive as the parent of both processes. It ends the watcher if the server exits first, and it reaps both instead of
+ * leaving that to process 1. File descriptor 3 holds the lease pipe, and is closed in every process except the watcher.
  */
 const SERVE_WHILE_LEASED = `
   exec 3<&0 </dev/null
@@ -111,8 +108,8 @@ const SERVER_SETTINGS = {
 } as const
 
 /**
- * Starts the server in its own process session. Ctrl-C in a terminal therefore only reaches the processes that use the server, and the
- * server stays available until they have shut down.
+ * Starts the server in its own process session, so that Ctrl-C in a terminal doesn't reach it. The processes that use the server can then
+ * still write to it while they shut down.
  *
  * @returns the first lease, and the shell, which exits after the server does. If spawning failed, the shell has no process id.
  */

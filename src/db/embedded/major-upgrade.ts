@@ -32,8 +32,8 @@ export async function exportRowsForUpgrade(logger: Logger, paths: ServerPaths, {
   const packageName = getPlatformPackage()
   const oldModule = join(installDirectory, 'node_modules', packageName, 'dist', 'index.js')
   if (!existsSync(oldModule)) {
-    // The package only publishes pre-release versions. npm only matches those if the range starts at a pre-release of the same
-    // version number, hence the `.0.0-0`.
+    // All versions of this package are pre-releases. An npm range only matches pre-releases if it starts at one with the same version
+    // number, which is why the range ends in `.0.0-0`.
     const command = `npm install --prefix ${quoteForShell(installDirectory)} '${packageName}@~${oldVersion}.0.0-0'`
     throw new EmbeddedPostgresError(
       'other-version',
@@ -94,7 +94,7 @@ export async function importRowsAfterUpgrade(logger: Logger, paths: ServerPaths,
   await client.query('BEGIN')
   for (const table of TABLES) {
     if (!exportedTables.includes(table)) continue
-    // The `replica` role disables triggers, which would otherwise notify listeners about every old price.
+    // The setting `replica` disables triggers. On `prices`, they would otherwise notify listeners about every old price.
     await client.query(`SET LOCAL session_replication_role = ${table === 'prices' ? 'replica' : 'origin'}`)
 
     // An interrupted start may have imported the rows already. COPY can't skip duplicates, so it fills a temporary table first.

@@ -26,8 +26,8 @@ export interface Postmaster {
 export async function findPostmaster(dataDirectory: string): Promise<Postmaster | undefined> {
   const lines = (await readPidFile(dataDirectory)).split('\n')
   // The process id is negative for a server in single-user mode, which `initdb` uses.
-  const signedPid = Number.parseInt(lines[PID_FILE_LINES.pid] ?? '', 10)
-  const pid = Math.abs(signedPid)
+  const recordedPid = Number.parseInt(lines[PID_FILE_LINES.pid] ?? '', 10)
+  const pid = Math.abs(recordedPid)
   const isAlive = pid > 0 && isProcessRunning(pid)
   // After a power failure the file is left behind, and its process id may since have been given to any other program.
   if (!isAlive || !(await isServerForData(dataDirectory, pid))) return undefined
@@ -35,7 +35,7 @@ export async function findPostmaster(dataDirectory: string): Promise<Postmaster 
   return {
     pid,
     port: Number.parseInt(lines[PID_FILE_LINES.port] ?? '', 10),
-    isReady: lines[PID_FILE_LINES.status]?.trim() === 'ready' && signedPid > 0,
+    isReady: lines[PID_FILE_LINES.status]?.trim() === 'ready' && recordedPid > 0,
   }
 }
 
@@ -65,7 +65,7 @@ export function isProcessRunning(pid: number): boolean {
   }
 }
 
-/** Whether the process is the Postgres server for this directory. If in doubt, returns true: two servers would corrupt the data. */
+/** Whether the process is this directory's Postgres server. If in doubt, returns true, because a second server would corrupt the data. */
 async function isServerForData(dataDirectory: string, pid: number): Promise<boolean> {
   const commandLine = await readCommandLine(pid)
   if (commandLine === undefined) return true
@@ -74,12 +74,12 @@ async function isServerForData(dataDirectory: string, pid: number): Promise<bool
   if (!isPostgres) return false
 
   const directoryArgument = / -D *(?<directory>\/.*?)(?: -|\s*$)/.exec(commandLine)?.groups?.['directory'] ?? ''
-  const [processData, ourData] = await Promise.all([
+  const [processDirectory, ourDirectory] = await Promise.all([
     stat(directoryArgument).catch(() => undefined),
     stat(dataDirectory).catch(() => undefined),
   ])
-  if (processData === undefined) return true
-  return processData.dev === ourData?.dev && processData.ino === ourData.ino
+  if (processDirectory === undefined) return true
+  return processDirectory.dev === ourDirectory?.dev && processDirectory.ino === ourDirectory.ino
 }
 
 async function readCommandLine(pid: number): Promise<string | undefined> {

@@ -68,7 +68,7 @@ function createUserWithFileAccess(owner: Owner, env: NodeJS.ProcessEnv): ServerU
     '--clear-groups',
     '--inh-caps=+dac_override',
     '--ambient-caps=+dac_override',
-    // Postgres locates its own binary with access(), which ignores the capability unless this bit is set.
+    // Postgres locates its own binary with the system call access(), which ignores the capability unless this flag is set.
     '--securebits=+no_setuid_fixup',
   ]
   return { owner, wrapCommand: (file, args) => ['setpriv', [...setprivArgs, '--', file, ...args], { env }] }
@@ -77,7 +77,7 @@ function createUserWithFileAccess(owner: Owner, env: NodeJS.ProcessEnv): ServerU
 /**
  * Turns the failure of a Postgres binary into an error for the operator.
  *
- * @param summary - the start of the message, which says what failed
+ * @param summary - the start of the message, which describes what failed
  */
 export function toStartError(summary: string, cause: unknown): EmbeddedPostgresError {
   const output = getFailureOutput(cause)

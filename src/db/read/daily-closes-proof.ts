@@ -19,21 +19,21 @@ export interface ClosesRange extends Range {
   readonly closeIds?: ReadonlyMap<number, StatementId | null>
 }
 
-/** The evidence for one day. A signed day has a record, which contains a hash of the day's prices and is signed by the signers. */
+/** The evidence for one day. A day is signed if the signers have signed its record, which contains a hash of the day's prices. */
 interface DayEvidence {
   readonly day: DayNumber
   /** Undefined if the day is not signed. */
   readonly record: DayProof | undefined
   /** Two other records which prove that the day has no record, or an empty array. */
   readonly absenceProof: readonly DayProof[]
-  /** The ids of the day's last prices. A record lists the close of every pair. */
+  /** The ids of the day's closing prices. For a signed day, these include the closes of all pairs. */
   readonly closeIds: readonly StatementId[]
 }
 
 /**
  * Builds the proof for one pair's daily closes (the last price of each day), which `gossip-price prices --html` embeds in its file.
  *
- * @param latestPrice - the pair's newest price. Its signers are taken to be the network's current signers.
+ * @param latestPrice - the pair's newest price. We assume that its signers are the network's current signers.
  * @throws {Error} if a price that a signed day refers to is not in the database
  */
 export async function createDailyClosesProof(

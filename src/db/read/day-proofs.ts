@@ -20,8 +20,8 @@ import { type Attestation, listSignatures } from '../../protocol/statement.ts'
 // price to its pair, from the pair to its day's record, and from that record to a set of signatures.
 
 /**
- * A signed day whose signatures are used in proofs. They prove the day's own record. That record also contains a Merkle root of earlier
- * records (its history), so the same signatures prove those days too.
+ * A signed day whose signatures serve as the proof for one or more days. The signatures prove this day's own record. That record also
+ * contains a Merkle root of earlier records (its history), so the same signatures prove those earlier days too.
  */
 export interface ProvingDay {
   readonly id: DayRecordId
@@ -58,6 +58,7 @@ export interface ProvenRounds {
   readonly rounds: readonly RoundContent[]
   /** The Merkle path from the root of these rounds to the `prices` hash in the day's record. */
   readonly pairPath: readonly Hex[]
+  /** The proof that the day's record was signed. */
   readonly day: DayProof
 }
 

@@ -38,7 +38,8 @@ export const SELECT_LEAVES = `
  * Returns one {@link HistoryDayRow} for each UTC day that has leaves. Days are computed from Unix time, so the session's time zone
  * doesn't matter.
  *
- * $1 to $5 are as in {@link SELECT_LEAVES}. Days before $6 are returned as a hash, and later days as their individual leaves.
+ * $1 to $5 are as in {@link SELECT_LEAVES}. Days before the day $6 are returned as a hash of their leaves. For the remaining days, `bytes`
+ * contains the leaves themselves, each followed by its time of day (see {@link decodeLeaves}).
  *
  * If there are no leaves at all, the outer join still returns one row without a day, so that the caller gets `previous_ms`.
  */
@@ -75,6 +76,7 @@ FROM (
 RIGHT JOIN (VALUES (true)) AS always ON true
 ORDER BY day`
 
+/** Selects the newest observation time before the requested range, which starts at $2. */
 function selectNewestBefore(table: 'prices' | 'equivocations'): string {
   return `SELECT max(observed_time) AS observed_time FROM public.${table}
       WHERE network = $1 AND observed_time < ${sqlTimestamp('$2')} AND observed_time >= 'epoch'`

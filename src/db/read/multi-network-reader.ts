@@ -43,7 +43,7 @@ type NetworkDailyPrices = DailyPrices & { readonly network: string }
 export class MultiNetworkReader {
   /** The names of all networks in the database, even if only one of them is read. */
   readonly networks: readonly string[]
-  /** Whether the role may read more than the table `prices`. Reading rounds requires that. */
+  /** Whether the role may read other tables besides `prices`. The methods that return rounds need those tables. */
   readonly canReadAllTables: boolean
   readonly #context: MultiNetworkContext
   readonly #readers = new Map<string, PriceReader>()
@@ -118,7 +118,7 @@ export class MultiNetworkReader {
     return rounds.toSorted((a, b) => getObservedAt(a.price) - getObservedAt(b.price))
   }
 
-  /** Returns up to three ids per network that start with the prefix, which must be in lower case. */
+  /** Returns the ids that start with the prefix, at most three per network. The prefix must be in lower case. */
   findIdsByPrefix(prefix: string): Promise<readonly StatementId[]> {
     return this.#queryAll((reader) => reader.findIdsByPrefix(prefix))
   }

@@ -154,6 +154,7 @@ export class PostgresPriceReader extends SignedDayReader implements PriceReader 
     let endDay = to
     // Each query returns at most a year, so that it finishes quickly.
     do {
+      // The days come newest first, so the next query ends at the oldest day that this one returned.
       const values = [getCurrentTimeZoneName(timezone), pair, from, endDay, ...(hours ?? [])]
       const page = await this.query<DailyPrices>(statement, values)
       days.push(...page)
@@ -178,7 +179,7 @@ export class PostgresPriceReader extends SignedDayReader implements PriceReader 
     return this.context.pool.close()
   }
 
-  /** Runs a query that reports whether rounds are final, in the variant that this database supports. */
+  /** Runs a query that reports whether rounds are final. Its SQL depends on whether the view `price_finality` is available. */
   async #queryRounds<R extends QueryResultRow>(
     buildQuery: (hasFinalityView: boolean) => string,
     values: readonly unknown[],
@@ -214,7 +215,8 @@ export function readTableChanges(
   since: PreviousPoll | undefined,
 ): Promise<TableChanges> {
   const { pool, network, canReadAllTables } = context
-  return pool.queryOne(sql.buildChangesQuery(canReadAllTables), [network, since?.nowMs, Math.ceil(since?.agoMs ?? 0)])
+  const values = [network, since?.nowMs, Math.ceil(since?.agoMs ?? 0)]
+  return pool.queryOne(sql.buildChangesQuery(canReadAllTables), values)
 }
 
 export function getObservedAt({ attestation }: CommittedRow): number {

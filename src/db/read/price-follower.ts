@@ -9,6 +9,7 @@ import type {
   CommittedRow,
   NetworkRound,
   PriceReader,
+  PreviousPoll,
   TableChanges,
   WrittenRow,
 } from './price-reader.ts'
@@ -46,22 +47,26 @@ interface PriceFollowerOptions extends Pick<Components, 'clock' | 'logger'> {
   readonly isNeeded?: () => boolean
 }
 
-/** Polls the table and reports new rows and changed round prices, no matter which node wrote them. */
+interface CompletedPoll extends TableChanges {
+  /** When the poll started, on the local monotonic clock. */
+  readonly startedAtMs: number
+}
+
+/** Polls the table `prices`, and reports new rows and changed round prices, no matter which node wrote them. */
 export class PriceFollower {
   readonly #options: PriceFollowerOptions
   readonly #stopping = new AbortController()
   /** Aborting this ends the pause before the next poll. */
   #wakeUp = new AbortController()
   #started: Promise<void> | undefined
-  /** The result of the last poll, and its time on the monotonic clock. */
-  #lastPoll: (TableChanges & { readonly atMs: number }) | undefined
+  #lastPoll: CompletedPoll | undefined
   #lastPollDurationMs = 0
   /** Whether rows may have gone unreported, in which case the next successful poll calls `onReset`. */
   #mayHaveMissedRows = false
   readonly #reportedRows = new RecentMap<StatementId, true>({ limit: MAX_REMEMBERED_ROWS })
-  /** The statement that was last reported as the price of each round, by round key. */
+  /** The statement that was last reported as the price of each round. The keys of this map and the next are from `getRoundKey`. */
   readonly #reportedPrices = new RecentMap<string, StatementId>({ limit: MAX_REMEMBERED_ROUNDS })
-  /** The rounds whose price may have changed, by round key. */
+  /** The rounds whose price may have changed. */
   readonly #changedRounds = new Map<string, { readonly round: NetworkRound; readonly noticedAtMs: number }>()
 
   constructor(options: PriceFollowerOptions) {
@@ -69,7 +74,8 @@ export class PriceFollower {
   }
 
   /**
-   * Follows the table until {@link stop} is called. Once this has resolved, no new row is missed. It is safe to call more than once.
+   * Follows the table until {@link stop} is called. No row that is written after the returned promise resolves is missed. It is safe to
+   * call more than once.
    *
    * @param existing - prices to report before any new ones, newest first
    * @throws {TableUnavailableError} if the first poll fails. The follower still keeps running, and waits for the database.
@@ -141,7 +147,7 @@ export class PriceFollower {
     }
   }
 
-  /** Returns the time until the next scheduled poll, or until a changed round is due if that is sooner. */
+  /** Returns the time until the next scheduled poll, or until a changed round's debounce time ends if that is sooner. */
   #getNextDelayMs(): number {
     const { clock, pollIntervalMs } = this.#options
     const { monoMs } = clock.now()
@@ -164,7 +170,7 @@ export class PriceFollower {
     const { clock, prices, maxRowsPerPoll = Infinity, onReset } = this.#options
     const startMs = clock.now().monoMs
     const lastPoll = this.#lastPoll
-    const since = lastPoll && { nowMs: lastPoll.nowMs, agoMs: startMs - lastPoll.atMs }
+    const since = lastPoll && toPreviousPoll(lastPoll, startMs)
     const changes = await this.#awaitUnlessStopped(prices.readChanges(since))
     this.#lastPollDurationMs = clock.now().monoMs - startMs
 
@@ -174,7 +180,7 @@ export class PriceFollower {
     if (newRows.length > maxRowsPerPoll) this.#reset()
     else await this.#reportRows(newRows)
     for (const row of this.#findNewRows(changes.disputed, baseline.disputed)) this.#markRoundChanged(row)
-    this.#lastPoll = { ...changes, atMs: startMs }
+    this.#lastPoll = { ...changes, startedAtMs: startMs }
 
     if (this.#mayHaveMissedRows) {
       this.#mayHaveMissedRows = false
@@ -250,6 +256,12 @@ export class PriceFollower {
     this.#stopping.signal.throwIfAborted()
     return result
   }
+}
+
+/** Identifies the time of a poll in two ways: by the database's clock, and by how long ago it was on the local monotonic clock. */
+function toPreviousPoll(poll: CompletedPoll, monoMs: number): PreviousPoll {
+  const { nowMs: databaseTimeMs, startedAtMs } = poll
+  return { nowMs: databaseTimeMs, agoMs: monoMs - startedAtMs }
 }
 
 function getRoundKey({ network, pair, round }: NetworkRound): string {

@@ -58,7 +58,7 @@ interface DayRange {
  * The hash tree of all statements in Postgres, which nodes compare to find out whether they are missing rows. Each statement is a
  * leaf, and each UTC day has a hash of its leaves.
  *
- * The tree is loaded on first use and then cached. From yesterday on we keep the individual leaves, so that a new row can be added
+ * The tree is loaded on first use and then cached. For yesterday and later days we keep the individual leaves, so that a row can be added
  * without a query. For older days we only keep the hash. If a table event doesn't specify exactly what changed, the affected days are
  * marked as stale and reloaded on the next request.
  */
@@ -271,7 +271,7 @@ export class PostgresPriceHistory implements PriceHistory {
 
   #addLeaf(id: StatementId, observedMs: number): void {
     const day = getUtcDay(observedMs)
-    // A running load may overwrite the leaf, and a day's hash can't be updated without its leaves.
+    // We can't add the leaf while a load is running, which may overwrite it, or if we only have the hash of its day.
     if (this.#isLoading || day < this.#firstLeafDay) {
       this.#markStale({ from: day, until: day + 1 })
       return
@@ -287,7 +287,7 @@ export class PostgresPriceHistory implements PriceHistory {
     this.#expiresAtMs = Number.NEGATIVE_INFINITY
   }
 
-  /** Handles a row that another node wrote. We only know its id and not its day, but such rows are only reported for recent rounds. */
+  /** Handles a row that another node wrote. We don't know the row's day, only that it is recent, so all recent days must be reloaded. */
   #markRecentDaysStale(): void {
     const fromMs = this.#clock.now().wallMs - DAY_MS - RECENT_ROUNDS * this.#options.intervalMs
     this.#markStale({ from: getUtcDay(Math.max(0, fromMs)), until: MAX_DAY })
@@ -311,7 +311,7 @@ export class PostgresPriceHistory implements PriceHistory {
 
 /**
  * Computes a day's hash in the same way as {@link READ_HISTORY_DAYS}: SHA-256 over each leaf's id, followed by a byte that is 1 if
- * its slot is disputed and 0 otherwise. The leaves must be in ascending order of id.
+ * the statement is disputed and 0 otherwise. The leaves must be in ascending order of id.
  */
 function hashLeaves(leaves: readonly HistoryLeaf[]): Hex {
   const encodedLeaves = leaves.map(({ id, disputed }) => id.slice(2) + (disputed ? '01' : '00'))

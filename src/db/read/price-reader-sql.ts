@@ -19,9 +19,11 @@ function selectPriceColumns(table: string, checkExclusions: boolean): string {
 }
 
 /**
- * Excludes rows whose time or id can't be represented in a pagination cursor, because the list would end at such a row. The CASE
- * hides the condition from the planner. Otherwise it would expect hardly any rows to match, and sort the whole table instead of
- * using the index.
+ * Excludes rows whose time or id can't be represented in a pagination cursor, because pagination would stop at such a row. The upper
+ * bound is the latest time that a JavaScript `Date` supports.
+ *
+ * The CASE hides the condition from the query planner. Without it, the planner would expect hardly any rows to match, and would sort the
+ * whole table instead of using the index.
  */
 const FITS_IN_CURSOR = `
   CASE
@@ -48,8 +50,10 @@ const MAX_STARTED_ROUND = `(
 )`
 
 /**
- * Selects the first round that is not final, which means that new rows can still change its price. A database that has not been migrated
- * to release 1.0 has no view `price_finality` and doesn't store the quiet period, so the default quiet period is assumed.
+ * Selects the first open round. A round is open, as opposed to final, while new rows can still change its price.
+ *
+ * A database that has not been migrated to release 1.0 has no view `price_finality` and doesn't store the quiet period (how long nodes wait
+ * for more signatures before they write a row). In that case, the default quiet period is assumed.
  */
 function selectFirstOpenRound(hasFinalityView: boolean): string {
   if (hasFinalityView) return '(SELECT first_open_round FROM public.price_finality WHERE price_finality.network = $1)'
@@ -181,7 +185,8 @@ ORDER BY observed_time, id`
  *
  * - $1: the network, or null for all networks
  * - $2: the database's time at the previous poll, or null for the first poll
- * - $3: the milliseconds since that poll by the local clock. Without it, a failover to a server with a different clock could skip rows.
+ * - $3: the milliseconds since that poll by the local clock. It keeps us from skipping rows after a failover to a server with a
+ *   different clock.
  */
 export function buildChangesQuery(canReadAllTables: boolean): string {
   const disputed = canReadAllTables ? selectRecentRows('equivocations') : `'[]'::json`
@@ -208,7 +213,7 @@ function selectRecentRows(table: string): string {
 }
 
 /**
- * Returns the undisputed proposals and their median for each round in the CTE `selected_rounds`. Both are null if there are none.
+ * Selects the undisputed proposals and their median for each round in the CTE `selected_rounds`. Both are null if it has no such proposals.
  * The median multiplies by 0.5 instead of dividing by 2, because numeric division rounds its result.
  */
 function selectRoundDetails(hasFinalityView: boolean): string {

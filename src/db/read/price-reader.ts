@@ -18,7 +18,7 @@ export interface PriceReader extends Pick<SignedDayReader, keyof SignedDayReader
   getPricesByIds(ids: readonly StatementId[]): Promise<readonly CommittedRow[]>
   /** Returns up to three ids that start with the prefix, in ascending order. The prefix must be in lower case. */
   findIdsByPrefix(prefix: string): Promise<readonly StatementId[]>
-  /** Returns the rows that were written since the previous poll, or just now if there was none. */
+  /** Returns the rows that were written since the previous poll. Without `since`, it returns those from the last two minutes. */
   readChanges(since?: PreviousPoll): Promise<TableChanges>
   /** Returns a page of rounds, newest first. */
   listRounds(query: RoundQuery): Promise<RoundPage>
@@ -57,10 +57,11 @@ export interface WrittenRow extends NetworkRound {
   readonly id: StatementId
 }
 
+/** When the previous call to `readChanges` was made. */
 export interface PreviousPoll {
-  /** The `nowMs` that the poll returned. */
+  /** The time of that call on the database's clock, which it returned as `TableChanges.nowMs`. */
   readonly nowMs: number
-  /** How long ago the poll was, by the local clock. */
+  /** How long ago that call was, by the local clock. */
   readonly agoMs: number
 }
 
@@ -110,11 +111,11 @@ export interface RoundPrice extends RoundPosition {
   /** The arithmetic median. With an even number of rows it is the mean of the middle two, so it can differ from `price`. */
   readonly median: string
   /**
-   * The price of the round, which is its median row. It can change until the round is final, and afterwards only if one of the
-   * round's rows becomes disputed.
+   * The row with the round's median price. It can change until the round is final, and afterwards only if one of the round's rows
+   * becomes disputed.
    */
   readonly price: CommittedRow
-  /** Whether the time for signing and writing the round's rows has passed. */
+  /** Whether the deadline for signing and writing the round's rows has passed. */
   readonly isFinal: boolean
 }
 

@@ -37,7 +37,7 @@ import {
 import type { ConnectionPool } from '../connection/connection-pool.ts'
 import * as sql from '../write/day-sql.ts'
 
-/** The cache needs room for the newest record, and for those of the last eight days, which are not in its history yet. */
+/** The cache needs room for the newest record, and for the records of the eight days before it, which its history doesn't include yet. */
 const MAX_CACHED_PROVING_DAYS = 16
 /** The Merkle roots of each day's pairs are cached for up to two years' worth of days. */
 const MAX_CACHED_PAIR_ROOTS = 732
@@ -78,7 +78,7 @@ export interface SignedRoundsPage {
   readonly days: readonly SignedRoundsOfDay[]
   /** The signed records that prove the days. Each day refers to one by its index. */
   readonly signed: readonly SignedRecord[]
-  /** The value of `before` for the next page, or undefined on the last page. */
+  /** The `before` to use in the query for the next page, or undefined on the last page. */
   readonly next: Round | undefined
 }
 
@@ -102,10 +102,10 @@ interface SignedPriceFields extends Omit<PriceTypedData['message'], 'pair' | 'ro
 interface RecordRow {
   readonly day: DayNumber
   readonly record: unknown
-  /** The id of the record whose signatures prove this one. */
+  /** The id of the record whose signatures prove this one. It is either this record, or a later one that has this one in its history. */
   readonly provingId: DayRecordId
-  /** The day of that record. */
-  readonly provingDay: DayNumber
+  /** The day of the record with the id `provingId`. */
+  readonly provingDayNumber: DayNumber
 }
 
 interface PairDayRow extends RecordRow {
@@ -132,6 +132,7 @@ export class SignedDayReader {
   protected readonly context: ReaderContext
   readonly #readableTables = new Set<sql.OptionalTable>()
   readonly #loggedWarnings = new Set<string>()
+  /** The signed days whose signatures have recently been used in proofs. */
   readonly #provingDays = new RecentMap<DayRecordId, ProvingDay>({ limit: MAX_CACHED_PROVING_DAYS })
   /** The Merkle roots of all pairs in a day. With them, one pair can be proven without hashing the rounds of the others. */
   readonly #pairRoots = new RecentMap<DayRecordId, readonly Uint8Array[]>({ limit: MAX_CACHED_PAIR_ROOTS })
@@ -196,7 +197,7 @@ export class SignedDayReader {
     return this.#enqueuePage(() => this.#buildPage(query))
   }
 
-  /** Returns all pairs that the network had on any of these signed days, including pairs that never had a price. */
+  /** Returns every pair that was configured in the network during any of these signed days, including pairs that never had a price. */
   async listSignedPairs(days: readonly DayNumber[]): Promise<readonly string[]> {
     const uncachedDays = days.filter((day) => !this.#pairsByDay.has(day))
     for (const batch of splitIntoChunks(uncachedDays, DAYS_PER_PAIRS_QUERY)) {
@@ -241,19 +242,19 @@ export class SignedDayReader {
     const rows = await this.#readPairDays(query)
     const pageRows = this.#limitHashingWork(rows)
 
-    const provenDays: ProvenRounds[] = []
+    const provenRoundsOfDays: ProvenRounds[] = []
     for (const row of pageRows) {
       const provenRounds = await this.#proveRounds(row)
-      if (provenRounds !== undefined) provenDays.push(provenRounds)
+      if (provenRounds !== undefined) provenRoundsOfDays.push(provenRounds)
       await yieldToEventLoop()
     }
 
-    const prices = await this.#readMedianPrices(provenDays)
-    const signed = [...new Set(provenDays.map(({ day }) => day.signed))]
+    const prices = await this.#readMedianPrices(provenRoundsOfDays)
+    const signedRecords = [...new Set(provenRoundsOfDays.map(({ day: dayProof }) => dayProof.signed))]
     const days: SignedRoundsOfDay[] = []
-    for (const { rounds, pairPath, day } of provenDays) {
-      const { record, historyPath } = day
-      const signedBy = signed.indexOf(day.signed)
+    for (const { rounds, pairPath, day: dayProof } of provenRoundsOfDays) {
+      const { record, historyPath } = dayProof
+      const signedBy = signedRecords.indexOf(dayProof.signed)
       const signedRounds = await this.#skipIfInvalid(record.day, () =>
         rounds.map((round) => this.#toSignedRound(round, prices)),
       )
@@ -263,7 +264,7 @@ export class SignedDayReader {
 
     const lastRow = pageRows.at(-1)
     const hasNext = pageRows.length < rows.length || lastRow?.hasNext === true
-    return { days, signed, next: hasNext ? lastRow?.firstRound : undefined }
+    return { days, signed: signedRecords, next: hasNext ? lastRow?.firstRound : undefined }
   }
 
   /**
@@ -313,7 +314,7 @@ export class SignedDayReader {
   }
 
   async #proveRecord(row: RecordRow): Promise<DayProof | undefined> {
-    return this.#skipIfInvalid(row.provingDay, async () => {
+    return this.#skipIfInvalid(row.provingDayNumber, async () => {
       const record = parseDayRecord(row.record, this.context.network)
       return proveDay(record, await this.#loadProvingDay(row.provingId))
     })

@@ -21,7 +21,7 @@ SELECT document AS record, history_days AS "historyDays", signatures, rounds
 FROM public.signed_days
 WHERE network = $1 AND day = ANY ($2::integer[])`
 
-/** Lists the pairs that the network had on each day in the array $2, including pairs without a price. */
+/** For each day in the array $2, lists the pairs that were configured in the network, including pairs without a price. */
 export const READ_PAIRS_OF_DAYS = `-- name: read_pairs_of_days
 SELECT day, ARRAY(SELECT DISTINCT jsonb_path_query(rounds, '$[*].pair') #>> '{}') AS pairs
 FROM public.signed_days
@@ -41,7 +41,7 @@ const NEWEST_RECORD = `(
  */
 const PROVING_RECORD = `
   CASE WHEN newest.history_days @> to_jsonb(day) THEN newest_id ELSE id END AS "provingId",
-  CASE WHEN newest.history_days @> to_jsonb(day) THEN newest_day ELSE day END AS "provingDay"`
+  CASE WHEN newest.history_days @> to_jsonb(day) THEN newest_day ELSE day END AS "provingDayNumber"`
 
 /** Days are added to a page until it contains at least this many rounds. A day is never split, so a page can exceed this limit. */
 export const MAX_ROUNDS_PER_PAGE = 5_000
@@ -66,9 +66,9 @@ SELECT
 FROM (
   SELECT
     found.*,
-    row_number() OVER days AS day_index,
-    sum(end_round - first_round) OVER days - (end_round - first_round) AS rounds_before,
-    lead(true, 1, false) OVER days AS has_next
+    row_number() OVER newest_first AS day_index,
+    (sum(end_round - first_round) OVER newest_first) - (end_round - first_round) AS rounds_in_newer_days,
+    lead(true, 1, false) OVER newest_first AS has_next
   FROM (
     SELECT day, id, document, first_round, end_round, rounds
     FROM public.signed_days
@@ -76,10 +76,10 @@ FROM (
     ORDER BY day DESC
     LIMIT $5 + 1
   ) AS found
-  WINDOW days AS (ORDER BY day DESC)
+  WINDOW newest_first AS (ORDER BY day DESC)
 ) AS days
 CROSS JOIN ${NEWEST_RECORD} AS newest
-WHERE day_index <= $5 AND rounds_before < ${MAX_ROUNDS_PER_PAGE}
+WHERE day_index <= $5 AND rounds_in_newer_days < ${MAX_ROUNDS_PER_PAGE}
 ORDER BY day DESC`
 
 /** Reads the records for the days from $2 to $3 inclusive, newest first. $4 is the limit. */

@@ -14,8 +14,8 @@ export interface NetworkDatabaseOptions {
   /** The network's round length. */
   readonly intervalMs: number
   /**
-   * How long this node waits for further signatures before it writes a row. Nodes that write new rows set it, so that the SQL views can
-   * compute when a round is final.
+   * How long this node waits for further signatures before it writes a row. It is stored in the database, so that the SQL views can
+   * compute when a round is final. Only nodes that write new rows set this option.
    */
   readonly quietPeriod?: SignerQuietPeriod | undefined
 }
@@ -27,7 +27,7 @@ export interface SignerQuietPeriod {
 
 /** This allows one write and one read at the same time. */
 const POOL_SIZE = 2
-/** Queries on the probe connection only take milliseconds, so short timeouts can detect quickly that the server is gone. */
+/** The probe connection only runs checks that take milliseconds, so it can have short timeouts that quickly detect a lost server. */
 const PROBE_POOL_OPTIONS = { size: 1, connectTimeoutMs: 3_000, statementTimeoutMs: 10_000 }
 /** While a query is slow, this is how often we check whether the server is waiting for a standby. */
 const STANDBY_CHECK_INTERVAL_MS = 2_000
@@ -50,7 +50,7 @@ WHERE wait_event = 'SyncRep' AND query_start < clock_timestamp() - interval '1 s
 
 /**
  * Stores a signer's quiet period. A new value applies from the first round that is not final yet, so that a longer quiet period doesn't
- * reopen final rounds. A network's first registration applies to all rounds, because until then the views could only assume the default.
+ * reopen final rounds. The first value that is stored for a network applies to all past rounds too, because it replaces a mere assumption.
  */
 const REGISTER_QUIET_PERIOD = `-- name: register_quiet_period
 INSERT INTO public.signer_quiet_periods AS registered (network, signer, seconds, since_time)
@@ -81,7 +81,7 @@ export class PreparedDatabase {
   /** An id that the server shares only with its physical copies, such as standbys. It is undefined if the server hides it. */
   protected systemIdentifier: string | undefined
   readonly #components: PoolComponents
-  /** This is cleared after any failure, because the server that we reach next may be a different one. */
+  /** The running or completed preparation. It is cleared after any failure, because the next server that we reach may be a different one. */
   #preparation: Promise<void> | undefined
   #onConnectionLost: (() => void) | undefined
   #hasWarnedAboutQuietPeriod = false

@@ -35,8 +35,10 @@ const VALUES = `
   jsonb_array_length(sign_data)`
 
 /**
- * Inserts the rows that are new, and returns their ids. If the network's registered round length is no longer $11 milliseconds, it
- * inserts nothing and `claimed` is false. FOR SHARE keeps the round length from changing until the rows are committed.
+ * Inserts the rows that are new, and returns their ids.
+ *
+ * The CTE `claim` locks the network's entry in `networks`, so that its round length can't change until the rows are committed. If that
+ * round length is no longer $11 milliseconds, nothing is inserted and `claimed` is false.
  */
 export const INSERT_PRICES = `-- name: insert_prices
 WITH claim AS MATERIALIZED (
@@ -78,8 +80,8 @@ const INSTANCE_HASH = sqlShortHash(
 
 /**
  * Reads the fields of `TableContents`: the ids in a range of rounds, and values that reveal whether the database may have lost rows.
- * Those values come from statistics that Postgres keeps anyway. The statistics miss TRUNCATE, so we also read each table's file node,
- * which TRUNCATE changes.
+ * Those values come from Postgres's built-in table statistics. The statistics don't count TRUNCATE, so we also read the number of each
+ * table's data file (its filenode), which TRUNCATE changes.
  *
  * - $2, $3: the range of rounds, excluding the end
  * - $4: the server's system identifier, or null

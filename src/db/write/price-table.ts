@@ -22,7 +22,7 @@ import { FIND_SLOT_HOLDERS, FIND_STATEMENTS, INSERT_EQUIVOCATIONS, INSERT_PRICES
 import { classifyRowError, deferDiscardedRow, isRowError } from './row-errors.ts'
 import { toRowParameters } from './stored-row.ts'
 
-/** An insert is retried if another node has just registered a different round length. That is possible until the first price is written. */
+/** Until a network's first price is written, another node can register a different round length. We then register ours again and retry. */
 const MAX_INSERT_ATTEMPTS = 3
 
 type WriteResults = Map<StatementId, WriteResult>
@@ -48,7 +48,7 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
       if (statement.network === network) networkRows.push(row)
       else results.set(id, { kind: 'refused', reason: `it belongs to network ${statement.network}, not ${network}` })
     }
-    // If all rows were refused, there is nothing to write. An empty batch doesn't return here, because it must prepare the database.
+    // If all rows were refused, there is nothing to write. A call without any rows continues, because it must still prepare the database.
     if (rows.length > 0 && networkRows.length === 0) return results
 
     return this.whenPrepared(async () => {
@@ -133,7 +133,7 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
   }
 
   findIncompleteRounds(day: DayNumber, { from, before }: RoundRange): Promise<readonly IncompleteRound[]> {
-    // The range of rounds is redundant, but without it Postgres looks up the ids one by one, which takes ten times as long.
+    // The condition on `prices.round` is redundant, but without it Postgres looks up the ids one by one, which takes ten times as long.
     const select = `-- name: find_incomplete_rounds
       SELECT DISTINCT content ->> 'pair' AS pair, (content ->> 'round')::float8 AS round
       FROM public.signed_days
@@ -156,7 +156,7 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
   /**
    * Inserts the rows and records their results. A row whose slot is taken by a different statement goes to `equivocations`.
    *
-   * @returns the rows that have no result yet, because they aren't in the table even though their slot is free
+   * @returns the rows that have no result yet, because they are missing from the table even though no other row occupies their slot
    */
   async #writeBatch(rows: readonly PriceRow[], results: WriteResults): Promise<readonly PriceRow[]> {
     await this.#isolateErrors(rows, results, async (batch) => {

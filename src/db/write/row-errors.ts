@@ -37,8 +37,8 @@ export function isRowError(error: unknown): error is DatabaseError {
  * Decides what happens to a row that caused an error. If it violates one of our constraints, it is refused permanently. Otherwise it
  * is deferred until the operator has fixed the database.
  *
- * The SQLSTATE isn't enough to tell these cases apart, because users' constraints and missing partitions raise the same code as our
- * constraints. The constraint's name isn't enough either, because a user's copy of `prices` can have the same names.
+ * The SQLSTATE isn't enough to tell these cases apart, because a user's constraint or a missing partition raises the same code as our
+ * constraints. The constraint's name isn't enough either, because a user's copy of `prices` can have constraints with the same names.
  *
  * @param database - the name of the database, for the message
  */

@@ -40,7 +40,7 @@ export function createTestView(clock: ManualClock, options: Partial<NetworkViewO
       directory: {
         findSigner: (peerId) => (peerId.startsWith('signer') ? (`0x${'1'.repeat(40)}` as never) : undefined),
       },
-      seen: { recordConnection: () => undefined },
+      seenNodes: { recordConnection: () => undefined },
       getReadinessProblems: () => state.faults(),
       priceHealth: { check: () => Promise.resolve(), getProblems: () => state.priceProblems },
       describeRole: () => ({ self: alice.address, role: 'signer', nodes: state.shown(), ...nothing }),

@@ -46,7 +46,7 @@ it('rewrites signed days that the database has lost, and computes no record whil
   }
   let missing = 0
   let isAway = false
-  const completeDays = disk.openCompleteDays(constants.network)
+  const completeDays = disk.openDayBackup(constants.network)
   const logger = new RecordingLogger()
   const days = createDurableDayTable({
     logger,
