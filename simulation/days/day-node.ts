@@ -93,7 +93,7 @@ export class DayNode {
       key: this.#createSigner(clock),
       table: this.table,
       signingHistory: this.#createSigningHistory(clock),
-      signsFromMs: () => 0,
+      getSigningHistoryStartMs: () => 0,
       constants,
     })
     this.#process = { ledger, clock }

@@ -3,7 +3,7 @@ import { pathToFileURL } from 'node:url'
 import { NO_LOCK, toLock } from '../../src/members/certificates.ts'
 import type { AgreementOptions, SigningTask } from '../../src/members/network-agreement.ts'
 import type { Address } from '../../src/protocol/address.ts'
-import { type VersionChain, isSettled } from '../../src/protocol/members/version-chain.ts'
+import { type VersionChain, isPastRepeatWindow } from '../../src/protocol/members/version-chain.ts'
 import { type Round, getRoundAt } from '../../src/protocol/statement.ts'
 import { type Agreement, type AgreementFactory, DRAFT_VERSION } from './agreement-node.ts'
 
@@ -60,7 +60,7 @@ function createAdapter(oldAgreement: OldReleaseAgreement): Agreement {
       // In release 0.5, the agreement's caller makes this check, so the adapter has to make it here.
       const replacesNewestVersion =
         chain.length === oldAgreement.chain.length && chain.at(-1)?.id !== oldAgreement.chain.at(-1)?.id
-      if (replacesNewestVersion && isSettled(oldAgreement.chain, getRoundAt(nowMs, DRAFT_VERSION.interval))) {
+      if (replacesNewestVersion && isPastRepeatWindow(oldAgreement.chain, getRoundAt(nowMs, DRAFT_VERSION.interval))) {
         return { error: 'the chain repeats a change that is already settled' }
       }
       const error = oldAgreement.takeChain(chain, nowMs)

@@ -80,7 +80,7 @@ interface LedgerComponents extends Pick<Components, 'clock' | 'random' | 'logger
   readonly table: DayTable
   readonly signingHistory: DaySigningHistory
   /** Returns the Unix time since which everything that the key has signed is on record, or Infinity if the key must not sign. */
-  readonly signsFromMs: () => number
+  readonly getSigningHistoryStartMs: () => number
   readonly constants: ConstantsByRound
 }
 
@@ -192,7 +192,7 @@ export class DayLedger {
 
   /** Returns the days that have been ready to sign for an hour and can still be signed, in ascending order. */
   getOverdueDays(): readonly OverdueDay[] {
-    const { clock, constants, key, signsFromMs } = this.#components
+    const { clock, constants, key, getSigningHistoryStartMs } = this.#components
     const { wallMs, monoMs } = clock.now()
     if (monoMs - this.#startedAtMs < STARTUP_GRACE_MS) return []
 
@@ -203,7 +203,7 @@ export class DayLedger {
       openDays.includes(day) && wallMs >= this.#openDays.getSettleTimeMs(day) + getOverdueDelayMs(constants)
 
     return unsignedDays.filter(isOverdue).map((day) => {
-      const isSigningHistoryTooShort = signsFromMs() > this.#getDayEndMs(day)
+      const isSigningHistoryTooShort = getSigningHistoryStartMs() > this.#getDayEndMs(day)
       const unableSigner = isSigningHistoryTooShort ? key.address : undefined
       return { day, reason: explainOverdueDay(day, { agreement, constants, isHistoryMissing, unableSigner }) }
     })
@@ -302,8 +302,8 @@ export class DayLedger {
 
   /** Creates all announcements, signatures and confirmations that the agreement currently calls for. */
   async #signRecords(): Promise<void> {
-    const { constants, key, signsFromMs } = this.#components
-    const signingHistoryStartMs = signsFromMs()
+    const { constants, key, getSigningHistoryStartMs } = this.#components
+    const signingHistoryStartMs = getSigningHistoryStartMs()
 
     // The key must never sign a day twice, and a day can be signed only after it ends. So it is safe to sign a day if the signing
     // history began before that day ended, because the history then contains any signature that the key has made for the day.

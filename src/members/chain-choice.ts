@@ -5,7 +5,7 @@ import {
   type VersionChain,
   findContradiction,
   getElectors,
-  isSettled,
+  isPastRepeatWindow,
 } from '../protocol/members/version-chain.ts'
 import type { Round } from '../protocol/statement.ts'
 
@@ -32,7 +32,7 @@ export function chooseChain(known: VersionChain, offered: VersionChain, round: R
   // A late repeat needs extra proof, because former members keep their keys and could postpone their removal by signing the change
   // again with a later first round. But it can't simply be rejected: one dishonest member can hide a fully signed version for weeks,
   // and rejecting the repeat that honest members have signed in the meantime would split the network.
-  const isLateRepeat = isSettled(known, round) || findContradiction(known, offered) !== undefined
+  const isLateRepeat = isPastRepeatWindow(known, round) || findContradiction(known, offered) !== undefined
   if (isLateRepeat && !isSignedByCurrentMembers(offeredTip)) {
     return { error: 'the last version repeats an old change, and too few current members have signed it' }
   }

@@ -207,7 +207,7 @@ function startSignedDays(context: EnteredContext, backends: SignedDaysBackends):
       table: durableTable,
       signingHistory: disk.openDaySigningHistory({ signer: key.address, network: constants.network }),
       // A signer that has stopped because its key is used elsewhere must not sign days either.
-      signsFromMs: () => (node.signer.getProblem() === undefined ? node.signer.completeFromMs : Infinity),
+      getSigningHistoryStartMs: () => (node.signer.getProblem() === undefined ? node.signer.completeFromMs : Infinity),
     })
     incompleteRounds = new IncompleteRoundsMonitor({ ...daysContext, days, historyMs: config.historyMs })
     shutdown.add('check for incomplete rounds', () => incompleteRounds?.stop())

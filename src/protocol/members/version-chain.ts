@@ -127,7 +127,7 @@ export function getLastVersionNumber(chain: VersionChain | undefined): number {
 }
 
 /** Whether the last change of a chain is too old to be signed again with another first round. See {@link REPEAT_WINDOW_MS}. */
-export function isSettled(chain: VersionChain, round: Round): boolean {
+export function isPastRepeatWindow(chain: VersionChain, round: Round): boolean {
   const last = chain.at(-1)?.version
   if (last === undefined) return false
   const ageMs = (round - last.firstRound) * last.interval

@@ -44,7 +44,7 @@ class DayNode implements DayTable, DaySigningHistory {
   isAway = false
   /** Statements in each round; there are as many as signers, but a large number stands in for short rounds. */
   statementsPerRound = 1
-  signsFromMs = 0
+  signingHistoryStartMs = 0
   ledger: DayLedger
   handler: RequestHandler | undefined
   readonly #constants: ConstantsByRound
@@ -75,7 +75,7 @@ class DayNode implements DayTable, DaySigningHistory {
       },
       table: this,
       signingHistory: this,
-      signsFromMs: () => this.signsFromMs,
+      getSigningHistoryStartMs: () => this.signingHistoryStartMs,
       constants: this.#constants,
     })
     this.ledger.start(this.#streams())
@@ -487,9 +487,9 @@ describe('DayLedger', () => {
     const [away] = nodes as [DayNode]
     await runTo(clock, 2.5)
     // It signs neither the day that is lost below nor the next one, and gets their records from peers.
-    away.signsFromMs = Infinity
+    away.signingHistoryStartMs = Infinity
     await runTo(clock, 4.5)
-    away.signsFromMs = 0
+    away.signingHistoryStartMs = 0
     await runTo(clock, 12.5)
     await Promise.all(nodes.map(({ ledger }) => ledger.stop()))
     // An early one, and the newest ones, as after a backup was restored.
@@ -546,7 +546,7 @@ describe('DayLedger', () => {
   it('does not sign days that ended before the signing history of its key begins', async (t) => {
     const { nodes, clock } = startNodes(t, 3)
     const [restored] = nodes as [DayNode]
-    restored.signsFromMs = (FIRST_DAY + 1.1) * DAY_MS
+    restored.signingHistoryStartMs = (FIRST_DAY + 1.1) * DAY_MS
     await runTo(clock, 3.5)
     const [first = assert.fail('the first day is overdue')] = restored.ledger.getOverdueDays()
     assert.equal(first.day, FIRST_DAY)
@@ -560,7 +560,7 @@ describe('DayLedger', () => {
 
   it('signs the first day of a network whose keys were generated elsewhere', async (t) => {
     const { nodes, clock } = startNodes(t)
-    for (const node of nodes) node.signsFromMs = (FIRST_DAY + 0.5) * DAY_MS + 10_000
+    for (const node of nodes) node.signingHistoryStartMs = (FIRST_DAY + 0.5) * DAY_MS + 10_000
     await runTo(clock, 1.1)
     assert.deepEqual(nodes.map(daysOf), [[0], [0], [0], [0]])
   })
@@ -583,7 +583,7 @@ describe('DayLedger', () => {
 
   it('signs each day on time while an earlier day has no record', async (t) => {
     const { nodes, clock } = startNodes(t)
-    for (const node of nodes) node.signsFromMs = (FIRST_DAY + 1.1) * DAY_MS
+    for (const node of nodes) node.signingHistoryStartMs = (FIRST_DAY + 1.1) * DAY_MS
     await runTo(clock, 7.9)
     assert.deepEqual(nodes[0]?.ledger.getOverdueDays()[0]?.day, FIRST_DAY)
     // Now the first day can no longer be signed.
