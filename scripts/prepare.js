@@ -23,8 +23,8 @@ const { env } = process
  * in the global `node_modules` with a link to the temporary clone. Below, we install the dependencies and remove the link.
  *
  * Normally the outer npm would be unpacking our dependencies into the same global directory in the meantime, which would break
- * the workaround. But if a package has `bundleDependencies`, npm finishes unpacking that package before it starts on any of its
- * dependencies. That is the only reason why package.json bundles one small package.
+ * the workaround. To prevent that, our package.json lists one small dependency in `bundleDependencies`, for no other reason. With
+ * that field set, the outer npm finishes unpacking gossip-price before it starts on any of our dependencies.
  */
 const isGlobal = env['npm_config_global'] === 'true' || env['npm_config_location'] === 'global'
 // npm sets this variable only for the inner npm.

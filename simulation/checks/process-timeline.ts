@@ -33,7 +33,7 @@ export class ProcessTimeline {
   readonly #constants: NetworkConstants
   readonly #statements = new Map<StatementId, StatementTimes>()
   /** For each statement that reached the database, the wall-clock time until which its round accepts signatures. */
-  readonly #settledUntilMs = new Map<StatementId, number>()
+  readonly #collectWindowEndsMs = new Map<StatementId, number>()
   /** The latest time that the wall clock has shown. It differs from the current time after the clock jumps back. */
   #latestWallMs = Number.NEGATIVE_INFINITY
 
@@ -77,10 +77,10 @@ export class ProcessTimeline {
 
   /** Records that the database has confirmed a statement, either as a row or as disputed. */
   recordSettled({ id, statement }: Pick<Attestation, 'id' | 'statement'>): void {
-    for (const [settledId, untilMs] of this.#settledUntilMs) {
-      if (untilMs <= this.#latestWallMs) this.#settledUntilMs.delete(settledId)
+    for (const [settledId, untilMs] of this.#collectWindowEndsMs) {
+      if (untilMs <= this.#latestWallMs) this.#collectWindowEndsMs.delete(settledId)
     }
-    this.#settledUntilMs.set(id, getCollectWindowEndMs(statement.round, this.#constants.intervalMs))
+    this.#collectWindowEndsMs.set(id, getCollectWindowEndMs(statement.round, this.#constants.intervalMs))
   }
 
   forget(id: StatementId): void {
@@ -89,7 +89,7 @@ export class ProcessTimeline {
 
   /** Returns true if the database has confirmed the statement, and its round still accepts signatures. */
   isSettled(id: StatementId): boolean {
-    const untilMs = this.#settledUntilMs.get(id)
+    const untilMs = this.#collectWindowEndsMs.get(id)
     return untilMs !== undefined && untilMs > this.#latestWallMs
   }
 

@@ -13,6 +13,7 @@ export const INVARIANTS = {
   'no-lost-row': 'every row that an honest node saved at quorum eventually reaches the table',
   'same-pending': 'after the faults have ended, all honest nodes have the same pending statements',
   'same-history': 'after the faults have ended, all databases have the same history',
+  // A status must be newer than the signer's last accepted status. The interval is the time between a node's status messages.
   'newest-status': "a node only accepts a signer's status if it is newer, and at most one per half interval",
   'bounded-memory': 'the number of statements in the memory of a node is bounded',
   'one-record-a-day': 'a signed day has only one record, as long as fewer than a third of the signers are dishonest',

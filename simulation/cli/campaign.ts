@@ -61,6 +61,7 @@ export async function shrinkScenario(failed: RunSummary, { run, isTimeUp }: Shri
   /** Tries the changes in order, and keeps the first one that still reproduces the violation. */
   async function applyFirstThatFails(changes: readonly Partial<ScenarioOptions>[]): Promise<void> {
     for (const change of changes) {
+      // Once time is up, all remaining changes are skipped, so nothing more is run.
       if (isTimeUp()) continue
       const summary = await run({ ...smallest.options, ...change, tables: failed.tables })
       if (summary.violation?.invariant === failed.violation?.invariant) {

@@ -68,7 +68,10 @@ export class DatabaseHistory implements PriceHistory {
     return ids.flatMap((id) => this.#entries.get(id)?.row.attestation ?? [])
   }
 
-  /** Unlike the Postgres implementation, this also computes uncached days, because hashing takes no virtual time. */
+  /**
+   * Returns the hash of each day in the range, if that is possible without waiting. The Postgres implementation returns undefined
+   * when it would need a query. Here, hashing takes no virtual time, so a cache miss is computed immediately.
+   */
   getCachedDays(range: HistoryRange): readonly UtcDayHash[] {
     const key = `${range.fromDay} ${range.untilMs}`
     const cached = this.#cache.get(key)

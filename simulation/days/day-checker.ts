@@ -45,8 +45,8 @@ export class DayChecker {
   /**
    * Checks that all nodes accept the same days.
    *
-   * Recent days whose signers have left are exempt. A node that has lost such a record can't accept it again until a
-   * later record includes it in its history.
+   * Recent days whose signers have left are exempt. If a node loses the record of such a day, the signatures alone
+   * no longer prove the record. The node must wait for a later record whose `history` (a hash of older records) covers that day.
    */
   checkSameDays(today: DayNumber): void {
     const signedDaysByNode = this.#nodes.map(({ ledger }) => ledger?.getSignedDays() ?? [])

@@ -222,12 +222,16 @@ class DaySimulation {
     const fault = drawOne(this.#random, ['partition', 'restart', 'table'] as const)
     if (!this.#enabledFaults.has(fault)) return
 
-    // A shared database stays up, because its outage would affect all signers.
-    const hasOwnTable = this.#tables.length > 1
-    // Each partitioned node gets a partition to itself.
-    if (fault === 'partition') node.partition = MAIN_PARTITION + 1 + this.#nodes.indexOf(node)
-    else if (fault === 'restart') node.kill()
-    else node.table.isDown = hasOwnTable
+    if (fault === 'partition') {
+      // Each partitioned node gets a partition to itself.
+      node.partition = MAIN_PARTITION + 1 + this.#nodes.indexOf(node)
+    } else if (fault === 'restart') {
+      node.kill()
+    } else {
+      // A shared database stays up, because its outage would affect all signers.
+      const isTableShared = this.#tables.length <= 1
+      node.table.isDown = !isTableShared
+    }
 
     const endOutage = (): void => {
       this.#outages.delete(node)

@@ -73,8 +73,8 @@ export class DishonestSigner {
   readonly #knownAttestations = new Map<StatementId, Attestation>()
   /** Statements that it signed but never published. It offers them to syncing peers as history. */
   readonly #fakeHistory: Attestation[] = []
-  /** A counter in each message, so that peers don't drop messages with the same statements as duplicates. */
-  #nextAttempt = 1
+  /** Sent in each message's `attempt` field, so that peers don't drop messages with the same statements as duplicates. */
+  #messageCounter = 1
 
   constructor(world: World, { index, key, untilUs }: DishonestSignerOptions) {
     this.#world = world
@@ -341,7 +341,7 @@ export class DishonestSigner {
 
   #encodeWireAttestations(attestations: readonly WireAttestation[]): Uint8Array {
     const { network } = this.#world.scenario.constants
-    const attempt = this.#nextAttempt++ % 1_000
+    const attempt = this.#messageCounter++ % 1_000
     return PriceMessage.encode({ version: WIRE_VERSION, network, attempt, attestations })
   }
 }

@@ -142,7 +142,8 @@ class ChangeSimulation {
       if (round > MAX_RECOVERY_ROUNDS) throw new Error('the members failed to agree after the faults ended')
       this.#coordinateOperators(finalChange)
 
-      // A real node retries about once every 10 seconds, which is one round here.
+      // A real node retries about once every 10 seconds, so each pass of the outer loop retries once and
+      // lasts one 10-second price round.
       for (const node of drawSome(this.#random, nodes, nodes.length)) {
         node.agreement.retry(this.#nowMs)
         const hasSigned = signDueTasks(node, this.#nowMs)

@@ -52,9 +52,10 @@ function createAdapter(oldAgreement: OldReleaseAgreement): Agreement {
       return Object.assign(oldAgreement.next, { approvalsNeeded: oldAgreement.next.needed })
     },
     get lock() {
-      const { signed, approval = NO_LOCK } = oldAgreement.decisions
-      const hasSignedSinceApproval = signed !== undefined && signed.number > approval.signedNumber
-      return hasSignedSinceApproval ? toLock(signed) : approval
+      // An approval contains the lock that the member reported (`signedNumber` and `signedChange`), so it can serve as a `Lock`.
+      const { signed, approval: reportedLock = NO_LOCK } = oldAgreement.decisions
+      const hasSignedSinceApproval = signed !== undefined && signed.number > reportedLock.signedNumber
+      return hasSignedSinceApproval ? toLock(signed) : reportedLock
     },
     receiveChain(chain, nowMs) {
       // In release 0.5, the agreement's caller makes this check, so the adapter has to make it here.

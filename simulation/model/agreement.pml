@@ -15,8 +15,9 @@
  *   attempt numbers restrict this further.
  * - Versions with the same attempt number and change count as one, whatever their parent and first round.
  * - A member may use any certificate that exists, or none. This covers restarts, and certificates that never arrive.
- * - Dishonest members have no state. Each of them approves every attempt, claims to have signed the same change with an enormous
- *   attempt number, and signs every version. No other behavior of theirs could permit or complete more.
+ * - Dishonest members have no state. Each of them approves every change in every attempt, claims to have already signed that
+ *   change with an enormous attempt number, and signs every version.
+ *   No other behavior of theirs could permit or complete more.
  *
  * The model runs the attempts one after another, which loses no behaviors. Each honest member approves and signs in ascending order
  * of attempts, and only uses certificates from lower attempts. However the attempts of a real run overlap, the same signatures can
@@ -50,6 +51,7 @@
 #define WITNESSES 1
 #define USES_CERTIFICATES false
 #else
+/* The minimum number of members that any two quorums have in common. */
 #define WITNESSES (2 * QUORUM - HONEST - DISHONEST)
 #define USES_CERTIFICATES true
 #endif
@@ -86,7 +88,10 @@ inline chooseReport() {
      reportedNumber[member] = 0;
      reportedChange[member] = NONE
   fi;
-  /* If an attempt since the reported one permitted the approved change, the member may report that attempt, as a witness. */
+  /*
+   * The member may also act as a witness for the change that it approves. If that change was permitted in an attempt after the
+   * lock chosen above, the member may report that attempt instead of the lock.
+   */
   for (pastAttempt : reportedNumber[member] + 1 .. attempt - 1) {
     if
     :: skip
@@ -151,7 +156,7 @@ inline collectSignatures() {
   /* Safety: at most one change is complete, so at most one bit is set. */
   assert((complete & (complete - 1)) == 0);
 #ifdef FIND_RELEASED_LOCK
-  /* This assertion is expected to fail. That shows that the model isn't safe merely because locks are never released. */
+  /* This assertion is expected to fail. The failure shows that locks do get released, so the safety check isn't trivial. */
   assert(!(count >= QUORUM && hasSwitched));
 #endif
 }

@@ -40,7 +40,7 @@ export interface PublishResult extends Pick<Publication, 'problems' | 'repairs'>
   readonly writtenCount: number
   /** Days that were left out because too few of the trusted signers have signed them. */
   readonly omittedDays: readonly DayNumber[]
-  /** Whether the network versions were copied even though too few of the trusted signers have signed them. */
+  /** Whether the network versions, which list the members, were copied even though too few trusted signers have signed them. */
   readonly hasUnconfirmedMembers: boolean
 }
 
@@ -65,8 +65,8 @@ export async function publishArchive(options: PublishOptions): Promise<PublishRe
 
   const localIndex = await archive.readIndex()
   if (localIndex !== undefined) assertContinuesDays(archive, localIndex, sourceIndex)
-  const hasUnconfirmedMembers = versions !== undefined && !versions.isConfirmed
-  if (hasUnconfirmedMembers) await assertContinuesVersions(archive, versions)
+  const hasUnconfirmedVersions = versions !== undefined && !versions.isConfirmed
+  if (hasUnconfirmedVersions) await assertContinuesVersions(archive, versions)
   const acceptedIndex = omitUnrecognizedDays(sourceIndex, unrecognizedDays, localIndex)
 
   const publication: Publication = { archive, verifier, sourceUrl, download, problems: [], repairs: [] }
@@ -87,7 +87,15 @@ export async function publishArchive(options: PublishOptions): Promise<PublishRe
 
   const omittedDays = unrecognizedDays.filter((day) => index.days[day] === undefined)
   const { problems, repairs } = publication
-  return { sourceIndex, index, writtenCount, omittedDays, hasUnconfirmedMembers, problems, repairs }
+  return {
+    sourceIndex,
+    index,
+    writtenCount,
+    omittedDays,
+    hasUnconfirmedMembers: hasUnconfirmedVersions,
+    problems,
+    repairs,
+  }
 }
 
 export function getNewestDay(index: DayIndex): DayNumber {
@@ -207,8 +215,9 @@ async function publishTimestamps(
     const existing = await verify(await archiveTimestamps.read(day))
     // Judge the archive's timestamp against the signed record inside it, even if that isn't the record in the index. An intact
     // timestamp of a different record must be kept, because it is evidence that the day was signed twice.
-    const recordInTimestamp = existing.stamped ?? existing
-    const isMissingOrCorrupt = isCorruptTimestamp(recordInTimestamp.problem)
+    const { stamped: recordInTimestamp } = existing
+    const existingProblem = recordInTimestamp === undefined ? existing.problem : recordInTimestamp.problem
+    const isMissingOrCorrupt = isCorruptTimestamp(existingProblem)
     if (!isMissingOrCorrupt) continue
 
     const [textPath, tokenPath] = getTimestampPaths(day, network)

@@ -27,7 +27,8 @@ export const priceAt = (async (pair: string, times: Api.Moment | Api.Moment[], o
 }) as typeof Api.priceAt
 
 /**
- * Looks up the price for each time. The first half of the progress is reading signed days, and the second the lookups.
+ * Looks up the price for each time. The fraction that is reported to `onProgress` goes from 0 to 0.5 while signed days are read,
+ * and from 0.5 to 1 during the lookups.
  *
  * @param entries - undefined stands for an empty cell in the user's list
  * @throws {PriceError} if an entry has no price and there is no `onMissing` callback
@@ -76,8 +77,8 @@ async function findPriceAt(
   const { provenDays } = known
   const rounds = getRoundsBefore(known, timeMs, maxAgeMs)
   let price = findLastPrice(provenDays.getPrices(rounds), timeMs)
-  // If signed days cover all rounds from that price to the requested time, it is the right price. Otherwise read the
-  // remaining rounds. Skipping that read also matters for archives, which may not have the earlier rounds.
+  // If signed days cover all rounds from that price to the requested time, it is the right price. In that case
+  // we must not read the whole range, because an archive may not have the rounds before that price.
   if (price === undefined || provenDays.getGaps({ first: price.round, last: rounds.last }).length > 0) {
     price = findLastPrice(await readRounds(known, rounds), timeMs)
   }
@@ -86,7 +87,7 @@ async function findPriceAt(
   return explainMissingPrice(known, timeMs)
 }
 
-/** Creates the error for a time without a price. Looks for an older price, to report since when there is none. */
+/** Creates the error for a time without a price. Looks for an older price, to report when the gap began. */
 async function explainMissingPrice(known: KnownRounds, timeMs: number): Promise<PriceError> {
   const { settings, provenDays, archive } = known
   const results = await queryNodes(settings, { endMs: timeMs + 1 })

@@ -9,8 +9,8 @@ import type { PlannedProcess } from './cluster-plan.ts'
 
 /**
  * Reduces the memory use of each node by fixing the size of V8's semi-space at 2 MB. V8's young generation is three times that
- * size, so it stays at 6 MB instead of growing to 48 MB. We also set the minimum, because with a smaller semi-space, more objects
- * would be promoted to the old generation and stay there until a full garbage collection.
+ * size, so it stays at 6 MB instead of growing to 48 MB. The semi-space shouldn't shrink below 2 MB either, because more objects
+ * would then be promoted to the old generation and stay there until a full garbage collection.
  */
 export const NODE_FLAGS = ['--min-semi-space-size=2', '--max-semi-space-size=2']
 

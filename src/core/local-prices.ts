@@ -23,14 +23,15 @@ const STOPPING = { reason: 'this node is stopping' } as const
  */
 export class LocalPrices implements LocalObservations {
   readonly #components: PriceQueueComponents
-  readonly #constants: PairsByRound
+  /** The round length, and the pairs and price source of each round. */
+  readonly #settings: PairsByRound
   readonly #queues = new Map<string, PriceQueue>()
   readonly #rechecks: RecheckScheduler
   #isStopping = false
 
-  constructor(components: PriceQueueComponents, constants: PairsByRound) {
+  constructor(components: PriceQueueComponents, settings: PairsByRound) {
     this.#components = components
-    this.#constants = constants
+    this.#settings = settings
     this.#rechecks = new RecheckScheduler(components.clock)
   }
 
@@ -44,7 +45,7 @@ export class LocalPrices implements LocalObservations {
       if (isExpired) this.#queues.delete(key)
     }
 
-    const { source } = this.#constants.at(round)
+    const { source } = this.#settings.at(round)
     const fixedRound = source === UNISWAP.source ? round : undefined
     const key = `${source} ${base} ${fixedRound}`
     return getOrInsert(this.#queues, key, () => new PriceQueue(this.#components, fixedRound))
@@ -55,8 +56,8 @@ export class LocalPrices implements LocalObservations {
     { untilMs, ...period }: ObservationPeriod & { readonly untilMs: number },
   ): Promise<Observation | { readonly reason: string }> {
     if (this.#isStopping) return STOPPING
-    const round = getRoundAt(period.observedAtMs, this.#constants.intervalMs)
-    const { pairs } = this.#constants.at(round)
+    const round = getRoundAt(period.observedAtMs, this.#settings.intervalMs)
+    const { pairs } = this.#settings.at(round)
     if (!pairs.includes(pair)) return { reason: `${pair} is not one of this network's pairs` }
 
     const base = getBaseCurrency(pair)
@@ -83,7 +84,7 @@ export class LocalPrices implements LocalObservations {
   }
 
   async recheck(pair: string, request: RecheckRequest): Promise<Observation | undefined> {
-    const round = getRoundAt(request.observedAtMs, this.#constants.intervalMs)
+    const round = getRoundAt(request.observedAtMs, this.#settings.intervalMs)
     const queue = this.getQueue(getBaseCurrency(pair), round)
     const stored = queue.findNearest(pair, request)
     if (stored !== undefined) return stored
@@ -92,7 +93,7 @@ export class LocalPrices implements LocalObservations {
     const hasFixedPrice = queue.round !== undefined
     if (hasFixedPrice || request.signal.aborted || this.#isStopping) return undefined
 
-    const { source } = this.#constants.at(round)
+    const { source } = this.#settings.at(round)
     const release = this.#rechecks.request(`${source} ${pair}`, (signal) => queue.requestOnce(pair, signal))
     try {
       return await queue.waitForMatch(pair, request)

@@ -35,7 +35,7 @@ interface Waiter extends Pick<PollOptions, 'pairs' | 'spacingMs'> {
 }
 
 /**
- * Fetches and caches the prices of one base currency from one source.
+ * Fetches and caches the prices of one base currency from one source. Callers queue up for the next request, which they share.
  *
  * At most one request is in flight, and its response goes to all callers that are waiting when it arrives. If the source asks
  * clients to back off, no request is sent before that time has passed.
@@ -196,6 +196,7 @@ export class PriceQueue {
     this.#blockedUntilMs = clock.now().monoMs + (response.retryAfterMs ?? 0)
     this.#lastFailures = response.failures
     for (const observation of response.observations) this.#cache(observation)
+    // Each waiter removes itself when it is resolved. The last one calls #resetRequest, which clears #currentRequest.
     for (const { resolve } of this.#waiters) resolve(response)
     for (const listener of this.#listeners) listener()
   }

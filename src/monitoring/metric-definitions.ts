@@ -40,6 +40,7 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
 
   gp_statements_proposed_total: counter('Statements that this node proposed', 'pair'),
   gp_statements_co_signed_total: counter('Proposals from other signers that this node co-signed', 'pair'),
+  // One of the phases is `expired`. Its count includes proposals that were left out of a round.
   gp_statements_moved_total: counter(
     'Phase transitions of statements, by the phase entered. Proposals that were left out of a round also expire',
     'to',
@@ -74,6 +75,7 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
     'pair',
   ),
   gp_signatures_total: counter('Signatures on statements that were committed or expired, by signer', 'signer'),
+  // A proposal that was left out of a round isn't counted, provided that the round has a price from other proposals.
   gp_signatures_missing_total: counter(
     'Statements that were committed or expired without the signature of this signer, except proposals that were left out of a round with a price',
     'signer',
@@ -100,12 +102,14 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
   gp_evidence_dropped_total: counter('Equivocation proofs that could not be stored'),
   gp_foreign_signatures_total: counter("Signatures that another process made with this node's key"),
   gp_shared_key_total: counter("Status messages from another process that uses this node's key"),
+  // The network settings are called `NetworkConstants` in the code, hence the name.
   gp_other_constants_total: counter("Status messages from nodes whose network settings differ from this node's"),
 
   gp_open_decisions: gauge(
     "Join requests and proposed network changes that are waiting for this node's operator",
     'kind',
   ),
+  // After each day, the signers sign a record of that day's prices. A day is "unsigned" until it has such a record.
   gp_missing_day_records: gauge(
     'Days in the past week that are still unsigned an hour after they could have been signed',
   ),

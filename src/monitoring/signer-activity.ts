@@ -47,7 +47,8 @@ export class SignerActivity {
 
   /** Records a statement that has a quorum and accepts no more signatures. */
   recordQuorum({ id, statement: { pair, round }, signatures }: Attestation): void {
-    // The chance only matters for a signer that didn't sign, so there is at least one more candidate than there are signatures.
+    // Estimate the chance that a working signer is missing from this statement. The candidates are the signers that could have
+    // signed it. The estimate is only used for a signer that didn't sign, so there is at least one more candidate than signatures.
     const candidateCount = Math.max(this.#streaks.size, signatures.size + 1)
     const chanceOfBeingLeftOut = 1 - signatures.size / candidateCount
     for (const [signer, streaks] of this.#streaks) {

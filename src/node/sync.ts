@@ -32,7 +32,7 @@ interface SyncComponents {
  */
 export function createSync(
   context: Omit<NetworkContext, 'curve' | 'shutdown'>,
-  { network, streams, pool, writer, table, inbox }: SyncComponents,
+  { network, streams, pool, writer, table: backend, inbox }: SyncComponents,
   options: Pick<Config, 'syncIntervalMs' | 'historyMs'>,
 ): PeerSync {
   const { constants } = context
@@ -41,7 +41,7 @@ export function createSync(
 
   // In an open network, anybody could forge a history, so none is synced.
   const historyMs = constants.signers.open ? 0 : options.historyMs
-  const history = historyMs === 0 ? undefined : table.history
+  const history = historyMs === 0 ? undefined : backend.history
   const hasExplicitHistoryLimit = Number.isFinite(options.historyMs) && options.historyMs > 0
   if (constants.signers.open && hasExplicitHistoryLimit) {
     common.logger.info('GP_HISTORY has no effect: an open network has no history to sync')
@@ -66,7 +66,8 @@ export function createSync(
       penalize,
       receive: (data, peerId) => inbox.receive(data, peerId),
       history: history && new HistorySync({ ...common, history, budget }, historyMs),
-      onServer: watchDatabaseCopies({ ...common, database: table.name, formatPeer }),
+      // Called with the id of the database server that a peer reports, to detect a split brain.
+      onServer: watchDatabaseCopies({ ...common, database: backend.name, formatPeer }),
       isBanned: (peerId) => scores.isBanned(peerId),
     },
     { intervalMs: options.syncIntervalMs },

@@ -45,6 +45,7 @@ class KnownRounds:
     newest_time: datetime
     """When the newest price was observed."""
     proven_days: ProvenDays
+    """The signed days that have been fetched and verified. "Proven day" means a signed day that passed verification."""
     archive: str | None = None
     """The URL of an archive. It is only set if no live node has prices, which leaves signed days as the only source."""
     archive_start_ms: float = -math.inf

@@ -178,7 +178,10 @@ def _parse_time_list(values: Any, settings: Settings) -> list[int | PriceError]:
 
 
 def _prefetch_days(known: KnownRounds, times_ms: Sequence[int], max_age_ms: int) -> None:
-    """Reads each signed day once, however many of the times fall on it. This is the first half of the progress."""
+    """Reads each signed day once, however many of the times fall on it.
+
+    This step takes the fraction that is reported to `on_progress` from 0 to 0.5.
+    """
     proven_days = known.proven_days
     days: set[int] = set()
     for time_ms in times_ms:
@@ -197,7 +200,7 @@ def _find_prices_at(
     max_age_ms: int,
     on_missing: Callable[[PriceError, int], None] | None,
 ) -> list[Price | None]:
-    """Looks up the price for each timestamp. This is the second half of the progress.
+    """Looks up the price for each timestamp. This step takes the `on_progress` fraction from 0.5 to 1.
 
     :raises PriceError: if an entry has no price and there is no `on_missing` callback
     """
@@ -241,8 +244,8 @@ def _find_price_at(known: KnownRounds, time_ms: int, max_age_ms: int) -> Price |
 
     rounds = known.get_rounds_before(time_ms, max_age_ms)
     price = _find_last_price(known.proven_days.get_prices(rounds), requested_time)
-    # If signed days cover all rounds from that price to the requested time, it is the right price. Otherwise read the
-    # remaining rounds. Skipping that read also matters for archives, which may not have the earlier rounds.
+    # If signed days cover all rounds from that price to the requested time, it is the right price. In that case
+    # we must not read the whole range, because an archive may not have the rounds before that price.
     if price is None or known.proven_days.get_gaps(range(price.round, rounds.stop)):
         price = _find_last_price(read_rounds(known, rounds.start, rounds.stop - 1, ignore), requested_time)
 
@@ -259,7 +262,7 @@ def _find_last_price(ascending_prices: Sequence[Price], latest_time: datetime) -
 
 
 def _explain_missing_price(known: KnownRounds, time_ms: int) -> PriceError:
-    """Creates the error for a time without a price. Looks for an older price, to report since when there is none."""
+    """Creates the error for a time without a price. Looks for an older price, to report when the gap began."""
     settings = known.settings
     proven_days = known.proven_days
     older = compute_round_prices(query_nodes(settings, PriceQuery(end_ms=time_ms + 1)), settings)

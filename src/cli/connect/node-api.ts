@@ -101,8 +101,10 @@ export class NodeApi {
 }
 
 /**
- * Returns warnings that don't make the node unhealthy: its messages for the operator (the API calls them `requests`), and one
- * message for each other signer that has stopped signing.
+ * Returns warnings that don't make the node unhealthy. There are two kinds:
+ *
+ * - Messages for the operator. They are in the JSON field `requests`, which has nothing to do with HTTP requests.
+ * - One message per signer that has stopped signing, except for this node's signer.
  */
 export function listWarnings({
   requests: operatorMessages = [],

@@ -116,8 +116,10 @@ export class ClockMonitor {
   /** Returns how far the other signers' clocks are ahead. Statuses, metrics and the API all report the offset this way. */
   getOthersAheadMs(): number | undefined {
     const offset = this.getOffset()
+    if (offset === undefined) return undefined
+
     // Subtract from 0, because `-offset.ms` would turn an offset of 0 into -0.
-    return offset && 0 - offset.ms
+    return 0 - offset.ms
   }
 
   /**
@@ -145,8 +147,8 @@ export class ClockMonitor {
     const othersNeededForQuorum = Math.max(1, minimumSigners - 1)
     const selected = plausible.length >= othersNeededForQuorum ? plausible : ranges
 
-    // Require samples from as many other signers as a quorum has, but from no more than two thirds of them. Otherwise dishonest
-    // signers could disable the check by staying silent.
+    // The number of signers that must have sent samples is the quorum size, capped at two thirds of the other signers. Without
+    // the cap, dishonest signers could disable the check by staying silent.
     const otherSignerCount = constants.signers.getSizeAt(round) - 1
     const twoThirdsOfOthers = otherSignerCount - Math.floor(otherSignerCount / 3)
     const required = Math.min(minimumSigners, twoThirdsOfOthers)

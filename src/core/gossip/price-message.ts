@@ -119,6 +119,9 @@ interface EncodeOptions {
   readonly attempts?: ReadonlyMap<StatementId, number>
 }
 
+/** Room for a message's header. This is a generous bound: the header is much smaller than the largest attestation. */
+const RESERVED_HEADER_BYTES = MAX_ATTESTATION_BYTES
+
 interface Batch {
   readonly attestations: WireAttestation[]
   attempt: number
@@ -134,8 +137,7 @@ export function encodeAttestations(
   for (const attestation of attestations) {
     let batch = batches.at(-1)
     if (batch === undefined || isFull(batch)) {
-      // Leave room for the message's header, which is much smaller than the largest attestation.
-      batch = { attestations: [], attempt: 0, freeBytes: MAX_PRICE_MESSAGE_BYTES - MAX_ATTESTATION_BYTES }
+      batch = { attestations: [], attempt: 0, freeBytes: MAX_PRICE_MESSAGE_BYTES - RESERVED_HEADER_BYTES }
       batches.push(batch)
     }
 

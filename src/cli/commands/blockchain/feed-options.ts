@@ -242,6 +242,14 @@ function expandRpcValues(text: string): readonly SecretValue<string>[] {
 
 /** Reads one or more RPC URLs from a file. Each URL can be reloaded from the file, so that replacing an API key needs no restart. */
 function readRpcUrlFile(path: string): readonly SecretValue<string>[] {
-  const readUrls = (): readonly string[] => expandRpcValues(readTextFile(path).trim()).map((url) => url.reveal())
-  return readUrls().map((url, index) => new RpcUrlFromFile(url, path, () => readUrls()[index]))
+  return readPlainUrls(path).map((url, index) => {
+    const reloadUrl = (): string | undefined => readPlainUrls(path)[index]
+    return new RpcUrlFromFile(url, path, reloadUrl)
+  })
+}
+
+/** Returns the URLs in a file as plain strings. The file may itself contain `@FILE` entries, which are expanded too. */
+function readPlainUrls(path: string): readonly string[] {
+  const urls = expandRpcValues(readTextFile(path).trim())
+  return urls.map((url) => url.reveal())
 }

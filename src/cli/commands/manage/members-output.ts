@@ -230,16 +230,26 @@ function suggestNaming({ state, current, electors, own: localSigner }: Membershi
 
 /** Describes the newest network version if it has been signed but hasn't taken effect yet. */
 function describeUpcomingVersion(membership: MembershipView, nowMs: number): readonly string[] {
-  const { version, interval: intervalMs, before: oldSettings, current: newSettings, isBlocked = false } = membership
+  // `current` is the newest signed version. Until it takes effect, the settings in `before` still apply.
+  const {
+    version,
+    interval: intervalMs,
+    before: expiringSettings,
+    current: newestSettings,
+    isBlocked = false,
+  } = membership
   if (isBlocked) return ['', BLOCKED_NETWORK_MESSAGE]
-  if (version === undefined || intervalMs === undefined || newSettings === undefined) return []
+  if (version === undefined || intervalMs === undefined || newestSettings === undefined) return []
 
   const startMs = version.firstRound * intervalMs
   if (startMs <= nowMs) return []
   const time = `${formatUtcTime(startMs)}, in ${formatRoughDuration(startMs - nowMs)}`
-  if (oldSettings === undefined) return ['', `Its first round begins at ${time}.`]
+  if (expiringSettings === undefined) return ['', `Its first round begins at ${time}.`]
 
-  const changes = [...describeChange(oldSettings, newSettings), ...describeFaultTolerance(oldSettings, newSettings)]
+  const changes = [
+    ...describeChange(expiringSettings, newestSettings),
+    ...describeFaultTolerance(expiringSettings, newestSettings),
+  ]
   // A version without changes is the first version of a network that used to be statically configured.
   if (changes.length === 0) {
     return [
@@ -288,9 +298,9 @@ function suggestRequestCommands(
 function describePendingChange(membership: MembershipView, pendingChange: PendingChange): readonly string[] {
   const { id, change, approvedBy } = pendingChange
   const { current, electors, needed: requiredApprovals, own: localSigner } = membership
-  const blockedLines = describeBlockingChange(membership, id)
+  const waitingReasonLines = describeBlockingChange(membership, id)
 
-  let status = formatApprovalStatus(requiredApprovals - approvedBy.length, blockedLines.length > 0)
+  let status = formatApprovalStatus(requiredApprovals - approvedBy.length, waitingReasonLines.length > 0)
   if (approvedBy.length > 0) status += `; approved by ${formatMemberNames(membership, approvedBy)}`
 
   const details = [
@@ -298,7 +308,7 @@ function describePendingChange(membership: MembershipView, pendingChange: Pendin
     ...describeFaultTolerance(current, change),
     ...getRecordSizeWarnings(membership, change),
     ...describeSignatureClaims(membership, pendingChange),
-    ...blockedLines,
+    ...waitingReasonLines,
   ]
   const canApprove = electors.includes(localSigner) && !approvedBy.includes(localSigner)
   if (canApprove) details.push(`To approve it: gossip-price members approve ${shortenId(id)}`)
@@ -306,9 +316,9 @@ function describePendingChange(membership: MembershipView, pendingChange: Pendin
   return ['', `Proposed change ${shortenId(id)}: ${status}`, ...details.map(indent)]
 }
 
-function formatApprovalStatus(missingApprovals: number, isBlockedByOtherChange: boolean): string {
+function formatApprovalStatus(missingApprovals: number, isWaitingForOtherChange: boolean): string {
   if (missingApprovals > 0) return `${formatCount(missingApprovals, 'approval')} missing`
-  return isBlockedByOtherChange ? 'approved, but waiting' : 'approved, and about to be signed'
+  return isWaitingForOtherChange ? 'approved, but waiting' : 'approved, and about to be signed'
 }
 
 function indent(line: string): string {

@@ -15,6 +15,9 @@ import { createPinResolver } from './pinned-versions.ts'
 import type { VerifyContext } from './verify-context.ts'
 import { printFileResult } from './verify-files-output.ts'
 
+/** The file kind of a proof of payments, which contains the price at the moment of each payment. */
+const PAYMENTS_PROOF_KIND = 'moments'
+
 interface CheckedFile {
   /** The file's name, followed by a line number if the file has one proof per line. */
   readonly name: string
@@ -24,6 +27,7 @@ interface CheckedFile {
 /** The error codes that even a genuine file can cause, if the network's signers have changed since it was signed. */
 const UNKNOWN_SIGNER_CODES = new Set(['below-threshold', 'proposer-missing'])
 
+/** `ADDRESS@-ROUND` is the `--signers` syntax `ADDRESS@FIRST-LAST` without a first round, so ROUND is the signer's last round. */
 const FORMER_SIGNERS_ADVICE = `Signers may have changed since your list or the file was created. Ask for the current list of signers and for a new file
 (gossip-price prove ID --html): once a price's day is signed, the current signers confirm it. You can also list former signers
 as ADDRESS@-ROUND.`
@@ -82,6 +86,7 @@ async function* checkFiles(paths: readonly string[], context: VerifyContext): As
 function createCheckOptions(context: VerifyContext): CheckOptions {
   const resolvePin = context.pin && createPinResolver(context.pin, context)
   return {
+    // The comparison of signed day records verifies timestamps too, so it already holds the trusted roots (`--stamp-roots`).
     timestampTrust: context.recordComparison.timestampTrust,
     async resolveTrust(fileVersions) {
       const trusted = (await resolvePin?.(fileVersions)) ?? withDefaultThreshold(context.trusted)
@@ -134,7 +139,7 @@ async function compareWithTables(
   return comparisons
 }
 
-/** Returns the prices in a proof of payments, whose file kind is called `moments`. Returns undefined for any other file. */
+/** Returns the prices in a proof of payments, or undefined for any other file. */
 function getPaymentPrices(result: FileResult): PriceList | undefined {
-  return result.status !== 'invalid' && result.kind === 'moments' ? result.list : undefined
+  return result.status !== 'invalid' && result.kind === PAYMENTS_PROOF_KIND ? result.list : undefined
 }

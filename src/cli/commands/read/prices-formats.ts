@@ -207,11 +207,15 @@ function createTableColumns(dropPriorityByField: Readonly<Record<string, number>
 function formatCell(value: unknown): string | null {
   if (typeof value === 'boolean') return value ? 'yes' : 'no'
 
-  // Unlike String(), join() turns null and undefined into an empty string.
-  const text = [value].join('')
+  const text = toStringOrEmpty(value)
   if (text === '') return null
   if (text.startsWith('0x')) return text.length === ADDRESS_LENGTH ? abbreviateAddress(text) : shortenId(text)
   return text.replace(ISO_TIME, '$<date> $<time>Z')
+}
+
+/** Like `String(value)`, except that null and undefined become an empty string, which is how `join` converts them. */
+function toStringOrEmpty(value: unknown): string {
+  return [value].join('')
 }
 
 /** Returns a row with everything that is needed to verify its signatures. `priceInteger` is a string, because it exceeds 2^53. */

@@ -62,7 +62,8 @@ async function readRange(reader: PriceReader, pair: string, flags: TimeRangeFlag
   if (first > last) throw new CommandError('no day in this range has ended yet (days are in UTC)')
 
   // Each record includes a hash of the records that are at least HISTORY_DELAY_DAYS older. We also read records from after the
-  // range, because they can prove that a day within it was never signed.
+  // range, because they can prove that a day within it was never signed. That proof needs a record from at least one delay after
+  // the day. Reading twice as far leaves a margin, in case the first such days have no record either.
   const lastRecordDay = last + 2 * HISTORY_DELAY_DAYS
   const records = await reader.listDayRecords({ first, last: lastRecordDay, limit: lastRecordDay - first + 1 })
   const closeIds = new Map(dailyPrices.map(({ day, closeId }) => [toDayNumber(day), closeId]))
@@ -112,7 +113,9 @@ function isUnproven({ shown: proofLevel }: ListedPrice): boolean {
   return proofLevel === 'unproven' || proofLevel === 'signed'
 }
 
-function getDayName({ texts: [dayName] }: ListedPrice): string {
+/** In a list of daily closes, the first cell that the file displays for an entry is the name of its day. */
+function getDayName({ texts: cells }: ListedPrice): string {
+  const [dayName] = cells
   return dayName
 }
 

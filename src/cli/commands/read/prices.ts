@@ -52,7 +52,10 @@ const CONFLICTS: Readonly<Record<string, readonly string[]>> = {
   csv: ['json'],
 }
 
-/** Disputed rows don't count toward a round's price, so computing that price requires access to more than the prices table. */
+/**
+ * Disputed rows don't count toward a round's price, so computing that price requires access to more than the prices table. This
+ * advice lists the other database objects that the user's Postgres role must be able to read.
+ */
 const PERMISSION_ADVICE = 'let this role read equivocations, networks and undisputed_prices'
 
 export const HELP = `

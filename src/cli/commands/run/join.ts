@@ -45,9 +45,9 @@ export function addJoinFlags(command: Command): Command {
 /** Runs a node that joins or creates a network. The caller selects the network with GP_JOIN or GP_NETWORK in `process.env`. */
 export async function runJoiningNode(
   { name = '', ...flags }: JoinFlags,
-  entry: Omit<EntryOptions, 'name'>,
+  joinOrCreateOptions: Omit<EntryOptions, 'name'>,
 ): Promise<void> {
-  await runNode(flags, { ...entry, name })
+  await runNode(flags, { ...joinOrCreateOptions, name })
 }
 
 function parseMemberName(name: string): string {
