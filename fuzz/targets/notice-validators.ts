@@ -1,7 +1,12 @@
 import { encodeRefusalMessage } from '../../src/p2p/notices/refusal-message.ts'
 import { encodeStatusMessage } from '../../src/p2p/notices/status-message.ts'
 import { UNLISTED_SIGNER } from '../../test/helpers/core/test-inbox.ts'
-import { REFUSED, createTestNotices, signRefusal, signStatus } from '../../test/helpers/p2p/test-notices.ts'
+import {
+  REFUSED as REFUSED_STATEMENT,
+  createTestNotices,
+  signRefusal,
+  signStatus,
+} from '../../test/helpers/p2p/test-notices.ts'
 import { OBSERVED_AT, alice, bob, carol, statement } from '../../test/helpers/protocol/statements.ts'
 import { appendUnknownGroup } from './encodings.ts'
 import { type Target, assertRule } from '../target.ts'
@@ -29,7 +34,7 @@ export const noticeValidators: Target = {
   createDecoder() {
     const node = createTestNotices()
     // A node accepts refusals only for statements that it knows.
-    const statementReceived = node.receive(REFUSED)
+    const statementReceived = node.receive(REFUSED_STATEMENT)
     let inputCount = 0
 
     return async (input) => {
@@ -47,9 +52,9 @@ export const noticeValidators: Target = {
       assertRule(node.directory.getNodes().length <= MAX_KNOWN_NODES, 'the number of known nodes is limited')
       const acceptedRefusals = node.refused.splice(0)
       for (const { signer, signature, refusal } of acceptedRefusals) {
-        const isForKnownStatement = refusal.statement === REFUSED.id
+        const isForKnownStatement = refusal.statement === REFUSED_STATEMENT.id
         assertRule(isForKnownStatement && signature.length === 65, 'only refusals of known statements are accepted')
-        const stored = node.engine.pool.get(REFUSED.id)?.refusals.get(signer)
+        const stored = node.engine.pool.get(REFUSED_STATEMENT.id)?.refusals.get(signer)
         assertRule(stored?.signature === signature, 'accepted refusals are stored')
       }
 

@@ -17,7 +17,8 @@ const MALFORMED_ASSIGNMENT = new RegExp(
   [
     // Leading punctuation that doesn't start a comment.
     /^[^\w#;/]*/,
-    // An optional command from another shell or tool, such as `set`, `$env:`, `declare -x` or `-e`.
+    // An optional command from another shell or tool, such as `set`, `$env:`, `declare -x` or `-e`. Dashes are matched as
+    // punctuation, so the lone `e` stands for `-e`, and the trailing `x` for the `-x` of `declare -x`.
     /(?:(?:export|setx?|env|declare|typeset|e)\b[^\w#;/]*(?:x\s+)?)?/,
     /(?<name>GP[\w-]*|PGPASSWORD)/,
     // Any kind of separator before the value, including a full-width equals sign.

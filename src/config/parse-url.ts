@@ -79,17 +79,18 @@ export const parseSecretUrl: Parser<SecretValue<URL>> = (text) => {
 
 /** Parses the URL of an RPC endpoint, and treats the whole URL as secret. With `@FILE`, the result can reload that file later. */
 export const parseRpcUrl: Parser<SecretValue<string>> = (text, files) => {
-  const parsed = parseCurrentRpcUrl(text, files)
+  const parsed = parseRpcUrlOnce(text, files)
   if (isErr(parsed) || !text.startsWith('@')) return parsed
 
   const readAgain = (): string | undefined => {
-    const current = parseCurrentRpcUrl(text, files)
+    const current = parseRpcUrlOnce(text, files)
     return isErr(current) ? undefined : current.value.reveal()
   }
   return { value: new RpcUrlFromFile(parsed.value.reveal(), text.slice(1), readAgain) }
 }
 
-const parseCurrentRpcUrl: Parser<SecretValue<string>> = allowFromFile((content) => {
+/** Parses the URL of an RPC endpoint. With `@FILE`, it reads the file once, and doesn't follow later changes. */
+const parseRpcUrlOnce: Parser<SecretValue<string>> = allowFromFile((content) => {
   const url = content.trim()
   const parsed = parseHttpUrl(url)
   // The suggestion is dropped, because it would repeat the secret URL.

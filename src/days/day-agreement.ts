@@ -75,6 +75,9 @@ interface MissingSigners {
  *
  * Each record has a `history`, a hash of the records that are at least {@link HISTORY_DELAY_DAYS} days older. Those days are
  * *decided*: only the record in the history is valid, and a day that isn't in the history never gets a record.
+ *
+ * If most signers of a record have left the network, they could have forged it. Current signers that have the record then vouch
+ * for it with a third kind of signature, a *confirmation* (see {@link Confirmations}).
  */
 export class DayAgreement {
   readonly #options: DayAgreementOptions
@@ -82,7 +85,10 @@ export class DayAgreement {
   #newest: SignedDay | undefined
   /** The records in the history of the newest record. */
   #decided: EarlierRecords = new Map()
-  /** Newer records whose history can't be verified yet, together with the earlier records that have arrived to verify it. */
+  /**
+   * Holds two kinds of entries: records that are newer than `#newest` but whose history can't be verified yet, and the earlier
+   * records that have arrived to verify such a history.
+   */
   readonly #awaitingHistory = new Map<DayNumber, SignedDay>()
   readonly #candidates = new CandidatePool()
   readonly #confirmations: Confirmations
@@ -122,9 +128,12 @@ export class DayAgreement {
   /**
    * Whether the complete record of a day may be written to the table, from which it can never be removed.
    *
-   * A recent record is safe to write, because it still has time to reach the other signers before they compute a history that
-   * covers its day. An older record may have reached only this node, in which case the others leave it out of that history. So an
-   * older record waits until a history includes it, or until another {@link HISTORY_DELAY_DAYS} days have passed.
+   * A record that a history includes may always be written. Otherwise, it depends on the age of the day:
+   *
+   * - Up to {@link HISTORY_DELAY_DAYS} days: yes. The record still has time to reach the other signers before they compute a
+   *   history that covers its day.
+   * - Up to twice that age: no. The record may have reached only this node, in which case the others leave it out of that history.
+   * - Older: yes. This node has waited long enough for a history.
    */
   isFinal(day: DayNumber, today: DayNumber): boolean {
     if (this.#decided.has(day)) return true
@@ -233,16 +242,18 @@ export class DayAgreement {
 
   getPending(today: DayNumber): PendingDays {
     const announcements: Announcement[] = []
-    const days: SignedDay[] = []
-    for (const day of this.getWantedDays(today)) {
-      for (const [id, candidate] of this.#candidates.getEntries(day)) {
-        for (const [signer, signature] of candidate.announcements) announcements.push({ day, id, signer, signature })
+    const partlySignedRecords: SignedDay[] = []
+    for (const dayNumber of this.getWantedDays(today)) {
+      for (const [id, candidate] of this.#candidates.getEntries(dayNumber)) {
+        for (const [signer, signature] of candidate.announcements) {
+          announcements.push({ day: dayNumber, id, signer, signature })
+        }
         if (candidate.unsignedDay !== undefined && candidate.signatures.size > 0) {
-          days.push({ ...candidate.unsignedDay, signatures: candidate.signatures })
+          partlySignedRecords.push({ ...candidate.unsignedDay, signatures: candidate.signatures })
         }
       }
     }
-    return { announcements, confirmations: this.#confirmations.getAll(), days }
+    return { announcements, confirmations: this.#confirmations.getAll(), days: partlySignedRecords }
   }
 
   /** Returns which of `signers` are holding up the record of a day. */
@@ -368,9 +379,11 @@ export class DayAgreement {
       return isNew
     }
 
-    // A record that only former signers have signed can become complete if current signers add their signatures. Keep it only if
-    // this day already has candidates, which means that it is still being signed.
-    if (history === undefined || !this.#candidates.hasDay(dayNumber)) return false
+    if (history === undefined) return false
+
+    // The history is known, so the record wasn't accepted as genuine. It can still become complete if current signers add their
+    // signatures. Keep it only if this day already has candidates, which means that it is still being signed.
+    if (!this.#candidates.hasDay(dayNumber)) return false
     return this.#addToCandidate(withoutRounds(signedDay), newSignatures)
   }
 
@@ -414,10 +427,12 @@ export class DayAgreement {
 
   /** The local key signs a lost record again only if it originally signed exactly the record that the history contains. */
   #getTaskForLostDay(dayNumber: DayNumber): DayTask | undefined {
-    const signed = this.#signedLocally.get(dayNumber)
-    if (signed === undefined || this.getDecidedId(dayNumber) !== signed.id) return undefined
-    const hasSignedAgain = this.#candidates.find(dayNumber, signed.id)?.signatures.has(this.#options.localSigner)
-    return hasSignedAgain ? undefined : { kind: 'sign', day: signed }
+    const locallySignedRecord = this.#signedLocally.get(dayNumber)
+    if (locallySignedRecord === undefined || this.getDecidedId(dayNumber) !== locallySignedRecord.id) return undefined
+    const hasSignedAgain = this.#candidates
+      .find(dayNumber, locallySignedRecord.id)
+      ?.signatures.has(this.#options.localSigner)
+    return hasSignedAgain ? undefined : { kind: 'sign', day: locallySignedRecord }
   }
 
   /** As a side effect, this stores the computed record as a candidate, because announcements from peers contain only its id. */
@@ -426,8 +441,8 @@ export class DayAgreement {
     const dayNumber = computed.record.day
     if (!getSigners(dayNumber).isSigner(localSigner) || this.#isClosed(dayNumber)) return undefined
 
-    const signed = this.#signedLocally.get(dayNumber)
-    if (signed !== undefined) return this.#getTaskForSignedDay(signed)
+    const locallySignedRecord = this.#signedLocally.get(dayNumber)
+    if (locallySignedRecord !== undefined) return this.#getTaskForSignedDay(locallySignedRecord)
 
     const candidate = this.#candidates.getOrCreate(dayNumber, computed.id)
     candidate.unsignedDay = withoutRounds(computed)
@@ -443,15 +458,15 @@ export class DayAgreement {
   }
 
   /** A key that has signed a record never signs another for that day, but it recreates its signature if a crash has lost it. */
-  #getTaskForSignedDay(signed: UnsignedDay): DayTask | undefined {
+  #getTaskForSignedDay(locallySignedRecord: UnsignedDay): DayTask | undefined {
     const { localSigner } = this.#options
-    const dayNumber = signed.record.day
-    const { signatures } = this.#candidates.getOrCreate(dayNumber, signed.id)
+    const dayNumber = locallySignedRecord.record.day
+    const { signatures } = this.#candidates.getOrCreate(dayNumber, locallySignedRecord.id)
     if (signatures.has(localSigner) || !this.#candidates.hasRoomForSignature(dayNumber, localSigner)) return undefined
 
     // The table may have lost earlier records too. In that case, wait until peers have sent them again.
-    if (this.#resolveHistory(signed) === undefined) return undefined
-    return { kind: 'sign', day: signed }
+    if (this.#resolveHistory(locallySignedRecord) === undefined) return undefined
+    return { kind: 'sign', day: locallySignedRecord }
   }
 
   #chooseRecordToSign(day: DayNumber): UnsignedDay | undefined {

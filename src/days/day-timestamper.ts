@@ -124,7 +124,7 @@ export class DayTimestamper {
     }
   }
 
-  /** The newest record contains a hash of the older records in its `historyDays`, so its timestamp covers those days as well. */
+  /** `historyDays` lists the days whose records are hashed into the newest record. Its timestamp covers those days as well. */
   #getDaysThatNeedTimestamps(): readonly SignedDay[] {
     const oldestFirst = this.#options.getSignedDays().toSorted((a, b) => a.record.day - b.record.day)
     const coveredDays = new Set(oldestFirst.at(-1)?.historyDays)

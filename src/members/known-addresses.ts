@@ -68,6 +68,7 @@ export function replaceDeadAddresses(
     dialer.removeBootstrapAddress(address)
   }
   const alive = known.filter((address) => !dead.includes(address))
+  // The surviving addresses are passed as `added` so that they stay first. The replacements only fill the remaining room.
   return addAddresses(reached, alive)
 }
 

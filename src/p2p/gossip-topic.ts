@@ -20,7 +20,7 @@ interface TopicComponents extends HostComponents<'counters' | 'logger'> {
 /** Implements the core's {@link Topic} interface with a gossipsub topic. */
 export function createTopic({ host, logger, counters, receivesFrom }: TopicComponents, name: string): Topic {
   const { pubsub } = host.services
-  const getsMessagesFrom = (peerId: string, author: string): boolean =>
+  const isAuthorOrDirectRecipient = (peerId: string, author: string): boolean =>
     peerId === author || receivesFrom?.(peerId, author) === true
 
   return {
@@ -33,7 +33,9 @@ export function createTopic({ host, logger, counters, receivesFrom }: TopicCompo
           if (wasDroppedUnvalidated(result)) pubsub.forget(data)
           // An author sends its message to all of its peers, so there is no need to forward it to those peers.
           if (isFromAuthor(result)) {
-            const alreadyReached = pubsub.getMeshPeers(name).filter((meshPeer) => getsMessagesFrom(meshPeer, from))
+            const alreadyReached = pubsub
+              .getMeshPeers(name)
+              .filter((meshPeer) => isAuthorOrDirectRecipient(meshPeer, from))
             pubsub.skipWhenForwarding(data, alreadyReached)
           }
           return GOSSIPSUB_RESULTS[result.kind]
@@ -63,7 +65,7 @@ export function createTopic({ host, logger, counters, receivesFrom }: TopicCompo
     countMeshPeers: () => pubsub.getMeshPeers(name).length,
 
     reachesAllPeers: (author) =>
-      pubsub.getSubscribers(name).every((peerId) => getsMessagesFrom(String(peerId), author)),
+      pubsub.getSubscribers(name).every((peerId) => isAuthorOrDirectRecipient(String(peerId), author)),
 
     onPeer(listener) {
       const onChange = ({ detail: { subscriptions } }: CustomEvent<SubscriptionChangeData>): void => {

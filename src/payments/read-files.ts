@@ -112,7 +112,7 @@ function toSavedMapping({ mapping, table }: PaymentTable): Mapping {
     const isRefused = treat === null
     return isSetByUser || isRefused
   })
-  // Detection only ever sets `swapDayAndMonth` to true, so false is the user's choice and has to be kept.
+  // Detection never sets `swapDayAndMonth` to false. So false is the user's choice and is saved, whereas true is dropped.
   const isSwapDisabledByUser = mapping.swapDayAndMonth === false
   return {
     ...mapping,

@@ -88,17 +88,18 @@ function choosePair({ answers, rates, pairs: networkPairs }: ValueRequest): stri
     throw new TableError('--rates requires your accounting currency, for example --currency EUR')
   }
 
-  // Without `--rates`, the network itself has to sign prices in the user's currency.
-  const quoteCurrency = rates === undefined ? answers.currency?.toUpperCase() : undefined
+  // Without `--rates`, the network itself has to sign prices in the user's currency, so only pairs that are quoted in it
+  // qualify. With `--rates`, or without a currency, `requiredQuote` is undefined and any pair will do.
+  const requiredQuote = rates === undefined ? answers.currency?.toUpperCase() : undefined
   let candidates = networkPairs.length > 0 ? networkPairs : [DEFAULT_PAIR]
   if (answers.pair !== undefined) {
     // With `--pair ETH-USD --currency EUR`, the user may only mean to select ETH, so `ETH-EUR` is a candidate too.
     const [base = ''] = answers.pair.split('-')
-    const alternatives = quoteCurrency === undefined ? [] : networkPairs.filter((pair) => pair.startsWith(`${base}-`))
+    const alternatives = requiredQuote === undefined ? [] : networkPairs.filter((pair) => pair.startsWith(`${base}-`))
     candidates = [answers.pair, ...alternatives]
   }
 
-  const matching = candidates.filter((pair) => quoteCurrency === undefined || pair.endsWith(`-${quoteCurrency}`))
+  const matching = candidates.filter((pair) => requiredQuote === undefined || pair.endsWith(`-${requiredQuote}`))
   // The set removes duplicates, so there is only a second pair if the choice is ambiguous.
   const [pair, anotherPair] = new Set(matching)
   const prefix = networkPairs.length === 0 ? '' : `the network has prices for ${networkPairs.join(', ')}: `

@@ -303,6 +303,8 @@ async function sendAndWait(sender: Sender, call: Call): Promise<Receipt> {
 
       const result = await account.send(request, accountState)
       const status = describeAttempt(result, { name: `${name} on chain ${chain.id}` }, { account })
+      // The result `pending` may refer to any transaction of the account, even one that another process sent.
+      // `account.isPending` is true only for a transaction that this process sent.
       const wasNeverSent = result !== 'pending' && !account.isPending
       if (wasNeverSent) throw new Error(`${status}: the estimated fee is ${formatEther(account.lastFee)}`)
       // There is nothing new to report while this process's own transaction is still pending.

@@ -74,7 +74,7 @@ function parseAnswerUpdated({ topics, data, transactionHash }: Log): SubmittedPr
   const [, price, roundId] = topics
   const round = Number(roundId) as Round
   const timeMs = Number(data) * 1_000
-  // A round is the time divided by the round length, so it can't be greater than the time.
+  // This is only a loose sanity check. A round lasts at least 1 ms, so its number can't exceed the time in milliseconds.
   const isInRange = round <= timeMs && timeMs < TIME_LIMIT_MS
   if (price === undefined || !isInRange) throw createMalformedError()
   return { price: BigInt(price) as Price, round, timeMs, transaction: transactionHash }

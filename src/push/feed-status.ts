@@ -176,10 +176,13 @@ export class FeedStatus {
       if (!alreadyReported.has(message)) logger.warn(message)
     }
 
+    // The flag is set when a new update problem is logged, and cleared when no update problem is left.
+    const hasNewProblem = problems.some((problem) => !alreadyReported.has(problem))
     if (problems.length === 0) {
-      if (this.#hasLoggedProblem && this.#audit.problems.length === 0) logger.info('all problems are resolved')
+      const isEverythingResolved = this.#hasLoggedProblem && this.#audit.problems.length === 0
+      if (isEverythingResolved) logger.info('all problems are resolved')
       this.#hasLoggedProblem = false
-    } else if (problems.some((problem) => !alreadyReported.has(problem))) {
+    } else if (hasNewProblem) {
       this.#hasLoggedProblem = true
     }
     this.#updateProblems = problems

@@ -56,6 +56,7 @@ export function createHttpSource(components: SourceComponents, options: HttpSour
       const request = withTimeout({ clock, ms: timeoutMs, signal }, (timeoutSignal) =>
         sendRequest(url, { source, timeoutMs, clock }, timeoutSignal),
       )
+      // Unlike `server`, which has the configured host, `serverName` describes the actual route, including any proxy.
       const { body, serverName, times } = await raceSignal(request, signal)
       const context = { exchange, serverName, pairs, times, observedAtMs: clock.now().wallMs }
       warnAboutOldDate(url, context)

@@ -13,30 +13,30 @@ export interface VerifiedTables {
 
 interface VerificationOptions {
   readonly source: RowReader
-  /** Returns the invalid rows in a page of rows, in the same order. */
+  /** Returns the invalid rows in a batch of rows, in the same order. */
   readonly validate: (rows: readonly RawRow[]) => Promise<readonly InvalidRow[]>
   readonly range: RowRange
-  /** The number of pages that are validated at the same time. */
+  /** The number of batches that are validated at the same time. */
   readonly concurrency: number
   /**
    * Called for each invalid row, in the order in which the rows are stored. Rows that conflict with other rows are reported at the
    * end, so a row can be reported twice.
    */
   readonly onInvalidRow: (invalidRow: InvalidRow) => void
-  /** Called after each page with the number of rows so far, and the progress as a fraction from 0 to 1. */
+  /** Called after each batch with the number of rows so far, and the progress as a fraction from 0 to 1. */
   readonly onProgress?: (rowCount: number, progress: number) => void
 }
 
 /** The rows from one query. */
-interface Page {
+interface Batch {
   readonly table: RowTable
   readonly rows: readonly RawRow[]
-  /** The fraction of all blocks that has been read, including this page. */
+  /** The fraction of all blocks that has been read, including this batch. */
   readonly progress: number
 }
 
 /** A block is an 8 kB unit of a Postgres table, so one query reads 512 kB plus any large (TOAST) values: several hundred rows. */
-const BLOCKS_PER_PAGE = 64
+const BLOCKS_PER_BATCH = 64
 const MAX_CONFLICTS = 10_000
 
 /**
@@ -49,15 +49,15 @@ export async function verifyTables(options: VerificationOptions): Promise<Verifi
   const { source, validate, range, concurrency, onInvalidRow, onProgress } = options
   const rowCounts = { prices: 0, equivocations: 0 }
 
-  // `Readable.map` yields its results in the order of the pages, whichever thread finishes first.
-  const results: AsyncIterable<[Page, readonly InvalidRow[]]> = Readable.from(readPages(options)).map(
-    async (page: Page) => [page, await validate(page.rows)],
+  // `Readable.map` yields its results in the order of the batches, whichever thread finishes first.
+  const results: AsyncIterable<[Batch, readonly InvalidRow[]]> = Readable.from(readBatches(options)).map(
+    async (batch: Batch) => [batch, await validate(batch.rows)],
     { concurrency },
   )
-  for await (const [page, invalidRows] of results) {
-    rowCounts[page.table] += page.rows.length
+  for await (const [batch, invalidRows] of results) {
+    rowCounts[batch.table] += batch.rows.length
     for (const invalidRow of invalidRows) onInvalidRow(invalidRow)
-    onProgress?.(rowCounts.prices + rowCounts.equivocations, page.progress)
+    onProgress?.(rowCounts.prices + rowCounts.equivocations, batch.progress)
   }
 
   const conflicts = await source.findConflicts(MAX_CONFLICTS, range)
@@ -65,14 +65,14 @@ export async function verifyTables(options: VerificationOptions): Promise<Verifi
   return { rows: rowCounts, areConflictsTruncated: conflicts.length >= MAX_CONFLICTS }
 }
 
-async function* readPages({ source, range }: VerificationOptions): AsyncGenerator<Page> {
+async function* readBatches({ source, range }: VerificationOptions): AsyncGenerator<Batch> {
   let blockCounts = await source.countBlocks()
   let blocksRead = 0
   for (const table of ROW_TABLES) {
-    for (let from = 0; from < blockCounts[table]; from += BLOCKS_PER_PAGE) {
-      const to = from + BLOCKS_PER_PAGE
+    for (let from = 0; from < blockCounts[table]; from += BLOCKS_PER_BATCH) {
+      const to = from + BLOCKS_PER_BATCH
       const rows = await source.read(table, { from, to }, range)
-      // After what seems to be the last page, check whether the table has grown.
+      // After what seems to be the last batch, check whether the table has grown.
       if (to >= blockCounts[table]) blockCounts = await source.countBlocks()
 
       blocksRead += Math.min(to, blockCounts[table]) - from

@@ -96,6 +96,7 @@ export class PriceHealth {
     this.#signerActivity.watch(reachableSigners, pairs)
 
     this.#logNewlyInactiveSigners()
+    // A periodic refresh may skip the table query, and rely on the rows that the database writer has confirmed as written.
     if (this.#overduePrices.needsRefresh()) void this.#refresh({ mayUseConfirmations: true })
   }
 
@@ -215,7 +216,7 @@ export class PriceHealth {
     const localFailure = signer === localSigner ? this.#proposalFailures.get(pair) : undefined
     if (localFailure !== undefined) return toSentence(`it is not proposing a price: ${localFailure}`)
 
-    // We only need the missing signers, so we pass 'no table' instead of looking up the statement's row.
+    // We only need the missing signers, so we skip the row lookup and explain the statement as a node without a table would.
     const { missing } = statements.explain(lastStatement, 'no table')
     const absence = missing.find((entry) => entry.signer === signer)
     // The previous sentence already identifies the signer, so its label is replaced with a pronoun.

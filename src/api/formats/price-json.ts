@@ -97,13 +97,15 @@ export function toLatestJson(latest: LatestRound, { proof }: ProofOption): ApiJs
 
 /** Converts the price at a given time, with its proof. Returns undefined if there is none: see {@link describeMissingPrice}. */
 export function toPriceAtJson(
-  { price: roundPrice, isFinal }: Pick<PriceAtTime, 'price' | 'isFinal'>,
+  priceAtTime: Pick<PriceAtTime, 'price' | 'isFinal'>,
   signedDay?: PriceDayProof,
 ): ApiJson<'PriceAt'> | undefined {
-  if (roundPrice === undefined) return undefined
+  const { price: pricedRound, isFinal } = priceAtTime
+  if (pricedRound === undefined) return undefined
 
-  const { price: medianRow } = roundPrice
-  return { ...toRoundPriceJson({ ...roundPrice, isFinal }), proof: toProofJson(medianRow.attestation, signedDay) }
+  // A round's `price` is not a number, but the database row of its median statement.
+  const medianRow = pricedRound.price
+  return { ...toRoundPriceJson({ ...pricedRound, isFinal }), proof: toProofJson(medianRow.attestation, signedDay) }
 }
 
 /** Explains why there is no price at a given time, and when the nearest prices were observed. */

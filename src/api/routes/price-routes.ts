@@ -180,8 +180,10 @@ function getRoundPageStart(cursor: string | undefined, endRound: number | undefi
   const cursorPosition = cursor === undefined ? undefined : decodeRoundCursor(cursor)
   if (endRound === undefined) return cursorPosition
   if (cursorPosition !== undefined && cursorPosition.round < endRound) return cursorPosition
-  // Within a round, pairs are listed in ascending order. The empty string sorts first, so no pair of this round is skipped.
-  return { round: (endRound - 1) as Round, pair: '' }
+  // The page starts after this position. Rounds are listed newest first, but the pairs within a round are in ascending order.
+  // The empty string sorts before every pair, so the page includes all pairs of `newestRound`.
+  const newestRound = (endRound - 1) as Round
+  return { round: newestRound, pair: '' }
 }
 
 /** @throws {HttpProblem} if the parameter has a time of day, and isn't just a date */

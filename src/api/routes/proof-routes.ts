@@ -102,6 +102,7 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
 /** The problem document includes the times of the nearest prices, so that a client can see how large the gap is. */
 function createMissingPriceProblem(result: PriceAtTime): HttpProblem {
   const { beforeMs, afterMs } = result
+  // A time is undefined if there is no price on that side, and is then reported as null. No real price has the time 0.
   const before = (beforeMs && formatApiTime(beforeMs)) ?? null
   const after = (afterMs && formatApiTime(afterMs)) ?? null
   return new HttpProblem(404, describeMissingPrice(result), { extraFields: { before, after } })

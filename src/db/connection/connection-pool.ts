@@ -236,7 +236,8 @@ export class ConnectionPool {
 
   /** Finds the connection that blocked one of our queries. Read locks are ignored, because they never block reads or inserts. */
   #findLockHolder(): Promise<string | undefined> {
-    return findLockHolder((text, values) => this.#execute<{ holder: string }>(text, values), 'AccessShareLock')
+    const ignoredLockMode = 'AccessShareLock'
+    return findLockHolder((text, values) => this.#execute<{ holder: string }>(text, values), ignoredLockMode)
   }
 
   /** Removes a connection from the idle ones and cancels its timer. Returns false if the connection wasn't idle. */

@@ -137,7 +137,8 @@ export function createPendingRowStore(database: SqliteDatabase): PendingRowStore
     },
 
     write(changes) {
-      // The caller tracks the rows that aren't in Postgres yet. It `keep`s a row that is still waiting, and `release`s one that is written.
+      // Rows in `keep` are still waiting for Postgres. Rows in `release` have reached Postgres, so they move from the table
+      // `outbox` to the table `written`.
       const { keep: waitingRows, release: writtenRows, park: parkReasons } = changes
       database.transaction(() => {
         for (const { attestation, lastSignedAtMs } of waitingRows) {

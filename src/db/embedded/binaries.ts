@@ -108,10 +108,10 @@ async function repairPackage(directory: string): Promise<Binaries> {
   }
 
   const symlinks = JSON.parse(await readFile(join(directory, SYMLINKS_FILE), 'utf8')) as PackageSymlink[]
-  for (const { source, target } of symlinks) {
-    const linkPath = join(directory, relative('native', target))
+  for (const { source: libraryInPackage, target: linkInPackage } of symlinks) {
+    const linkPath = join(directory, relative('native', linkInPackage))
     // Each link is in the same directory as its library, so the library's file name is enough.
-    await access(linkPath).catch(() => createSymlink(basename(source), linkPath))
+    await access(linkPath).catch(() => createSymlink(basename(libraryInPackage), linkPath))
   }
   return binaries
 }

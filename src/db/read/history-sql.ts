@@ -38,8 +38,11 @@ export const SELECT_LEAVES = `
  * Returns one {@link HistoryDayRow} for each UTC day that has leaves. Days are computed from Unix time, so the session's time zone
  * doesn't matter.
  *
- * $1 to $5 are as in {@link SELECT_LEAVES}. Days before the day $6 are returned as a hash of their leaves. For the remaining days, `bytes`
- * contains the leaves themselves, each followed by its time of day (see {@link decodeLeaves}).
+ * $1 to $5 are as in {@link SELECT_LEAVES}. $6 is a cutoff day number, which selects the layout of `bytes`. A leaf is a
+ * statement's id followed by one byte, which is 1 if the statement is disputed and 0 otherwise. Leaves are sorted by id.
+ *
+ * - Before the cutoff: the SHA-256 hash of the concatenated leaves. The inner query concatenates, and the outer query hashes.
+ * - From the cutoff on: the leaves themselves, each followed by 4 bytes with its time of day in ms (see {@link decodeLeaves}).
  *
  * If there are no leaves at all, the outer join still returns one row without a day, so that the caller gets `previous_ms`.
  */

@@ -140,12 +140,21 @@ export class PostgresPriceReader extends SignedDayReader implements PriceReader 
     const nearbyRounds = await this.getRounds(positions)
     const previous = nearbyRounds.findLast(({ price }) => getObservedAt(price) <= timeMs)
     const next = nearbyRounds.find(({ price }) => getObservedAt(price) > timeMs)
-    const beforeMs = previous === undefined ? undefined : getObservedAt(previous.price)
-    const afterMs = next === undefined ? undefined : getObservedAt(next.price)
+    const previousObservedAtMs = previous === undefined ? undefined : getObservedAt(previous.price)
+    const nextObservedAtMs = next === undefined ? undefined : getObservedAt(next.price)
 
-    const isRecentEnough = beforeMs !== undefined && timeMs - beforeMs <= maxAgeMs
+    const isRecentEnough = previousObservedAtMs !== undefined && timeMs - previousObservedAtMs <= maxAgeMs
     const price = isRecentEnough && !isFuture ? previous : undefined
-    return { pair, timeMs, price, isFinal: record?.final ?? false, isFuture, maxAgeMs, beforeMs, afterMs }
+    return {
+      pair,
+      timeMs,
+      price,
+      isFinal: record?.final ?? false,
+      isFuture,
+      maxAgeMs,
+      beforeMs: previousObservedAtMs,
+      afterMs: nextObservedAtMs,
+    }
   }
 
   async listDailyPrices({ pair, timezone, hours, from, to }: DayQuery): Promise<readonly DailyPrices[]> {
@@ -204,7 +213,8 @@ export class PostgresPriceReader extends SignedDayReader implements PriceReader 
     const ids = records.map(findMedianId).filter((id) => id !== undefined)
     if (ids.length === 0) return []
     // The median is chosen among rows that aren't excluded, so the query doesn't need to check for exclusions.
-    const medianRecords = await this.query<PriceRecord>(sql.buildPricesByIdsQuery(false), [ids])
+    const checkExclusions = false
+    const medianRecords = await this.query<PriceRecord>(sql.buildPricesByIdsQuery(checkExclusions), [ids])
     return toCommittedRounds(records, this.#parseRows(medianRecords))
   }
 }

@@ -102,7 +102,7 @@ interface SignedPriceFields extends Omit<PriceTypedData['message'], 'pair' | 'ro
 interface RecordRow {
   readonly day: DayNumber
   readonly record: unknown
-  /** The id of the record whose signatures prove this one. It is either this record, or a later one that has this one in its history. */
+  /** The id of the signed record that proves `record`: either `record` itself, or a later record whose history includes it. */
   readonly provingId: DayRecordId
   /** The day of the record with the id `provingId`. */
   readonly provingDayNumber: DayNumber
@@ -250,7 +250,9 @@ export class SignedDayReader {
     }
 
     const prices = await this.#readMedianPrices(provenRoundsOfDays)
-    const signedRecords = [...new Set(provenRoundsOfDays.map(({ day: dayProof }) => dayProof.signed))]
+    // Each day's proof refers to the signed record that proves it. Several days may share one, which the page lists only once.
+    const dayProofs = provenRoundsOfDays.map((provenRounds) => provenRounds.day)
+    const signedRecords = [...new Set(dayProofs.map((dayProof) => dayProof.signed))]
     const days: SignedRoundsOfDay[] = []
     for (const { rounds, pairPath, day: dayProof } of provenRoundsOfDays) {
       const { record, historyPath } = dayProof

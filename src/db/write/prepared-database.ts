@@ -50,7 +50,8 @@ WHERE wait_event = 'SyncRep' AND query_start < clock_timestamp() - interval '1 s
 
 /**
  * Stores a signer's quiet period. A new value applies from the first round that is not final yet, so that a longer quiet period doesn't
- * reopen final rounds. The first value that is stored for a network applies to all past rounds too, because it replaces a mere assumption.
+ * reopen final rounds. The first value that is stored for a network applies to all past rounds too, because until then the
+ * view `price_finality` only assumes the default of 30 seconds.
  */
 const REGISTER_QUIET_PERIOD = `-- name: register_quiet_period
 INSERT INTO public.signer_quiet_periods AS registered (network, signer, seconds, since_time)

@@ -85,6 +85,9 @@ const INSTANCE_HASH = sqlShortHash(
  *
  * - $2, $3: the range of rounds, excluding the end
  * - $4: the server's system identifier, or null
+ *
+ * The column `insertions` is a count, but `removals` is an opaque string that changes when rows are updated, deleted or truncated.
+ * It lists each table's file node and its number of updates and deletions.
  */
 export const FIND_STATEMENTS = `-- name: find_statements
 SELECT

@@ -35,7 +35,7 @@ const Ids = pb.message({ ids: pb.repeated(1, idType, MAX_IDS_PER_REQUEST) })
 
 /** The kinds of request. A message contains one of them. */
 const REQUESTS = {
-  /** Requests one hash of the pending statements, and one of the history in `range`. */
+  /** Requests one hash of the pending statements, and one of the history in `range`. `mark` is the sender's database server id. */
   summary: pb.optional(3, pb.message({ range: pb.optional(1, Range), mark: pb.optional(2, serverIdType) })),
   /** Requests a page of the list of pending statements. */
   pending: pb.optional(4, pb.message({ after: pb.optional(1, idType) })),
@@ -71,6 +71,7 @@ const Summary = pb.message({
   pending: pb.field(1, hashType),
   /** Whether the `mark` in the request matches the responding node's database. */
   shared: pb.sparse(2, pb.bool),
+  /** The id of the responding node's database server. */
   mark: pb.optional(3, serverIdType),
   /** The part of the requested range that the node serves. `range` and `root` are either both present or both absent. */
   range: pb.optional(4, Range),

@@ -113,7 +113,9 @@ function evaluateFormula(formula: string, sheet: Worksheet): number | undefined 
   // rewritten as a multiplication by -1.
   for (const term of formula.split(/(?=[+-])/)) {
     let product = 1
-    for (const factor of term.replace(/^-/, '-1*').split(/(?=[*/])/)) {
+    // For example, `-B1/2` has the factors `-1`, `*B1` and `/2`. Each factor's operator is removed below.
+    const factors = term.replace(/^-/, '-1*').split(/(?=[*/])/)
+    for (const factor of factors) {
       if (factor.startsWith('/')) product /= evaluateOperand(factor.slice(1), sheet)
       else product *= evaluateOperand(factor.replace(/^[+*]/, ''), sheet)
     }

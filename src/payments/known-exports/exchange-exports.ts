@@ -24,8 +24,8 @@ const treatCoinbaseConversion: KnownExport['treatRow'] = (readCell, base) => {
   if (isBase(source) && isBase(target)) return { treat: 'skip', reason: `a conversion from ${source} to ${target}` }
   if (readCell('Asset') !== target) return undefined
 
-  // The treatment describes what happened to the base asset. If another asset was received, the base asset can only be what was
-  // given up for it.
+  // This is the row of the received asset, but a treatment always describes the base asset, which is the one being priced.
+  // If the base asset was received, it came in. If another asset was received, the base asset can only have gone out.
   const baseDirection = isBase(target) ? 'in' : 'out'
   return { treat: baseDirection, reason: 'the receiving side of a conversion' }
 }

@@ -148,8 +148,8 @@ const KOINLY: readonly KnownExport[] = [
     ],
     types: [
       KOINLY_TYPES,
-      // Deleted rows are skipped. With `read: 'flag'`, a yes-or-no cell becomes a label that depends on the column's header (see
-      // `FLAG_LABELS`). `Deleted` shares its labels with headers such as `isError`, so yes is `failed` and no is `ok`.
+      // `read: 'flag'` labels a deleted row `failed` and any other row `ok` (see `FLAG_LABELS`). Rows labeled `failed` are
+      // skipped, and rows labeled `ok` get their direction from the sign of the amount.
       { column: 'Deleted', read: 'flag', 'as signed': 'ok', skip: 'failed' },
     ],
   },

@@ -63,7 +63,8 @@ function isPlaceholderMidnight(cell: Cell, mapping: Mapping): boolean {
 
 /** Whether a cell is only a date, in a table whose other rows have times of day. */
 function isDateWithoutTime(cell: Cell, mapping: Mapping): boolean {
-  // A workbook stores a plain date and a time of midnight in the same way.
+  // Many programs write a plain date as midnight, so midnight counts as a date unless the user has confirmed that it is a time.
+  // A text cell has to end in midnight. For a workbook's `Date` cell, `hasTimeOfDay` below makes that check.
   const mayBePlaceholder = cell instanceof Date ? !isMidnightConfirmed(mapping) : isPlaceholderMidnight(cell, mapping)
   return mayBePlaceholder && !hasTimeOfDay(cell)
 }

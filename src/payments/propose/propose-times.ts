@@ -130,7 +130,7 @@ export function proposeTimeFormat(draft: MappingDraft, mapping: Mapping, rows: r
   const hasTimes = hasTimesOfDay(columns, mapping)
   askAboutRule(draft, mapping, { timeColumn, hasTimes })
 
-  // The user is told which time zone was detected, unless the time column's header shows it and no `--timezone` competes with it.
+  // Tell the user which time zone was detected. Skip the note if the column's header is the only place that specifies a zone.
   const isZoneObvious = findHeaderZone(timeColumn) !== undefined && answers.timezone === undefined
   if (hasTimes && mapping.fileTimeZone !== undefined && !isZoneObvious) {
     const isOffset = /^[+-]/.test(mapping.fileTimeZone)
@@ -213,7 +213,8 @@ function inferDateOrder(column: Column, { questions, notes, nowMs }: MappingDraf
   }
 
   if (readings.some(dependsOnOrder)) notes.push(`dates have the ${firstOrder.replace('-', ' ')}`)
-  // If day-first is only one of several equivalent orders, it isn't saved, because the next file may need another one.
+  // Day-first comes first in `DATE_ORDERS`, so it wins a tie without any evidence. It isn't saved in that case, because the next
+  // file may need another order. Any other order comes first only if the dates have ruled out day-first.
   const isUndecided = possibleOrders.length > 1 && firstOrder === 'day-first'
   return isUndecided ? undefined : firstOrder
 }

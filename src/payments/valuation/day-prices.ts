@@ -55,7 +55,7 @@ interface DayPrices {
 
 interface NoSignedPrice extends Err {
   /** True if the network has no such price at all. Otherwise the price may only be unavailable for now. */
-  readonly isMissing?: boolean
+  readonly isPermanentlyMissing?: boolean
 }
 
 /** The signed prices of some days. */
@@ -102,12 +102,12 @@ export async function fetchDayPrices(
   }
   if (chain === undefined) return { days, find: (rule) => findSignedPrice(rule, history) }
 
-  const unsignedRules = rules.filter((rule) => isMissing(findSignedPrice(rule, history)))
+  const unsignedRules = rules.filter((rule) => isPermanentlyMissing(findSignedPrice(rule, history)))
   const computedByStart = await chain.compute(unsignedRules.flatMap((rule) => listRoundsToCompute(rule, history)))
 
   function find(rule: MomentRule): Result<PaymentPrice> {
     const signed = findSignedPrice(rule, history)
-    if (!isMissing(signed)) return signed
+    if (!isPermanentlyMissing(signed)) return signed
 
     // A mean needs all rounds of its day. The other rules need a single round, whose "mean" is simply its price.
     const rounds = listRoundsToCompute(rule, history).map((startMs) => computedByStart.get(startMs))
@@ -140,8 +140,8 @@ function isMissingPriceError(error: unknown): boolean {
   return error instanceof PriceError && (error.code === 'no-price' || error.code === 'too-old')
 }
 
-function isMissing(result: PaymentPrice | NoSignedPrice): boolean {
-  return isErr(result) && result.isMissing === true
+function isPermanentlyMissing(result: PaymentPrice | NoSignedPrice): boolean {
+  return isErr(result) && result.isPermanentlyMissing === true
 }
 
 function findSignedPrice(rule: MomentRule, history: SignedHistory): PaymentPrice | NoSignedPrice {
@@ -160,8 +160,10 @@ function findSignedPrice(rule: MomentRule, history: SignedHistory): PaymentPrice
 
   const start = new Date(rounds.first * intervalMs)
   const end = new Date((rounds.last + 1) * intervalMs)
-  const readError = incompleteDays.find((day) => day.until < end && day.end > start)?.error
-  if (readError !== undefined) return { error: readError.message, isMissing: isMissingPriceError(readError) }
+  // An incomplete day is unread from `day.until` to `day.end`. Look for such a gap that overlaps the candidate rounds.
+  const dayWithGap = incompleteDays.find((day) => day.until < end && day.end > start)
+  const readError = dayWithGap?.error
+  if (readError !== undefined) return { error: readError.message, isPermanentlyMissing: isMissingPriceError(readError) }
 
   const prices: VerifiedPrice[] = []
   for (let round = rounds.first; round <= rounds.last; round++) {
@@ -174,8 +176,11 @@ function findSignedPrice(rule: MomentRule, history: SignedHistory): PaymentPrice
   const last = prices.at(-1)
   const oldestMs = isExactTime ? rule.at - MAX_PRICE_AGE_ROUNDS * intervalMs : 0
   if (last === undefined || last.time.getTime() < oldestMs) {
-    if (!isExactTime) return { error: 'the day has no price', isMissing: true }
-    return { error: `no price from ${formatUtcTime(oldestMs)} to ${formatUtcTime(rule.at)}`, isMissing: true }
+    if (!isExactTime) return { error: 'the day has no price', isPermanentlyMissing: true }
+    return {
+      error: `no price from ${formatUtcTime(oldestMs)} to ${formatUtcTime(rule.at)}`,
+      isPermanentlyMissing: true,
+    }
   }
 
   if (rule.rule === 'mean') {

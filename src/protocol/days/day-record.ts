@@ -254,9 +254,10 @@ export function getMedianId(ids: RoundContent['ids']): StatementId | undefined {
 }
 
 /**
- * Infers whether a day has a record, from the `history` of two other records. The day's record would first appear in the
- * `history` of its *inclusion day*, which is {@link HISTORY_DELAY_DAYS} later. So if the `history` didn't change on the inclusion
- * day, the day has no record.
+ * Infers whether `day` has a record, by comparing the `history` of the records `before` and `after`.
+ *
+ * A record for `day` would enter the `history` {@link HISTORY_DELAY_DAYS} days later, on the *inclusion day*. So if `before` and
+ * `after` have the same `history`, then `day` has no record.
  *
  * @param before - a record from before the inclusion day, or undefined if there is none
  * @param after - a record from the inclusion day or later
@@ -337,9 +338,11 @@ const idsBuffer = new Uint8Array(512)
 export function hashRoundLeaf({ pair, round, ids }: RoundContent): Uint8Array {
   const idsHash = hashStatementIds(ids)
   roundBuffer.set(hashString(pair))
-  // The round number is right-aligned in the second word, which ends at byte 64. The hash of the ids is the third word.
-  writeUint64(round, roundBuffer, 64)
-  roundBuffer.set(idsHash, 64)
+  // The round number is right-aligned in the second 32-byte word. The hash of the ids is the third word.
+  const roundEnd = 64
+  const idsHashStart = 64
+  writeUint64(round, roundBuffer, roundEnd)
+  roundBuffer.set(idsHash, idsHashStart)
   return hashLeaf(roundBuffer)
 }
 

@@ -37,8 +37,10 @@ export type TrustRoot =
 export type VersionChain = readonly SignedVersion[]
 
 /**
- * A change can be signed twice, with different first rounds: see {@link selectPreferredChain}. This is how far apart those rounds
- * may be. Without a limit, the members that a change removed could postpone their removal by signing the change again.
+ * A change can be signed twice, as two versions that begin at different times (see {@link selectPreferredChain}). This is how far
+ * apart those times may be.
+ *
+ * Without a limit, the members that a change removed could postpone their removal by signing the change again.
  */
 const REPEAT_WINDOW_MS = 7 * DAY_MS
 

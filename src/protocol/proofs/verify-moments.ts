@@ -102,8 +102,11 @@ interface VerifiedRound {
 
 interface VerifiedDays {
   readonly rounds: ReadonlyMap<number, VerifiedRound>
-  /** The days that the file proves completely, by day number. On such a day, a round that is not listed had no price. */
-  readonly exhaustiveDays: ReadonlyMap<number, RecordEvidence>
+  /**
+   * The days for which the file lists the rounds of every pair (it has `others`), by day number. On such a day, a round that is
+   * not listed had no price.
+   */
+  readonly daysWithAllPairs: ReadonlyMap<number, RecordEvidence>
 }
 
 /** Everything that is needed to look up the price of a moment. */
@@ -152,7 +155,7 @@ export function verifyMomentsProof(json: unknown): PriceList {
 function verifyDays(proof: MomentsProof, verifyRecord: (day: ListedDayProof) => ProvenRecord): VerifiedDays {
   const { network, pair } = proof
   const rounds = new Map<number, VerifiedRound>()
-  const exhaustiveDays = new Map<number, RecordEvidence>()
+  const daysWithAllPairs = new Map<number, RecordEvidence>()
 
   for (const day of proof.days) {
     const { record, evidence } = verifyRecord(day)
@@ -161,13 +164,13 @@ function verifyDays(proof: MomentsProof, verifyRecord: (day: ListedDayProof) => 
       throw new InvalidDataError('the rounds of a day do not match its signed record')
     }
 
-    if (day.others !== undefined) exhaustiveDays.set(record.day, evidence)
+    if (day.others !== undefined) daysWithAllPairs.set(record.day, evidence)
     for (const { round, price } of parsedRounds) {
       // The record proves the price, so the price needs no signatures of its own.
       rounds.set(round, { price: price && { ...price, signers: [], record: evidence }, evidence })
     }
   }
-  return { rounds, exhaustiveDays }
+  return { rounds, daysWithAllPairs }
 }
 
 /** Returns whether a day's rounds are included in its record. {@link ProvenRounds} lists the three ways to prove that. */
@@ -267,6 +270,8 @@ function verifyPriceWithoutRecord(fields: SignedPriceFields, selector: MomentRul
   }
 
   const signedPrice = verifySignedPrice({ ...price, signatures: fields.signatures })
+  // For an exact time, the signatures show that the price was observed shortly before. For a day's close, they can't show that
+  // it was the last price of the day. The level of proof is returned as `shown`, in the sense of "demonstrated".
   const isForTime = selector.rule === undefined
   const proofLevel = isForTime ? 'signed' : 'unproven'
   return { texts: formatPriceCells(price, history.timeZone), prices: [signedPrice], shown: proofLevel, provenBy: [] }
@@ -323,7 +328,7 @@ function formatPriceCells({ id, statement }: ProvenPrice, timeZone: TimeZone): M
 function getVerifiedRound(round: number, history: PairHistory): VerifiedRound {
   const verified = history.rounds.get(round)
   if (verified === undefined) {
-    const evidence = history.exhaustiveDays.get(getDayOfRound(round as Round, history))
+    const evidence = history.daysWithAllPairs.get(getDayOfRound(round as Round, history))
     if (evidence === undefined) throw new InvalidDataError(`round ${round} is missing, and could have another price`)
     return { price: undefined, evidence }
   }

@@ -60,7 +60,7 @@ export interface DatedRecord {
 }
 
 /** The record inside a timestamp. */
-interface TimestampedRecord extends DatedRecord, Pick<DayRecord, 'history'> {
+interface InnerRecord extends DatedRecord, Pick<DayRecord, 'history'> {
   /** Whether the timestamped text contains enough signatures from trusted signers. */
   readonly isSigned: boolean
 }
@@ -136,7 +136,7 @@ export async function verifyDayTimestamp(
   dayTimestamp: DayTimestamp,
   rules: DayRules,
   options: TimestampVerifierOptions,
-): Promise<TimestampedRecord> {
+): Promise<InnerRecord> {
   const { record, signers, tokenResult } = await verifySignaturesOnce(dayTimestamp, rules.network, options)
   const { day, history } = record
   const { isSigner, requiredSignatures } = getDaySigners(day, rules)

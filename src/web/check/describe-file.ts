@@ -104,10 +104,12 @@ function describeInvalidFile({ code, message, prices }: InvalidFile, trust: Page
 /** Finds a problem that makes a file unusable even though its signatures are valid. */
 function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Verdict | undefined {
   if (conflict !== undefined) {
+    // A record's `name` is its formatted day, and its `place` is the file in which it was found.
     const { name: day, place: otherFile } = conflict
     const explanation = `The signers signed two different records for ${spellOutDates(day)}. The other one is in ${otherFile}. Don't rely on either file, keep both as evidence, and tell the members of the network.`
     return { state: 'bad', title: 'Invalid: the signers signed two histories', explanation }
   }
+  // `tables` is the result of comparing the user's tables of valued payments with the proof.
   if (tables?.isRight === false) {
     const explanation = "The prices in this proof are signed, but the table differs from it. Don't rely on the table."
     return { state: 'bad', title: "Invalid: the table doesn't match its proof", explanation }
@@ -188,10 +190,10 @@ function formatDatePart(time = ''): string {
  */
 function listRows(prices: FilePrices, rowOutcomes?: readonly ListedResult[]): FileDescription['rows'] {
   if (prices.kind === 'price') return undefined
-  const { pair, about, prices: entries } = prices.list
+  const { pair, about: listParameters, prices: entries } = prices.list
   const [, quote = ''] = pair.split('-')
-  // In a proof of payments, `about` contains the time zone of the listed times.
-  const [timeZone] = about
+  // Only a proof of payments needs this. Its single parameter is the time zone of the listed times.
+  const [timeZone] = listParameters
 
   let header = [`Time (${timeZone})`, quote, 'Observed']
   if (prices.kind === 'closes') header = ['Day', quote, 'Time (UTC)']
@@ -215,15 +217,15 @@ function describeEvidence(result: SignedFile, trust: PageTrust): string {
     const { signers, results: rowOutcomes } = result.verdict
     // The outcome `signed` means that a price has valid signatures, but no day record confirms it.
     const hasProvisionalPrices = rowOutcomes.includes('signed')
-    const claim = hasProvisionalPrices ? 'in' : 'as the prices of'
-    return `Signed by ${describeSigners(signers, result, trust)} ${claim} the network ${network}.`
+    const claim = hasProvisionalPrices ? `in the network ${network}` : `as the prices of the network ${network}`
+    return `Signed by ${describeSigners(signers, result, trust)} ${claim}.`
   }
 
   // `role` is set only if a signed day record lists the price. In that case, the record's signers vouch for it.
   const { role, signers, recordSigners } = result.verdict
   const relevantSigners = role === undefined ? signers : recordSigners
-  const claim = role === 'price' ? 'as the price of' : 'in'
-  return `Signed by ${describeSigners(relevantSigners, result, trust)} ${claim} the network ${network}.`
+  const claim = role === 'price' ? `as the price of the network ${network}` : `in the network ${network}`
+  return `Signed by ${describeSigners(relevantSigners, result, trust)} ${claim}.`
 }
 
 /** Lists signers by name if a trusted fingerprint confirms their names, and by address otherwise. */

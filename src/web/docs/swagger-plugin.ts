@@ -36,6 +36,7 @@ export function createSitePlugin({ React }: SwaggerSystem): object {
 
   return {
     components: { BaseLayout, DeepLink },
+    // Swagger UI calls a selector wrapper to get the replacement selector, so the wrapper returns the function without calling it.
     statePlugins: { spec: { wrapSelectors: { allowTryItOutFor: () => canSendRequest } } },
   }
 }

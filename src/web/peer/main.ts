@@ -101,7 +101,9 @@ function getHostProtocol(host: string): 'ip4' | 'ip6' | 'dns' {
  */
 async function checkForNetworkChanges({ pin }: PinnedNetwork, network: TrustedNetwork): Promise<void> {
   try {
-    const reported = await fetchPinnedNetwork(null)
+    // Without a fingerprint from a link, the result is whatever the node reports. It is not trusted yet.
+    const linkFingerprint = null
+    const reported = await fetchPinnedNetwork(linkFingerprint)
     network.update(reported.versions)
     const hasUnsignedChange = reported.versions.length === 0 && reported.pin !== pin
     if (!hasUnsignedChange) return

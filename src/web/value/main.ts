@@ -207,6 +207,7 @@ async function valueReviewedPayments(payments: OpenedPayments): Promise<ShowOutc
   )
   if (valued.proof !== undefined) {
     const versions = await fetchJson<readonly unknown[]>('/v1/network/versions').catch(() => [])
+    // In a proof of payments, a "moment" is the time or day for which a payment needs a price.
     const proofPage = createMomentsPage(valued.proof, { nowMs: request.nowMs, versions })
     links.push(createDownloadLink(addSuffix(payments.files[0]?.name ?? '', '-proof', '.html'), proofPage, 'text/html'))
   }

@@ -10,7 +10,10 @@ import { type Content, el, getElement } from '../dashboard/ui/dom.ts'
 const section = getElement('questions')
 const list = getElement('question-list')
 
-/** The labels of the predefined answers, keyed by `option value`. Other answers, such as column names, are shown unchanged. */
+/**
+ * The labels of the predefined answers. A key is the option's name, a space and the answer. Other answers, such as column names,
+ * are shown unchanged.
+ */
 const ANSWER_LABELS: Readonly<Record<string, string>> = {
   'rule moment': 'The price at that time',
   'rule close': "The day's last price",
@@ -71,6 +74,7 @@ export function showQuestions(questions: readonly Question[]): void {
 
 /** Each unknown type of row needs its own answer. Any other option has a single field that applies to all tables. */
 function getFieldName({ option, answers }: Question): string {
+  // An answer to `treat` looks like `type=treatment`, so the first answer is enough to identify the type of row.
   if (option === 'treat') return `${TREAT_FIELD_PREFIX}${answers[0]}`
   return option
 }
@@ -108,7 +112,7 @@ export function clearQuestions(): void {
   list.replaceChildren()
 }
 
-/** Reads the answers in the form that the command line uses: `treat` is a list, and other options join their values with commas. */
+/** Returns the answers in the command line's format: `treat` is a list, and other options join their values with commas. */
 export function readQuestionAnswers(form: HTMLFormElement): Answers {
   const treat: string[] = []
   const answers = new Map<string, string>()

@@ -23,11 +23,17 @@ const TREATMENT_LABELS: Readonly<Record<Treatment, string>> = {
   skip: 'Skipped',
 }
 
-/** Hidden rows and totals are not normally valued. In a mapping, this keyword treats such a row like the other rows of its type. */
-const TREAT_LIKE_OTHER_ROWS = 'count'
+/**
+ * The mapping keyword that makes a row count like the other rows of its type. It is needed for hidden rows and totals, which are
+ * not normally valued.
+ */
+const COUNT_ROW_KEYWORD = 'count'
 
-/** Marks rows that may be payments, but can't be valued until the user decides how to interpret them. */
-const UNDECIDED = 'refused'
+/**
+ * Marks rows that may be payments, but that the program refuses to value until the user decides how to interpret them. The page
+ * labels these rows "Undecided".
+ */
+const REFUSED_UNTIL_DECIDED = 'refused'
 
 /**
  * Creates the review on the payments page. It groups each table's rows by asset and type, shows how each group will be treated
@@ -77,7 +83,7 @@ function createGroupRow(group: RowGroup, onChange: MappingListener): HTMLElement
 function createReason({ reason, rows, treatment }: RowGroup): Content {
   if (!reason) return null
   const message = toSentence(`${formatRowNumbers(rows)}: ${replaceFlagsWithLabels(reason)}`)
-  return el('small', { class: treatment === UNDECIDED ? 'bad' : 'soft' }, message)
+  return el('small', { class: treatment === REFUSED_UNTIL_DECIDED ? 'bad' : 'soft' }, message)
 }
 
 /**
@@ -86,12 +92,13 @@ function createReason({ reason, rows, treatment }: RowGroup): Content {
  */
 function createTreatmentDropdown(group: RowGroup, onChange: MappingListener): HTMLElement {
   const { table, asset, label, rows, treatment } = group
-  const isAssetUnclear = treatment === UNDECIDED && asset !== '' && matchAsset(asset, table.base) === 'unclear'
+  const isAssetUnclear =
+    treatment === REFUSED_UNTIL_DECIDED && asset !== '' && matchAsset(asset, table.base) === 'unclear'
   const selectsAsset = treatment === 'other asset' || isAssetUnclear
 
   const assetLabels = { 'other asset': 'Another asset', base: `Same as ${table.base}` }
   const choices = selectsAsset ? Object.entries(assetLabels) : listTreatmentChoices()
-  if (treatment === UNDECIDED) choices.unshift([UNDECIDED, 'Undecided'])
+  if (treatment === REFUSED_UNTIL_DECIDED) choices.unshift([REFUSED_UNTIL_DECIDED, 'Undecided'])
 
   const groupName = [asset, label].filter(Boolean).join(' ')
   const attributes = {
@@ -119,7 +126,7 @@ function listTreatmentChoices(): [value: string, label: string][] {
 /** Creates the form for correcting a single row. If a row could not be interpreted, the form starts out open with that row. */
 function createOverrideForm(table: PaymentTable, onChange: MappingListener): HTMLElement {
   const { table: spreadsheet, others: unpricedRows } = table
-  const firstUndecided = unpricedRows.find(({ kind }) => kind === UNDECIDED)
+  const firstUndecided = unpricedRows.find(({ kind }) => kind === REFUSED_UNTIL_DECIDED)
   const rowInput = el('input', {
     type: 'number',
     min: 1,
@@ -129,7 +136,7 @@ function createOverrideForm(table: PaymentTable, onChange: MappingListener): HTM
     value: firstUndecided && firstUndecided.row + 1,
   })
   const treatmentDropdown = el('select', {}, [
-    el('option', { value: TREAT_LIKE_OTHER_ROWS }, 'According to its type'),
+    el('option', { value: COUNT_ROW_KEYWORD }, 'According to its type'),
     listTreatmentChoices().map(([value, label]) => el('option', { value }, label)),
   ])
   const amountInput = el('input', { placeholder: 'Unchanged', autocomplete: 'off' })

@@ -28,7 +28,7 @@ export async function loadExplanation(path: string): Promise<Content> {
 /** Returns one message per missing signer, since a signer usually misses all statements of a round for the same reason. */
 function describeMissingSignatures(explanation: Explanation): readonly string[] {
   const messageBySigner = new Map<string, string>()
-  // The explanation of a statement lists the missing signers itself. That of a round lists them under each of its statements.
+  // The response has two shapes: `missing` is a top-level field for a statement, and a field of each of `statements` for a round.
   for (const { missing = [], leftOut } of [explanation, ...(explanation.statements ?? [])]) {
     // Nobody is expected to sign a statement that was left out for being late or an outlier.
     if (leftOut) continue

@@ -180,7 +180,7 @@ export function getPricesLimit({ isNetworkPage, network, nodes }: PageState): nu
  */
 export function findUnloadedBeforeMs({ zoom, range, rounds, hasOldestRound, nowMs }: PageState): number | undefined {
   if (zoom !== null && !zoom.isLoaded) {
-    // If the window has no rounds yet, loading starts at its end.
+    // If the window has no rounds yet, `getOldestStartMs` returns NaN, which is falsy, so loading starts at the window's end.
     return getOldestStartMs(zoom.rounds) || zoom.window.toMs
   }
   if (hasOldestRound || rounds.length >= MAX_LOADED_ROUNDS) return undefined

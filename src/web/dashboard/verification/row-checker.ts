@@ -6,7 +6,7 @@ import type { WorkerRequest } from '../verify-worker.ts'
 import { loadStoredVersions, storeVersions } from './stored-versions.ts'
 import type { ReportedConstants, RowResult, RowToVerify } from './verify-row.ts'
 
-/** The fields of a row that the page displays. If the proof is not among them, it is fetched from the node. */
+/** A row that the page displays. It may come with its proof. If it doesn't, the proof is fetched from the node. */
 export type DisplayedRow = Pick<PriceJson, 'id' | 'pair' | 'price' | 'round' | 'observedTime'> &
   Partial<ProvedPrice> &
   Pick<RowToVerify, 'isPriceOfRound'>
