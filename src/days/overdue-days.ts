@@ -38,7 +38,7 @@ export function explainOverdueDay(day: DayNumber, context: OverdueContext): stri
     return (
       `only former signers have signed the records of earlier days (${days}), and too few current signers have confirmed them. ` +
       'Start and update all nodes that have these records, or restore their signed_days table from a backup and restart them. ' +
-      'Otherwise, days are signed three days late and leave these records out, so that they no longer prove anything'
+      'Otherwise, new records are signed three days late and omit the missing records, which then no longer prove anything'
     )
   }
 

@@ -176,7 +176,9 @@ function getSourceWarnings({ source, deviation }: NetworkChange, before: Network
   const isNewSource = source !== before.source
   const warnings: string[] = []
   if (isOnChain && deviation > 0) {
-    warnings.push(`Honest nodes all get the same price from ${source}. With a deviation of 0, no signer can shift it.`)
+    warnings.push(
+      `Honest nodes all get the same price from ${source}, so they need no deviation. With a deviation of 0, no signer can shift the price.`,
+    )
   }
   if (isOnChain && isNewSource) {
     warnings.push('Every member has to update its node and set GP_RPC first, or that node will stop signing prices.')

@@ -111,7 +111,8 @@ function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Ve
   }
   // `tables` is the result of comparing the user's tables of valued payments with the proof.
   if (tables?.isRight === false) {
-    const explanation = "The prices in this proof are signed, but the table differs from it. Don't rely on the table."
+    const explanation =
+      "The prices in this proof are signed, but the table that you provided differs from the proof. Don't rely on the table."
     return { state: 'bad', title: "Invalid: the table doesn't match its proof", explanation }
   }
 

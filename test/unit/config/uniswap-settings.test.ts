@@ -65,7 +65,7 @@ describe('network change', () => {
     assert.equal(change(chain, { source: 'kraken' }).deviation, 1e7)
     const named = change(exchange, { source: 'uniswap-v3', maxDeviation: '0.5', ...PAIRS })
     assert.equal(change(named, { quietPeriod: '5' }).deviation, 5e6)
-    assert.match(getChangeWarnings(named).join(), /With a deviation of 0, no signer can shift it/)
+    assert.match(getChangeWarnings(named).join(), /With a deviation of 0, no signer can shift the price/)
   })
 
   it('rejects other pairs and short rounds', () => {

@@ -21,8 +21,9 @@ docs/contracts.md estimates the yearly cost.
 To update several feeds, pass --feeds with a JSON file such as [{"feed": "0x…", "heartbeat": "1h"}, …]. Its fields have the same
 names as the options above, and the options are the defaults for every feed.
 
-Every price that the feed accepts is compared with the network's signed prices. If the network did not sign it, push logs an
-error, replaces the price, and fails its health check until you restart it with --acknowledge.
+Dishonest signers could sign a price outside the network and submit it, so push compares every price that the feed accepts
+with the network's signed prices. If the network did not sign it, push logs an error, replaces the price, and fails its
+health check until you restart it with --acknowledge.
 
 The address in --listen serves a health check at /readyz and metrics at /metrics.
 

@@ -215,7 +215,8 @@ function explainEmptyList({ network, pair, from, to }: PricesFlags, knownNetwork
     return `${noPrices} yet: the database has ${knownNetworks.map(escapeUnprintable).join(', ')}`
   }
   if (from !== undefined || to !== undefined) return `${noPrices} were observed in that time`
-  if (hasOtherPrices && pair !== undefined) return `${noPrices} yet: gossip-price prices shows which pairs there are`
+  if (hasOtherPrices && pair !== undefined)
+    return `${noPrices} yet: run "gossip-price prices" to see the available pairs`
   return `${noPrices} yet: the first price is written once it has a quorum and the quiet period has passed`
 }
 
