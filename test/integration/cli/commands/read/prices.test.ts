@@ -128,7 +128,7 @@ describe('gossip-price prices', () => {
     assert.deepEqual([exitCode, stdout], [0, ''])
     assert.match(stderr, /^no prices .* another .* test-network\n$/)
     const ofPair = await runCli(['prices', '--database', database.url, '--pair', 'DOGE-USD'], { directory })
-    assert.match(ofPair.stderr, /^no prices of DOGE-USD .*gossip-price prices /)
+    assert.match(ofPair.stderr, /^no prices of DOGE-USD .*run "gossip-price prices" /)
   })
 
   it('prints rows of a time range; a date given as --to is excluded', async (t) => {
