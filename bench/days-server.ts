@@ -9,7 +9,8 @@ import { type DayNumber, computeRecordsPath } from '../src/protocol/days/day-rec
 import { toHex } from '../src/protocol/hex.ts'
 import { INTERVAL_MS, attestBy, statement, testSigners } from '../test/helpers/protocol/statements.ts'
 import { archiveFiles, sampleDays } from '../test/helpers/verify/sample-archive.ts'
-import { type LocalServer, serveLocally } from './local-server.ts'
+import { type HttpServer, startListening } from '../src/lib/http-server.ts'
+import { HOST } from './node-process.ts'
 
 export const SIGNERS = testSigners(4)
 export const CONSTANTS = { network: statement().network, intervalMs: INTERVAL_MS }
@@ -27,7 +28,7 @@ export function createRecentDays(count: number): SampleDays {
   return sampleDays({ first: today - count, count, proposers: SIGNERS, signers: SIGNERS })
 }
 
-export interface DaysServer extends LocalServer {
+export interface DaysServer extends HttpServer {
   /** The path of every request so far. */
   readonly requestedPaths: readonly string[]
 }
@@ -51,7 +52,8 @@ export async function serveSignedDays(count: number): Promise<DaysServer> {
     response.writeHead(body === undefined ? 404 : 200, { 'cache-control': 'public, max-age=60' })
     response.end(body)
   })
-  return { ...(await serveLocally(server)), requestedPaths }
+  const listening = await startListening(server, 'the server of signed days', { host: HOST, port: 0 })
+  return { ...listening, requestedPaths }
 }
 
 /** Clients request a recent price to learn the length of the rounds. */

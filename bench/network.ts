@@ -1,7 +1,7 @@
 import { createServer } from 'node:http'
 import { join } from 'node:path'
-import { HOST, type LocalServer, serveLocally } from './local-server.ts'
-import { NodeProcess, type Settings, type Version, runCommand } from './node-process.ts'
+import { type HttpServer, startListening } from '../src/lib/http-server.ts'
+import { HOST, NodeProcess, type Settings, type Version, runCommand } from './node-process.ts'
 import type { Workbench } from './workbench.ts'
 
 const CONNECT_TIMEOUT_MS = 240_000
@@ -58,7 +58,7 @@ export async function withNetworks<T>(
     const quotes = Array.from({ length: plan.pairs ?? 1 }, (_, index) => `Q${index + 1}`)
     for (const [index, version] of (plan.versions ?? workbench.versions).entries()) {
       const priceServer = await startPriceServer(quotes, () => plan.getSourceOffSeconds?.(index) ?? 0)
-      cleanups.push(priceServer.close)
+      cleanups.push(() => priceServer.close())
       const settings = {
         GP_FETCHPRICEINTERVAL: String(plan.intervalSeconds),
         GP_PAIRS: quotes.map((quote) => `ETH-${quote}`).join(','),
@@ -185,7 +185,7 @@ export async function readMetrics(httpUrls: readonly string[]): Promise<(name: s
 }
 
 /** Serves a constant ETH price for each quote currency, in Coinbase's format. */
-function startPriceServer(quotes: readonly string[], getSourceOffSeconds: () => number): Promise<LocalServer> {
+function startPriceServer(quotes: readonly string[], getSourceOffSeconds: () => number): Promise<HttpServer> {
   const rates = Object.fromEntries(quotes.map((quote) => [quote, '3000.25']))
   const body = JSON.stringify({ data: { currency: 'ETH', rates } })
   const server = createServer((_, response) => {
@@ -194,5 +194,5 @@ function startPriceServer(quotes: readonly string[], getSourceOffSeconds: () => 
     response.writeHead(status, { 'content-type': 'application/json', 'retry-after': `${offSeconds}` })
     response.end(body)
   })
-  return serveLocally(server)
+  return startListening(server, 'the price server', { host: HOST, port: 0 })
 }

@@ -7,6 +7,9 @@ import process from 'node:process'
 import { promisify } from 'node:util'
 import { NODE_FLAGS } from '../src/cluster/node-process.ts'
 
+/** The benchmark's nodes and servers all listen on the loopback address. */
+export const HOST = '127.0.0.1'
+
 /** Matches a warning or an error, in text and in JSON logs. */
 const WARNING_LINE = /^\S+ +(?:warn|error)\b|"level":"(?:warn|error)"/gim
 
