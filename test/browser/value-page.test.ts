@@ -77,6 +77,8 @@ describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
     const zone = page.locator('#questions [name=timezone]')
     await zone.waitFor()
     assert.deepEqual([await zone.inputValue(), await accessibilityProblems(page), await overflowOf(page)], ['', [], 0])
+    await page.getByRole('button', { name: 'Use UTC' }).click()
+    assert.equal(await zone.inputValue(), 'UTC')
     await zone.fill('Europe/Berlin')
     await page.click('#continue')
     await page.click('#confirm')

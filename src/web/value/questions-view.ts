@@ -6,6 +6,7 @@
 import { toSentence } from '../../lib/text.ts'
 import type { Answers, Question } from '../../payments/mapping/questions.ts'
 import { type Content, el, getElement } from '../dashboard/ui/dom.ts'
+import { createButton } from '../dashboard/ui/elements.ts'
 
 const section = getElement('questions')
 const list = getElement('question-list')
@@ -84,9 +85,18 @@ function createFieldset(name: string, questions: readonly Question[]): HTMLField
   return el('fieldset', { 'data-name': name }, el('legend', {}, legend), createInputs(name, questions))
 }
 
+/** Offers UTC and the browser's time zone. Neither is filled in, because a wrong zone would silently select the wrong prices. */
+function createTimeZoneField(name: string): HTMLElement {
+  const attributes = { name, list: 'zones', autocomplete: 'off', placeholder: 'Type or choose a zone' }
+  const input = el('input', { ...attributes, 'aria-label': 'Time zone' })
+  const suggestions = new Set(['UTC', Intl.DateTimeFormat().resolvedOptions().timeZone])
+  const buttons = Array.from(suggestions, (zone) => createButton(`Use ${zone}`, () => (input.value = zone)))
+  return el('p', { class: 'actions' }, input, buttons)
+}
+
 function createInputs(name: string, questions: readonly Question[]): Content {
   const { option, kind } = questions[0] as Question
-  if (option === 'timezone') return el('input', { name, list: 'zones', autocomplete: 'off', 'aria-label': 'Time zone' })
+  if (option === 'timezone') return createTimeZoneField(name)
 
   const answers = new Set(questions.flatMap((question) => question.answers))
   if (option === 'sent') answers.add('none')
