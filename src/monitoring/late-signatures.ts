@@ -33,8 +33,8 @@ export class LateSignatures {
   }
 
   /**
-   * Records a late signature that was not verified, and attributes it to the signer whose peer sent it. Late signatures are never
-   * forwarded, so the sender is also the signer. A dishonest sender gains nothing: it can only make itself look late.
+   * Records a late signature that was not verified, and attributes it to the signer whose peer sent it. A dishonest sender can
+   * only make itself look late. A sender that has already signed or refused is merely forwarding another signer's signature.
    */
   recordUnverified(id: StatementId, peerId: string): void {
     const { findPeerSigner, pool } = this.#components
@@ -42,7 +42,8 @@ export class LateSignatures {
     if (signer === undefined) return
 
     const state = pool.get(id)
-    if (state !== undefined && !state.signatures.has(signer)) this.#add(id, signer)
+    if (state === undefined || state.signatures.has(signer) || state.refusals.has(signer)) return
+    this.#add(id, signer)
   }
 
   /** Returns the wall-clock time at which each signer's late signature on a statement arrived. */

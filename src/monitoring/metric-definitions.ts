@@ -75,9 +75,8 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
     'pair',
   ),
   gp_signatures_total: counter('Signatures on statements that were committed or expired, by signer', 'signer'),
-  // A proposal that was left out of a round isn't counted, provided that the round has a price from other proposals.
   gp_signatures_missing_total: counter(
-    'Statements that were committed or expired without the signature of this signer, except proposals that were left out of a round with a price',
+    'Statements that were sent to all signers in time, and that this signer did not sign. In a round with a price, only committed statements count, and only if the signer signed none of them',
     'signer',
   ),
   gp_late_signatures_total: counter(

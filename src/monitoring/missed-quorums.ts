@@ -4,7 +4,8 @@ import { formatList } from '../lib/text.ts'
 import type { Address } from '../protocol/address.ts'
 import { type ConstantsByRound, formatSignerLabel } from '../protocol/network.ts'
 import { formatPrice } from '../protocol/price.ts'
-import type { PriceStatement, StatementId } from '../protocol/statement.ts'
+import type { PriceStatement, Round } from '../protocol/statement.ts'
+import { type Viewpoint, wasSentToAllSigners } from './missing-signatures.ts'
 import { REFUSAL_DESCRIPTIONS, formatMissingSigners, describeRefusal } from './refusal-descriptions.ts'
 
 /** How many characters of an address are shown for a signer that has no name. */
@@ -13,14 +14,11 @@ const SIGNER_ADDRESS_LENGTH = 10
 
 const GENERAL_ADVICE = 'check that enough nodes are running and observe the same price'
 
-/** A statement that expired without a quorum. This excludes proposals that the range check left out for a harmless reason. */
-export interface MissedQuorum extends Pick<StatementSnapshot, 'statement' | 'signatures' | 'refusals'> {
-  readonly id: StatementId
-}
+/** A statement that expired in a round that has no price for its pair. */
+type MissedQuorum = StatementSnapshot
 
-interface MissedQuorumContext {
+interface MissedQuorumContext extends Viewpoint {
   readonly logger: Logger
-  readonly constants: ConstantsByRound
   /** Why this node can't reach enough signers for a quorum, or undefined if it can. */
   readonly connectionProblem: string | undefined
 }
@@ -31,7 +29,7 @@ export function describeStatement({ pair, price, proposer }: PriceStatement, con
 }
 
 /**
- * Logs one warning for each round in which statements expired without a quorum. If a round has several such statements, the
+ * Logs one warning for each round in which a pair got no price. If several of the round's statements expired, the
  * details of each are logged at the debug level.
  */
 export function logMissedQuorums(missed: readonly MissedQuorum[], context: MissedQuorumContext): void {
@@ -80,7 +78,7 @@ function explainRound(missed: readonly MissedQuorum[], mostSigned: MissedQuorum,
   const reasonClauses = Array.from(refusalsByReason, ([reason, group]) => {
     return `${REFUSAL_DESCRIPTIONS[reason]}: ${formatDistinct(group.map(({ signer }) => formatName(signer)))}`
   })
-  const silent = findSilentSigners(missed, constants.signers.getSignersAt(round))
+  const silent = findSilentSigners(missed, round, context)
   if (silent.length > 0) reasonClauses.push(`no response: ${formatDistinct(silent.map(formatName))}`)
 
   const subject = `${missed.length} statements of ${pairs} in round ${round}, proposed by ${proposers}`
@@ -92,14 +90,15 @@ function formatDistinct(items: readonly string[]): string {
   return formatList([...new Set(items)])
 }
 
-/** Finds the signers that neither co-signed nor refused any of the statements that others proposed. */
-function findSilentSigners(missed: readonly MissedQuorum[], signers: readonly Address[]): readonly Address[] {
-  return signers.filter((signer) => {
-    const proposedByOthers = missed.filter(({ statement }) => statement.proposer !== signer)
-    const hasResponded = proposedByOthers.some(
-      ({ signatures, refusals }) => signatures.has(signer) || refusals.has(signer),
-    )
-    return proposedByOthers.length > 0 && !hasResponded
+/** Finds the signers that were sent another signer's proposal, but neither co-signed nor refused any. */
+function findSilentSigners(missed: readonly MissedQuorum[], round: Round, viewpoint: Viewpoint): readonly Address[] {
+  const sentToAll = missed.filter((snapshot) => wasSentToAllSigners(snapshot, viewpoint))
+  return viewpoint.constants.signers.getSignersAt(round).filter((signer) => {
+    const isFromOther = ({ statement }: MissedQuorum): boolean => statement.proposer !== signer
+    const hasResponded = missed
+      .filter(isFromOther)
+      .some(({ signatures, refusals }) => signatures.has(signer) || refusals.has(signer))
+    return sentToAll.some(isFromOther) && !hasResponded
   })
 }
 

@@ -3,14 +3,15 @@ import type { StatementSnapshot } from '../core/consensus/statement-state.ts'
 import type { Components } from '../lib/components.ts'
 import type { Counters, Gauges, GaugeReading } from '../lib/measurements.ts'
 import type { Topic } from '../core/gossip/topics.ts'
+import type { Address } from '../protocol/address.ts'
 import { type ConstantsByRound, type NetworkConstants, getConstantsAtTime } from '../protocol/network.ts'
 import { REFUSAL_REASONS } from '../protocol/refusal.ts'
 import { getRoundAt } from '../protocol/statement.ts'
 import { VERSION } from '../version.ts'
 import type { NodeView } from '../api/node-view.ts'
 import type { ApiJson } from '../api/schemas/api-schemas.ts'
+import { type Viewpoint, findSignersAtFault } from './missing-signatures.ts'
 import type { MonitoredNode } from './monitored-node.ts'
-import { isEdgeRefusal } from './refusal-descriptions.ts'
 import { isReachableSigner } from './reachability.ts'
 
 type NetworkJson = ApiJson<'Network'>
@@ -120,7 +121,7 @@ function measureSources(view: Pick<NodeView, 'describe'>, gauges: Gauges): void 
 
 /** Subscribes to a node's events, and records metrics about its prices, signatures, refusals and quorums. */
 export function measureStatements(
-  { events, localSigner }: { readonly events: MonitoredNode['events']; readonly localSigner: string },
+  { events, localSigner }: { readonly events: MonitoredNode['events']; readonly localSigner: Address },
   options: MetricsOptions,
 ): void {
   const { counters, gauges, histograms, clock, constants } = options
@@ -149,7 +150,7 @@ export function measureStatements(
       if (heldForMs !== undefined) histograms.observe('gp_quorum_seconds', heldForMs / 1_000, { pair })
     }
     if (to === 'committed') lastCommittedMsByPair.set(pair, Math.max(observedAt, lastCommittedMsByPair.get(pair) ?? 0))
-    if (to === 'committed' || to === 'expired') recordFinalSignatures(held, options)
+    if (to === 'committed' || to === 'expired') recordFinalSignatures(held, counters, { constants, localSigner })
   }
 
   initializeCountersIfNeeded()
@@ -170,20 +171,9 @@ export function measureStatements(
 }
 
 /** Counts who did and who didn't sign a statement that has been committed or has expired. */
-function recordFinalSignatures(snapshot: StatementSnapshot, { counters, constants }: MetricsOptions): void {
-  const { statement, signatures, refusals, leftOut } = snapshot
-  for (const signer of signatures.keys()) counters.add('gp_signatures_total', { signer })
-  if (leftOut !== undefined) return
-
-  const hasQuorum = signatures.size >= constants.at(statement.round).minimumSigners
-  for (const signer of constants.signers.getSignersAt(statement.round)) {
-    if (signatures.has(signer)) continue
-    // Don't count a correct refusal of a price at the edge of the round's proposals. Such a price can still reach a quorum
-    // through older nodes, which have no range check (see honest-range.ts).
-    const refusal = refusals.get(signer)?.refusal
-    const isExcused = hasQuorum && refusal !== undefined && isEdgeRefusal(refusal, statement, constants)
-    if (!isExcused) counters.add('gp_signatures_missing_total', { signer })
-  }
+function recordFinalSignatures(snapshot: StatementSnapshot, counters: Counters, viewpoint: Viewpoint): void {
+  for (const signer of snapshot.signatures.keys()) counters.add('gp_signatures_total', { signer })
+  for (const signer of findSignersAtFault(snapshot, viewpoint)) counters.add('gp_signatures_missing_total', { signer })
 }
 
 /**

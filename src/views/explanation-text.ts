@@ -145,6 +145,8 @@ interface AbsentSigner {
   readonly lateAtMs: number | undefined
   /** The statement's proposer. */
   readonly proposer: Address
+  /** Whether it is certain that all signers were sent the statement early enough to respond. */
+  readonly wasSentToAll: boolean
   readonly nowMs: number
   /** Whether any connected peer sends messages that this node rejects or can't read. */
   readonly hasIncompatiblePeers: boolean
@@ -152,7 +154,7 @@ interface AbsentSigner {
 
 interface AbsenceExplanation {
   /** The code for the API. */
-  readonly reason: 'late' | 'silent' | 'not-connected' | 'never-heard'
+  readonly reason: 'late' | 'silent' | 'maybe-not-received' | 'not-connected' | 'never-heard'
   /** The rest of a sentence that starts with the signer's name. */
   readonly text: string
 }
@@ -179,7 +181,7 @@ export function describeAbsence(signer: AbsentSigner): AbsenceExplanation {
 /** Explains a missing signature from what we know about the node's connection and its last status message. */
 function describeAbsentNode(
   node: ApiJson<'Node'>,
-  { proposer, nowMs, hasIncompatiblePeers }: AbsentSigner,
+  { proposer, wasSentToAll, nowMs, hasIncompatiblePeers }: AbsentSigner,
 ): AbsenceExplanation {
   const connection = node.connection ?? 'direct'
   const lastStatusAt = formatUtcTime(nowMs - node.heardAgoMs)
@@ -207,7 +209,11 @@ function describeAbsentNode(
 
   const clauses = [`is ${CONNECTION_DESCRIPTIONS[connection]}`, `sent its last status message at ${lastStatusAt}`]
   if (hasReceivedNothingFrom(node, proposer)) clauses.push('had received nothing from the proposer by then')
-  return { reason: 'silent', text: `${clauses.join(', ')}, and has neither signed nor refused` }
+  const knownFacts = clauses.join(', ')
+  if (!wasSentToAll) {
+    return { reason: 'maybe-not-received', text: `${knownFacts}, and may not have received the statement in time` }
+  }
+  return { reason: 'silent', text: `${knownFacts}, and has neither signed nor refused` }
 }
 
 /** Whether the node's last status message shows for certain that it had received nothing from the proposer. */
@@ -227,6 +233,7 @@ const ABSENCE_SUMMARIES: Readonly<Record<string, string>> = {
   ...REFUSAL_DESCRIPTIONS,
   'not-needed': 'not needed',
   late: 'signed too late',
+  'maybe-not-received': 'may not have received the proposal in time',
 }
 
 /** Why a round can have no price even though one of its statements reached a quorum, by that statement's phase. */

@@ -9,6 +9,7 @@ import type { CommittedRow } from '../db/read/price-reader.ts'
 import type { Clock } from '../lib/clock.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import { toSentence, formatCount, formatUtcTime } from '../lib/text.ts'
+import { hasRoundPrice, wasSentToAllSigners } from '../monitoring/missing-signatures.ts'
 import type { MonitoredNode } from '../monitoring/monitored-node.ts'
 import { describeRefusal } from '../monitoring/refusal-descriptions.ts'
 import type { Address } from '../protocol/address.ts'
@@ -26,7 +27,12 @@ const OPEN_NETWORK_ACTIVITY_MS = 3_600_000
 
 const FINAL_PHASES: ReadonlySet<Phase> = new Set(['committed', 'disputed', 'parked', 'expired'])
 /** The reason codes for signers from which we received neither a signature nor a refusal (a signed reason for not signing). */
-const NO_RESPONSE_REASONS: ReadonlySet<string> = new Set(['silent', 'not-connected', 'never-heard'])
+const NO_RESPONSE_REASONS: ReadonlySet<string> = new Set([
+  'silent',
+  'maybe-not-received',
+  'not-connected',
+  'never-heard',
+])
 
 /** What this node knew about a statement at one point in time. */
 interface StatementAnalysis extends Pick<Story, 'phase' | 'missing'> {
@@ -132,9 +138,8 @@ export class StatementExplainer {
     const missing = this.#listMissingSigners(snapshot, incompatiblePeerMessages.length > 0)
 
     const causes: string[] = []
-    // Signers deliberately leave out a proposal whose price is among the highest or lowest of its round, or that was observed too late.
-    // That is normal, so we don't look for connection problems in that case.
-    const needsQuorum = (phase === 'collecting' || phase === 'expired') && leftOut === undefined
+    // If another proposal of the round has a quorum, enough signers were reachable, so we don't look for connection problems.
+    const needsQuorum = (phase === 'collecting' || phase === 'expired') && !hasRoundPrice(snapshot)
     const reachabilityProblem = needsQuorum ? node.findReachProblem() : undefined
     if (reachabilityProblem !== undefined) causes.push(toSentence(reachabilityProblem.reason))
     const hasSilentPeer = missing.some(
@@ -171,6 +176,7 @@ export class StatementExplainer {
 
     const nodesBySigner = new Map(nodes().map((seenNode) => [seenNode.signer, seenNode]))
     const hasMaxSignatures = signatures.size >= constants.maximumSigners
+    const wasSentToAll = wasSentToAllSigners(snapshot, this.#options)
     return missingSigners.map((signer) => {
       const refusal = refusals.get(signer)
       if (refusal !== undefined) return toRefusalJson(refusal, statement, constants)
@@ -180,11 +186,12 @@ export class StatementExplainer {
         isLocal: signer === localSigner,
         lateAtMs: lateArrivals.get(signer),
         proposer: statement.proposer,
+        wasSentToAll,
         nowMs: clock.now().wallMs,
         hasIncompatiblePeers,
       })
       const label = formatSignerLabel(constants, signer)
-      if (reason === 'silent' && hasMaxSignatures) {
+      if (hasMaxSignatures && (reason === 'silent' || reason === 'maybe-not-received')) {
         const sentence = `${label} was not needed, because the statement already has the maximum number of signatures.`
         return { signer, reason: 'not-needed', sentence }
       }

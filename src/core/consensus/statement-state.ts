@@ -58,6 +58,8 @@ export interface StatementSnapshot extends Attestation {
   readonly closesInMs: number | undefined
   /** Set if the statement has no quorum for a harmless reason, and another statement of its round has one. */
   readonly leftOut: LeftOutReason | undefined
+  /** Everyone who has signed a statement that reached a quorum for this pair and round. Empty if the round has no price. */
+  readonly quorumSigners: ReadonlySet<Address>
 }
 
 /** Anyone can create keys in an open network, so each round tracks only the first signers that appear, up to this number. */
@@ -279,6 +281,7 @@ export class StatementState {
       quietEndsInMs: this.hasQuorum ? Math.max(0, this.#getCommitTimeMs() - now.monoMs) : undefined,
       closesInMs: this.#getClosesInMs(now),
       leftOut: this.#findLeftOutReason(),
+      quorumSigners: this.#findQuorumSigners(),
     }
   }
 
@@ -294,6 +297,14 @@ export class StatementState {
     const wasRefusedForPrice = [...this.#refusals.values()].some(({ refusal }) => refusal.reason === 'deviation')
     const proposals = toProposals(this.#siblings)
     return findLeftOutReason({ statement: this.statement, wasRefusedForPrice }, proposals, this.#rules)
+  }
+
+  #findQuorumSigners(): ReadonlySet<Address> {
+    const signers = new Set<Address>()
+    for (const sibling of [...this.#siblings].filter(isPrice)) {
+      for (const signer of sibling.signatures.keys()) signers.add(signer)
+    }
+    return signers
   }
 
   #isFull(): boolean {
@@ -328,9 +339,14 @@ export class StatementState {
 export function toProposals(states: Iterable<StatementState>): RoundProposals {
   const all: PriceStatement[] = []
   const withQuorum: PriceStatement[] = []
-  for (const { statement, hasQuorum, phase } of states) {
-    all.push(statement)
-    if (hasQuorum || phase === 'committed') withQuorum.push(statement)
+  for (const state of states) {
+    all.push(state.statement)
+    if (isPrice(state)) withQuorum.push(state.statement)
   }
   return { all, withQuorum }
+}
+
+/** Whether the statement gives its round a price: it has a quorum, and its row has been or will be written. */
+function isPrice({ hasQuorum, phase }: StatementState): boolean {
+  return hasQuorum || phase === 'committed'
 }

@@ -183,6 +183,7 @@ export function createDriver(
   return {
     driver,
     engine,
+    events,
     memory,
     clock,
     logger,

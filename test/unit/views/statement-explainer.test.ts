@@ -186,6 +186,23 @@ describe('StatementExplainer and statement metrics', () => {
     assert.match(why().wouldPass ?? '', / can sign for another 20 s\.$/)
   })
 
+  it('does not call a signer silent if the proposer may have kept the statement from it', () => {
+    const { receive, why } = createExplained(RULES, statement({ proposer: bob.address }))
+    const getReasonOfDave = () => why().missing.find(({ signer }) => signer === dave.address)?.reason
+    receive(bob)
+    assert.equal(getReasonOfDave(), 'maybe-not-received')
+    receive(bob, alice)
+    assert.equal(getReasonOfDave(), 'silent')
+  })
+
+  it('does not attribute a late signature to a signer that refused, and only forwarded it', () => {
+    const { handle, receive, lateSignatures } = createExplained()
+    receive(alice, bob, carol)
+    handle({ kind: 'refused', refusal: refusalOf(id, { signer: dave, reason: 'deviation' }) })
+    lateSignatures.recordUnverified(id, dave.address)
+    assert.equal(lateSignatures.getArrivalTimes(id).size, 0)
+  })
+
   it('includes a refusal that is received after the row is committed', () => {
     const { handle, receive, why } = createExplained()
     receive(alice, bob, carol)
@@ -475,7 +492,7 @@ describe('a proposal without a quorum in a round that has a price', () => {
   it('is not called normal if it is further from that price than the allowed deviation', async () => {
     const { why, expire, countMissing } = await createLeftOut({ price: price('1') })
     await expire()
-    assert.deepEqual([why().phase, why().leftOut, await countMissing()], ['expired', undefined, 4])
+    assert.deepEqual([why().phase, why().leftOut, await countMissing()], ['expired', undefined, 0])
   })
 
   it('does not count against a signer that left it out while nodes of earlier releases signed it', async () => {

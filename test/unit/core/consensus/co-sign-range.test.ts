@@ -130,14 +130,14 @@ describe('a proposal outside the range of the others', () => {
     assert.ok(node.logger.at('debug').some((line) => line.startsWith('left out of a round that has a price')))
   })
 
-  it("still causes warnings if it is far from the round's price", async () => {
+  it("is refused with a warning if it is far from the round's price", async () => {
     const node = await createPricedRound()
     await node.receive(proposal(dave, '1'))
     await node.clock.advance(2 * INTERVAL_MS)
     const warnings = node.logger.at('warn').join('\n')
     assert.match(warnings, /^not co-signed: proposed 1, observed here 3000/m)
-    assert.match(warnings, /^no quorum for 3 statements of ETH-USD .*; observed another price: /m)
-    assert.match(node.logger.at('debug').join('\n'), /^no quorum for ETH-USD 1 by/m)
+    assert.doesNotMatch(warnings, /no quorum/)
+    assert.match(node.logger.at('info').join('\n'), /^left out of a round that has a price: ETH-USD 1 by/m)
   })
 
   it('is signed if the quorum has no signer to spare', async () => {
