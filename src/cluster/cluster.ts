@@ -13,6 +13,7 @@ import { findBusyPort, findFreePortRange } from '../lib/free-port.ts'
 import type { Err } from '../lib/result.ts'
 import { createControlClient } from '../members/control-socket.ts'
 import { provisionSigner } from '../node/data-directory.ts'
+import { markAsEmbedded } from '../node/database-record.ts'
 import { Shutdown } from '../node/shutdown.ts'
 import { openUniswapPool } from '../node/uniswap-pool.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
@@ -201,8 +202,9 @@ async function prepareDatabase(
 ): Promise<{ readonly databaseUrl: string; readonly nodeEnv: Environment }> {
   const { logger, shutdown } = components
   const nodeEnv = { ...env }
-  let databaseUrl = env['GP_DATABASEURL']?.trim()
-  if (!databaseUrl) {
+  let databaseUrl = env['GP_DATABASEURL']?.trim() ?? ''
+  const isEmbedded = databaseUrl === ''
+  if (isEmbedded) {
     // The user's PG* variables are meant for some other server, and must not apply to the embedded one.
     clearPgVariables(process.env)
     clearPgVariables(nodeEnv)
@@ -212,7 +214,7 @@ async function prepareDatabase(
   await migrate({ logger: logger.child('postgres') }, { url: databaseUrl })
   await connectionFile.write(options.dataDir, databaseUrl)
   shutdown.add('connection file', () => connectionFile.remove(options.dataDir))
-  return { databaseUrl, nodeEnv }
+  return { databaseUrl: isEmbedded ? markAsEmbedded(databaseUrl) : databaseUrl, nodeEnv }
 }
 
 async function startPostgres({ clock, logger, shutdown }: StartupComponents, options: ClusterOptions): Promise<string> {

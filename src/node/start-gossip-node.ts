@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import type { SigningHistory } from '../core/consensus/signer.ts'
 import { getEvidenceDirectory, createEvidenceStore } from '../db/disk/evidence.ts'
 import { DayLedger } from '../days/day-ledger.ts'
 import { DayTimestamper, type TimestampTable } from '../days/day-timestamper.ts'
@@ -13,8 +14,10 @@ import { getQuorumAt, addQuorumChange } from '../db/disk/sqlite-quorums.ts'
 import { type OpenDecisions, NO_OPEN_DECISIONS, registerDecisionMetrics } from '../members/open-decisions.ts'
 import type { EntryOptions } from '../members/saved-network.ts'
 import { createNetworkSource } from '../sources/source-prices.ts'
+import type { Address } from '../protocol/address.ts'
 import { toHex } from '../protocol/hex.ts'
-import { getConstantsAtTime, isSimulatedNetwork } from '../protocol/network.ts'
+import { type NetworkConstants, getConstantsAtTime, isSimulatedNetwork } from '../protocol/network.ts'
+import type { Round } from '../protocol/statement.ts'
 import { createDurableDayTable } from '../days/durable-day-table.ts'
 import { IncompleteRoundsMonitor } from '../days/incomplete-rounds.ts'
 import type { ExpectedRules } from '../verify/validate-row.ts'
@@ -131,6 +134,8 @@ export async function startGossipNode(
     isPrivate: config.networkKey !== undefined,
     sources: () => priceSource.getLatestPrices(),
     getSourceProblem: priceSource.getSourceProblem,
+    getDatabaseChange: table.getDatabaseChange,
+    hasSigned: hasSignedPrices(signingHistory, key.address, config.constants),
     getDiskProblem: () => diskWatch.getProblem(),
     getSigningProblem: () => key.getFailureReason(),
   })
@@ -163,6 +168,12 @@ async function openKey(context: NodeContext): Promise<NodeKey & { readonly isNew
 
   const { isNew, file, ...key } = await loadSigningKey(source, logger)
   return { key: createLocalSigner(curve, key), isNew, managedKeystore: source.kind === 'data-dir' ? file : undefined }
+}
+
+/** Whether the key has ever signed a price in the network. The history keeps recent statements, and low-water marks of older ones. */
+function hasSignedPrices(history: SigningHistory, signer: Address, { network, pairs }: NetworkConstants): boolean {
+  const hasOldProposals = pairs.some((pair) => history.getLowWaterMark({ network, pair, proposer: signer }) >= 0)
+  return hasOldProposals || history.loadSince(network, 0 as Round).length > 0
 }
 
 /** Maps each online signer to the multiaddrs of its peer. The list is empty if this node isn't connected to that peer. */

@@ -17,6 +17,7 @@ import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { TableAudit } from '../verify/table-audit.ts'
 import { type ExpectedRules, rowToAttestation } from '../verify/validate-row.ts'
 import type { NetworkContext, NodeContext, TableBackend } from './components.ts'
+import { openDatabaseRecord } from './database-record.ts'
 
 /** The embedded Postgres stops by itself when its last user exits, so a node doesn't need to wait long for it. */
 const POSTGRES_STOP_TIMEOUT_MS = 4_000
@@ -27,6 +28,8 @@ export interface PostgresTable extends TableBackend {
   readonly table: PostgresPriceTable
   /** The database's connection URL. */
   readonly url: SecretValue<string>
+  /** Describes an unconfirmed switch from an external database to an embedded Postgres, if there is one. */
+  readonly getDatabaseChange: () => string | undefined
 }
 
 /** Opens the `prices` table in the configured database. If none is configured, it starts an embedded Postgres first. */
@@ -34,7 +37,9 @@ export async function openTable(context: NodeContext, quietPeriod?: SignerQuietP
   const components = withChildLogger(context, 'postgres')
   const { config, shutdown } = components
   const { network, intervalMs } = config.constants
-  const url = config.databaseUrl?.reveal() ?? (await startNodePostgres(components))
+  const configuredUrl = config.databaseUrl?.reveal()
+  const url = configuredUrl ?? (await startNodePostgres(components))
+  const record = await openDatabaseRecord(components.logger, { dataDir: config.dataDir, configuredUrl, url })
 
   const database = { url, network, intervalMs }
   const table = new PostgresPriceTable(components, { ...database, quietPeriod })
@@ -49,11 +54,13 @@ export async function openTable(context: NodeContext, quietPeriod?: SignerQuietP
     name: describeDatabase(url),
     isShared: config.databaseUrl !== undefined,
     history,
+    getDatabaseChange: () => record.getProblem(),
     onEvent(event: TableEvent): void {
       history.handle(event)
       // This event first occurs once the database has responded. Before that, the tables may not exist.
       if (event.kind === 'invalidated') {
         scheduleIndexBuild()
+        void record.save()
         void compareClocks(components, table)
       }
     },

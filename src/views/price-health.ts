@@ -37,6 +37,10 @@ export interface PriceHealthOptions extends Pick<Components, 'clock' | 'logger'>
   readonly constants: ConstantsByRound
   /** This node's signer. */
   readonly localSigner: Address
+  /** Explains that this node's key is no longer a signer, if it isn't. */
+  readonly getRemoval: () => string | undefined
+  /** Describes an unconfirmed switch from an external database to an embedded Postgres, if there is one. */
+  readonly getDatabaseChange: () => string | undefined
   readonly writer: Pick<MonitoredNode['writer'], 'getProblem'>
   readonly prices: Pick<PriceReader, 'getLatestRounds'>
   readonly nodes: () => readonly ApiJson<'Node'>[]
@@ -119,6 +123,14 @@ export class PriceHealth {
       const sentence = toSentence(`prices cannot be read from the database: ${readError}`)
       problems.push({ code: 'unreadable', pairs: [], sentence })
     }
+
+    const databaseChange = this.#options.getDatabaseChange()
+    if (databaseChange !== undefined) {
+      problems.push({ code: 'database-changed', pairs: [], sentence: toSentence(databaseChange) })
+    }
+
+    const removal = this.#options.getRemoval()
+    if (removal !== undefined) problems.push({ code: 'removed', pairs: [], sentence: toSentence(removal) })
 
     // An inactive signer only makes this node unhealthy if it is this node's own signer.
     const local = notSigning.find(({ signer }) => signer === this.#options.localSigner)

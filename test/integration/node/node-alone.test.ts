@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
+import type { ApiJson } from '../../../src/api/schemas/api-schemas.ts'
 import type { Environment } from '../../../src/config/variables.ts'
 import { toSentence } from '../../../src/lib/text.ts'
 import { toHex } from '../../../src/protocol/hex.ts'
@@ -12,6 +15,7 @@ import { type ObservedNode, NodeNetwork } from '../../helpers/cluster/running-no
 import { openSmallDisk } from '../../helpers/cluster/small-disk.ts'
 import { alice } from '../../helpers/protocol/statements.ts'
 import { startWeb3signerMock } from '../../helpers/keys/web3signer-mock.ts'
+import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 interface Alone {
   readonly database: TestDatabase
@@ -28,6 +32,14 @@ async function openAlone(t: TestContext, env: Environment): Promise<Alone> {
 
 function proposed({ counters }: ObservedNode): number {
   return counters.count('gp_statements_proposed_total', { pair: 'ETH-USD' })
+}
+
+/** Returns the codes of the problems that make a node unhealthy even if it is ready. */
+async function getHealthCodes({ httpUrl }: ObservedNode): Promise<string[]> {
+  const response = await fetch(`${httpUrl}/v1/network`)
+  const { health } = (await response.json()) as ApiJson<'Network'>
+  // Prices are unreadable for a moment while a new database is being migrated.
+  return health.problems.map(({ code }) => code).filter((code) => code !== 'unreadable')
 }
 
 // They wait for timers most of the time, so they run at the same time.
@@ -145,6 +157,31 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     await network.until(() => proposed(node) > 0, 'it proposes')
     const { facts } = node.logger.lines.find(({ message }) => message.startsWith('proposed ')) ?? assert.fail()
     assert.ok(Number(facts['round']) * intervalMs >= startedAtMs + otherClocksAheadMs)
+  })
+
+  it('is unhealthy after it has been removed from the signers, unlike an observer', async (t) => {
+    const { network } = await openAlone(t, { GP_HTTPADDR: '127.0.0.1:0' })
+    const signer = await network.node('node1')
+    await network.until(() => proposed(signer) > 0, 'it proposes')
+    await signer.stop()
+
+    const otherSigners = { GP_SIGNERS: alice.address }
+    assert.deepEqual(await getHealthCodes(await network.node('node1', otherSigners)), ['removed'])
+    assert.deepEqual(await getHealthCodes(await network.node('observer', otherSigners)), [])
+  })
+
+  it('is unhealthy after a restart without GP_DATABASEURL, until the operator confirms the change', async (t) => {
+    const dataDir = await temporaryDirectory(t)
+    const recordFile = join(dataDir, 'external-database')
+    const { network } = await openAlone(t, { GP_HTTPADDR: '127.0.0.1:0' })
+    const firstRun = await network.node('node1', { GP_DATADIR: dataDir })
+    await network.until(() => existsSync(recordFile), 'the database is recorded')
+    await firstRun.stop()
+
+    const node = await network.node('node1', { GP_DATADIR: dataDir, GP_DATABASEURL: '' })
+    assert.deepEqual(await getHealthCodes(node), ['database-changed'])
+    await rm(recordFile)
+    assert.deepEqual(await getHealthCodes(node), [])
   })
 
   it('logs a wrong database password immediately, and retries', async (t) => {
