@@ -6,6 +6,7 @@ import process from 'node:process'
 import { createProgressBar } from '../src/cli/output/progress-bar.ts'
 import { supportsColor } from '../src/cli/output/terminal.ts'
 import { type CommandComponents, runCommand } from './cli/command.ts'
+import { runLiarCommand } from './cli/liar-command.ts'
 import { runMembersCommand } from './cli/members-command.ts'
 import { WorkerPool } from './worker-pool.ts'
 
@@ -22,4 +23,5 @@ const components: CommandComponents = {
 
 const args = process.argv.slice(2)
 if (args[0] === 'members') process.exitCode = await runMembersCommand(components, args.slice(1))
+else if (args[0] === 'liar') process.exitCode = await runLiarCommand(components, args.slice(1))
 else process.exitCode = await runCommand(components, args)

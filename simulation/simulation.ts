@@ -75,20 +75,11 @@ export async function simulate(
   const checker = new InvariantChecker(world)
   const cluster = createCluster(world, checker, disabledGuards)
 
-  const onUnhandledRejection = (error: unknown): void => {
-    checker.fail('no-internal-error', `unhandled rejection: ${String(error)}`, error)
-  }
-  process.on('unhandledRejection', onUnhandledRejection)
-  try {
+  await recordErrors(checker, async () => {
     scheduleRun(cluster, checker)
     await runRounds(world, checker, onProgress)
     if (!checker.hasFailed) await settle(cluster, checker)
-  } catch (error) {
-    if (error instanceof Violation) checker.fail(error.code, error.message, error.cause)
-    else checker.fail('no-internal-error', String(error), error)
-  } finally {
-    process.off('unhandledRejection', onUnhandledRejection)
-  }
+  })
 
   return {
     ...computeTotals(cluster),
@@ -97,6 +88,22 @@ export async function simulate(
     counters: checker.counters,
     elapsedMs: performance.now() - startMs,
     digest: world.trace.digest,
+  }
+}
+
+/** Records anything that a run throws, and any unhandled rejection during the run, as a violation. */
+export async function recordErrors(checker: InvariantChecker, run: () => Promise<void>): Promise<void> {
+  const onUnhandledRejection = (error: unknown): void => {
+    checker.fail('no-internal-error', `unhandled rejection: ${String(error)}`, error)
+  }
+  process.on('unhandledRejection', onUnhandledRejection)
+  try {
+    await run()
+  } catch (error) {
+    if (error instanceof Violation) checker.fail(error.code, error.message, error.cause)
+    else checker.fail('no-internal-error', String(error), error)
+  } finally {
+    process.off('unhandledRejection', onUnhandledRejection)
   }
 }
 

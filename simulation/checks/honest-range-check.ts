@@ -127,13 +127,17 @@ export class HonestRangeCheck {
   }
 }
 
+export function isOutsideRange(price: bigint, honestPrices: readonly bigint[]): boolean {
+  const isTooLow = honestPrices.every((honest) => price * TOLERANCE_DIVISOR < honest * (TOLERANCE_DIVISOR - 1n))
+  const isTooHigh = honestPrices.every((honest) => price * TOLERANCE_DIVISOR > honest * (TOLERANCE_DIVISOR + 1n))
+  return isTooLow || isTooHigh
+}
+
 function describeOutliers({ honestProposals, withQuorum }: RoundRecord): readonly string[] {
   const honestPrices = Array.from(honestProposals.values(), ({ statement }) => statement.price)
   const descriptions: string[] = []
   for (const [id, { pair, round, price, proposer }] of withQuorum) {
-    const isTooLow = honestPrices.every((honest) => price * TOLERANCE_DIVISOR < honest * (TOLERANCE_DIVISOR - 1n))
-    const isTooHigh = honestPrices.every((honest) => price * TOLERANCE_DIVISOR > honest * (TOLERANCE_DIVISOR + 1n))
-    if (!isTooLow && !isTooHigh) continue
+    if (!isOutsideRange(price, honestPrices)) continue
 
     const outlier = `round ${round}, ${pair} at ${formatPrice(price)} by ${proposer}, ${id}`
     const proposals = honestPrices.map((honest) => formatPrice(honest)).join(', ')

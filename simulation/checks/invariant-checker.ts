@@ -167,7 +167,10 @@ export class InvariantChecker implements ProcessObserver {
     const timeline = this.#getTimeline(process)
     for (const row of rows) {
       // A row that was copied from a peer's history has already had its quiet period on that peer.
-      const isCopy = !this.#engineRows.has(row) && this.#idsInAnyDatabase.has(row.attestation.id)
+      // A dishonest peer's history can also have rows that it completed with a withheld signature.
+      const { id } = row.attestation
+      const mayBeFromLiar = this.#world.scenario.dishonest > 0 && !this.storedRows.has(id)
+      const isCopy = !this.#engineRows.has(row) && (this.#idsInAnyDatabase.has(id) || mayBeFromLiar)
       if (isCopy) continue
 
       const invalid = timeline.validateWriteTime(row, process.clock.monoMs)

@@ -21,7 +21,18 @@ export const INVARIANTS = {
   'no-internal-error': 'no node has an internal error',
 } as const
 
-export type Invariant = keyof typeof INVARIANTS
+/** The further invariants of `npm run simulate -- liar`. Other faults, such as lost messages, could violate them. */
+export const LIAR_INVARIANTS = {
+  'forwards-valid': 'a node that knows nothing yet would not penalize any message that an honest node forwards',
+  'not-penalized': 'no honest node penalizes another, apart from the small charge for a few wasted signatures',
+  'not-rate-limited': "no honest node drops another's messages or requests because of a rate limit",
+  'not-banned': 'no honest node bans another',
+  'has-price': 'a round has a price if all honest signers are running, and their prices are within 1% of each other',
+} as const
+
+export const ALL_INVARIANTS = { ...INVARIANTS, ...LIAR_INVARIANTS }
+
+export type Invariant = keyof typeof ALL_INVARIANTS
 
 /** A violated invariant. The code is the invariant's name, and the message identifies the node and the statement. */
 export class Violation extends CodedError<Invariant> {

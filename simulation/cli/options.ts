@@ -35,6 +35,7 @@ const FLAGS = {
 
 export const HELP = `Usage: npm run simulate -- [options]
        npm run simulate -- members [options]   (simulate dishonest members; see members --help)
+       npm run simulate -- liar [options]      (simulate one dishonest signer of four; see liar --help)
 
 Runs networks of real nodes in one process on a virtual clock, injects faults into the simulated network, disks, price
 sources and databases, and checks invariants such as that no row is lost or written twice. A seed determines the whole run.
@@ -213,7 +214,7 @@ function formatRange({ min, max }: IntegerRange): string {
   return `${min} to ${max}`
 }
 
-function formatDefinitions(descriptionsByName: Readonly<Record<string, string>>): string {
+export function formatDefinitions(descriptionsByName: Readonly<Record<string, string>>): string {
   return Object.entries(descriptionsByName)
     .map(([name, description]) => `  ${name.padEnd(16)}  ${description}`)
     .join('\n')

@@ -1,7 +1,7 @@
 // Formats the output of `npm run simulate`.
 
 import { createColors } from 'picocolors'
-import { INVARIANTS } from '../checks/violation.ts'
+import { ALL_INVARIANTS } from '../checks/violation.ts'
 import type { RunSummary } from '../run-summary.ts'
 import { formatCommand } from './options.ts'
 
@@ -66,7 +66,7 @@ export function formatViolation(run: RunSummary, { useColor }: ReportOptions): s
 
   const { red, bold } = createColors(useColor)
   const { invariant, message, cause } = violation
-  const lines = [red(`violation of ${invariant}: ${INVARIANTS[invariant]}`), formatScenario(run), message]
+  const lines = [red(`violation of ${invariant}: ${ALL_INVARIANTS[invariant]}`), formatScenario(run), message]
   if (cause !== undefined) lines.push(cause)
   lines.push(`reproduce ${bold(formatCommand(run.options))}`, '          (add --trace to print every event)')
   return `${lines.join('\n')}\n`

@@ -332,7 +332,7 @@ export class DishonestSigner {
   }
 
   #sendTo(peerId: string, message: Uint8Array): void {
-    this.#peer.publishTo(peerId, this.#pricesTopic, message)
+    this.#peer.publishTo([peerId], this.#pricesTopic, message)
   }
 
   #encode(attestation: Attestation): Uint8Array {

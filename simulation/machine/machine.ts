@@ -7,6 +7,7 @@ import { createGossipNode } from '../../src/node/gossip-node.ts'
 import type { NodeComponents } from '../../src/node/components.ts'
 import { joinPeers } from '../../src/node/peers.ts'
 import { Shutdown } from '../../src/node/shutdown.ts'
+import { StatusReceiver } from '../../src/p2p/notices/status-receiver.ts'
 import type { SimulatedDatabase } from '../database/database.ts'
 import { Disk, type WriteFault, isKilledError } from './disk.ts'
 import type { MachineResources, NodeProcess, ProcessObserver } from './node-process.ts'
@@ -34,6 +35,8 @@ export interface MachineOptions {
   readonly syncsWrites: boolean
   /** Whether every restart erases the signing history. Only tests turn it on, also to exercise the checks. */
   readonly losesSigningHistory: boolean
+  /** A bootstrap node only forwards statuses, and uses neither its key nor its database. */
+  readonly isBootstrap?: boolean
 }
 
 /**
@@ -64,6 +67,7 @@ export class Machine implements MachineResources {
   readonly #observer: ProcessObserver
   readonly #random: Random
   readonly #losesSigningHistory: boolean
+  readonly #isBootstrap: boolean
   /** True if `start` was called while the current process was shutting down. */
   #isRestartPending = false
 
@@ -76,6 +80,7 @@ export class Machine implements MachineResources {
     this.#observer = observer
     this.#random = world.streams(`node ${index}`)
     this.#losesSigningHistory = losesSigningHistory
+    this.#isBootstrap = options.isBootstrap ?? false
     this.index = index
     this.name = `n${index}`
     this.peerId = getSimulatedPeerId(index)
@@ -216,7 +221,13 @@ export class Machine implements MachineResources {
     const verifier = new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, () => Promise.resolve()) })
     const context = { ...components, curve, verifier, constants, shutdown }
     const backends = createBackends(process, { world: this.#world, observer: this.#observer, random: this.#random })
-    const network = await joinPeers(context, backends.connect, { isBootstrap: false })
+    const network = await joinPeers(context, backends.connect, { isBootstrap: this.#isBootstrap })
+    this.#observer.onJoined?.(process, network)
+    if (this.#isBootstrap) {
+      network.createInbox('status', new StatusReceiver({ ...context, directory: network.directory })).start()
+      network.peers.start()
+      return
+    }
 
     const config = { allowedPeers: [], syncIntervalMs: SYNC_INTERVAL_MS, historyMs: Number.POSITIVE_INFINITY }
     const node = createGossipNode(context, { ...backends, network }, config)

@@ -3,6 +3,7 @@ import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import type { PrivateKey } from '../../src/keys/keystore.ts'
 import type { Instant } from '../../src/lib/clock.ts'
 import type { NodeComponents } from '../../src/node/components.ts'
+import type { JoinedNetwork } from '../../src/node/peers.ts'
 import type { Shutdown } from '../../src/node/shutdown.ts'
 import type { SignedStatus } from '../../src/protocol/status.ts'
 import type { SimulatedDatabase } from '../database/database.ts'
@@ -61,6 +62,8 @@ export interface ProcessObserver {
   onStatus(process: NodeProcess, signed: SignedStatus): void
   /** The process has deliberately disconnected from a peer. */
   onDisconnect(process: NodeProcess, peerId: string): void
+  /** The process has joined the network, and has not received anything yet. */
+  onJoined?(process: NodeProcess, network: JoinedNetwork): void
   onExit(process: NodeProcess): void
   /** Something happened that can only be a bug in the node. */
   onInternalError(process: NodeProcess, message: string, error?: unknown): void

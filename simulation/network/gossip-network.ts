@@ -99,7 +99,7 @@ export class GossipNetwork implements PeerEnvironment {
     if (dialer.isBanned(listener.peerId) || listener.isBanned(dialer.peerId)) return
     if (!listener.admitsConnection(dialer.peerId)) return
 
-    const baseLatencyUs = drawBaseLatencyUs(this.#topologyRandom)
+    const baseLatencyUs = dialer.baseLatencyUs ?? listener.baseLatencyUs ?? drawBaseLatencyUs(this.#topologyRandom)
     dialer.addLink({ to: listener, baseLatencyUs, lastArrivalUs: 0 })
     listener.addLink({ to: dialer, baseLatencyUs, lastArrivalUs: 0 })
     dialer.notifyConnected(listener.peerId)

@@ -6,12 +6,13 @@ import type { ConnectOptions } from '../../src/node/peers.ts'
 import type { PeerGoal } from '../../src/p2p/peer-selection.ts'
 import type { Scheduler } from '../runtime/scheduler.ts'
 import { type Link, type NetworkFaults, drawArrivalUs, drawFault } from './link.ts'
+import { RejectionScores } from './rejection-scores.ts'
 import { SeenCache } from './seen-cache.ts'
 
 /** Gossipsub's `D` and `Dhigh`. */
 const TARGET_MESH_SIZE = 6
 const MAX_MESH_SIZE = 12
-/** The same score thresholds as in src/p2p/gossipsub.ts. */
+/** The same score thresholds as in src/p2p/gossipsub-scores.ts. */
 const PUBLISH_THRESHOLD = -50
 const GRAYLIST_THRESHOLD = -80
 const MAX_DUPLICATE_DELAY_US = 3_000_000
@@ -20,6 +21,8 @@ export interface GossipPeerOptions extends ConnectOptions {
   readonly peerId: string
   /** The node's index, by which partitions identify it. */
   readonly index: number
+  /** The base latency of all of this peer's links. By default, each link draws its own. */
+  readonly baseLatencyUs?: number | undefined
   /** Called for each message that this peer publishes. */
   readonly onPublish?: (topic: string, data: Uint8Array) => void
 }
@@ -71,12 +74,14 @@ const ignoreMessage: ValidateMessage = () => Promise.resolve(ignore('overload'))
 export class GossipPeer {
   readonly peerId: string
   readonly index: number
+  readonly baseLatencyUs: number | undefined
   readonly #network: PeerEnvironment
   readonly #options: GossipPeerOptions
   /** Outgoing links, by the id of the remote peer. */
   readonly #links = new Map<string, PeerLink>()
   readonly #topics = new Map<string, TopicState>()
   readonly #seen = new SeenCache()
+  readonly #rejectionScores = new RejectionScores()
   /** For each message that this peer has not received yet, the copies that are on their way, by message id. */
   readonly #inFlight = new Map<string, InFlightCopy[]>()
   readonly #connectListeners = new Set<(peerId: string) => void>()
@@ -88,6 +93,7 @@ export class GossipPeer {
     this.#options = options
     this.peerId = options.peerId
     this.index = options.index
+    this.baseLatencyUs = options.baseLatencyUs
   }
 
   get hasStarted(): boolean {
@@ -270,10 +276,9 @@ export class GossipPeer {
     return recipientCount
   }
 
-  /** Sends a message to a single peer, which only dishonest nodes do. */
-  publishTo(peerId: string, topic: string, data: Uint8Array): void {
-    const link = this.#links.get(peerId)
-    if (link !== undefined && !this.hasEnded) this.#send(link, createMessage(topic, data))
+  /** Sends a message to selected peers, which only dishonest nodes do. */
+  publishTo(peerIds: readonly string[], topic: string, data: Uint8Array): void {
+    if (!this.hasEnded) this.#forward(createMessage(topic, data), peerIds)
   }
 
   /** Simulates the transfer of a sync request or response. `onArrival` is never called if the data is lost. */
@@ -371,12 +376,20 @@ export class GossipPeer {
     const result = await state.validate(data, senderId)
     if (this.hasEnded) return
 
+    if (result.kind === 'reject') {
+      // Gossipsub also penalizes the senders of duplicates.
+      const senderIds = new Set([senderId, ...copies.map((copy) => copy.senderId)])
+      for (const peerId of senderIds)
+        this.#rejectionScores.recordRejection(peerId, topic, this.#network.scheduler.nowUs)
+    }
     if (result.kind === 'accept') {
       // Peers that are connected to the message's author have already received it directly.
       const isSenderTheAuthor = isFromAuthor(result)
       const getsItFromAuthor = (peerId: string): boolean =>
         isSenderTheAuthor && this.#options.receivesFrom(peerId, senderId)
-      const recipients = [...state.mesh].filter((peerId) => peerId !== senderId && !getsItFromAuthor(peerId))
+      // Gossipsub removes a peer with a negative score from the mesh.
+      const mesh = [...state.mesh].filter((peerId) => this.#getScore(peerId) >= 0)
+      const recipients = mesh.filter((peerId) => peerId !== senderId && !getsItFromAuthor(peerId))
       this.#forward(message, recipients)
     }
     if (wasDroppedUnvalidated(result)) this.#retryWithLaterCopy(message, copies)
@@ -404,7 +417,8 @@ export class GossipPeer {
   }
 
   #getScore(peerId: string): number {
-    return this.#options.access.getScore?.(peerId) ?? 0
+    const nodeScore = this.#options.access.getScore?.(peerId) ?? 0
+    return nodeScore + this.#rejectionScores.getScore(peerId, this.#network.scheduler.nowUs)
   }
 
   #hasSeen(id: string): boolean {

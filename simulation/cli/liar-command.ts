@@ -1,0 +1,113 @@
+import { LIAR_INVARIANTS, type Violation } from '../checks/violation.ts'
+import { type LiarRun, simulateLiar } from '../liar/liar-simulation.ts'
+import type { CommandComponents } from './command.ts'
+import {
+  MAX_SEED,
+  createUsageError,
+  formatDefinitions,
+  getNthSeed,
+  isUsageError,
+  parseFlags,
+  parseIntegerOption,
+} from './options.ts'
+
+const DEFAULT_SEED_COUNT = 100
+/** The report lists this many example seeds for each invariant. */
+const MAX_LISTED_SEEDS = 10
+
+const HELP = `Usage: npm run simulate -- liar [options]
+
+Runs three honest signers against a fourth one that sends them random recombinations of the prices, refusals, statuses and sync
+messages that it has seen. The seed determines the liar's habits, and whether honest nodes restart. If any seeds violate an
+invariant, it lists them and exits with status 1.
+
+Options:
+  --seed S        the first seed, from 0 to ${MAX_SEED} (default: random)
+  --seeds COUNT   number of seeds (default: ${DEFAULT_SEED_COUNT})
+  --trace         print the liar's habits and every event of a single seed
+  --help          print this help
+
+Invariants, in addition to those that npm run simulate checks during a run:
+${formatDefinitions(LIAR_INVARIANTS)}
+`
+
+const FLAGS = {
+  seed: { type: 'string' },
+  seeds: { type: 'string' },
+  trace: { type: 'boolean' },
+  help: { type: 'boolean', short: 'h' },
+} as const
+
+type FlagValues = ReturnType<typeof parseFlags<typeof FLAGS>>
+type Components = Pick<CommandComponents, 'write' | 'writeError' | 'createProgressBar' | 'generateSeed'>
+
+/**
+ * Runs `npm run simulate -- liar` with the given arguments.
+ *
+ * @returns the exit code
+ */
+export async function runLiarCommand(components: Components, args: readonly string[]): Promise<number> {
+  try {
+    const values = parseFlags(args, FLAGS)
+    if (values.help !== true) return await runSeeds(components, values)
+    components.write(HELP)
+    return 0
+  } catch (error) {
+    if (!isUsageError(error)) throw error
+    components.writeError(`${error.message}\n(liar --help lists the options)\n`)
+    return 1
+  }
+}
+
+async function runSeeds({ write, createProgressBar, generateSeed }: Components, values: FlagValues): Promise<number> {
+  const firstSeed = parseIntegerOption('seed', values.seed, { min: 0, max: MAX_SEED }) ?? generateSeed()
+  const requestedCount = parseIntegerOption('seeds', values.seeds, { min: 1, max: MAX_SEED })
+  const trace = values.trace === true ? (line: string): void => write(`${line}\n`) : undefined
+  if (trace !== undefined && requestedCount !== undefined) {
+    throw createUsageError('--trace only works with a single seed: remove --seeds')
+  }
+  const seedCount = trace === undefined ? (requestedCount ?? DEFAULT_SEED_COUNT) : 1
+
+  write(`seeds from ${firstSeed}\n`)
+  const progressBar = createProgressBar()
+  const runs: LiarRun[] = []
+  const failures: Failure[] = []
+  for (let index = 0; index < seedCount; index++) {
+    const seed = getNthSeed(firstSeed, index)
+    const run = await simulateLiar(seed, { trace })
+    runs.push(run)
+    if (run.violation !== undefined) failures.push({ seed, violation: run.violation })
+    progressBar.update(runs.length / seedCount, () => `${runs.length} seeds, ${failures.length} with a violation`)
+  }
+  progressBar.clear()
+
+  write(formatTotals(runs) + formatFailures(failures))
+  return failures.length === 0 ? 0 : 1
+}
+
+interface Failure {
+  readonly seed: number
+  readonly violation: Violation
+}
+
+function formatTotals(runs: readonly LiarRun[]): string {
+  const formatTotal = (field: Exclude<keyof LiarRun, 'violation' | 'digest'>): string =>
+    runs.reduce((sum, run) => sum + run[field], 0).toLocaleString('en')
+  const passedCount = runs.filter(({ violation }) => violation === undefined).length
+  return `${passedCount.toLocaleString('en')} of ${runs.length.toLocaleString('en')} seeds without a violation
+the liar sent ${formatTotal('sentMessages')} messages, of which honest nodes accepted ${formatTotal('acceptedMessages')}
+${formatTotal('checkedRounds')} rounds were checked, and honest nodes restarted ${formatTotal('restarts')} times
+`
+}
+
+function formatFailures(failures: readonly Failure[]): string {
+  let report = ''
+  for (const [invariant, group] of Map.groupBy(failures, ({ violation }) => violation.code)) {
+    const { seed, violation } = group[0] as Failure
+    const examples = group.slice(0, MAX_LISTED_SEEDS).map((failure) => failure.seed)
+    report += `\n${invariant}: ${group.length} (seeds ${examples.join(', ')})\n  ${violation.message}\n`
+    if (violation.cause instanceof Error) report += `  ${violation.cause.stack}\n`
+    report += `  npm run simulate -- liar --seed ${seed} --trace\n`
+  }
+  return report
+}

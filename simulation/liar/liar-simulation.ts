@@ -1,0 +1,149 @@
+import type { Random } from '../../src/lib/clock.ts'
+import type { PrivateKey } from '../../src/keys/keystore.ts'
+import { LiarChecker } from '../checks/liar-checker.ts'
+import type { Violation } from '../checks/violation.ts'
+import { SimulatedDatabase } from '../database/database.ts'
+import { Machine } from '../machine/machine.ts'
+import { createRandomStreams, drawOne, drawPlusMinusOne } from '../runtime/random-streams.ts'
+import { type Fault, createScenario, getSimulatedKey } from '../scenario.ts'
+import { recordErrors } from '../simulation.ts'
+import { type World, createWorld } from '../world.ts'
+import { FLOODING_HABITS, type Habits } from './habits.ts'
+import { getOutsiderKeys } from './knowledge.ts'
+import { Liar } from './liar.ts'
+
+const SIGNERS = 4
+const QUORUM = 3
+const LIAR_INDEX = 3
+const BOOTSTRAP_INDEX = 4
+const QUIET_PERIOD_MS = 5_000
+const MAX_START_DELAY_US = 3_000_000
+const MAX_DOWNTIME_US = 10_000_000
+/** In some runs, each honest node's source is off by up to this fraction, so that some proposals are at the edge of the range. */
+const MAX_SOURCE_BIAS = 0.003
+
+/** The size of a run. Its first round only lets the nodes connect, and is not counted. */
+interface Profile {
+  readonly rounds: number
+  readonly intervalMs: number
+  readonly pairCount: number
+  readonly restartRate: number
+  readonly habits?: Partial<Habits>
+}
+
+const SHORT: Profile = { rounds: 3, intervalMs: 30_000, pairCount: 1, restartRate: 0.3 }
+/** Long enough for rounds to become final, and for statuses to become stale. */
+const LONG: Profile = { rounds: 3, intervalMs: 240_000, pairCount: 1, restartRate: 0.8 }
+/** With few pairs, the rate limits are too generous to be reached with valid messages. */
+const WIDE: Profile = { rounds: 3, intervalMs: 60_000, pairCount: 12, restartRate: 0, habits: FLOODING_HABITS }
+
+export interface LiarRunOptions {
+  /** Receives a line for every event. */
+  readonly trace?: ((line: string) => void) | undefined
+}
+
+export interface LiarRun {
+  /** The first violation, which ended the run. */
+  readonly violation: Violation | undefined
+  readonly sentMessages: number
+  /** The liar's messages that an honest node accepted. A liar that gets none through tests little. */
+  readonly acceptedMessages: number
+  /** The rounds that had to get a price. Each pair counts separately. */
+  readonly checkedRounds: number
+  readonly restarts: number
+  /** A hash of the trace. */
+  readonly digest: string
+}
+
+/**
+ * Runs three honest signers against the liar, which holds the fourth key, or in some runs only an outsider's key. The seed
+ * also determines whether there is a bootstrap node, whether the market is fast, and whether honest nodes restart. There are
+ * no other faults, so any harm to an honest node is the liar's doing.
+ */
+export async function simulateLiar(seed: number, { trace }: LiarRunOptions = {}): Promise<LiarRun> {
+  const random = createRandomStreams(seed)('network of the liar')
+  const profile = selectProfile(seed)
+  const world = createWorld(drawScenario(random, seed, profile), { write: trace })
+  const isOutsider = profile !== WIDE && random() < 0.125
+  const checker = new LiarChecker(world)
+
+  const signers = createSigners(world, checker, random)
+  const machines = random() < 0.25 ? [...signers, createBootstrapNode(world, checker)] : signers
+  for (const machine of machines) world.scheduler.after(random() * MAX_START_DELAY_US, () => machine.start())
+  const roundsEndUs = (1 + profile.rounds) * profile.intervalMs * 1_000
+  if (random() < profile.restartRate) scheduleRestarts(world, machines, random, roundsEndUs)
+
+  const key = (isOutsider ? getOutsiderKeys() : world.scenario.keys).at(-1) as PrivateKey
+  const liar = new Liar(world, { index: LIAR_INDEX, key, untilUs: Infinity, habits: profile.habits })
+  liar.start()
+
+  let checkedRounds = 0
+  await recordErrors(checker, async () => {
+    await world.scheduler.run(roundsEndUs + 3 * QUIET_PERIOD_MS * 1_000, () => !checker.hasFailed)
+    if (!checker.hasFailed) checkedRounds = checker.checkRounds(signers)
+  })
+  return {
+    violation: checker.violation,
+    sentMessages: liar.sentCount,
+    acceptedMessages: checker.acceptedCount,
+    checkedRounds,
+    restarts: machines.reduce((sum, { startCount }) => sum + startCount - 1, 0),
+    digest: world.trace.digest,
+  }
+}
+
+/** Long and wide runs are rare, because they take much more time. */
+function selectProfile(seed: number): Profile {
+  if (seed % 100 === 0) return WIDE
+  return seed % 25 === 10 ? LONG : SHORT
+}
+
+function drawScenario(random: Random, seed: number, { rounds, intervalMs, pairCount }: Profile): World['scenario'] {
+  const faults: Fault[] = random() < 0.25 ? ['dishonest', 'market'] : ['dishonest']
+  const maximumSigners = drawOne(random, [3, 4, 16, 16])
+  const scenario = createScenario({ seed, nodes: SIGNERS, rounds, quorum: QUORUM, maximumSigners, faults })
+  // Pairs must be in alphabetical order.
+  const pairs = Array.from({ length: pairCount }, (_, index) => `P${10 + index}-USD`)
+  return { ...scenario, constants: { ...scenario.constants, intervalMs, quietPeriodMs: QUIET_PERIOD_MS, pairs } }
+}
+
+function createSigners(world: World, checker: LiarChecker, random: Random): readonly Machine[] {
+  const sharedDatabase = world.scenario.tables === 'shared' ? createDatabase(checker, 0) : undefined
+  const maxBias = drawOne(random, [0, MAX_SOURCE_BIAS])
+  return Array.from({ length: LIAR_INDEX }, (_, index) => {
+    const database = sharedDatabase ?? createDatabase(checker, index)
+    const machine = createMachine(world, checker, { index, database, isBootstrap: false })
+    machine.sourceState.priceFactor = 1 + maxBias * drawPlusMinusOne(random)
+    return machine
+  })
+}
+
+function createBootstrapNode(world: World, checker: LiarChecker): Machine {
+  const database = createDatabase(checker, BOOTSTRAP_INDEX)
+  return createMachine(world, checker, { index: BOOTSTRAP_INDEX, database, isBootstrap: true })
+}
+
+function createDatabase(checker: LiarChecker, index: number): SimulatedDatabase {
+  return new SimulatedDatabase((row, table, writerIndex) => checker.onRow(row, table, writerIndex), index)
+}
+
+function createMachine(
+  world: World,
+  observer: LiarChecker,
+  options: { readonly index: number; readonly database: SimulatedDatabase; readonly isBootstrap: boolean },
+): Machine {
+  const flawlessHardware = { aheadMs: 0, rate: 1, syncsWrites: true, losesSigningHistory: false }
+  return new Machine({ world, observer }, { ...options, ...flawlessHardware, key: getSimulatedKey(options.index) })
+}
+
+/** Stops or kills up to two machines at random times, and starts each of them again a few seconds later. */
+function scheduleRestarts({ scheduler }: World, machines: readonly Machine[], random: Random, untilUs: number): void {
+  for (let count = drawOne(random, [1, 1, 2]); count > 0; count--) {
+    const machine = drawOne(random, machines)
+    // The square root favors late restarts, by which time the liar has recorded more.
+    const stopAtUs = MAX_START_DELAY_US + Math.sqrt(random()) * (untilUs - 3 * MAX_DOWNTIME_US)
+    const isGraceful = random() < 0.5
+    scheduler.after(stopAtUs, () => (isGraceful ? machine.stop() : machine.kill()))
+    scheduler.after(stopAtUs + random() * MAX_DOWNTIME_US, () => machine.start())
+  }
+}
