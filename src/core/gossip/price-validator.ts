@@ -99,7 +99,8 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
       if (attestation !== undefined) valid.push(attestation)
     }
 
-    const result = combineItemResults({ isNew: valid.length > 0, ignoreCodes })
+    const newSignatures = valid.reduce((count, { signatures }) => count + signatures.size, 0)
+    const result = combineItemResults({ bytes: data.length, newSignatures, ignoreCodes })
     if (valid.length === 0) return result
     if (result.kind !== 'accept') {
       // Gossipsub won't forward this message, so this node republishes its valid parts, but only if some peer may have missed
@@ -152,6 +153,9 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
     const knownSigners = signatures.map(
       (signature) => findSigner(signature, pooled?.signatures) ?? findSigner(signature, pooled?.setAside),
     )
+    // Check the order even if all signatures are known. The message may be forwarded to a node that doesn't know them, and it will check.
+    const [firstSigner] = knownSigners
+    if (firstSigner !== undefined && firstSigner !== statement.proposer) return { code: 'proposer-signature' }
     const areAllSignaturesKnown = knownSigners.every((signer) => signer !== undefined)
     if (areAllSignaturesKnown) return { code: 'known' }
 
@@ -169,9 +173,6 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
       if (!hasRoom) return { code: 'slot-full' }
     }
 
-    // The first signature must be the proposer's.
-    const [firstSigner] = knownSigners
-    if (firstSigner !== undefined && firstSigner !== statement.proposer) return { code: 'proposer-signature' }
     return verifyNewSignatures({ id, statement, signatures, knownSigners }, context.sender)
   }
 

@@ -12,6 +12,9 @@ export interface TrafficLimits {
   readonly wastedSignatures: BucketOptions
 }
 
+/** A message costs one token of the rate limit per this many bytes, rounded up. */
+const BYTES_PER_TOKEN = 8_192
+
 /** These are added to the computed limits, so that even a small network tolerates nodes that restart several times. */
 const BASE_MESSAGE_ALLOWANCE: BucketOptions = { capacity: 128, refillPerSecond: 4 }
 const BASE_WASTE_ALLOWANCE: BucketOptions = { capacity: 32, refillPerSecond: 0.1 }
@@ -49,6 +52,11 @@ export const getTrafficLimits = memoize((constants: NetworkConstants): TrafficLi
     wastedSignatures: createTwoRoundBucket(wastedSignatures, roundSeconds, BASE_WASTE_ALLOWANCE),
   }
 })
+
+/** Returns what a message of this size costs against a rate limit. */
+export function countTokens(bytes: number): number {
+  return Math.max(1, Math.ceil(bytes / BYTES_PER_TOKEN))
+}
 
 /** A round's traffic comes in one burst at its start, and the bursts of two rounds can coincide if one of them is late. */
 function createTwoRoundBucket(amountPerRound: number, roundSeconds: number, base: BucketOptions): BucketOptions {

@@ -1,3 +1,5 @@
+import { countTokens } from './traffic-limits.ts'
+
 /**
  * The reasons for dropping a message without penalizing its sender. For example, the sender may know something that this node
  * doesn't, or this node may be overloaded. The message's valid parts are still used. All codes are metric labels, and
@@ -7,6 +9,7 @@ export const IGNORE_CODES = [
   'known',
   'version',
   'encoding',
+  'padded',
   'unknown-pair',
   'unknown-source',
   'stale',
@@ -111,20 +114,30 @@ export function reject(code: RejectCode): ValidationResult {
 }
 
 interface ItemResults {
-  /** Whether at least one item was valid and new. */
-  readonly isNew: boolean
+  /** The size of the whole message. */
+  readonly bytes: number
+  /** The number of signatures that were valid and new. */
+  readonly newSignatures: number
   /** The ignore codes of the items that were left out. */
   readonly ignoreCodes: readonly IgnoreCode[]
 }
 
-/** Computes the result for a message with several items. It is accepted if at least one is new, and the rest are already known. */
-export function combineItemResults({ isNew, ignoreCodes }: ItemResults): ValidationResult {
+/**
+ * Computes the result for a message with several items. It is accepted if at least one is new, and the rest are already known.
+ *
+ * An accepted message is forwarded, and the next node verifies all of it. So an item may only be reported as `known` if it is exactly
+ * what this node has verified before.
+ */
+export function combineItemResults({ bytes, newSignatures, ignoreCodes }: ItemResults): ValidationResult {
   // `budget` takes precedence, so that the skipped items are validated when another peer sends the same message.
   if (ignoreCodes.includes('budget')) return ignore('budget')
 
   const ignoreCode = ignoreCodes.find((code) => code !== 'known')
   if (ignoreCode !== undefined) return ignore(ignoreCode)
-  return isNew ? accept : ignore('known')
+  if (newSignatures === 0) return ignore('known')
+
+  // The rate limits allow one token per signature. Forwarding a message that costs more could push this node over its peers' limits.
+  return countTokens(bytes) > newSignatures ? ignore('padded') : accept
 }
 
 const UNVALIDATED_CODES: ReadonlySet<IgnoreCode> = new Set(['flood', 'overload', 'budget'])
@@ -132,6 +145,14 @@ const UNVALIDATED_CODES: ReadonlySet<IgnoreCode> = new Set(['flood', 'overload',
 /** Whether a message was dropped for lack of capacity. If so, a copy from another peer should still be validated. */
 export function wasDroppedUnvalidated(result: ValidationResult): boolean {
   return result.kind === 'ignore' && UNVALIDATED_CODES.has(result.code)
+}
+
+/**
+ * Whether nothing in a message was used, for a reason that may not apply to the next copy. That includes a rejection: a message's id
+ * doesn't depend on its topic, so anyone can get a valid message rejected by sending it on the wrong one.
+ */
+export function wasDiscarded(result: ValidationResult): boolean {
+  return result.kind === 'reject' || wasDroppedUnvalidated(result)
 }
 
 /** Whether the sender has sent the message to all of its own peers, so that it doesn't have to be forwarded to them. */

@@ -5,7 +5,7 @@ import type { Clock } from '../../lib/clock.ts'
 import { type Result, isErr } from '../../lib/result.ts'
 import type { Address } from '../../protocol/address.ts'
 import { equalBytes } from '../../protocol/hex.ts'
-import type { SignedRefusal } from '../../protocol/refusal.ts'
+import type { Refusal, SignedRefusal } from '../../protocol/refusal.ts'
 import type { Round, StatementId } from '../../protocol/statement.ts'
 import { getRefusalDataToSign } from '../../protocol/typed-data.ts'
 import type { Validator } from '../../core/gossip/inbox.ts'
@@ -65,7 +65,7 @@ export function createRefusalValidator(components: RefusalValidatorComponents, r
     }
 
     if (accepted.length > 0) deliver(accepted)
-    return combineItemResults({ isNew: accepted.length > 0, ignoreCodes })
+    return combineItemResults({ bytes: data.length, newSignatures: accepted.length, ignoreCodes })
   }
 
   /** @param accepted - the refusals from the same message that have been accepted so far */
@@ -79,7 +79,10 @@ export function createRefusalValidator(components: RefusalValidatorComponents, r
     if (state === undefined) return { error: 'unknown-statement' }
     const { round } = state.statement
     if (getCollectWindowEndMs(round, rules.intervalMs) <= clock.now().wallMs) return { error: 'stale' }
-    const isKnown = [...state.refusals.values()].some((other) => equalBytes(other.signature, signature))
+    // Compare the content too. With other content, a known signature recovers to an unknown address at the next node.
+    const isKnown = [...state.refusals.values()].some(
+      (other) => equalBytes(other.signature, signature) && isSameRefusal(other.refusal, refusal),
+    )
     if (isKnown) return { error: 'known' }
     const acceptedForStatement = accepted.filter((other) => other.refusal.statement === id)
     if (acceptedForStatement.length >= state.roomForRefusals) return { error: 'refusals-full' }
@@ -118,4 +121,14 @@ export function createRefusalValidator(components: RefusalValidatorComponents, r
   }
 
   return { maxBytes: MAX_REFUSAL_MESSAGE_BYTES, encoding: RefusalMessage, validate }
+}
+
+/** Compares two refusals of the same statement. */
+function isSameRefusal(a: Refusal, b: Refusal): boolean {
+  return (
+    a.reason === b.reason &&
+    a.ownPrice === b.ownPrice &&
+    a.signedInstead === b.signedInstead &&
+    a.refusedAt === b.refusedAt
+  )
 }

@@ -1,3 +1,4 @@
+import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { Engine } from '../../../src/core/consensus/engine.ts'
 import { Inbox } from '../../../src/core/gossip/inbox.ts'
 import { createPriceValidator, type PriceValidatorComponents } from '../../../src/core/gossip/price-validator.ts'
@@ -114,4 +115,12 @@ export function message(
     attestations: attestations.map((one) => ('id' in one ? toWireAttestation(one) : one)),
     ...overrides,
   })
+}
+
+const UNKNOWN_FIELD_NUMBER = 1_000
+
+/** Appends a field that decoders skip. */
+export function pad(data: Uint8Array, bytes: number): Uint8Array {
+  const writer = new BinaryWriter().raw(data).tag(UNKNOWN_FIELD_NUMBER, WireType.LengthDelimited)
+  return writer.bytes(new Uint8Array(bytes)).finish()
 }

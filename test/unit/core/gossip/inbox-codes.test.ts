@@ -28,6 +28,7 @@ import {
   UNLISTED_SIGNER,
   createTestInbox,
   message,
+  pad,
 } from '../../../helpers/core/test-inbox.ts'
 import { UNRECOVERABLE } from '../../../helpers/keys/keyed-hash-curve.ts'
 import { NOTICE_CASES, VALID_REFUSALS, VALID_STATUS } from '../../../helpers/p2p/notice-cases.ts'
@@ -147,6 +148,14 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
       name: 'a protobuf group and no new signature',
       before: (node) => node.receive(valid),
       bytes: Uint8Array.from([...message([valid]), 0x7b, 0x7c]),
+    },
+  ],
+  padded: [
+    {
+      name: 'more than 8 KiB for each new signature',
+      bytes: pad(message([valid]), 16_384),
+      recoveries: 2,
+      delivers: true,
     },
   ],
   'unknown-pair': [

@@ -5,6 +5,7 @@ import { wasDroppedUnvalidated, reject } from '../../../../src/core/gossip/valid
 import { MAX_PRICE_MESSAGE_BYTES, toWireAttestation } from '../../../../src/core/gossip/price-message.ts'
 import { attestFake as attest } from '../../../helpers/core/test-engine.ts'
 import {
+  ALLOWED,
   type TestInbox,
   SIGNER_PEER,
   UNLISTED_SIGNER,
@@ -61,7 +62,8 @@ describe('an accepted message', () => {
 
   it('may have the maximum size', async () => {
     const node = createTestInbox()
-    const shorter = message([attest(eth, alice)])
+    // Only a message with at least one new signature for every 8 KiB is forwarded.
+    const shorter = message([attest(eth, ...ALLOWED)])
     // Pad the message with an unknown field, whose key and length take 4 bytes.
     const paddingBytes = MAX_PRICE_MESSAGE_BYTES - shorter.length - 4
     const padding = Buffer.concat([
