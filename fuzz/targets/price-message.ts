@@ -206,12 +206,16 @@ function createReceiver(): (input: Uint8Array) => Promise<string> {
 
 /** Creates peer scores that never limit or ban a peer, so that every message is validated. */
 function createLenientScores(): PeerScores {
-  const scores: Pick<PeerScores, 'admitsMessage' | 'penalize' | 'getQueueKey' | 'createSender' | 'isBanned'> = {
+  const scores: Pick<
+    PeerScores,
+    'admitsMessage' | 'penalize' | 'getQueueKey' | 'createSender' | 'isBanned' | 'findProbationBudget'
+  > = {
     admitsMessage: () => true,
     penalize() {},
     getQueueKey: (peerId) => peerId,
     createSender: (peerId) => ({ peerId, budget: undefined, recordWastedSignature() {} }),
     isBanned: () => false,
+    findProbationBudget: () => undefined,
   }
   return scores as PeerScores
 }

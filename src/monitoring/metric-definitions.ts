@@ -134,6 +134,10 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
   gp_dials_total: counter('Outgoing connection attempts, by kind of peer and outcome', 'target', 'outcome'),
   gp_peer_searches_total: counter('DHT searches for peers'),
   gp_peers_expelled_total: counter('Peers banned, by reason', 'reason'),
+  gp_peer_probations_total: counter(
+    'Signers and bootstrap nodes put on probation instead of being banned, by reason',
+    'reason',
+  ),
   gp_clock_offset_seconds: gauge(
     "Median offset of the other signers' clocks from this node's clock. Positive if they are ahead",
   ),

@@ -100,6 +100,7 @@ export async function openLibp2pNetwork(context: NodeContext, options: Libp2pOpt
     dayStreams: createRequestStreams(getComponents('days'), DAYS_PROTOCOL),
     acceptWebSockets: (url) => acceptWebSockets(host, url),
     connectedPeers: () => [...peerList.connections().keys()],
+    findBootstrapAddress: (peerId) => peerManager.findBootstrapAddress(peerId),
     hangUp: (peerId) => peerList.disconnect(peerId),
     start: () => peerManager.start(),
   }

@@ -32,6 +32,8 @@ export interface PeerNetwork {
   connectedPeers(): readonly string[]
   /** Details about the connected peers, such as their software. */
   readonly peerList?: Pick<PeerList, 'peers'>
+  /** Returns the configured bootstrap address that leads to a peer, if there is one. */
+  findBootstrapAddress?(peerId: string): string | undefined
   /** Closes all connections to a peer. */
   hangUp(peerId: string): void
   /** Starts looking for peers. */
@@ -65,11 +67,22 @@ export async function joinPeers<Network extends PeerNetwork>(
   const connectedPeers = (): readonly string[] => peers?.connectedPeers() ?? []
 
   const directory = createDirectory(context, isBootstrap, connectedPeers)
+  const getProtectedRoles = (peerId: string): readonly string[] => {
+    // In an open network, anybody can be a signer.
+    const claimants = constants.signers.open ? [] : directory.getLastClaimants(peerId)
+    const round = getRoundAt(clock.now().wallMs, constants.intervalMs)
+    const signers = claimants.filter((signer) => constants.signers.allows(signer, round))
+    if (signers.length > 0) return signers
+
+    const bootstrapAddress = peers?.findBootstrapAddress?.(peerId)
+    return bootstrapAddress === undefined ? [] : [bootstrapAddress]
+  }
   const scores = new PeerScores(
     {
       ...peersContext,
       getPeerSigners: (peerId) => directory.getSigners(peerId),
       wasSignerPeer: (peerId) => directory.wasSignerPeer(peerId),
+      getProtectedRoles,
       connectedPeers,
       hangUp: (peerId) => peers?.hangUp(peerId),
     },

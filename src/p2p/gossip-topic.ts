@@ -1,6 +1,6 @@
 import { type SubscriptionChangeData, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub'
 import type { Topic } from '../core/gossip/topics.ts'
-import { isFromAuthor, wasDroppedUnvalidated } from '../core/gossip/validation-result.ts'
+import { isFromAuthor, wasDiscarded } from '../core/gossip/validation-result.ts'
 import type { HostComponents } from './host-types.ts'
 
 const GOSSIPSUB_RESULTS = {
@@ -29,8 +29,10 @@ export function createTopic({ host, logger, counters, receivesFrom }: TopicCompo
         const from = peerId.toString()
         try {
           const result = await validate(data, from)
-          // If the message was dropped before validation, for example under load, let the next copy of it be validated.
-          if (wasDroppedUnvalidated(result)) pubsub.forget(data)
+          if (wasDiscarded(result)) {
+            pubsub.forget(data)
+            pubsub.throttle.recordDiscarded(from, data.length)
+          }
           // An author sends its message to all of its peers, so there is no need to forward it to those peers.
           if (isFromAuthor(result)) {
             const alreadyReached = pubsub

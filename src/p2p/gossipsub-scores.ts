@@ -27,14 +27,15 @@ const TOLERATED_MISBEHAVIOR = 9
 
 /**
  * One rejected message makes a peer's score negative, which removes it from the mesh. After two, this node stops exchanging gossip
- * with it. After four, it stops publishing to it, and after five, it ignores everything that the peer sends.
+ * with it. After four, it stops publishing to it, and after five, it ignores everything that the peer sends. Protected peers
+ * never reach these thresholds, because `PeerScores` adds more to their score than the penalties can take away.
  */
 export const SCORE_THRESHOLDS: PeerScoreThresholds = {
   gossipThreshold: -10,
   publishThreshold: -50,
   graylistThreshold: -80,
   // This is the score required for peer exchange (PX) in PRUNE messages. No peer can reach it, because peers are found through the DHT.
-  acceptPXThreshold: 1,
+  acceptPXThreshold: Number.POSITIVE_INFINITY,
   opportunisticGraftThreshold: MAX_SCORE / 4,
 }
 
@@ -53,7 +54,7 @@ const TOPIC_SCORE_PARAMS: TopicScoreParams = {
   meshFailurePenaltyWeight: 0,
 }
 
-/** @param getScore - returns what this node adds to a peer's score, which is 0 or less */
+/** @param getScore - returns what this node adds to a peer's score */
 export function createPeerScoreParams(
   topics: readonly string[],
   getScore: (peerId: string) => number,

@@ -1,26 +1,30 @@
 import { hash } from 'node:crypto'
 import { type GossipSub, type GossipsubOpts, StrictNoSign, gossipsub } from '@chainsafe/libp2p-gossipsub'
-import type { PeerId } from '@libp2p/interface'
+import type { PeerId, Stream } from '@libp2p/interface'
+import type { Clock } from '../lib/clock.ts'
 import { RecentMap } from '../lib/recent-map.ts'
 import { SCORE_THRESHOLDS, createPeerScoreParams } from './gossipsub-scores.ts'
+import { ReadThrottle } from './read-throttle.ts'
 
 /** The largest RPC that a peer may send. It has room for all the messages that one IWANT can request. */
 const MAX_RPC_BYTES = 4 * 1024 * 1024
+/** If this much data is waiting for a peer that doesn't read it, the stream is reset. `repairTopicStreams` then opens a new one. */
+const MAX_OUTBOUND_BUFFER_BYTES = MAX_RPC_BYTES
 const MAX_SUBSCRIPTIONS = 64
 /** The time between mesh updates. With the default of 1 second, the updates use a tenth of an idle node's CPU time. */
 const HEARTBEAT_INTERVAL_MS = 2_000
-/** How many of the messages that were dropped without validation are tracked. See {@link Gossipsub.forget}. */
+/** How many of the discarded messages are tracked. See {@link Gossipsub.forget}. */
 const MAX_DROPPED_MESSAGES = 16_384
 
 export interface GossipsubOptions {
   /** The only topics for which subscriptions and messages are accepted. */
   readonly topics: readonly string[]
-  /** Returns what this node adds to a peer's score, which is 0 or less. */
+  /** Returns what this node adds to a peer's score. */
   readonly getScore: (peerId: string) => number
   readonly metrics?: NonNullable<GossipsubOpts['metricsRegister']> | undefined
 }
 
-/** The library's gossipsub, plus two properties that its exported interface leaves out, and two methods that `createGossipsub` adds. */
+/** The library's gossipsub, plus two properties that its exported interface leaves out, and three that `createGossipsub` adds. */
 export interface Gossipsub extends GossipSub {
   getMeshPeers(topic: string): readonly string[]
   /** The streams on which gossipsub sends, by peer id. Streams that are still being negotiated aren't included. */
@@ -29,16 +33,18 @@ export interface Gossipsub extends GossipSub {
    * Makes gossipsub treat a message as unseen, so that it is validated again when another peer sends it.
    *
    * Gossipsub ignores messages that it has seen, and marks them as seen before they are validated. Without this method, a peer could
-   * hide a message from this node for two minutes, by sending it during a flood so that it is dropped without validation.
+   * hide a message from this node for two minutes, by sending it during a flood so that it is dropped without validation. Or it
+   * could send the message on the wrong topic, and gossipsub would penalize everyone who later sends it on the right one.
    */
   forget(data: Uint8Array): void
   /** Excludes peers from the forwarding of a message. Call this while the message is being validated. */
   skipWhenForwarding(data: Uint8Array, peerIds: readonly string[]): void
+  readonly throttle: ReadThrottle
 }
 
 /** Private properties of gossipsub, which its type declarations don't expose. */
 interface GossipsubInternals {
-  readonly streamsInbound: ReadonlyMap<string, { readonly source: AsyncIterable<unknown> }>
+  readonly streamsInbound: ReadonlyMap<string, { readonly source: AsyncIterable<unknown>; readonly rawStream: Stream }>
   pipePeerReadStream(peerId: PeerId, source: AsyncIterable<unknown>): Promise<void>
   forwardMessage(
     id: string,
@@ -54,7 +60,10 @@ type GossipsubComponents = Parameters<ReturnType<typeof gossipsub>>[0]
  * Creates the gossipsub service. Gossipsub doesn't sign messages, because their contents are already signed. A message is identified
  * by its bytes, regardless of who sends it. A node publishes its own messages to all peers on the topic, and not only to its mesh.
  */
-export function createGossipsub(options: GossipsubOptions): (components: GossipsubComponents) => Gossipsub {
+export function createGossipsub(
+  { clock }: { readonly clock: Clock },
+  options: GossipsubOptions,
+): (components: GossipsubComponents) => Gossipsub {
   // Gossipsub can't remove a message from its caches. Instead, `forget` changes the message's cache key by appending a counter.
   const dropCounts = new RecentMap<string, number>({ limit: MAX_DROPPED_MESSAGES })
   const toCacheKey = (messageId: Uint8Array): string => {
@@ -69,10 +78,15 @@ export function createGossipsub(options: GossipsubOptions): (components: Gossips
     const pipePeerReadStream = pubsub.pipePeerReadStream.bind(pubsub)
     const skippedPeers = new WeakMap<Uint8Array, readonly string[]>()
 
-    // Gossipsub drops a peer when one of its streams breaks. Hide the error if the peer has already replaced that stream.
+    const throttle = new ReadThrottle({ clock })
+
     pubsub.pipePeerReadStream = (peerId, source) => {
-      const isReplaced = (): boolean => pubsub.streamsInbound.get(String(peerId))?.source !== source
-      return pipePeerReadStream(peerId, ignoreErrors(source, isReplaced))
+      const id = String(peerId)
+      const stream = pubsub.streamsInbound.get(id)?.rawStream
+      const rpcs = stream === undefined ? source : throttle.read(id, stream, source)
+      // Gossipsub drops a peer when one of its streams breaks. Hide the error if the peer has already replaced that stream.
+      const isReplaced = (): boolean => pubsub.streamsInbound.get(id)?.source !== source
+      return pipePeerReadStream(peerId, ignoreErrors(rpcs, isReplaced))
     }
 
     pubsub.forget = (data) => {
@@ -87,7 +101,7 @@ export function createGossipsub(options: GossipsubOptions): (components: Gossips
       const skipped = skippedPeers.get(message.data) ?? []
       forwardMessage(id, message, source, new Set([...excludedPeers, ...skipped]))
     }
-    return pubsub
+    return Object.assign(pubsub, { throttle })
   }
 }
 
@@ -109,6 +123,7 @@ function createLibraryOptions({ topics, getScore, metrics }: GossipsubOptions): 
     // Disable IDONTWANT. It is sent before a message is validated, so it could stop honest peers from sending their copies.
     idontwantMinDataSize: Number.POSITIVE_INFINITY,
     maxInboundDataLength: MAX_RPC_BYTES,
+    maxOutboundBufferSize: MAX_OUTBOUND_BUFFER_BYTES,
     decodeRpcLimits: {
       maxSubscriptions: MAX_SUBSCRIPTIONS,
       maxMessages: 5_000,

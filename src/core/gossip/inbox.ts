@@ -64,11 +64,17 @@ export class Inbox {
   }
 
   start(): void {
+    const { scores } = this.#components
     const { topic } = this.#options
     topic.start(async (data, from) => {
       const result = await this.receive(data, from)
+      // Above the forwarding limit, the message is dropped like a duplicate. This node has already used its content.
+      if (result.kind === 'accept') return scores.admitsForwarding(data.length) ? result : ignore('known')
+
       const canonicalCopy = result.kind === 'ignore' ? result.encoding?.copy : undefined
-      if (canonicalCopy !== undefined) await topic.publish(canonicalCopy)
+      if (canonicalCopy !== undefined && scores.admitsForwarding(canonicalCopy.length)) {
+        await topic.publish(canonicalCopy)
+      }
       return result
     })
   }
@@ -122,8 +128,12 @@ export class Inbox {
     const { scores, logger } = this.#components
     try {
       if (scores.isBanned(message.from)) return ignore('flood')
-      const result = await this.#runValidator(message)
-      return await this.#retryInCanonicalEncoding(message, result)
+      const validate = async (): Promise<ValidationResult> =>
+        this.#retryInCanonicalEncoding(message, await this.#runValidator(message))
+
+      const budget = scores.findProbationBudget(message.from)
+      if (budget === undefined) return await validate()
+      return budget.hasTime() ? await budget.spendAsync(validate) : ignore('budget')
     } catch (error) {
       logger.error('unexpected error while validating a message; please report this', { error })
       return ignore('internal-error')

@@ -1,12 +1,13 @@
 import type { Components } from '../../lib/components.ts'
 import { memoize } from '../../lib/memoize.ts'
-import { RecentMap } from '../../lib/recent-map.ts'
+import { throttleWarnings } from '../../lib/throttle-warnings.ts'
 import { type BucketOptions, TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
+import { Bans, type Offense, Probations } from './sanctions.ts'
 import { TimeBudget, type TimeBudgetOptions } from './signature-verifier.ts'
-import type { TrafficLimits } from './traffic-limits.ts'
+import { type TrafficLimits, countTokens } from './traffic-limits.ts'
 import type { Severity } from './validation-result.ts'
 
-/** The maximum number of peers for which rate limits, penalty points and bans are remembered. */
+/** The maximum number of peers for which rate limits and penalty points are remembered. */
 const MAX_TRACKED_PEERS = 4_096
 
 /** A peer is banned when its penalty points exceed this capacity. All points are forgiven within ten minutes. */
@@ -18,16 +19,13 @@ const POINTS_BY_SEVERITY: Readonly<Record<Severity, number>> = { mild: 2, grave:
  */
 const POINTS_PER_EXCESS_REQUEST = 20 / 128
 
-/** Each further ban of the same peer lasts twice as long as the previous one, up to the maximum. */
-const FIRST_BAN_MS = 10 * 60_000
-const MAX_BAN_MS = 4 * 60 * 60_000
-/** Anyone can create new peer ids, so at most one ban is logged in this time. */
-const BAN_LOG_INTERVAL_MS = 10_000
 /** This is below all of gossipsub's score thresholds. */
 const BANNED_SCORE = -1_000
+/** This outweighs gossipsub's own penalties, which would otherwise silence a peer after five rejected messages. */
+const PROTECTED_SCORE = 1e12
 
-/** A message costs one token of the rate limit per this many bytes, rounded up. */
-const BYTES_PER_TOKEN = 8_192
+/** Forwarded messages may use this fraction of the rate limit that peers apply to this node. The rest is reserved for its own. */
+const FORWARDING_SHARE = 0.5
 
 // An unknown peer is one that no signer claims in its status. Anyone can create new peer ids, so all unknown peers share the
 // following limits.
@@ -54,33 +52,33 @@ export interface PeerScoresComponents extends Pick<Components, 'clock' | 'counte
   readonly getPeerSigners: (peerId: string) => readonly string[]
   /** Whether any allowed signer has claimed this peer id since this node started. */
   readonly wasSignerPeer: (peerId: string) => boolean
+  /**
+   * Returns the roles for which a peer is protected from bans: the listed signers whose last status claimed it, or else the bootstrap
+   * addresses that lead to it. The result is empty for all other peers.
+   */
+  readonly getProtectedRoles: (peerId: string) => readonly string[]
   readonly connectedPeers: () => readonly string[]
   /** Closes all connections to a peer. */
   readonly hangUp: (peerId: string) => void
 }
 
 interface MessageBuckets {
+  /** The keys are the roles of protected peers, and the ids of all other peers. */
   readonly byPeer: TokenBuckets<string>
   readonly sharedByUnknownPeers: TokenBucket
+  /** What this node has forwarded to its peers. */
+  readonly forwarded: TokenBucket
 }
 
-interface Ban {
-  readonly untilMs: number
-  /** How many times the peer has been banned, including this time. */
-  readonly count: number
-}
-
-interface BanCause {
-  /** A metric label. */
-  readonly reason: 'flood' | 'waste' | 'lies'
-  readonly message: string
-}
-
-const WASTED_SIGNATURES_CAUSE: BanCause = { reason: 'waste', message: 'it sends signatures that do not count' }
+const TOO_MANY_MESSAGES: Offense = { reason: 'flood', message: 'it sends more messages than the whole network needs' }
+const WASTED_SIGNATURES: Offense = { reason: 'waste', message: 'it sends signatures that do not count' }
 
 /**
  * Limits how much work peers can cause this node. A peer is banned if it sends more messages than the whole network needs, or
  * collects too many penalty points for invalid ones.
+ *
+ * A *protected* peer, which is a listed signer or a bootstrap node, is put on probation instead. Forwarding can make an honest peer
+ * look guilty, so a ban would let one dishonest signer use any flaw in a validator to cut the honest signers off from each other.
  *
  * Every peer has individual limits. *Unknown peers*, which no allowed signer claims in its status, also share common limits.
  */
@@ -91,13 +89,14 @@ export class PeerScores {
   readonly #getMessageBuckets = memoize(({ messages }: TrafficLimits): MessageBuckets => ({
     byPeer: new TokenBuckets({ ...messages, limit: MAX_TRACKED_PEERS }),
     sharedByUnknownPeers: new TokenBucket(messages, this.#nowMs()),
+    forwarded: new TokenBucket(getForwardingLimit(messages), this.#nowMs()),
   }))
   readonly #unknownPeersBudget: TimeBudget
   readonly #unknownConnections: TokenBucket
   readonly #penaltyAllowances = new TokenBuckets<string>({ ...PENALTY_ALLOWANCE, limit: MAX_TRACKED_PEERS })
-  readonly #bans = new RecentMap<string, Ban>({ limit: MAX_TRACKED_PEERS })
-  #banLoggedAtMs = Number.NEGATIVE_INFINITY
-  #unloggedBans = 0
+  readonly #bans: Bans
+  readonly #probations: Probations
+  readonly #throttledLogger: Components['logger']
 
   /** @param getLimits - returns the current limits, which must be the same object for as long as they don't change */
   constructor(components: PeerScoresComponents, getLimits: () => TrafficLimits) {
@@ -105,11 +104,14 @@ export class PeerScores {
     this.#getLimits = getLimits
     this.#unknownPeersBudget = new TimeBudget(components, UNKNOWN_PEERS_VERIFICATION_TIME)
     this.#unknownConnections = new TokenBucket(UNKNOWN_CONNECTION_RATE, components.clock.now().monoMs)
+    this.#bans = new Bans(components)
+    this.#probations = new Probations(components)
+    this.#throttledLogger = throttleWarnings(components)
   }
 
+  /** A signer's peer can get banned while it is still unknown. That ban is lifted as soon as the signer's status arrives. */
   isBanned(peerId: string): boolean {
-    const ban = this.#bans.get(peerId)
-    return ban !== undefined && this.#nowMs() < ban.untilMs
+    return this.#bans.has(peerId) && !this.#isProtected(peerId)
   }
 
   /** Whether the latest status of an allowed signer claims this peer id. */
@@ -119,6 +121,7 @@ export class PeerScores {
 
   /** Returns the application-specific part of a peer's gossipsub score. */
   getScore(peerId: string): number {
+    if (this.#isProtected(peerId)) return PROTECTED_SCORE
     return this.isBanned(peerId) ? BANNED_SCORE : 0
   }
 
@@ -126,7 +129,7 @@ export class PeerScores {
   admitsConnection(peerId: string): boolean {
     if (this.isBanned(peerId)) return false
     const { wasSignerPeer, connectedPeers } = this.#components
-    if (this.isSignerPeer(peerId) || wasSignerPeer(peerId)) return true
+    if (this.isSignerPeer(peerId) || wasSignerPeer(peerId) || this.#isProtected(peerId)) return true
 
     const unknownPeers = connectedPeers().filter((other) => !this.isSignerPeer(other))
     if (unknownPeers.length >= MAX_UNKNOWN_PEERS) return false
@@ -134,23 +137,43 @@ export class PeerScores {
   }
 
   /**
-   * Counts a message against the rate limits, and decides whether to validate it. A peer that exceeds its own limit is banned.
+   * Counts a message against the rate limits, and decides whether to validate it. A peer that exceeds its own limit is sanctioned.
    * If `isShared` is set, a message from an unknown peer also counts against the limit that all unknown peers share.
    */
   admitsMessage(peerId: string, { bytes, isShared }: { readonly bytes: number; readonly isShared: boolean }): boolean {
     if (this.isBanned(peerId)) return false
 
-    const tokens = Math.max(1, Math.ceil(bytes / BYTES_PER_TOKEN))
+    const tokens = countTokens(bytes)
     const { byPeer, sharedByUnknownPeers } = this.#getMessageBuckets(this.#getLimits())
-    const isWithinPeerLimit = byPeer.take(peerId, tokens, this.#nowMs())
+    // A protected peer can't be banned, so a new peer id must not give it a full bucket.
+    const roles = this.#components.getProtectedRoles(peerId)
+    const accounts = roles.length > 0 ? roles : [peerId]
+    const isWithinPeerLimit = accounts.some((account) => byPeer.take(account, tokens, this.#nowMs()))
     if (!isWithinPeerLimit) {
-      this.#ban(peerId, { reason: 'flood', message: 'it sends more messages than the whole network needs' })
+      this.#sanction(peerId, TOO_MANY_MESSAGES)
       return false
     }
 
     // Don't penalize a peer for exceeding the limit that all unknown peers share.
     if (!isShared || this.isSignerPeer(peerId)) return true
     return sharedByUnknownPeers.take(tokens, this.#nowMs())
+  }
+
+  /** Decides whether to pass on another node's valid message. The limit leaves room for this node's own messages at every peer. */
+  admitsForwarding(bytes: number): boolean {
+    const { forwarded } = this.#getMessageBuckets(this.#getLimits())
+    if (forwarded.take(countTokens(bytes), this.#nowMs())) return true
+
+    this.#throttledLogger.warn(
+      'not forwarding some valid messages, because there are more than the whole network needs; peers that miss them get them ' +
+        'with their next sync. A signer may be dishonest, so please report this',
+    )
+    return false
+  }
+
+  /** If the peer is on probation, returns the CPU time that is left for validating its messages. */
+  findProbationBudget(peerId: string): TimeBudget | undefined {
+    return this.#probations.findBudget(this.#components.getProtectedRoles(peerId))
   }
 
   /** Returns the key under which a peer's messages wait for validation. All unknown peers share one key, and thus one turn. */
@@ -163,7 +186,7 @@ export class PeerScores {
       peerId,
       budget: this.isSignerPeer(peerId) ? undefined : this.#unknownPeersBudget,
       recordWastedSignature: () => {
-        this.#addPenalty(peerId, getWastedSignaturePoints(this.#getLimits()), WASTED_SIGNATURES_CAUSE)
+        this.#addPenalty(peerId, getWastedSignaturePoints(this.#getLimits()), WASTED_SIGNATURES)
       },
     }
   }
@@ -181,49 +204,47 @@ export class PeerScores {
 
   /**
    * Charges penalty points to the peer's signer, so that a new peer id doesn't reset them. If several signers claim the peer,
-   * the first one with enough allowance left is charged, and the peer is banned only if there is none.
+   * the first one with enough allowance left is charged, and the peer is sanctioned only if there is none.
    */
-  #addPenalty(peerId: string, points: number, cause: BanCause): void {
+  #addPenalty(peerId: string, points: number, offense: Offense): void {
+    const accounts = this.#getPenaltyAccounts(peerId)
+    const wasCharged = accounts.some((account) => this.#penaltyAllowances.take(account, points, this.#nowMs()))
+    if (!wasCharged) this.#sanction(peerId, offense)
+  }
+
+  #getPenaltyAccounts(peerId: string): readonly string[] {
+    const roles = this.#components.getProtectedRoles(peerId)
+    if (roles.length > 0) return roles
+    // The signers of an open network are not protected, because anybody can be one.
     const signers = this.#components.getPeerSigners(peerId)
-    const accounts = signers.length > 0 ? signers : [peerId]
-    for (const account of accounts) {
-      const wasCharged = this.#penaltyAllowances.take(account, points, this.#nowMs())
-      if (wasCharged) return
-    }
-    this.#ban(peerId, cause)
+    return signers.length > 0 ? signers : [peerId]
   }
 
-  #ban(peerId: string, { reason, message }: BanCause): void {
-    if (this.isBanned(peerId)) return
-    const { counters, hangUp } = this.#components
-    const nowMs = this.#nowMs()
-
-    const count = (this.#bans.get(peerId)?.count ?? 0) + 1
-    const durationMs = Math.min(FIRST_BAN_MS * 2 ** (count - 1), MAX_BAN_MS)
-    this.#bans.set(peerId, { untilMs: nowMs + durationMs, count })
-    if (!this.isSignerPeer(peerId)) this.#unknownConnections.charge(CONNECTION_COST_OF_BAN, nowMs)
-
-    counters.add('gp_peers_expelled_total', { reason })
-    this.#logBan(`peer ${peerId} is banned for ${durationMs / 60_000} min: ${message}`)
-    hangUp(peerId)
-  }
-
-  #logBan(message: string): void {
-    const nowMs = this.#nowMs()
-    if (nowMs - this.#banLoggedAtMs < BAN_LOG_INTERVAL_MS) {
-      this.#unloggedBans += 1
+  /** Puts a protected peer on probation, and bans any other peer. */
+  #sanction(peerId: string, offense: Offense): void {
+    const roles = this.#components.getProtectedRoles(peerId)
+    if (roles.length > 0) {
+      this.#probations.add(peerId, roles, offense)
       return
     }
 
-    const suffix = this.#unloggedBans === 0 ? '' : `; ${this.#unloggedBans} more were banned since the last warning`
-    this.#components.logger.warn(message + suffix)
-    this.#banLoggedAtMs = nowMs
-    this.#unloggedBans = 0
+    if (this.#bans.has(peerId)) return
+    this.#bans.add(peerId, offense)
+    if (!this.isSignerPeer(peerId)) this.#unknownConnections.charge(CONNECTION_COST_OF_BAN, this.#nowMs())
+    this.#components.hangUp(peerId)
+  }
+
+  #isProtected(peerId: string): boolean {
+    return this.#components.getProtectedRoles(peerId).length > 0
   }
 
   #nowMs(): number {
     return this.#components.clock.now().monoMs
   }
+}
+
+function getForwardingLimit({ capacity, refillPerSecond }: BucketOptions): BucketOptions {
+  return { capacity: FORWARDING_SHARE * capacity, refillPerSecond: FORWARDING_SHARE * refillPerSecond }
 }
 
 /** Scales the penalty for a wasted signature, so that a peer is never banned while it stays within the limit for such signatures. */

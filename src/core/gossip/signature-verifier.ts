@@ -15,7 +15,7 @@ export interface TimeBudgetOptions {
   readonly share: number
 }
 
-/** Limits the CPU time that is spent on verifying signatures. Work may overdraw the budget, which then has to refill first. */
+/** Limits the CPU time that is spent on peers' messages. Work may overdraw the budget, which then has to refill first. */
 export class TimeBudget {
   readonly #clock: Clock
   readonly #bucket: TokenBucket
@@ -35,8 +35,22 @@ export class TimeBudget {
     try {
       return work()
     } finally {
-      this.#bucket.charge(this.#clock.now().monoMs - startMs, startMs)
+      this.#chargeSince(startMs)
     }
+  }
+
+  /** Like {@link spend}. Whatever else runs while the work waits is subtracted too, so the work should not wait for I/O. */
+  async spendAsync<T>(work: () => Promise<T>): Promise<T> {
+    const startMs = this.#clock.now().monoMs
+    try {
+      return await work()
+    } finally {
+      this.#chargeSince(startMs)
+    }
+  }
+
+  #chargeSince(startMs: number): void {
+    this.#bucket.charge(this.#clock.now().monoMs - startMs, startMs)
   }
 }
 

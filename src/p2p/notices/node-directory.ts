@@ -132,6 +132,15 @@ export class NodeDirectory {
     )
   }
 
+  /** Returns the signers whose last status claimed a peer id, even if that status has expired or the signer has been removed. */
+  getLastClaimants(peerId: string): readonly Address[] {
+    const claimants: Address[] = []
+    for (const [signer, [lastPeerId]] of this.#recentPeersBySigner.entries()) {
+      if (lastPeerId === peerId) claimants.push(signer)
+    }
+    return claimants
+  }
+
   /** Whether a peer id is among the last few that some signer has claimed since this node started. */
   wasSignerPeer(peerId: string): boolean {
     for (const peers of this.#recentPeersBySigner.values()) {

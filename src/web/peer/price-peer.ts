@@ -72,12 +72,14 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
   const { constants } = network
 
   // Create the libp2p host.
-  // The browser doesn't track which peers belong to signers, so it scores all peers alike.
+  // The browser doesn't track which peers belong to signers, so it protects only the node that served the page.
   const scores = new PeerScores(
     {
       ...components,
       getPeerSigners: () => [],
       wasSignerPeer: () => false,
+      getProtectedRoles: (peerId) =>
+        peerManager.findBootstrapAddress(peerId) === undefined ? [] : [options.bootstrapAddress],
       connectedPeers: () => [],
       hangUp: (peerId) => host.services.connectedPeers.disconnect(peerId),
     },

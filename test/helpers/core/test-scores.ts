@@ -15,6 +15,8 @@ export interface TestScores {
   readonly signerPeers: Set<string>
   /** Peers that used to belong to signers. */
   readonly formerPeers: Set<string>
+  /** The roles of the peers that are protected from bans. */
+  readonly protectedRoles: Map<string, readonly string[]>
   readonly connected: string[]
   readonly hungUp: string[]
 }
@@ -29,6 +31,7 @@ export function createTestScores(
   const logger = new RecordingLogger()
   const signerPeers = new Set<string>()
   const formerPeers = new Set<string>()
+  const protectedRoles = new Map<string, readonly string[]>()
   const connected: string[] = []
   const hungUp: string[] = []
   const all = { messages: UNLIMITED, wastedSignatures: UNLIMITED, ...limits }
@@ -38,6 +41,7 @@ export function createTestScores(
       logger,
       getPeerSigners: (peerId) => (signerPeers.has(peerId) ? [`signer of ${peerId}`] : []),
       wasSignerPeer: (peerId) => formerPeers.has(peerId),
+      getProtectedRoles: (peerId) => protectedRoles.get(peerId) ?? [],
       connectedPeers: () => connected,
       hangUp: (peerId) => void hungUp.push(peerId),
       ...components,
@@ -45,7 +49,7 @@ export function createTestScores(
     },
     () => all,
   )
-  return { scores, clock, counters, logger, signerPeers, formerPeers, connected, hungUp }
+  return { scores, clock, counters, logger, signerPeers, formerPeers, protectedRoles, connected, hungUp }
 }
 
 /** Uses up the time budget for verifying messages of unknown peers. */

@@ -240,7 +240,19 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
       },
     )
 
-    await t.test('peers are banned for wasted signatures, malformed requests and floods', async () => {
+    await t.test('a signer that sends invalid messages is put on probation, and is still heard', async () => {
+      const countRejected = () => validatedMessages(node1, { codes: ['empty'] })
+      // Five are enough for a ban, and also for gossipsub to stop reading from a peer.
+      for (let attempt = 1; attempt <= 8; attempt++) {
+        await listener.publish(message([], { attempt }))
+        await network.until(() => countRejected() === attempt, 'the message is rejected')
+      }
+      assert.equal(node1.counters.count('gp_peer_probations_total', { reason: 'lies' }), 1)
+      assert.equal(bannedPeers(node1), 0)
+      assert.ok(listener.connections().some(({ remotePeer }) => node1.address.endsWith(String(remotePeer))))
+    })
+
+    await t.test('unknown peers are banned for wasted signatures, malformed requests and floods', async () => {
       const known = attest(hostile.statement(carol, { price: DEVIATING_PRICE }), carol)
       await listener.publish(message([known]))
       await untilBanned(wasteful, isBannedFor('waste'), async () => {

@@ -83,6 +83,16 @@ describe('a message whose first copy was not validated', { timeout: 300_000 }, (
     assert.ok(internalsOf(middle).getScore(a.peerId) >= 0)
   })
 
+  // This is what happens if someone first sends a valid message on the wrong topic.
+  it('is validated again after a rejection, without a penalty for the next sender', async () => {
+    const { middle, a, b, far } = await star(reject('malformed'), accept)
+    await a.publish('news')
+    await until(() => internalsOf(middle).getScore(a.peerId) < 0, 'the first copy is rejected')
+    await b.publish('news')
+    await until(() => far.received.includes('news'), 'it is forwarded')
+    assert.ok(internalsOf(middle).getScore(b.peerId) >= 0)
+  })
+
   it('triggers no IDONTWANT before it is validated, so other peers still send their copies', async () => {
     const result = Promise.withResolvers<ValidationResult>()
     const middle = await network.node({
