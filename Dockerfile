@@ -23,7 +23,8 @@ COPY --from=build --chown=node /app/dist ./dist
 COPY package.json LICENSE ./
 COPY migrations ./migrations
 COPY --chmod=755 docker/entrypoint.sh docker/compose.sh docker/health.sh ./
-USER node
+# This is the `node` user. Kubernetes can only enforce runAsNonRoot for a numeric id.
+USER 1000:1000
 ENV GP_HTTPADDR=0.0.0.0:8080
 # Run an isolated node briefly to fill the compile cache in dist/cache. This cuts startup time by a quarter and saves 15 MB
 # of memory.

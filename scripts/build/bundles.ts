@@ -89,7 +89,13 @@ export const PEER_PAGE: BuildOptions = {
   },
   outdir: join(DIST, 'peer'),
   inject: [join(ROOT, 'src/web/peer/buffer.ts')],
-  alias: { 'node:crypto': NODE_SHIM, 'node:net': NODE_SHIM, 'node:os': NODE_SHIM, 'node:path': NODE_SHIM },
+  alias: {
+    'node:crypto': NODE_SHIM,
+    'node:dns': NODE_SHIM,
+    'node:net': NODE_SHIM,
+    'node:os': NODE_SHIM,
+    'node:path': NODE_SHIM,
+  },
 }
 
 /**

@@ -4,7 +4,7 @@ import { link, mkdir, rename, stat, unlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { getErrorCode } from '../lib/errors.ts'
 import { TextFileError, decodeText } from '../lib/decode-text.ts'
-import { quoteForShell, readFileBytes, syncToDisk, ignoreMissingFile } from '../lib/files.ts'
+import { canChangeMode, quoteForShell, readFileBytes, syncToDisk, ignoreMissingFile } from '../lib/files.ts'
 import type { Logger } from '../lib/logger.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import { getFirstLine } from '../lib/text.ts'
@@ -18,8 +18,8 @@ export interface KeyFiles {
 }
 
 const GENERATED_PASSWORD_BYTES = 24
-/** The permission bits that let the group and other users read a file. */
-const READABLE_BY_OTHERS = 0o044
+const READABLE_BY_GROUP = 0o040
+const READABLE_BY_ALL = 0o004
 
 /** Returns the paths of the signing key in a data directory. */
 export function getKeyFiles(directory: string): KeyFiles {
@@ -155,16 +155,27 @@ async function renameWithoutOverwriting(from: string, to: string): Promise<void>
 export async function readPrivateFile(file: string, logger: Logger): Promise<Uint8Array | undefined> {
   try {
     const bytes = readFileBytes(file)
-    const { mode } = await stat(file)
-    // Windows doesn't have these permission bits, and always reports them as set.
-    if (process.platform !== 'win32' && (mode & READABLE_BY_OTHERS) !== 0) {
-      logger.warn(`other users of this machine can read ${file}: run chmod 600 ${quoteForShell(file)}`)
-    }
+    await warnIfReadableByOthers(file, logger)
     return bytes
   } catch (cause) {
     if (getErrorCode(cause) === 'ENOENT') return undefined
     const reason = cause instanceof TextFileError ? cause.reason : getErrorCode(cause)
     throw new KeyError('unreadable', `cannot read ${file} (${reason}): check that this user can read it`, { cause })
+  }
+}
+
+async function warnIfReadableByOthers(file: string, logger: Logger): Promise<void> {
+  const { mode, uid } = await stat(file)
+  // Windows doesn't have these permission bits, and always reports them as set.
+  if (process.platform === 'win32' || (mode & (READABLE_BY_GROUP | READABLE_BY_ALL)) === 0) return
+
+  const problem = `other users of this machine can read ${file}`
+  if (await canChangeMode(file, uid)) {
+    logger.warn(`${problem}: run chmod 600 ${quoteForShell(file)}`)
+  } else if ((mode & READABLE_BY_ALL) !== 0) {
+    // Access for the group is not a mistake here: it is how the file's owner shares it with this user.
+    const advice = "give it mode 0440 and this user's group (for a Kubernetes Secret, set defaultMode and fsGroup)"
+    logger.warn(`${problem}, and this user cannot change that: where the file is provided, ${advice}`)
   }
 }
 

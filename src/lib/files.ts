@@ -1,9 +1,17 @@
 import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs'
-import { open, rename, rm, writeFile } from 'node:fs/promises'
+import { access, constants, open, rename, rm, writeFile } from 'node:fs/promises'
 import { devNull } from 'node:os'
 import { dirname } from 'node:path'
 import { TextFileError, assertSizeWithinLimit, decodeText } from './decode-text.ts'
 import { getErrorCode } from './errors.ts'
+
+/** Whether this user could run `chmod` on a file. A secret that is mounted into a container is usually read-only or belongs to root. */
+export async function canChangeMode(file: string, ownerId: number): Promise<boolean> {
+  const userId = process.geteuid?.()
+  if (userId !== 0 && userId !== ownerId) return false
+  const errorCode = await access(file, constants.W_OK).catch(getErrorCode)
+  return errorCode !== 'EROFS'
+}
 
 /** Quotes a string, if necessary, so that a POSIX shell treats it as a single word. */
 export function quoteForShell(text: string): string {

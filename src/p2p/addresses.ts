@@ -1,3 +1,4 @@
+import { promises as dns } from 'node:dns'
 import { BlockList, isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { isPrivateIp } from '@libp2p/utils'
@@ -10,6 +11,8 @@ const LOCAL_NETWORKS_TTL_MS = 10_000
 
 const PRINTABLE_ASCII = /^[!-~]+$/
 const TRAILING_PEER_ID = /\/p2p\/(?<peerId>[^/]+)$/
+/** An address with a host name and without TLS, which would need the name to check the certificate. */
+const PLAIN_DNS_ADDRESS = /^\/dns(?<family>[46]?)\/(?<name>[^/]+)(?<rest>\/tcp\/\d+(?:\/ws)?(?:\/p2p\/[^/]+)?)$/
 const IPV4_LOOPBACK = /^127\.\d+\.\d+\.\d+$/
 
 /** The order in which addresses are dialed. */
@@ -116,6 +119,21 @@ export function isPublic(address: string): boolean {
   const isHostName = isIP(host) === 0
   if (isHostName) return !isLoopback(address)
   return isPrivateIp(host) !== true
+}
+
+export function hasHostName(address: string): boolean {
+  return address.startsWith('/dns')
+}
+
+/**
+ * Returns a multiaddr for each IP address of a host name, in the same order on every node. A dial of the name itself connects only
+ * to the first one that accepts. An address that can't do without its name is returned unchanged.
+ */
+export async function resolveHostName(address: string): Promise<string[]> {
+  const { family, name, rest } = PLAIN_DNS_ADDRESS.exec(address)?.groups ?? {}
+  if (name === undefined) return [address]
+  const results = await dns.lookup(name, { all: true, family: Number(family) })
+  return results.map((result) => `/ip${result.family}/${result.address}${rest}`).toSorted()
 }
 
 /** Returns the IP address or host name in a multiaddr, or an empty string if there is none. */

@@ -1,5 +1,6 @@
 import type { RetrySchedule } from '../lib/backoff.ts'
 import type { Logger } from '../lib/logger.ts'
+import { hasHostName } from './addresses.ts'
 
 /** An outage of a bootstrap address is logged only after this time, because nodes that start together can't reach each other at first. */
 const OUTAGE_GRACE_MS = 3_000
@@ -16,7 +17,9 @@ export interface BootstrapTarget {
   /** The peer id in the address, or that of the peer that last responded there. It is empty until one is known. */
   peerId: string
   /** Why the last dial failed or the last connection ended. */
-  problem?: string
+  problem?: string | undefined
+  /** Whether the address has a host name that has led to this node itself. It may lead to other nodes too. */
+  includesSelf?: boolean
 }
 
 /**
@@ -57,7 +60,8 @@ export class ConnectionLog {
   recordSelfDial(nowMs: number, address: string): void {
     this.#outages.delete(address)
     this.#selfDial ??= { address, atMs: nowMs }
-    this.#logger.info(`the bootstrap address ${address} is this node itself; skipping it`)
+    const action = hasHostName(address) ? 'looking for other nodes with the same host name' : 'skipping it'
+    this.#logger.info(`the bootstrap address ${address} is this node itself; ${action}`)
   }
 
   #onPeersConnected(peerCount: number): void {

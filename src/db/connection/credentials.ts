@@ -14,7 +14,7 @@ import type { ConnectionSettings } from '../../lib/connection-string.ts'
 import { validateClientCertificate } from '../../lib/client-certificate.ts'
 import { getErrorCode } from '../../lib/errors.ts'
 import { TextFileError } from '../../lib/decode-text.ts'
-import { quoteForShell, readTextFileLeniently } from '../../lib/files.ts'
+import { canChangeMode, quoteForShell, readTextFileLeniently } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import { ConnectError } from './connect-error.ts'
@@ -67,8 +67,10 @@ async function readPasswordFile(logger: Logger, file: string): Promise<readonly 
     // Users specify /dev/null to turn the password file off.
     if (!stats.isFile()) return []
     if (process.platform !== 'win32' && (stats.mode & GROUP_AND_WORLD_ACCESS) !== 0) {
-      const fix = `chmod 600 ${quoteForShell(file)}`
-      warnOnce(logger, `ignoring the password file ${file} because it has group or world access: run ${fix}`)
+      const fix = (await canChangeMode(file, stats.uid))
+        ? `run chmod 600 ${quoteForShell(file)}`
+        : 'set PGPASSWORD instead'
+      warnOnce(logger, `ignoring the password file ${file} because it has group or world access: ${fix}`)
       return []
     }
     const lines = readTextFileLeniently(file).split('\n')

@@ -1,6 +1,6 @@
 /**
  * Minimal replacements for Node's built-in modules. The browser peer reuses code that was written for Node, so `scripts/build.ts`
- * redirects its imports of `node:crypto`, `node:net`, `node:os` and `node:path` to this file.
+ * redirects its imports of `node:crypto`, `node:dns`, `node:net`, `node:os` and `node:path` to this file.
  */
 
 import { sha256 } from '@noble/hashes/sha2.js'
@@ -9,6 +9,9 @@ import { sha256 } from '@noble/hashes/sha2.js'
 export function hash(_algorithm: 'sha256', data: Uint8Array): Uint8Array {
   return sha256(data)
 }
+
+/** Replaces `promises` from `node:dns`. Only a peer that has dialed itself looks up a name, and a browser can't be dialed. */
+export const promises = undefined
 
 /** Replaces `dirname` from `node:path`. It is only used to locate the package directory, which a browser doesn't need. */
 export function dirname(path: string): string {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { promises as dns } from 'node:dns'
 import { afterEach, describe, it } from 'node:test'
 import { Libp2pNetwork, type TestNode, allConnected } from '../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../helpers/until.ts'
@@ -102,6 +103,28 @@ describe('peer discovery', { timeout: 300_000 }, () => {
     const other = await network.node({ bootstrap: [restarted.address] })
     await allConnected([restarted, other])
   })
+
+  // Only Linux routes all of 127.0.0.0/8 to the loopback interface.
+  it(
+    'finds the other nodes behind a bootstrap name that also resolves to the node itself',
+    { skip: process.platform !== 'linux' },
+    async (t) => {
+      const first = await network.node()
+      await first.stop()
+      const port = first.address.split('/')[4]
+      const records = [{ address: '127.0.0.1', family: 4 }]
+      t.mock.method(dns, 'lookup', async () => records)
+      const node = await network.node({ listen: [first.address], bootstrap: [`/dns4/localhost/tcp/${port}`] })
+      await until(
+        () => node.logger.at('info').some((line) => line.includes('is this node itself')),
+        'the node reaches itself',
+      )
+
+      const other = await network.node({ listen: [`/ip4/127.0.0.2/tcp/${port}`] })
+      records.push({ address: '127.0.0.2', family: 4 })
+      await allConnected([node, other])
+    },
+  )
 
   it('reconnects a restarted bootstrap node through its own bootstrap addresses', async () => {
     const nodes = await network.nodes(2)

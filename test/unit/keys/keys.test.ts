@@ -315,6 +315,20 @@ describe('key files', () => {
     assert.match(warned.at('warn').join('\n'), new RegExp(`^other users .*: run chmod 600 ${file}$`))
   })
 
+  it('of another user, like a mounted Secret, cause a warning only if everybody can read them', async (test) => {
+    const { file, passwordFile } = await written(test)
+    test.mock.method(process, 'geteuid', () => 54_321)
+    const warned = new RecordingLogger()
+    await chmod(file, 0o440)
+    await readKeyFiles({ file, passwordFile }, warned)
+    assert.deepEqual(warned.at('warn'), [])
+
+    await chmod(file, 0o644)
+    await readKeyFiles({ file, passwordFile }, warned)
+    assert.match(warned.at('warn').join(), /defaultMode/)
+    assert.doesNotMatch(warned.at('warn').join(), /chmod/)
+  })
+
   it('that cannot be read cause an error with the system error code', async (test) => {
     const directory = await temporaryDirectory(test)
     const files = { file: directory, passwordFile: directory }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { promises as dns } from 'node:dns'
 import { type TestContext, describe, it } from 'node:test'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PeerId } from '@libp2p/interface'
@@ -199,6 +200,21 @@ describe('PeerManager: bootstrap addresses', () => {
       assert.equal(logger.at('warn').length, isAlone ? 1 : 0)
       if (isAlone) assert.match(logger.at('warn').join(), / peer-key .*GP_DATADIR/)
     }
+  })
+
+  it('stops dialing a host name that only leads to itself once it has a peer, and does not report it as unreachable', async (t) => {
+    t.mock.method(dns, 'lookup', async () => [{ address: '10.0.0.1', family: 4 }])
+    const host = new FakeHost()
+    host.online.set(addressOf(SELF), SELF).set(BOOTSTRAP.replace('8000', '1'), SELF)
+    const { clock, logger, manager } = startManager(t, { host, bootstrapAddresses: [addressOf(SELF)] })
+    await clock.advance(5_000)
+    assert.ok(host.dials.length > 1, 'a load balancer may lead to another node next time')
+
+    host.connect(A)
+    const dialCount = host.dials.length
+    await clock.advance(600_000)
+    assert.equal(host.dials.length, dialCount)
+    assert.deepEqual([logger.at('warn'), manager.getUnreachableAddresses()], [[], []])
   })
 
   it('dials an address shared by a bootstrap node and a saved peer once, then the saved peer separately if that fails', async (t) => {
