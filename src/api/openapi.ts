@@ -12,7 +12,7 @@ import { createStaticFile } from './server/static-files.ts'
 const COMMON_ERROR_STATUSES = [400, 405, 408, 414, 421, 429, 431, 500] as const
 
 /** These routes report a failure as plain text instead of as a problem document. */
-const HEALTH_CHECK_PATHS: ReadonlySet<string> = new Set(['/readyz', '/healthz'])
+const HEALTH_CHECK_PATHS: ReadonlySet<string> = new Set(['/readyz', '/readyz/signing', '/healthz'])
 
 /**
  * The groups of routes, in the order in which the API reference shows them. A route belongs to the last group whose pattern

@@ -27,4 +27,8 @@ export interface MonitoredNode {
   incompatiblePeers(): readonly string[]
   /** Returns when the latest local price was observed, on the monotonic clock. */
   lastPriceAtMs(): number | undefined
+  /** Whether the database has responded since this node started. */
+  hasReachedDatabase(): boolean
+  /** Whether this node has signed a proposal in the round in which it started, or in a later one. */
+  hasProposed(): boolean
 }

@@ -2,7 +2,10 @@ import { getSourceDelayMs } from '../core/consensus/timing.ts'
 import type { Clock } from '../lib/clock.ts'
 import { formatCount, formatUtcTime } from '../lib/text.ts'
 import { formatSource } from '../sources/exchanges.ts'
+import type { SourcePrice } from '../sources/source-prices.ts'
 import { type ConstantsByRound, type NetworkConstants, getConstantsAtTime } from '../protocol/network.ts'
+import { toChecksumAddress } from '../protocol/address.ts'
+import { getRoundAt } from '../protocol/statement.ts'
 import type { MonitoredNode } from './monitored-node.ts'
 
 /** How long a node may take to connect after startup, and to receive a price after the start of a round. */
@@ -17,7 +20,8 @@ type LocalProblemCode = 'price' | 'clock' | 'disk' | 'signer' | 'shared-key' | '
 
 /** A reason why a node can't do its work right now. */
 export interface ReadinessProblem {
-  readonly code: PeerProblemCode | LocalProblemCode
+  /** `starting` means that the node is waiting for the first response from its price source or database, and none has failed. */
+  readonly code: PeerProblemCode | LocalProblemCode | 'starting'
   /**
    * A key for detecting that a problem has changed although its code is the same. `reason` can't serve as that key, because it
    * may contain measurements that change all the time.
@@ -27,7 +31,10 @@ export interface ReadinessProblem {
 }
 
 export interface ReadinessOptions {
-  readonly node: Pick<MonitoredNode, 'writer' | 'clockMonitor' | 'findReachProblem' | 'lastPriceAtMs'> & {
+  readonly node: Pick<
+    MonitoredNode,
+    'writer' | 'clockMonitor' | 'findReachProblem' | 'lastPriceAtMs' | 'hasReachedDatabase'
+  > & {
     readonly signer: Pick<MonitoredNode['signer'], 'getProblem'>
     readonly topics: { readonly prices: Pick<MonitoredNode['topics']['prices'], 'countPeers' | 'countMeshPeers'> }
   }
@@ -37,6 +44,10 @@ export interface ReadinessOptions {
   readonly getSigningProblem: () => string | undefined
   /** Explains why this node's configuration can't provide prices for these network settings, if it can't. */
   readonly getSourceProblem: (constants: NetworkConstants) => string | undefined
+  /** Returns the latest result from each exchange. */
+  readonly sources: () => readonly SourcePrice[]
+  /** Whether the price source returned a price when it was tested at startup. */
+  readonly hasSourceProbeSucceeded: () => boolean
   readonly clock: Clock
   readonly constants: ConstantsByRound
 }
@@ -49,6 +60,33 @@ export function createReadinessCheck(options: ReadinessOptions): () => readonly 
     const localProblems = listLocalProblems(options, startedAtMs)
     return peerProblem === undefined ? localProblems : [peerProblem, ...localProblems]
   }
+}
+
+/**
+ * Explains why a node is not signing, although it may be ready. A ready node with a new data directory sits out the current
+ * round, for example, so restarting another signer at that time can cost the quorum.
+ */
+export function findSigningDelay(
+  node: Pick<MonitoredNode, 'hasProposed'> & {
+    readonly signer: Pick<MonitoredNode['signer'], 'address' | 'completeFromMs'>
+  },
+  { clock, constants }: Pick<ReadinessOptions, 'clock' | 'constants'>,
+): string | undefined {
+  const { address, completeFromMs } = node.signer
+  const { signers, intervalMs } = constants
+  const round = getRoundAt(clock.now().wallMs, intervalMs)
+  if (!signers.allows(address, round)) {
+    return `this node's key ${toChecksumAddress(address)} is not a signer in the current round: check the key, and GP_SIGNERS or the list of members`
+  }
+
+  const firstCompleteRound = Math.ceil(completeFromMs / intervalMs)
+  if (round < firstCompleteRound) {
+    const startTime = formatUtcTime(firstCompleteRound * intervalMs)
+    return `GP_DATADIR contains no complete signing history for this key: signing starts with the round at ${startTime}`
+  }
+  return node.hasProposed()
+    ? undefined
+    : 'this node has not signed a price since it started: if this continues, check its log'
 }
 
 function findPeerProblem(options: ReadinessOptions, startedAtMs: number): ReadinessProblem | undefined {
@@ -89,7 +127,8 @@ function listLocalProblems(options: ReadinessOptions, startedAtMs: number): read
     if (reason) problems.push({ code, reason })
   }
 
-  addIfPresent('price', findPriceProblem(options, startedAtMs))
+  const priceProblem = findPriceProblem(options, startedAtMs)
+  if (priceProblem !== undefined) problems.push(priceProblem)
   addIfPresent('clock', node.clockMonitor.getProblem())
   addIfPresent('disk', getDiskProblem())
 
@@ -103,6 +142,8 @@ function listLocalProblems(options: ReadinessOptions, startedAtMs: number): read
   if (tableProblem !== undefined) {
     const reason = `the database table cannot be written: ${tableProblem}`
     problems.push({ code: 'table', reason, about: reason })
+  } else if (!node.hasReachedDatabase()) {
+    problems.push({ code: 'starting', reason: 'this node has not reached its database yet' })
   }
 
   const oldestWaitMs = node.writer.getOldestWaitMs() ?? 0
@@ -114,21 +155,28 @@ function listLocalProblems(options: ReadinessOptions, startedAtMs: number): read
   return problems
 }
 
-function findPriceProblem(options: ReadinessOptions, startedAtMs: number): string | undefined {
+function findPriceProblem(options: ReadinessOptions, startedAtMs: number): ReadinessProblem | undefined {
   const { node, clock, constants, getSourceProblem } = options
   const { monoMs, wallMs } = clock.now()
   const current = getConstantsAtTime(constants, wallMs)
   const sourceProblem = getSourceProblem(current)
-  if (sourceProblem !== undefined) return sourceProblem
+  if (sourceProblem !== undefined) return { code: 'price', reason: sourceProblem }
 
   const lastPriceAtMs = node.lastPriceAtMs()
   const waitedMs = monoMs - (lastPriceAtMs ?? startedAtMs)
   const waitingSinceMs = wallMs - waitedMs
   const lastPriceWallMs = lastPriceAtMs === undefined ? undefined : waitingSinceMs
   const maxWaitMs = getMaxPriceWaitMs(constants, lastPriceWallMs) + getSourceDelayMs(current.source)
-  if (waitedMs <= maxWaitMs) return undefined
+  const isOverdue = waitedMs > maxWaitMs
+  const hasResponded = lastPriceAtMs !== undefined || options.hasSourceProbeSucceeded()
+  if (hasResponded && !isOverdue) return undefined
 
-  return `no price has been received from ${formatSource(current.source)} since ${formatUtcTime(waitingSinceMs)}`
+  const noPrice = `no price has been received from ${formatSource(current.source)}`
+  const failure = options.sources().find(({ problem }) => problem !== undefined)?.problem
+  if (failure === undefined && !isOverdue) return { code: 'starting', reason: `${noPrice} yet` }
+
+  const cause = failure === undefined ? '' : `: ${failure}`
+  return { code: 'price', reason: `${noPrice} since ${formatUtcTime(waitingSinceMs)}${cause}` }
 }
 
 /**

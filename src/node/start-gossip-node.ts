@@ -30,6 +30,7 @@ import { type EnteredContext, type NodeKey, enterNetwork } from './enter-network
 import { assertRpcConfigured, openUniswapPool } from './uniswap-pool.ts'
 import type { NodeContext, RunningNode } from './components.ts'
 import { joinPeers } from './peers.ts'
+import { startSourceProbe } from '../monitoring/source-probe.ts'
 import { logFirstStart } from '../monitoring/start-log.ts'
 import { type PostgresTable, createAudit, createVersionWriter, openTable } from './table.ts'
 
@@ -115,6 +116,8 @@ export async function startGossipNode(
   // Add monitoring and the HTTP API.
   const diskWatch = createDiskWatch(common, disk)
   shutdown.add('disk check', () => diskWatch.stop())
+  const sourceProbe = startSourceProbe({ ...common, priceSource, isObserving: () => node.isObserving() })
+  shutdown.add('price source probe', () => sourceProbe.stop())
   const getOpenDecisions = (): OpenDecisions => ledger?.getOpenDecisions() ?? NO_OPEN_DECISIONS
   const prices = createPostgresPriceReader(withChildLogger(context, 'postgres'), {
     url: table.url.reveal(),
@@ -136,6 +139,7 @@ export async function startGossipNode(
     getSourceProblem: priceSource.getSourceProblem,
     getDatabaseChange: table.getDatabaseChange,
     hasSigned: hasSignedPrices(signingHistory, key.address, config.constants),
+    hasSourceProbeSucceeded: () => sourceProbe.hasSucceeded(),
     getDiskProblem: () => diskWatch.getProblem(),
     getSigningProblem: () => key.getFailureReason(),
   })

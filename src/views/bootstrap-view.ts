@@ -76,6 +76,7 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
 
   return {
     ...view,
+    getSigningFailures: () => ['A bootstrap node does not sign.'],
     getSignedDays: () => [],
     getOverdueDays: () => [],
     getPendingStatements: () => [],

@@ -4,7 +4,7 @@ import { MAX_PAIRS, MAX_SIGNATURES } from '../../protocol/network.ts'
 import type { Round, StatementId } from '../../protocol/statement.ts'
 import type { NodeView } from '../node-view.ts'
 import { HttpProblem } from '../problem.ts'
-import { type Routes, createJsonResponse, createTextResponse, withDefaults } from '../route.ts'
+import { type ApiResponse, type Routes, createJsonResponse, createTextResponse, withDefaults } from '../route.ts'
 import type { ApiJson } from '../schemas/api-schemas.ts'
 import { EXPENSIVE_REQUEST_COST } from '../server/access-control.ts'
 import { catchUnavailable, requireTable, resolveStatementId } from './table-queries.ts'
@@ -17,7 +17,7 @@ export interface MetricsExporter {
 
 /** Creates the routes for monitoring tools: the health checks and the metrics. */
 export function createServiceRoutes(
-  view: Pick<NodeView, 'getReadinessFailures' | 'checkHealth'>,
+  view: Pick<NodeView, 'getReadinessFailures' | 'getSigningFailures' | 'checkHealth'>,
   metrics: MetricsExporter | undefined,
 ): Routes {
   return {
@@ -30,10 +30,15 @@ export function createServiceRoutes(
       summary: 'Readiness check: whether the node can receive traffic',
       description: 'Returns `ready`, or status 503 with one reason per line.',
       content: { type: 'text/plain' },
-      handle() {
-        const reasons = view.getReadinessFailures()
-        return reasons.length === 0 ? createTextResponse(['ready']) : createTextResponse(reasons, 503)
-      },
+      handle: () => createCheckResponse('ready', view.getReadinessFailures()),
+    },
+    '/readyz/signing': {
+      summary: 'Signing check: whether the node is ready and has started to sign',
+      description:
+        'Returns `ready`, or status 503 with one reason per line. Wait for it before you restart the next signer. ' +
+        'It always fails on a node that is not a signer.',
+      content: { type: 'text/plain' },
+      handle: () => createCheckResponse('ready', view.getSigningFailures()),
     },
     '/healthz': {
       summary: 'Health check: whether prices are being written',
@@ -45,10 +50,7 @@ export function createServiceRoutes(
         'use /readyz for load balancers and /livez for restarts.',
       content: { type: 'text/plain' },
       cost: EXPENSIVE_REQUEST_COST,
-      async handle() {
-        const reasons = await view.checkHealth()
-        return reasons.length === 0 ? createTextResponse(['healthy']) : createTextResponse(reasons, 503)
-      },
+      handle: async () => createCheckResponse('healthy', await view.checkHealth()),
     },
     '/metrics': {
       summary: 'Metrics in the Prometheus text format',
@@ -61,6 +63,10 @@ export function createServiceRoutes(
       },
     },
   }
+}
+
+function createCheckResponse(successText: string, failures: readonly string[]): ApiResponse {
+  return failures.length === 0 ? createTextResponse([successText]) : createTextResponse(failures, 503)
 }
 
 /** A round has one row per pair and signer. This limit assumes that a network has at most `MAX_SIGNATURES` signers, as most do. */

@@ -242,7 +242,7 @@ function stripProxyPrefix(url: string, routeRoots: ReadonlySet<string>): string 
 
 /** Monitoring tools are often configured with a trailing slash, so it is tolerated on their routes. */
 function stripTrailingSlash(url: string): string {
-  return url.replace(/^(?<path>\/(?:livez|readyz|healthz|metrics))\/(?=\?|$)/, '$<path>')
+  return url.replace(/^(?<path>\/(?:livez|readyz|readyz\/signing|healthz|metrics))\/(?=\?|$)/, '$<path>')
 }
 
 /**

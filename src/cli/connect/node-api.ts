@@ -13,7 +13,7 @@ import { findHttpAddresses, getSearchDirectories } from './local-nodes.ts'
 const REQUEST_TIMEOUT_MS = 15_000
 /** Shorter than the five seconds after which container health checks give up, so that our error message is still printed. */
 const HEALTH_TIMEOUT_MS = 4_000
-const HEALTH_PATHS = new Set(['/livez', '/readyz', '/healthz'])
+const HEALTH_PATHS = new Set(['/livez', '/readyz', '/readyz/signing', '/healthz'])
 /** A generous limit. The largest response is a day's price file, which is 40 MB with one-second rounds and four signers. */
 const MAX_RESPONSE_BYTES = 200_000_000
 
@@ -95,7 +95,7 @@ export class NodeApi {
    */
   #resolveUrl(path: string): string {
     const base = new URL(this.url)
-    base.pathname = base.pathname.replace(/\/(?:livez|readyz|healthz)?$/, '').concat('/')
+    base.pathname = base.pathname.replace(/\/(?:livez|readyz|readyz\/signing|healthz)?$/, '').concat('/')
     return new URL(`.${path}`, base).href
   }
 }

@@ -175,6 +175,7 @@ export class FakeNode implements NodeView {
   described: Partial<ApiJson<'Network'>> = {}
   sentences: readonly string[] = []
   problems: ApiJson<'Health'>['problems'] = []
+  signingDelays: readonly string[] = []
   knowsRounds = true
   chain: VersionChain = []
   days: readonly SignedDay[] = []
@@ -185,6 +186,10 @@ export class FakeNode implements NodeView {
 
   getReadinessFailures(): readonly string[] {
     return this.sentences
+  }
+
+  getSigningFailures(): readonly string[] {
+    return [...this.sentences, ...this.signingDelays]
   }
 
   checkHealth(): Promise<readonly string[]> {

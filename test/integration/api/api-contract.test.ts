@@ -46,6 +46,7 @@ function showSignedDay(node: TestApi['node'], table: TestApi['table']): void {
 const SAMPLES: readonly (readonly [path: string, target: string])[] = [
   ['/livez', '/livez'],
   ['/readyz', '/readyz'],
+  ['/readyz/signing', '/readyz/signing'],
   ['/healthz', '/healthz'],
   ['/metrics', '/metrics'],
   ['/openapi.json', '/openapi.json'],

@@ -42,6 +42,10 @@ async function getHealthCodes({ httpUrl }: ObservedNode): Promise<string[]> {
   return health.problems.map(({ code }) => code).filter((code) => code !== 'unreadable')
 }
 
+async function isSigning({ httpUrl }: ObservedNode): Promise<boolean> {
+  return (await fetch(`${httpUrl}/readyz/signing`)).ok
+}
+
 // They wait for timers most of the time, so they run at the same time.
 describe('a node whose own signature is a quorum', { timeout: 480_000, concurrency: true }, () => {
   it('commits a row for each pair, with one price request for each base currency', async (t) => {
@@ -97,6 +101,38 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
       await prove(row)
       assert.equal(row.price, '3021.455000000000000000')
     }
+  })
+
+  it('is never ready with a wrong price URL or an unreachable database', async (t) => {
+    const { network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: `${roundThatLasts()}` })
+    const mistakes = [
+      { name: 'price-url', env: { GP_PRICEURL: 'http://127.0.0.1:1' }, cause: /^No price .* since / },
+      { name: 'database', env: { GP_DATABASEURL: 'postgres://127.0.0.1:1/prices' }, cause: /^The database table / },
+    ]
+    for (const { name, env, cause } of mistakes) {
+      const node = await network.node(name, { GP_NETWORK: name, ...env })
+      await network.until(() => {
+        assert.notDeepEqual(node.readiness(), [], name)
+        return node.readiness().some((reason) => cause.test(reason))
+      }, `${name} reports the cause`)
+    }
+  })
+
+  it('passes the signing check in the same round after a restart, unless it has lost its signing history', async (t) => {
+    const env = { GP_FETCHPRICEINTERVAL: `${roundThatLasts()}`, GP_HTTPADDR: '127.0.0.1:0' }
+    const { network } = await openAlone(t, env)
+    const dataDir = await temporaryDirectory(t)
+    const start = () => network.node('node1', { GP_DATADIR: dataDir })
+    for (const run of ['first', 'second']) {
+      const node = await start()
+      await network.until(() => isSigning(node), `the node signs in its ${run} run`)
+      await node.stop()
+    }
+
+    await rm(join(dataDir, 'node.sqlite'))
+    const node = await start()
+    await network.until(() => node.readiness().length === 0, 'the node is ready')
+    assert.equal(await isSigning(node), false)
   })
 
   it('signs nothing while its remote signer is unavailable', async (t) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type ReadinessOptions, createReadinessCheck } from '../../../src/monitoring/readiness.ts'
+import { type ReadinessOptions, createReadinessCheck, findSigningDelay } from '../../../src/monitoring/readiness.ts'
 import { createFixedConstants } from '../../../src/protocol/network.ts'
 import { constants } from '../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
@@ -21,6 +21,9 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
     source: undefined as string | undefined,
     sharedKey: undefined as string | undefined,
     oldestMs: undefined as number | undefined,
+    hasReachedDatabase: true,
+    hasProbeSucceeded: true,
+    sourceFailure: undefined as string | undefined,
   }
   const node: ReadinessOptions['node'] = {
     topics: { prices: { countPeers: () => found.peers, countMeshPeers: () => found.mesh } },
@@ -34,12 +37,17 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
     signer: { getProblem: () => found.sharedKey },
     clockMonitor: { getProblem: () => found.clock, getOthersAheadMs: () => undefined },
     lastPriceAtMs: () => found.priceAtMs,
+    hasReachedDatabase: () => found.hasReachedDatabase,
   }
   const faults = createReadinessCheck({
     node,
     getDiskProblem: () => found.disk,
     getSigningProblem: () => found.signing,
     getSourceProblem: () => found.source,
+    sources: () => [
+      { name: source, pair: 'ETH-USD', price: undefined, observedAtMs: undefined, problem: found.sourceFailure },
+    ],
+    hasSourceProbeSucceeded: () => found.hasProbeSucceeded,
     clock,
     constants: createFixedConstants({ ...constants([alice, bob, carol]), intervalMs, source }),
   })
@@ -51,7 +59,7 @@ function since(clock: ManualClock, ms: number): string {
 }
 
 describe('the readiness check', () => {
-  it('reports ready as soon as enough peers are connected, before any status or price is received', () => {
+  it('reports ready as soon as enough peers are connected, before any status is received', () => {
     const { found, readiness } = createReadyNode()
     found.reach = 'no status has come yet'
     assert.deepEqual(readiness(), [])
@@ -59,6 +67,25 @@ describe('the readiness check', () => {
     assert.deepEqual(readiness(), ['peers'])
     found.reach = undefined
     assert.deepEqual(readiness(), [], 'the other nodes are reachable through this peer')
+  })
+
+  it('is not ready until the price source has responded, and gives the cause as soon as a request fails', () => {
+    const { clock, found, faults, readiness } = createReadyNode()
+    found.hasProbeSucceeded = false
+    assert.deepEqual(readiness(), ['starting'])
+    found.sourceFailure = 'connection refused'
+    assert.deepEqual(readiness(), ['price'])
+    assert.match(faults()[0]?.reason ?? '', /connection refused$/)
+    found.priceAtMs = clock.now().monoMs
+    assert.deepEqual(readiness(), [], 'a single failure after the first price is tolerated')
+  })
+
+  it('is not ready until the database has responded', () => {
+    const { found, readiness } = createReadyNode()
+    found.hasReachedDatabase = false
+    assert.deepEqual(readiness(), ['starting'])
+    found.table = 'wrong password'
+    assert.deepEqual(readiness(), ['table'])
   })
 
   it('reports a problem while the gossipsub mesh is empty', () => {
@@ -135,5 +162,31 @@ describe('the readiness check', () => {
     const { code, reason } = faults().at(-1) ?? assert.fail()
     assert.equal(code, 'waiting-row')
     assert.ok(reason.endsWith(` ${since(clock, 301_000)}`), reason)
+  })
+})
+
+function checkSigning({ address = alice.address, completeFromMs = 0, hasProposed = true }, clock = new ManualClock()) {
+  const node = { signer: { address, completeFromMs }, hasProposed: () => hasProposed }
+  return findSigningDelay(node, { clock, constants: createFixedConstants(constants([alice, bob])) })
+}
+
+describe('the signing check', () => {
+  it('passes only after the first proposal', () => {
+    assert.notEqual(checkSigning({ hasProposed: false }), undefined)
+    assert.equal(checkSigning({ hasProposed: true }), undefined)
+  })
+
+  it('fails for a key that is not a signer, even if it has signed before', () => {
+    assert.match(checkSigning({ address: carol.address }) ?? '', /GP_SIGNERS/)
+  })
+
+  it('fails until the first round that the signing history covers completely', async () => {
+    const clock = new ManualClock()
+    const completeFromMs = clock.now().wallMs + 1
+    const untilNextRoundMs = INTERVAL_MS - (clock.now().wallMs % INTERVAL_MS)
+    await clock.advance(untilNextRoundMs - 1)
+    assert.ok(checkSigning({ completeFromMs }, clock)?.endsWith(since(clock, -1)))
+    await clock.advance(1)
+    assert.equal(checkSigning({ completeFromMs }, clock), undefined)
   })
 })

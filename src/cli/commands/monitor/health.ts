@@ -3,6 +3,7 @@ import { redactUrls } from '../../../lib/secret-value.ts'
 import { escapeUnprintable } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
 import { type NetworkResponse, type NodeApi, findNode, listWarnings } from '../../connect/node-api.ts'
+import { CommandError } from '../../errors.ts'
 import { type NodeFlags, addNodeFlags } from '../../options/flags.ts'
 import { type JsonFlag, printLines, printResult } from '../../output/terminal.ts'
 
@@ -12,14 +13,15 @@ accepts its signatures. The command prints "ready" for a healthy node, and other
 the check go to standard error. An uptime monitor gets the same result from /healthz.
 
 With --ready, only the node itself is checked, as in /readyz: its peers, price source, clock, disk, key and database.
+With --signing, the node must also have started to sign, as in /readyz/signing. Wait for that before you restart the next signer.
 
 Examples:
   gossip-price health
   gossip-price health --url http://127.0.0.1:8080 --json
-  until gossip-price health --ready; do sleep 5; done
+  until gossip-price health --signing; do sleep 5; done
 
 Exit codes:
-  0  The node is healthy (with --ready: the node is ready).
+  0  The node is healthy (with --ready: it is ready; with --signing: it is ready and signs).
   1  It is not, or it does not respond.`
 
 /** The request to `/v1/network` only adds warnings and details, so we don't wait long for a slow node. */
@@ -28,8 +30,11 @@ const DETAILS_TIMEOUT_MS = 1_000
 const PRICES_NOT_CHECKED =
   'Only readiness was checked, because /healthz did not respond as a node does. If the node is behind a proxy, forward that path too.'
 
+type CheckPath = '/livez' | '/readyz' | '/readyz/signing' | '/healthz'
+
 interface HealthFlags extends NodeFlags, JsonFlag {
   readonly ready?: boolean
+  readonly signing?: boolean
 }
 
 /** The response to one health check. */
@@ -52,10 +57,11 @@ interface HealthJson {
   readonly url: string
 }
 
-/** `gossip-price health` runs a node's health checks. A URL that ends with `/readyz` or `/livez` selects just that check. */
+/** `gossip-price health` runs a node's health checks. A URL that ends with the path of a check selects just that check. */
 export function register(command: Command): void {
   command
     .option('--ready', 'check only that this node is ready, even if prices are overdue')
+    .option('--signing', 'check only that this node is ready and has started to sign')
     .option('--json', 'print the result, the reasons and the warnings as one JSON object')
   addNodeFlags(command).action(checkHealth)
 }
@@ -63,11 +69,16 @@ export function register(command: Command): void {
 async function checkHealth(flags: HealthFlags): Promise<void> {
   const node = await findNode(flags)
   const url = redactUrls(node.url)
-  const { pathname } = new URL(node.url)
-  const isLivenessCheck = pathname.endsWith('/livez')
-  const shouldCheckPrices = flags.ready !== true && !isLivenessCheck && !pathname.endsWith('/readyz')
+  const check = selectCheck(flags, new URL(node.url).pathname)
+  const isLivenessCheck = check === '/livez'
+  const shouldCheckPrices = check === '/healthz'
 
-  const readinessProbe = await probe(node, isLivenessCheck ? '/livez' : '/readyz')
+  const readinessProbe = await probe(node, shouldCheckPrices ? '/readyz' : check)
+  if (check === '/readyz/signing' && readinessProbe.status === 404) {
+    throw new CommandError(
+      `${url} has no signing check: use --ready for a node of release 1.0.0 or earlier, and have any proxy forward ${check}`,
+    )
+  }
   const isNode = readinessProbe.result !== 'foreign'
   const healthProbe = isNode && shouldCheckPrices ? await probe(node, '/healthz') : undefined
   const network = isNode && !isLivenessCheck ? await fetchNetwork(node) : undefined
@@ -105,7 +116,13 @@ async function checkHealth(flags: HealthFlags): Promise<void> {
   if (!isSuccess) process.exitCode = EXIT_CODES.failed
 }
 
-async function probe(node: NodeApi, path: '/livez' | '/readyz' | '/healthz'): Promise<Probe> {
+function selectCheck({ ready, signing }: HealthFlags, urlPath: string): CheckPath {
+  if (signing === true || urlPath.endsWith('/readyz/signing')) return '/readyz/signing'
+  if (urlPath.endsWith('/livez')) return '/livez'
+  return ready === true || urlPath.endsWith('/readyz') ? '/readyz' : '/healthz'
+}
+
+async function probe(node: NodeApi, path: CheckPath): Promise<Probe> {
   const { status, text } = await node.request(path)
   const body = text.trim()
   const lines = body.split('\n').filter((line) => line !== '')

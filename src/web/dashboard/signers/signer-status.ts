@@ -80,7 +80,7 @@ const PEER_PROBLEM_CODES: ReadonlySet<string> = new Set(['signers', 'peers', 'me
 interface ReadinessProblems {
   /** Problems with this node itself. */
   readonly local: readonly string[]
-  /** Problems that are caused by other nodes being absent. */
+  /** Problems that are caused by other nodes being absent, or by a first response that is still pending. */
   readonly external: readonly string[]
 }
 
@@ -93,7 +93,8 @@ export function getReadinessProblems({ network, selfPeerId }: PageState): Readin
   const local: string[] = []
   const external: string[] = []
   for (const [index, message] of messages.entries()) {
-    if (isConnected && PEER_PROBLEM_CODES.has(codes[index] ?? '')) external.push(message)
+    const code = codes[index] ?? ''
+    if (code === 'starting' || (isConnected && PEER_PROBLEM_CODES.has(code))) external.push(message)
     else local.push(message)
   }
   return { local, external }

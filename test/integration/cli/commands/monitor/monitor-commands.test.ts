@@ -232,6 +232,24 @@ describe('gossip-price health', { timeout: 300_000 }, () => {
     }
   })
 
+  it('fails with --signing until a ready node signs', async (t) => {
+    const { cli, node, server } = await startNodeWithCli(t)
+    node.described = { requests: [] }
+    node.signingDelays = ['Not yet.']
+    for (const args of ['health --signing', `health --url ${server.url}/readyz/signing`]) {
+      assert.deepEqual(await cli(args), { exitCode: 1, stdout: 'Not yet.\n', stderr: '' }, args)
+    }
+    node.signingDelays = []
+    assert.deepEqual(await cli('health --signing'), { exitCode: 0, stdout: 'ready\n', stderr: '' })
+  })
+
+  it('fails with --signing for a node of release 1.0.0, and suggests --ready', async (t) => {
+    const responses: Record<string, [number, string]> = { '/readyz': [200, 'ready\n'], '*': [404, '{"status":404}'] }
+    const { exitCode, stderr } = await checkServer(t, responses, '--signing')
+    assert.equal(exitCode, 1)
+    assert.match(stderr, /--ready/)
+  })
+
   it('checks only readiness with a node of release 0.5', async (t) => {
     const released: Record<string, [number, string]> = {
       '/readyz': [200, 'ready\n'],
