@@ -1,16 +1,18 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
+import type { Stream } from '@libp2p/interface'
 import { accept, ignore } from '../../../src/core/gossip/validation-result.ts'
 import { DISCARD_RATE } from '../../../src/p2p/read-throttle.ts'
-import { Libp2pNetwork, type TestNode, allConnected } from '../../helpers/p2p/libp2p-network.ts'
+import { Libp2pNetwork, type NodeOptions, type TestNode, allConnected } from '../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../helpers/until.ts'
 
 const MESSAGE_BYTES = 64 * 1024
 const TOKENS_PER_MESSAGE = 8
 
-function findGossipStream({ host }: TestNode, direction: 'inbound' | 'outbound') {
+function findGossipStream({ host }: TestNode, direction: 'inbound' | 'outbound'): Stream {
   const streams = host.getConnections().flatMap((connection) => connection.streams)
-  return streams.find((stream) => stream.direction === direction && stream.protocol.startsWith('/meshsub/'))
+  const gossipStreams = streams.filter(({ protocol }) => protocol.startsWith('/meshsub/'))
+  return gossipStreams.find((stream) => stream.direction === direction) ?? assert.fail('there is no gossip stream')
 }
 
 function createLargeMessage(number: number): string {
@@ -21,7 +23,7 @@ describe('gossip between a fast and a slow peer', { timeout: 300_000 }, () => {
   const network = new Libp2pNetwork()
   afterEach(() => network.stop())
 
-  async function connectPair(receiverOptions = {}) {
+  async function connectPair(receiverOptions: NodeOptions = {}) {
     const sender = await network.node({ idle: true })
     const receiver = await network.node({ idle: true, ...receiverOptions })
     await sender.dial(receiver)

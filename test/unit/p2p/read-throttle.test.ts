@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { PassThrough } from 'node:stream'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { Stream } from '@libp2p/interface'
 import { DISCARD_RATE, ReadThrottle } from '../../../src/p2p/read-throttle.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 
@@ -24,16 +25,16 @@ function readAndDiscard() {
   const stream = new FakeStream()
   const source = new PassThrough({ objectMode: true })
   const items: string[] = []
-  const discard = (count) => {
+  const discard = (count: number) => {
     for (let index = 0; index < count; index++) throttle.recordDiscarded('peer', 100)
   }
   const reading = (async () => {
-    for await (const item of throttle.read('peer', stream, source)) {
+    for await (const item of throttle.read('peer', stream as unknown as Stream, source)) {
       items.push(item)
       discard(DISCARD_RATE.refillPerSecond)
     }
   })()
-  const receive = async (...newItems) => {
+  const receive = async (...newItems: string[]) => {
     for (const item of newItems) source.write(item)
     await nextTurn()
   }

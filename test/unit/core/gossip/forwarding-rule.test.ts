@@ -5,15 +5,17 @@ import { describe, it } from 'node:test'
 import { toWireAttestation } from '../../../../src/core/gossip/price-message.ts'
 import type { ValidateMessage } from '../../../../src/core/gossip/topics.ts'
 import { encodeRefusalMessage } from '../../../../src/p2p/notices/refusal-message.ts'
+import type { SignedRefusal } from '../../../../src/protocol/refusal.ts'
+import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { silentTopic } from '../../../helpers/core/silent-topic.ts'
 import { attestFake } from '../../../helpers/core/test-engine.ts'
 import { SIGNER_PEER, createTestInbox, message, pad } from '../../../helpers/core/test-inbox.ts'
 import { REFUSED, createTestNotices, signRefusal } from '../../../helpers/p2p/test-notices.ts'
-import { alice, bob, carol, dave, price, statement } from '../../../helpers/protocol/statements.ts'
+import { type TestSigner, alice, bob, carol, dave, price, statement } from '../../../helpers/protocol/statements.ts'
 
 const PADDED = { kind: 'ignore', code: 'padded' }
 
-function encodeRefusals(...refusals) {
+function encodeRefusals(...refusals: SignedRefusal[]): Uint8Array {
   return encodeRefusalMessage(refusals, { network: statement().network })
 }
 
@@ -34,14 +36,14 @@ describe('a message with a new item and altered copies of known ones', () => {
     }
   })
 
-  const deviation = { reason: 'deviation', ownPrice: price('3000') }
-  const slotSigned = { reason: 'slot-signed', signedInstead: `0x${'11'.repeat(32)}` }
+  const deviation = { reason: 'deviation', ownPrice: price('3000') } as const
+  const slotSigned = { reason: 'slot-signed', signedInstead: `0x${'11'.repeat(32)}` as StatementId } as const
   const alterations = [
     { original: {}, change: { refusedAt: 1 } },
     { original: {}, change: { reason: 'slot-contested' } },
     { original: deviation, change: { ownPrice: price('3001') } },
-    { original: slotSigned, change: { signedInstead: `0x${'22'.repeat(32)}` } },
-  ]
+    { original: slotSigned, change: { signedInstead: `0x${'22'.repeat(32)}` as StatementId } },
+  ] as const
   for (const { original, change } of alterations) {
     it(`is not forwarded if a refusal has a known signature but another ${Object.keys(change).join()}`, async () => {
       const forwarder = createTestNotices()
@@ -107,7 +109,7 @@ describe('the forwarding limit', () => {
     const node = createTestInbox({}, { limits: { messages: { capacity: 4, refillPerSecond: 1 } } })
     let validate: ValidateMessage = assert.fail
     node.openInbox({ ...silentTopic, start: (validator) => void (validate = validator) }).start()
-    const sendProposal = async (signer) => {
+    const sendProposal = async (signer: TestSigner) => {
       const proposal = attestFake(statement({ proposer: signer.address }), signer)
       const { kind } = await validate(message([proposal]), SIGNER_PEER)
       return kind

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Inbox } from '../../../../src/core/gossip/inbox.ts'
+import type { PeerScores } from '../../../../src/core/gossip/peer-scores.ts'
 import { PriceMessage } from '../../../../src/core/gossip/price-message.ts'
 import { accept } from '../../../../src/core/gossip/validation-result.ts'
 import { silentTopic } from '../../../helpers/core/silent-topic.ts'
@@ -12,16 +13,16 @@ const SCARCE = { capacity: 10, refillPerSecond: 0.001 }
 const SMALL_MESSAGE = { bytes: 100, isShared: false }
 const GRAVE = { code: 'high-s', severity: 'grave' } as const
 
-function sendInvalidMessages(scores, peerId) {
+function sendInvalidMessages(scores: PeerScores, peerId: string): void {
   for (let count = 0; count < 5; count++) scores.penalize(peerId, GRAVE)
 }
 
-function countAdmitted(scores, peerId, attempts) {
+function countAdmitted(scores: PeerScores, peerId: string, attempts: number): number {
   return Array.from({ length: attempts }, () => scores.admitsMessage(peerId, SMALL_MESSAGE)).filter(Boolean).length
 }
 
 describe('a protected peer', () => {
-  const offenses = [
+  const offenses: { name: string; reason: string; commit: (scores: PeerScores) => void }[] = [
     { name: 'invalid messages', reason: 'lies', commit: (scores) => scores.penalize('peer', GRAVE) },
     { name: 'too many messages', reason: 'flood', commit: (scores) => scores.admitsMessage('peer', SMALL_MESSAGE) },
     { name: 'too many requests', reason: 'flood', commit: (scores) => scores.penalizeRequest('peer') },
@@ -101,7 +102,7 @@ describe('a probation', () => {
     }
     const components = { scores, clock, counters, logger, incompatiblePeers: { recordValidation() {} } }
     const inbox = new Inbox(components, { topic: silentTopic, label: 'prices', validator })
-    const measureCoreShare = async (durationMs) => {
+    const measureCoreShare = async (durationMs: number) => {
       const endMs = clock.now().monoMs + durationMs
       let spentMs = 0
       while (clock.now().monoMs < endMs) {
