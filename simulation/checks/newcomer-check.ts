@@ -12,19 +12,11 @@ import { RefusalMessage } from '../../src/p2p/notices/refusal-message.ts'
 import { createRefusalValidator } from '../../src/p2p/notices/refusal-validator.ts'
 import { StatusReceiver } from '../../src/p2p/notices/status-receiver.ts'
 import type { NodeProcess } from '../machine/node-process.ts'
+import { SILENT_LOGGER } from '../runtime/silent-logger.ts'
 import type { World } from '../world.ts'
 
 /** A rate limit charges one message per this many bytes. The limits expect at most one message per signature. */
 const BYTES_PER_CHARGED_MESSAGE = 8_192
-
-const doNothing = (): void => undefined
-const SILENT_LOGGER = {
-  debug: doNothing,
-  info: doNothing,
-  warn: doNothing,
-  error: doNothing,
-  child: () => SILENT_LOGGER,
-}
 
 /**
  * Validates a message that a node passes on as a *newcomer* would, which is a node that holds no signatures, refusals or
@@ -73,7 +65,7 @@ function createNewcomerValidator(
   }
 
   const pool = new StatementPool(createEngineRules(constants))
-  const components = { verifier, clock, deliver: doNothing }
+  const components = { verifier, clock, deliver: () => undefined }
   if (label === 'prices') return createPriceValidator({ ...components, pool, getPeerSigners: () => [] }, constants)
 
   // A refusal is only verified if its statement is known, so this newcomer has the statements, but nothing about them.

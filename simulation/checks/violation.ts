@@ -27,6 +27,8 @@ export const LIAR_INVARIANTS = {
   'not-penalized': 'no honest node penalizes another, apart from the small charge for a few wasted signatures',
   'not-rate-limited': "no honest node drops another's messages or requests because of a rate limit",
   'not-banned': 'no honest node bans another',
+  'one-chain': 'the network versions of honest nodes never contradict each other, and have enough signatures',
+  'change-in-time': 'a change of the network that all honest members approve takes effect in time',
   'has-price': 'a round has a price if all honest signers are running, and their prices are within 1% of each other',
 } as const
 

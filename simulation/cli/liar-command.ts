@@ -1,4 +1,5 @@
 import { LIAR_INVARIANTS, type Violation } from '../checks/violation.ts'
+import { AGREEMENTS, type AgreementName, simulateAgreementLiar } from '../liar/agreement-runs.ts'
 import { type LiarRun, simulateLiar } from '../liar/liar-simulation.ts'
 import type { CommandComponents } from './command.ts'
 import {
@@ -24,6 +25,7 @@ invariant, it lists them and exits with status 1.
 Options:
   --seed S        the first seed, from 0 to ${MAX_SEED} (default: random)
   --seeds COUNT   number of seeds (default: ${DEFAULT_SEED_COUNT})
+  --agreement A   make the liar speak another protocol instead: ${AGREEMENTS.join(' or ')}
   --trace         print the liar's habits and every event of a single seed
   --help          print this help
 
@@ -34,6 +36,7 @@ ${formatDefinitions(LIAR_INVARIANTS)}
 const FLAGS = {
   seed: { type: 'string' },
   seeds: { type: 'string' },
+  agreement: { type: 'string' },
   trace: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
 } as const
@@ -66,23 +69,40 @@ async function runSeeds({ write, createProgressBar, generateSeed }: Components, 
   if (trace !== undefined && requestedCount !== undefined) {
     throw createUsageError('--trace only works with a single seed: remove --seeds')
   }
+  const agreement = parseAgreement(values)
   const seedCount = trace === undefined ? (requestedCount ?? DEFAULT_SEED_COUNT) : 1
 
   write(`seeds from ${firstSeed}\n`)
   const progressBar = createProgressBar()
   const runs: LiarRun[] = []
   const failures: Failure[] = []
-  for (let index = 0; index < seedCount; index++) {
-    const seed = getNthSeed(firstSeed, index)
+  const runSeed = async (seed: number): Promise<Violation | undefined> => {
+    if (agreement !== undefined) return simulateAgreementLiar(agreement, seed)
     const run = await simulateLiar(seed, { trace })
     runs.push(run)
-    if (run.violation !== undefined) failures.push({ seed, violation: run.violation })
-    progressBar.update(runs.length / seedCount, () => `${runs.length} seeds, ${failures.length} with a violation`)
+    return run.violation
+  }
+  for (let index = 0; index < seedCount; index++) {
+    const seed = getNthSeed(firstSeed, index)
+    const violation = await runSeed(seed)
+    if (violation !== undefined) failures.push({ seed, violation })
+    progressBar.update((index + 1) / seedCount, () => `${index + 1} seeds, ${failures.length} with a violation`)
   }
   progressBar.clear()
 
-  write(formatTotals(runs) + formatFailures(failures))
+  const passedCount = seedCount - failures.length
+  write(`${passedCount.toLocaleString('en')} of ${seedCount.toLocaleString('en')} seeds without a violation\n`)
+  if (agreement === undefined) write(formatTotals(runs))
+  write(formatFailures(failures, agreement))
   return failures.length === 0 ? 0 : 1
+}
+
+function parseAgreement({ agreement, trace }: FlagValues): AgreementName | undefined {
+  if (agreement === undefined) return undefined
+  if (trace === true) throw createUsageError('--trace does not work with --agreement')
+  const name = AGREEMENTS.find((candidate) => candidate === agreement)
+  if (name === undefined) throw createUsageError(`--agreement must be ${AGREEMENTS.join(' or ')}, not ${agreement}`)
+  return name
 }
 
 interface Failure {
@@ -93,21 +113,20 @@ interface Failure {
 function formatTotals(runs: readonly LiarRun[]): string {
   const formatTotal = (field: Exclude<keyof LiarRun, 'violation' | 'digest'>): string =>
     runs.reduce((sum, run) => sum + run[field], 0).toLocaleString('en')
-  const passedCount = runs.filter(({ violation }) => violation === undefined).length
-  return `${passedCount.toLocaleString('en')} of ${runs.length.toLocaleString('en')} seeds without a violation
-the liar sent ${formatTotal('sentMessages')} messages, of which honest nodes accepted ${formatTotal('acceptedMessages')}
+  return `the liar sent ${formatTotal('sentMessages')} messages, of which honest nodes accepted ${formatTotal('acceptedMessages')}
 ${formatTotal('checkedRounds')} rounds were checked, and honest nodes restarted ${formatTotal('restarts')} times
 `
 }
 
-function formatFailures(failures: readonly Failure[]): string {
+function formatFailures(failures: readonly Failure[], agreement: AgreementName | undefined): string {
+  const reproduceFlags = agreement === undefined ? '--trace' : `--seeds 1 --agreement ${agreement}`
   let report = ''
   for (const [invariant, group] of Map.groupBy(failures, ({ violation }) => violation.code)) {
     const { seed, violation } = group[0] as Failure
     const examples = group.slice(0, MAX_LISTED_SEEDS).map((failure) => failure.seed)
     report += `\n${invariant}: ${group.length} (seeds ${examples.join(', ')})\n  ${violation.message}\n`
     if (violation.cause instanceof Error) report += `  ${violation.cause.stack}\n`
-    report += `  npm run simulate -- liar --seed ${seed} --trace\n`
+    report += `  npm run simulate -- liar --seed ${seed} ${reproduceFlags}\n`
   }
   return report
 }

@@ -2,31 +2,18 @@ import { DayLedger, type DaySigningHistory } from '../../src/days/day-ledger.ts'
 import type { PrivateKey } from '../../src/keys/keystore.ts'
 import type { TypedDataSigner } from '../../src/keys/typed-data-signer.ts'
 import type { Random } from '../../src/lib/clock.ts'
-import type { Logger } from '../../src/lib/logger.ts'
-import type { RequestHandler, RequestStreams } from '../../src/p2p/sync/request-streams.ts'
 import type { DayNumber, UnsignedDay } from '../../src/protocol/days/day-record.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
 import type { ConstantsByRound } from '../../src/protocol/network.ts'
 import type { Secp256k1 } from '../../src/protocol/signature.ts'
 import type { SimulatedDayTable } from './day-table.ts'
+import type { ExchangePeer } from '../exchange/exchange-peer.ts'
 import { MachineClock, ProcessClock } from '../runtime/process-clock.ts'
 import { drawPlusMinusOne } from '../runtime/random-streams.ts'
 import type { Scheduler } from '../runtime/scheduler.ts'
+import { SILENT_LOGGER } from '../runtime/silent-logger.ts'
 
-const SILENT_LOGGER: Logger = {
-  debug: () => undefined,
-  info: () => undefined,
-  warn: () => undefined,
-  error: () => undefined,
-  child: () => SILENT_LOGGER,
-}
-
-/** The one-way latency between two nodes. */
-const MIN_LATENCY_MS = 5
-const MAX_LATENCY_MS = 500
 const MAX_CLOCK_OFFSET_MS = 5_000
-/** The partition of all nodes that are not cut off. */
-export const MAIN_PARTITION = 0
 
 export interface DayNodeOptions {
   readonly scheduler: Scheduler
@@ -35,12 +22,7 @@ export interface DayNodeOptions {
   readonly key: PrivateKey
   readonly constants: ConstantsByRound
   readonly table: SimulatedDayTable
-  /** Returns all nodes of the network, including this one. */
-  readonly getNodes: () => readonly DayNode[]
-  /** Called with each request that the node receives. */
-  readonly onMessage: (message: Uint8Array, recipient: DayNode) => void
-  /** Called for each request and each response, to decide whether it is lost. */
-  readonly shouldDropMessage: () => boolean
+  readonly peer: ExchangePeer
   /** Decides whether the process is killed after it has saved its decision to sign, but before it signs. */
   readonly shouldCrash: () => boolean
 }
@@ -52,20 +34,18 @@ export interface DayNodeOptions {
 export class DayNode {
   readonly key: PrivateKey
   readonly table: SimulatedDayTable
-  /** A node can only reach the nodes in the same partition. */
-  partition = MAIN_PARTITION
+  readonly peer: ExchangePeer
   readonly #options: DayNodeOptions
   readonly #machineClock: MachineClock
   /** The records that this key has signed. This is the machine's disk, so it survives restarts. */
   readonly #signedDays = new Map<DayNumber, UnsignedDay>()
   #process: { readonly ledger: DayLedger; readonly clock: ProcessClock } | undefined
-  #handler: RequestHandler | undefined
-  #onPeer: ((peerId: string) => void) | undefined
 
   constructor(options: DayNodeOptions) {
     this.#options = options
     this.key = options.key
     this.table = options.table
+    this.peer = options.peer
     const aheadMs = drawPlusMinusOne(options.random) * MAX_CLOCK_OFFSET_MS
     this.#machineClock = new MachineClock(options.scheduler, { aheadMs, rate: 1 })
   }
@@ -73,11 +53,6 @@ export class DayNode {
   /** The running process's ledger, or undefined while the node is down. */
   get ledger(): DayLedger | undefined {
     return this.#process?.ledger
-  }
-
-  /** The running process's request handler, or undefined while the node is down. */
-  get handler(): RequestHandler | undefined {
-    return this.#handler
   }
 
   /** Kills the process if there is one, and starts a new one. */
@@ -97,29 +72,14 @@ export class DayNode {
       constants,
     })
     this.#process = { ledger, clock }
-    ledger.start(this.#createStreams(clock))
-    this.connectToPeers()
+    ledger.start(this.peer.createStreams(clock))
+    this.peer.connect()
   }
 
   kill(): void {
     this.#process?.clock.end()
     this.#process = undefined
-    this.#handler = undefined
-    this.#onPeer = undefined
-  }
-
-  /** Introduces this node and all reachable nodes to each other. */
-  connectToPeers(): void {
-    for (const peer of this.#getReachablePeers()) {
-      this.#onPeer?.(peer.key.address)
-      peer.#onPeer?.(this.key.address)
-    }
-  }
-
-  #getReachablePeers(): readonly DayNode[] {
-    return this.#options
-      .getNodes()
-      .filter((node) => node !== this && node.handler !== undefined && node.partition === this.partition)
+    this.peer.close()
   }
 
   #createSigner(clock: ProcessClock): TypedDataSigner {
@@ -149,39 +109,6 @@ export class DayNode {
           throw new Error(`${this.key.address} tried to sign a second record for day ${day}`)
         }
         this.#signedDays.set(day, signedDay)
-      },
-    }
-  }
-
-  #createStreams(clock: ProcessClock): RequestStreams {
-    const { random, shouldDropMessage, onMessage } = this.#options
-
-    /** Waits for one message to travel to or from the peer, and returns the peer. */
-    const transmit = async (peerId: string): Promise<DayNode> => {
-      await clock.sleep(MIN_LATENCY_MS + random() * (MAX_LATENCY_MS - MIN_LATENCY_MS))
-      const peer = this.#getReachablePeers().find(({ key }) => key.address === peerId)
-      if (peer === undefined || shouldDropMessage()) throw new Error('the connection was lost')
-      return peer
-    }
-
-    return {
-      peers: () => this.#getReachablePeers().map(({ key }) => key.address),
-      onPeer: (listener) => {
-        this.#onPeer = listener
-        return () => undefined
-      },
-      serve: (handler) => {
-        this.#handler = (request, peerId) => {
-          onMessage(request, this)
-          return handler(request, peerId)
-        }
-      },
-      request: async (peerId, request) => {
-        const peer = await transmit(peerId)
-        const response = await peer.handler?.(request, this.key.address)
-        await transmit(peerId)
-        if (response === undefined) throw new Error('the peer refused the request')
-        return response
       },
     }
   }

@@ -9,15 +9,18 @@ import { type ConstantsByRound, createFixedConstants } from '../../src/protocol/
 import { type SignerEntry, createSignerSet } from '../../src/protocol/signer-set.ts'
 import { type Round, type StatementId, getRoundAt } from '../../src/protocol/statement.ts'
 import { createKeyedHashCurve } from '../../test/helpers/keys/keyed-hash-curve.ts'
+import { ExchangeLiar } from '../exchange/exchange-liar.ts'
+import { ExchangePeer, MAIN_PARTITION } from '../exchange/exchange-peer.ts'
+import { createNewcomerTap } from '../exchange/newcomer-tap.ts'
 import { createMemoizedCurve } from '../runtime/memoized-curve.ts'
 import { SIMULATION_START_MS } from '../runtime/process-clock.ts'
 import { drawInteger, drawOne, drawSome, drawWeighted } from '../runtime/random-streams.ts'
 import { Scheduler } from '../runtime/scheduler.ts'
 import { type Fault, MAX_DEVIATION, getSimulatedKeys } from '../scenario.ts'
 import { DayChecker } from './day-checker.ts'
-import { DayNode, MAIN_PARTITION } from './day-node.ts'
+import { DayNode } from './day-node.ts'
 import { SimulatedDayTable } from './day-table.ts'
-import { DishonestDaySigners } from './dishonest-day-signers.ts'
+import { decodeDaysAsNewcomer, describeDaysProtocol } from './days-protocol.ts'
 
 /** Every node exchanges messages with every other node, so larger networks would be slow to simulate. */
 export const MAX_DAY_SIGNERS = 9
@@ -32,6 +35,8 @@ const PAIR_AND_SOURCE = { pair: 'ETH-USD', source: 'made-up' }
 const MAX_OUTAGE_MS = 2 * ROUNDS_PER_DAY * INTERVAL_MS
 /** The run ends with this many days without faults, so that the nodes can sign the days that are still open. */
 const RECOVERY_DAYS = 2
+/** The probability that a lie comes with a withheld statement. */
+const LATE_STATEMENT_RATE = 0.05
 const SYNC_PERIOD_ROUNDS = 5
 const CHECK_PERIOD_ROUNDS = 10
 /** How many out of 1,000 rounds have each kind of incident, provided that its fault is enabled. */
@@ -58,7 +63,7 @@ export interface DaySimulationResult {
 
 /**
  * Simulates signers that agree on a record of each day's prices. Messages are lost, nodes and databases go down,
- * processes crash, tables lose rows, signers are replaced, and dishonest signers sign whatever they have seen.
+ * processes crash, tables lose rows, signers are replaced, and each dishonest signer is a generic liar.
  *
  * The signing of prices is not simulated here: each round simply adds one statement to the tables.
  *
@@ -138,30 +143,33 @@ class DaySimulation {
 
   #createNodes(count: number): readonly DayNode[] {
     const random = this.#random
-    const shared = {
-      scheduler: this.#scheduler,
-      random,
-      curve: createMemoizedCurve(createKeyedHashCurve()),
-      getNodes: () => this.#nodes,
-    }
-    const attackers = new DishonestDaySigners({
-      ...shared,
-      network: NETWORK,
-      addLateStatement: (target) => this.#addLateStatement(target),
-    })
+    const { dishonest } = this.#options
+    const constants = this.#constants
+    const curve = createMemoizedCurve(createKeyedHashCurve())
+    const shared = { scheduler: this.#scheduler, random, curve }
     const sharedTable = random() < 0.3 ? new SimulatedDayTable(PAIR_AND_SOURCE) : undefined
+    const decodeAsNewcomer = (message: Uint8Array): void => decodeDaysAsNewcomer(curve, message, constants)
 
     return getSimulatedKeys(count).map((key, index) => {
-      const isDishonest = index < this.#options.dishonest
+      const peer = new ExchangePeer({
+        random,
+        peerId: key.address,
+        getPeers: () => this.#nodes.map((node) => node.peer),
+        shouldDropMessage: () => this.#enabledFaults.has('loss') && random() < 0.05,
+      })
+      if (index < dishonest) {
+        const onLie = (target: ExchangePeer): void => this.#maybeAddLateStatement(target)
+        peer.tap = new ExchangeLiar({ ...shared, key, peer, protocol: describeDaysProtocol(NETWORK), onLie })
+      } else if (dishonest > 0) {
+        peer.tap = createNewcomerTap({ ...shared, name: key.address, decodeAsNewcomer })
+      }
+
       return new DayNode({
         ...shared,
         key,
-        constants: this.#constants,
+        peer,
+        constants,
         table: sharedTable ?? new SimulatedDayTable(PAIR_AND_SOURCE),
-        onMessage: (message, recipient) => {
-          if (isDishonest) attackers.onMessage(message, recipient)
-        },
-        shouldDropMessage: () => this.#enabledFaults.has('loss') && random() < 0.05,
         shouldCrash: () => this.#enabledFaults.has('crash') && random() < 0.02,
       })
     })
@@ -172,18 +180,19 @@ class DaySimulation {
     const existingIds = this.#statementIdsByRound.get(round) ?? []
     const id = `0x${formatIdHalf(round)}${formatIdHalf(existingIds.length)}` as StatementId
     this.#statementIdsByRound.set(round, [...existingIds, id])
-    for (const { table, partition } of this.#nodes) {
-      if (partition === MAIN_PARTITION && !table.isDown) table.addStatement(round, id)
+    for (const { table, peer } of this.#nodes) {
+      if (peer.partition === MAIN_PARTITION && !table.isDown) table.addStatement(round, id)
     }
     return id
   }
 
-  /** Adds a statement to a round in the last three days. The target's table gets it even if the target is cut off. */
-  #addLateStatement(target: DayNode): void {
+  /** Sometimes adds a statement to a round in the last three days, so that the target may compute a different record than others. */
+  #maybeAddLateStatement(target: ExchangePeer): void {
+    if (this.#random() >= LATE_STATEMENT_RATE) return
     const round = (this.#round - drawInteger(this.#random, 1, 3 * ROUNDS_PER_DAY)) as Round
     if (!this.#statementIdsByRound.has(round)) return
     const id = this.#addStatement(round)
-    target.table.addStatement(round, id)
+    this.#nodes.find(({ peer }) => peer === target)?.table.addStatement(round, id)
   }
 
   /** Stands in for history sync, by which real nodes copy the rows that their table has missed or lost. */
@@ -191,7 +200,9 @@ class DaySimulation {
     const firstRound = getFirstRoundOfDay(this.#today - 2 * HISTORY_DELAY_DAYS, this.#constants)
     const lastRound = this.#round
     for (const table of this.#tables) {
-      const hasConnectedNode = this.#nodes.some((node) => node.table === table && node.partition === MAIN_PARTITION)
+      const hasConnectedNode = this.#nodes.some(
+        (node) => node.table === table && node.peer.partition === MAIN_PARTITION,
+      )
       if (table.isDown || !hasConnectedNode) continue
       for (let round = firstRound; round <= lastRound; round++) {
         for (const id of this.#statementIdsByRound.get(round) ?? []) table.addStatement(round, id)
@@ -224,7 +235,7 @@ class DaySimulation {
 
     if (fault === 'partition') {
       // Each partitioned node gets a partition to itself.
-      node.partition = MAIN_PARTITION + 1 + this.#nodes.indexOf(node)
+      node.peer.partition = MAIN_PARTITION + 1 + this.#nodes.indexOf(node)
     } else if (fault === 'restart') {
       node.kill()
     } else {
@@ -235,10 +246,10 @@ class DaySimulation {
 
     const endOutage = (): void => {
       this.#outages.delete(node)
-      node.partition = MAIN_PARTITION
+      node.peer.partition = MAIN_PARTITION
       node.table.isDown = false
       if (fault === 'restart') node.restart()
-      node.connectToPeers()
+      node.peer.connect()
     }
     this.#outages.set(node, endOutage)
     this.#scheduler.after(this.#random() * MAX_OUTAGE_MS * 1_000, () => {

@@ -1,0 +1,43 @@
+// What the liar and the newcomer check need to know about the days protocol.
+
+import { decodeDaysMessage } from '../../src/days/days-message.ts'
+import { type JsonObject, decodeJsonObject, isObject, parseObjectArray } from '../../src/lib/json.ts'
+import { parseDayRecord } from '../../src/protocol/days/day-json.ts'
+import {
+  type DayNumber,
+  type DayRecordId,
+  computeRecordId,
+  getAnnouncementDataToSign,
+  getConfirmationDataToSign,
+} from '../../src/protocol/days/day-record.ts'
+import type { Hex } from '../../src/protocol/hex.ts'
+import type { ConstantsByRound } from '../../src/protocol/network.ts'
+import type { Curve } from '../../src/protocol/signature.ts'
+import type { JsonProtocol } from '../exchange/json-dialect.ts'
+
+export function describeDaysProtocol(network: string): JsonProtocol {
+  const getRecordId = ({ record }: JsonObject): Hex => computeRecordId(parseDayRecord(record, network))
+  return {
+    emptyMessage: { network, has: [], needs: [], complete: [], announcements: [], confirmations: [], incomplete: [] },
+    digests: {
+      announcements: ({ day, id }) => getAnnouncementDataToSign(network, day as DayNumber, id as DayRecordId).digest,
+      confirmations: ({ day, id }) => getConfirmationDataToSign(network, day as DayNumber, id as DayRecordId).digest,
+      incomplete: getRecordId,
+      complete: getRecordId,
+    },
+    similarLists: [
+      ['announcements', 'confirmations'],
+      ['incomplete', 'complete'],
+    ],
+    indivisibleLists: ['has', 'needs', 'earlier'],
+  }
+}
+
+/** @throws if a node that is interested in every day and every signer would drop the message */
+export function decodeDaysAsNewcomer(curve: Curve, message: Uint8Array, constants: ConstantsByRound): void {
+  const { announcements, incomplete } = decodeJsonObject(message)
+  const records = parseObjectArray(incomplete, Infinity).map(({ record }) => record)
+  const datedEntries = [...parseObjectArray(announcements, Infinity), ...records.filter(isObject)]
+  const acceptedDays = new Set(datedEntries.map(({ day }) => day))
+  decodeDaysMessage(curve, message, { constants, acceptedDays, isMissing: () => true, isCurrentSigner: () => true })
+}

@@ -1,0 +1,67 @@
+import type { PrivateKey } from '../../src/keys/keystore.ts'
+import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
+import type { Random } from '../../src/lib/clock.ts'
+import { NetworkLedger } from '../../src/members/network-ledger.ts'
+import type { SavedNetwork } from '../../src/members/saved-network.ts'
+import type { Secp256k1 } from '../../src/protocol/signature.ts'
+import type { ExchangePeer } from '../exchange/exchange-peer.ts'
+import { MachineClock, ProcessClock } from '../runtime/process-clock.ts'
+import type { Scheduler } from '../runtime/scheduler.ts'
+import { SILENT_LOGGER } from '../runtime/silent-logger.ts'
+
+/** Simulated peers have no addresses. */
+const IDLE_DIALER = {
+  getUnreachableAddresses: () => [],
+  getReachedAddresses: () => [],
+  removeBootstrapAddress: () => undefined,
+}
+
+interface LedgerNodeOptions {
+  readonly scheduler: Scheduler
+  readonly random: Random
+  readonly curve: Secp256k1
+  readonly key: PrivateKey
+  readonly peer: ExchangePeer
+  readonly disk: SavedNetwork
+}
+
+/** A machine whose process runs the real `NetworkLedger`. Unlike an `AgreementNode`, it encodes its messages and verifies signatures. */
+export class LedgerNode {
+  readonly key: PrivateKey
+  readonly peer: ExchangePeer
+  /** The contents of network.json. */
+  disk: SavedNetwork
+  readonly #options: LedgerNodeOptions
+  #process: { readonly ledger: NetworkLedger; readonly clock: ProcessClock } | undefined
+
+  constructor(options: LedgerNodeOptions) {
+    this.#options = options
+    this.key = options.key
+    this.peer = options.peer
+    this.disk = options.disk
+  }
+
+  /** The running process's ledger, or undefined before the first start. */
+  get ledger(): NetworkLedger | undefined {
+    return this.#process?.ledger
+  }
+
+  /** Kills the process if there is one, and starts a new one. */
+  restart(): void {
+    const { scheduler, random, curve, key } = this.#options
+    this.#process?.clock.end()
+    const clock = new ProcessClock(scheduler, new MachineClock(scheduler, { aheadMs: 0, rate: 1 }))
+    const save = async (network: SavedNetwork): Promise<void> => {
+      // If the process is killed in the meantime, this sleep never ends.
+      await clock.sleep(1)
+      this.disk = network
+    }
+
+    const components = { clock, random, curve, save, logger: SILENT_LOGGER, key: createLocalSigner(curve, key) }
+    const ledger = new NetworkLedger(components, this.disk)
+    this.#process = { ledger, clock }
+    const streams = this.peer.createStreams(clock)
+    ledger.connect({ streams, addresses: [], getOnlineSigners: () => new Map(), dialer: IDLE_DIALER })
+    this.peer.connect()
+  }
+}

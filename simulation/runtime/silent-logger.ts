@@ -1,0 +1,9 @@
+import type { Logger } from '../../src/lib/logger.ts'
+
+export const SILENT_LOGGER: Logger = {
+  debug: () => undefined,
+  info: () => undefined,
+  warn: () => undefined,
+  error: () => undefined,
+  child: () => SILENT_LOGGER,
+}
