@@ -16,8 +16,9 @@ const UNTAGGED_RELEASES: Readonly<Record<string, string>> = {
   '0.3': '80a74b8d',
   '0.4': 'd2fea960',
   '0.5': '3a9813aa',
+  '1.0.0': '8a41a6e6',
 }
-const DEFAULT_RELEASE = '0.5'
+const DEFAULT_RELEASE = '1.0.0'
 
 /** A build of gossip-price. */
 export interface Program {
