@@ -16,7 +16,7 @@ EXCEPTION
 END
 $$;
 
-GRANT CREATE ON SCHEMA public TO prices_migrator;
+GRANT USAGE, CREATE ON SCHEMA public TO prices_migrator;
 -- On managed databases the administrator is not a superuser. To grant privileges on the tables, it must be a member of the
 -- role that owns them.
 GRANT prices_migrator TO CURRENT_USER;

@@ -16,6 +16,7 @@ EXCEPTION
 END
 $$;
 
+GRANT USAGE ON SCHEMA public TO prices_writer;
 GRANT SELECT, INSERT ON public.prices TO prices_writer;
 GRANT SELECT, INSERT ON public.equivocations TO prices_writer;
 GRANT SELECT, INSERT ON public.network_versions, public.signed_days, public.day_stamps TO prices_writer;

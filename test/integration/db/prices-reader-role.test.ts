@@ -58,6 +58,27 @@ describe('sql/prices-reader.sql', () => {
     await follow.printed(new RegExp(next.attestation.id))
   })
 
+  it('allows its role to read every table and sequence, as pg_dump does', async (t) => {
+    const database = await createTestDatabase(t)
+    const { url, run } = await createReader(database)
+    await run()
+    const relations = await database.query<{ relname: string }>(
+      `SELECT relname FROM pg_class WHERE relnamespace = 'public'::regnamespace AND relkind IN ('r', 'S', 'v')`,
+    )
+    assert.ok(relations.some(({ relname }) => relname === 'pgmigrations_id_seq'))
+    await query(url, relations.map(({ relname }) => `SELECT * FROM ${relname}`).join(';'))
+  })
+
+  it("works without pgmigrations, and grants nothing on another program's", async (t) => {
+    const database = await createTestDatabase(t)
+    const { url, run } = await createReader(database)
+    await database.query('DROP TABLE pgmigrations')
+    await run()
+    await database.query('CREATE TABLE pgmigrations (id serial)')
+    await run()
+    await assert.rejects(query(url, 'SELECT * FROM pgmigrations_id_seq'), { code: '42501' })
+  })
+
   it('prevents its role from changing anything, even in a read-write transaction', async (t) => {
     const database = await createTestDatabase(t)
     await tableOf(database).write([priceRow()])
