@@ -6,6 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
 
 const SELECT_PRICES = 'SELECT id, pair, price, round FROM public.undisputed_prices'
+// If the address moves to another server and the old one stays up, only a new connection reaches the new server.
+const MAX_CONNECTION_AGE_MS = 60_000
 const printedIds = new Set()
 let lastQueryTime = new Date()
 
@@ -16,7 +18,7 @@ function printNewRows({ rows }) {
   }
 }
 
-// Prints prices until the connection fails.
+// Prints prices until the connection fails or is too old.
 async function follow(client) {
   const notifiedIds = []
   client.on('notification', ({ payload }) => notifiedIds.push(...JSON.parse(payload).ids))
@@ -27,7 +29,8 @@ async function follow(client) {
   const recentRows = `${SELECT_PRICES} WHERE created_time > $1::timestamptz - interval '2 minutes'`
   printNewRows(await client.query(recentRows, [lastQueryTime]))
 
-  while (true) {
+  const expired = AbortSignal.timeout(MAX_CONNECTION_AGE_MS)
+  while (!expired.aborted) {
     // Query regularly even without a notification, to detect a connection that has failed silently.
     const timeout = { signal: AbortSignal.timeout(30_000) }
     if (notifiedIds.length === 0) await once(client, 'notification', timeout).catch(() => {})
@@ -44,7 +47,7 @@ while (true) {
     await follow(client)
   } catch (error) {
     console.error(error.message)
-    client.end()
   }
+  client.end()
   await sleep(1_000)
 }

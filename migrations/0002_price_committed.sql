@@ -17,7 +17,7 @@ $$;
 
 COMMENT ON FUNCTION notify_price_committed() IS
   'Tells whoever listens on the channel price_committed which rows of prices are committed now: '
-  '{"network": name, "ids": [id, …]}, up to 100 ids of one network in a notification. Nodes that try whether they hear '
+  '{"network": name, "ids": [id, ...]}, up to 100 ids of one network in a notification. Nodes that try whether they hear '
   'anything send the same without ids and with a "probe".';
 
 CREATE TRIGGER prices_committed

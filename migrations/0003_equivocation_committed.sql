@@ -20,7 +20,7 @@ $$;
 
 COMMENT ON FUNCTION notify_equivocation_committed() IS
   'Tells whoever listens on the channel price_committed which rows of equivocations are committed now, so that their '
-  'slots are disputed: {"network": name, "ids": [], "equivocations": [id, …]}, up to 100 ids of one network in a '
+  'slots are disputed: {"network": name, "ids": [], "equivocations": [id, ...]}, up to 100 ids of one network in a '
   'notification. No row of prices is new then.';
 
 CREATE TRIGGER equivocations_committed

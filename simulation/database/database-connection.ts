@@ -2,7 +2,7 @@ import {
   type PriceRow,
   type PriceTable,
   TableUnavailableError,
-  type WriteOutcome,
+  type WriteResult,
 } from '../../src/core/consensus/price-rows.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
@@ -15,7 +15,7 @@ const MAX_LATENCY_MS = 5
 /** The timeouts in src/db detect a dead connection within this time. */
 const MAX_FAILURE_DETECTION_MS = 40_000
 
-type WriteOutcomes = Map<StatementId, WriteOutcome>
+type WriteResults = Map<StatementId, WriteResult>
 
 export interface ConnectionComponents {
   readonly scheduler: Scheduler
@@ -80,7 +80,7 @@ export function createSimulatedTable(components: ConnectionComponents): PriceTab
    * @returns the rows that were skipped although their slot (pair, round and proposer) is now free. That can happen if
    *   a failover occurs between the insert and the lookup
    */
-  async function insertRows(rows: readonly PriceRow[], outcomes: WriteOutcomes): Promise<readonly PriceRow[]> {
+  async function insertRows(rows: readonly PriceRow[], outcomes: WriteResults): Promise<readonly PriceRow[]> {
     if (rows.length === 0) return []
     const insertedIds = new Set(await query(() => database.insert(rows, writerIndex)))
     for (const id of insertedIds) outcomes.set(id, { kind: 'written' })
@@ -98,12 +98,12 @@ export function createSimulatedTable(components: ConnectionComponents): PriceTab
 
   return {
     async write(rows) {
-      const outcomes: WriteOutcomes = new Map()
+      const outcomes: WriteResults = new Map()
       onWrite(rows)
       const rowsToRetry = await insertRows(rows, outcomes)
       const unexplainedRows = await insertRows(rowsToRetry, outcomes)
       for (const { attestation } of unexplainedRows) {
-        outcomes.set(attestation.id, { kind: 'refused', reason: 'a row in another slot has the same id' })
+        outcomes.set(attestation.id, { kind: 'deferred', reason: 'the database has discarded the row' })
       }
       return outcomes
     },

@@ -2,6 +2,7 @@ import type { QueryResultRow } from 'pg'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import { ConnectionPool } from '../db/connection/connection-pool.ts'
 import { canReadTable } from '../db/write/day-sql.ts'
+import { type VersionRow, decodeMemberNames } from '../db/write/stored-version.ts'
 import type { Logger } from '../lib/logger.ts'
 import type { Counters } from '../lib/measurements.ts'
 import type { DayNumber } from '../protocol/days/day-record.ts'
@@ -81,6 +82,8 @@ interface RowReaderOptions {
   readonly url: string
   /** By default there is no timeout, because queries on large tables can take a long time. */
   readonly queryTimeoutMs?: number | undefined
+  /** Whether to keep the connection if the address moves to another server, where rows have other positions. Defaults to false. */
+  readonly staysOnServer?: boolean
 }
 
 /** The result of {@link READ_SIZES_SQL}. */
@@ -97,11 +100,14 @@ interface TableSizes {
  */
 export function createRowReader(
   { logger, counters }: { readonly logger: Logger; readonly counters?: Counters },
-  { url, queryTimeoutMs = Infinity }: RowReaderOptions,
+  { url, queryTimeoutMs = Infinity, staysOnServer = false }: RowReaderOptions,
 ) {
   // With this setting, row-level security causes an error instead of hiding rows.
   const setting = 'row_security = off'
-  const pool = new ConnectionPool({ logger }, { url, size: 1, statementTimeoutMs: queryTimeoutMs, setting })
+  const pool = new ConnectionPool(
+    { logger },
+    { url, size: 1, statementTimeoutMs: queryTimeoutMs, setting, staysOnServer },
+  )
 
   function countQuery(label: string): void {
     counters?.add('gp_sql_statements_total', { statement: label })
@@ -164,13 +170,14 @@ export function createRowReader(
     },
 
     /** Reads all versions of the network that the given version belongs to, in the HTTP API's format. They are not verified. */
-    readVersions(id: VersionId): Promise<readonly unknown[]> {
+    async readVersions(id: VersionId): Promise<readonly unknown[]> {
       const sql = `
         SELECT document AS version, signatures
         FROM public.network_versions
         WHERE network = (SELECT network FROM public.network_versions WHERE id = $1)
         ORDER BY number`
-      return pool.query(sql, [id])
+      const rows = await pool.query<VersionRow>(sql, [id])
+      return rows.map(decodeMemberNames)
     },
 
     days: createDayReader(pool),

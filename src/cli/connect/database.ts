@@ -111,7 +111,7 @@ export async function withPriceReader<T>(
 
 /** Calls `read` with a reader for the raw, unvalidated rows of an untrusted database, and closes the connection. */
 export async function withRowReader<T>(url: string, read: (reader: RowReader) => Promise<T>): Promise<T> {
-  const reader = createRowReader({ logger: createCommandLogger() }, { url })
+  const reader = createRowReader({ logger: createCommandLogger() }, { url, staysOnServer: true })
   try {
     return await read(reader)
   } finally {

@@ -63,7 +63,7 @@ export interface PriceTable {
    * @throws {TableUnavailableError} even if the table is readable and only writes would fail
    */
   readContents(rounds: RoundRange): Promise<TableContents>
-  /** Registers a callback that is called whenever the connection used by {@link readContents} is lost. */
+  /** Registers a callback that is called whenever the connection used by {@link readContents} is lost, or the server changes. */
   watch?(onLost: () => void): void
 }
 

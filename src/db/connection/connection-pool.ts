@@ -1,15 +1,22 @@
 import { type Client, DatabaseError, type QueryResultRow } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
+import { systemClock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
 import { getErrorCode } from '../../lib/errors.ts'
 import { closeClient, connectDatabase } from './connection.ts'
 import { toUnavailableError } from './database-errors.ts'
 import { describeDatabase } from './database-target.ts'
 import { findLockHolder } from './lock-holder.ts'
+import { ServerTracker } from './server-tracker.ts'
 import { SQL_STATE, isConnectionFailure } from './sql-state.ts'
 
 /** Idle connections are closed because rounds are minutes apart, and each connection costs the server a few megabytes. */
 const IDLE_TIMEOUT_MS = 30_000
+/**
+ * An older connection is replaced before its next query, because only a new connection notices that the address leads to another
+ * server. This must be well below the two minutes by which polls for new rows overlap, or they would skip rows on the new server.
+ */
+export const MAX_CONNECTION_AGE_MS = 30_000
 const DEFAULT_STATEMENT_TIMEOUT_MS = 30_000
 const DEFAULT_QUEUE_TIMEOUT_MS = 10_000
 /**
@@ -41,7 +48,7 @@ WHERE oid IN (to_regclass('public.prices'), to_regclass('public.equivocations'),
 ORDER BY relname DESC
 LIMIT 1`
 
-export type PoolComponents = Pick<Components, 'logger'> & Partial<Pick<Components, 'counters'>>
+export type PoolComponents = Pick<Components, 'logger'> & Partial<Pick<Components, 'clock' | 'counters'>>
 
 interface PoolOptions {
   /** A Postgres connection string. */
@@ -70,6 +77,23 @@ interface PoolOptions {
   readonly setting?: string
   /** Called when an idle connection breaks. If this is set, idle connections stay open, because otherwise no break could be noticed. */
   readonly onConnectionLost?: () => void
+  /** Called when a new connection of this process reaches a different server than the previous one did, or a restarted one. */
+  readonly onServerChanged?: () => void
+  /**
+   * Keeps using open connections, whatever their age and wherever the address leads by now. It is meant for a command whose queries
+   * must all reach the same server.
+   *
+   * @default false
+   */
+  readonly staysOnServer?: boolean
+}
+
+interface Connection {
+  readonly client: Client
+  /** The server's id from the {@link ServerTracker}. */
+  readonly server: string | undefined
+  /** On the monotonic clock. */
+  readonly openedAtMs: number
 }
 
 /**
@@ -79,16 +103,19 @@ interface PoolOptions {
  * Every statement runs in its own transaction, which applies our settings with `SET LOCAL`. Session settings wouldn't work
  * behind a pooler such as PgBouncer, which may hand the session to another client afterwards. The whole transaction is
  * pipelined, so it costs no extra round trips.
+ *
+ * Once a new connection has reached a different server, no pool of this process starts another query on the previous server.
  */
 export class ConnectionPool {
   /** The database's user, host, port and name, for messages. */
   readonly name: string
   readonly #components: PoolComponents
   readonly #options: PoolOptions
+  readonly #servers: ServerTracker
   readonly #beginStatement: string
   readonly #queryTimeoutMs: number | undefined
   /** The idle connections, each with the timer that will close it. */
-  readonly #idle = new Map<Client, NodeJS.Timeout | undefined>()
+  readonly #idle = new Map<Connection, NodeJS.Timeout | undefined>()
   readonly #busy = new Set<Client>()
   /** The queries that are waiting for a connection. */
   readonly #queue: PromiseWithResolvers<void>[] = []
@@ -102,6 +129,11 @@ export class ConnectionPool {
     this.#components = components
     this.#options = options
     this.#freeCapacity = options.size
+    this.#servers = ServerTracker.for(options.url)
+    this.#servers.onChange(() => {
+      void this.#closeOutdatedConnections()
+      options.onServerChanged?.()
+    }, this.#closing.signal)
 
     const { statementTimeoutMs = DEFAULT_STATEMENT_TIMEOUT_MS, setting } = options
     // For our statements, JIT compilation takes longer than execution.
@@ -176,9 +208,8 @@ export class ConnectionPool {
     for (const waiter of this.#queue.splice(0)) waiter.reject(this.#closing.signal.reason)
     for (const client of this.#busy) client.connection.stream.destroy()
 
-    const idle = [...this.#idle.keys()]
-    for (const client of idle) this.#removeIdle(client)
-    await Promise.all([...idle.map(closeClient), Promise.allSettled(this.#runningQueries)])
+    const closings = [...this.#idle.keys()].map((connection) => this.#closeConnection(connection))
+    await Promise.all([...closings, Promise.allSettled(this.#runningQueries)])
   }
 
   async #waitInQueue(): Promise<void> {
@@ -193,13 +224,24 @@ export class ConnectionPool {
   }
 
   async #execute<R extends QueryResultRow>(text: string, values: readonly unknown[]): Promise<R[]> {
-    const idleClient = this.#idle.keys().next().value
-    if (idleClient !== undefined) this.#removeIdle(idleClient)
-    const client = idleClient ?? (await this.#connect())
-    this.#busy.add(client)
-    // If the pool was closed while we were connecting, destroying the socket makes the statements below fail.
-    if (this.#closing.signal.aborted) client.connection.stream.destroy()
+    const connection = await this.#acquire()
+    const { client } = connection
+    try {
+      const rows = await this.#whileBusy(client, () => this.#runTransaction<R>(client, text, values))
+      this.#release(connection)
+      return rows
+    } catch (error) {
+      if (isConnectionReusableAfter(error)) this.#release(connection)
+      else client.connection.stream.destroy()
+      throw error
+    }
+  }
 
+  async #runTransaction<R extends QueryResultRow>(
+    client: Client,
+    text: string,
+    values: readonly unknown[],
+  ): Promise<R[]> {
     const pipeline = [
       client.query(this.#beginStatement),
       client.query<R>(text, [...values]),
@@ -207,57 +249,94 @@ export class ConnectionPool {
     ] as const
     // Even after an error, the connection is busy until the server has responded to all three statements.
     await Promise.allSettled(pipeline)
-    this.#busy.delete(client)
+    const [, result] = await Promise.all(pipeline)
+    return result.rows
+  }
 
+  /** Runs a task that uses a connection, so that {@link close} can interrupt it. */
+  async #whileBusy<T>(client: Client, task: () => Promise<T>): Promise<T> {
+    this.#busy.add(client)
+    // If the pool was closed while we were connecting, destroying the socket makes the task fail.
+    if (this.#closing.signal.aborted) client.connection.stream.destroy()
     try {
-      const [, result] = await Promise.all(pipeline)
-      this.#release(client)
-      return result.rows
-    } catch (error) {
-      if (isConnectionReusableAfter(error)) this.#release(client)
-      else client.connection.stream.destroy()
-      throw error
+      return await task()
+    } finally {
+      this.#busy.delete(client)
     }
   }
 
-  async #connect(): Promise<Client> {
+  /** Takes an idle connection out of the pool, or opens a new one. */
+  async #acquire(): Promise<Connection> {
+    await this.#closeOutdatedConnections()
+    const [idle] = this.#idle.keys()
+    if (idle === undefined) return this.#connect()
+    this.#removeIdle(idle)
+    return idle
+  }
+
+  async #connect(): Promise<Connection> {
     const client = await connectDatabase(this.#components, this.#options.url, {
       timeoutMs: this.#options.connectTimeoutMs,
       queryTimeoutMs: this.#queryTimeoutMs,
       pipeline: true,
       signal: this.#closing.signal,
     })
-    client.on('end', () => {
-      const wasIdle = this.#removeIdle(client)
-      if (wasIdle) this.#options.onConnectionLost?.()
-    })
-    return client
+    try {
+      const server = await this.#whileBusy(client, () => this.#servers.identify(client))
+      const connection = { client, server, openedAtMs: this.#nowMs }
+      client.on('end', () => {
+        const wasIdle = this.#removeIdle(connection)
+        if (wasIdle) this.#options.onConnectionLost?.()
+      })
+      return connection
+    } catch (error) {
+      client.connection.stream.destroy()
+      throw error
+    }
   }
 
-  /** Finds the connection that blocked one of our queries. Read locks are ignored, because they never block reads or inserts. */
+  /** Finds the connection that blocked one of our queries. The locks of readers and of VACUUM never block reads or inserts. */
   #findLockHolder(): Promise<string | undefined> {
-    const ignoredLockMode = 'AccessShareLock'
-    return findLockHolder((text, values) => this.#execute<{ holder: string }>(text, values), ignoredLockMode)
+    const ignoredLockModes = ['AccessShareLock', 'ShareUpdateExclusiveLock']
+    return findLockHolder((text, values) => this.#execute<{ holder: string }>(text, values), ignoredLockModes)
   }
 
   /** Removes a connection from the idle ones and cancels its timer. Returns false if the connection wasn't idle. */
-  #removeIdle(client: Client): boolean {
-    clearTimeout(this.#idle.get(client))
-    return this.#idle.delete(client)
+  #removeIdle(connection: Connection): boolean {
+    clearTimeout(this.#idle.get(connection))
+    return this.#idle.delete(connection)
   }
 
   /** Returns a connection to the pool. */
-  #release(client: Client): void {
-    const close = (): void => {
-      this.#removeIdle(client)
-      void closeClient(client)
-    }
-    if (this.#closing.signal.aborted) {
+  #release(connection: Connection): void {
+    const close = (): void => void this.#closeConnection(connection)
+    if (this.#closing.signal.aborted || this.#isOutdated(connection)) {
       close()
       return
     }
     const shouldStayOpen = this.#options.onConnectionLost !== undefined
-    this.#idle.set(client, shouldStayOpen ? undefined : setTimeout(close, IDLE_TIMEOUT_MS))
+    this.#idle.set(connection, shouldStayOpen ? undefined : setTimeout(close, IDLE_TIMEOUT_MS))
+  }
+
+  /** Whether a connection is too old for another query, or leads to a server that the address has moved away from. */
+  #isOutdated({ server, openedAtMs }: Connection): boolean {
+    if (this.#options.staysOnServer === true) return false
+    return this.#nowMs - openedAtMs >= MAX_CONNECTION_AGE_MS || !this.#servers.isCurrent(server)
+  }
+
+  async #closeOutdatedConnections(): Promise<void> {
+    const outdated = [...this.#idle.keys()].filter((connection) => this.#isOutdated(connection))
+    await Promise.all(outdated.map((connection) => this.#closeConnection(connection)))
+  }
+
+  #closeConnection(connection: Connection): Promise<void> {
+    this.#removeIdle(connection)
+    return closeClient(connection.client)
+  }
+
+  get #nowMs(): number {
+    const { clock = systemClock } = this.#components
+    return clock.now().monoMs
   }
 }
 

@@ -5,6 +5,7 @@ import { ConnectionStringError } from '../../lib/connection-string.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { toUnavailableError } from './database-errors.ts'
 import { resolveDatabaseTarget } from './database-target.ts'
+import { warnAboutRequestedSchema } from './requested-schema.ts'
 import { type ConnectContext, type ConnectOptions, connectToServer } from './server-connection.ts'
 import { SQL_STATE, isAuthorizationFailure } from './sql-state.ts'
 
@@ -55,7 +56,9 @@ export async function connectDatabase(
 ): Promise<Client & AsyncDisposable> {
   options.signal?.throwIfAborted()
   try {
-    const client = await connectToSuitableServer({ ...options, logger, target: resolveDatabaseTarget(url) })
+    const target = resolveDatabaseTarget(url)
+    warnAboutRequestedSchema(logger, target.settings)
+    const client = await connectToSuitableServer({ ...options, logger, target })
     return Object.assign(client, { [Symbol.asyncDispose]: () => closeClient(client) })
   } catch (error) {
     options.signal?.throwIfAborted()

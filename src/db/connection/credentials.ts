@@ -19,6 +19,7 @@ import type { Logger } from '../../lib/logger.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import { ConnectError } from './connect-error.ts'
 import type { DatabaseServer, DatabaseTarget } from './database-target.ts'
+import { warnOnce } from './warn-once.ts'
 
 /** The permission bits for the group and for other users. libpq, the official Postgres client, ignores a password file that has any. */
 const GROUP_AND_WORLD_ACCESS = 0o077
@@ -31,7 +32,6 @@ const DEFAULT_TLS_FILES = { sslrootcert: 'root.crt', sslcert: 'postgresql.crt', 
 
 /** TLS contexts that trust the system's certificate authorities, by client certificate. */
 const systemContexts = new Map<string, SecureContext>()
-const loggedWarnings = new Set<string>()
 
 /**
  * Looks up the password for a server in libpq's password file, which is `~/.pgpass` by default. Each line of that file has the
@@ -195,11 +195,4 @@ function getSystemContext(clientCertificate: SecureContextOptions): SecureContex
     const ca = [...getCACertificates('default'), ...getCACertificates('system')]
     return createSecureContext({ ...clientCertificate, ca })
   })
-}
-
-/** Logs each warning only once, because the files are read again for every connection. */
-function warnOnce(logger: Logger, message: string): void {
-  if (loggedWarnings.has(message)) return
-  loggedWarnings.add(message)
-  logger.warn(message)
 }

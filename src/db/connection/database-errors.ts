@@ -55,11 +55,6 @@ export function toUnavailableError(error: unknown, url: string, lockHolder?: str
   return new TableUnavailableError(code, message, { cause: error })
 }
 
-/** The error for a database that needs a migration which this role isn't allowed to apply. */
-export function createNotMigratedError(url: string, options?: ErrorOptions): TableUnavailableError {
-  return new TableUnavailableError('not-migrated', describeMissingMigration(describeDatabase(url)), options)
-}
-
 /** The error for a database in which another program has tables with the same names as ours. */
 export function createForeignTableError(url: string, tables: string): TableUnavailableError {
   return new TableUnavailableError('foreign-table', describeTableConflict(describeDatabase(url), tables))

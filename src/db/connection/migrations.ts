@@ -3,19 +3,17 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, DatabaseError } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
+import { getErrorMessage } from '../../lib/errors.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { connectDatabase } from './connection.ts'
-import { createForeignTableError, createNotMigratedError, toUnavailableError } from './database-errors.ts'
+import { createForeignTableError, toUnavailableError } from './database-errors.ts'
 import { describeDatabase } from './database-target.ts'
 import { CREATE_INDEXES } from './indexes.ts'
-import { findLockHolder } from './lock-holder.ts'
+import { OUR_TABLES, findLockHolder } from './lock-holder.ts'
 import { MIGRATIONS_DIRECTORY, isNewDatabase, readMigrationHistory, recordMigrations } from './migration-history.ts'
+import { assertServerVersion, explainMissingPrivilege, readPrivileges } from './migration-requirements.ts'
+import { warnAboutDefaultSchema } from './requested-schema.ts'
 import { SQL_STATE } from './sql-state.ts'
-
-/** Returns one row if this role can create tables and owns the existing ones, and no rows otherwise. */
-const CAN_MIGRATE = `
-SELECT WHERE has_schema_privilege('public', 'CREATE')
-  AND NOT EXISTS (SELECT FROM pg_class WHERE oid = to_regclass('public.prices') AND NOT pg_has_role(relowner, 'USAGE'))`
 
 /**
  * Lists the required tables and views that are `missing`, and those that are `foreign` (they belong to another program). A table is
@@ -36,11 +34,33 @@ LEFT JOIN pg_attribute ON attrelid = oid AND attname = expected_column`
  * The lock timeout is only one second. While a migration waits for a long query or a backup, it blocks every node that needs the same
  * tables, so it is better to give up quickly and try again.
  */
+const SET_LOCK_TIMEOUT = 'SET LOCAL lock_timeout = 1000'
+
 const BEGIN_MIGRATION = `
 BEGIN ISOLATION LEVEL READ COMMITTED;
 SET LOCAL search_path = public;
 SET LOCAL statement_timeout = 0;
-SET LOCAL lock_timeout = 1000`
+${SET_LOCK_TIMEOUT}`
+
+/**
+ * Takes the lock that VACUUM uses on each existing table, which makes autovacuum give way. Postgres cancels autovacuum only after we
+ * have waited for `deadlock_timeout`, so this step needs a longer lock timeout. The wait doesn't delay nodes, because this lock
+ * mode doesn't conflict with reads or inserts.
+ */
+const INTERRUPT_AUTOVACUUM = `
+SELECT set_config('lock_timeout', (setting::bigint + 1000)::text, true) FROM pg_settings WHERE name = 'deadlock_timeout';
+DO $$
+DECLARE existing regclass;
+BEGIN
+  FOR existing IN
+    SELECT oid FROM pg_class
+    WHERE relnamespace = 'public'::regnamespace AND relname IN ${OUR_TABLES} AND relkind = 'r' AND pg_has_role(relowner, 'USAGE')
+  LOOP
+    EXECUTE format('LOCK TABLE %s IN SHARE UPDATE EXCLUSIVE MODE', existing);
+  END LOOP;
+END
+$$;
+${SET_LOCK_TIMEOUT}`
 
 /** Limits the retries while other sessions use the tables. Including the lock timeouts, all attempts together take about a minute. */
 const MAX_BUSY_ATTEMPTS = 20
@@ -81,24 +101,31 @@ export async function migrate(
     if (applied.length > 0) logger.info('migrated the database', { database: describeDatabase(url), applied })
     return applied
   } catch (error) {
-    if (hasSqlState(error, SQL_STATE.insufficientPrivilege)) throw createNotMigratedError(url, { cause: error })
-    throw toUnavailableError(error, url)
+    if (!hasSqlState(error, SQL_STATE.insufficientPrivilege)) throw toUnavailableError(error, url)
+    throw new TableUnavailableError(
+      'not-migrated',
+      `Cannot migrate ${describeDatabase(url)}: ${getErrorMessage(error)}. Run \`gossip-price migrate\` with a role that ` +
+        'owns all tables, views and functions of gossip-price.',
+      { cause: error },
+    )
   }
 }
 
-/** @throws {TableUnavailableError} if migrations are pending and this role may not apply them */
+/** @throws {TableUnavailableError} if the server is too old, or if migrations are pending and this role may not apply them */
 async function shouldMigrate(logger: Logger, url: string): Promise<boolean> {
   await using client = await connectDatabase({ logger }, url, { queryTimeoutMs: CHECK_TIMEOUT_MS })
-  const { pending, hasHistoryTable } = await readMigrationHistory(client)
-  const hasPending = pending.length > 0
+  await assertServerVersion(client, url)
+  const privileges = await readPrivileges(client, url)
+  const history = await readMigrationHistory(client)
+  const hasPending = history.pending.length > 0
   await checkTables(client, url, { allowMissing: hasPending })
-  if (!hasPending && hasHistoryTable) return false
+  if (!hasPending && history.hasHistoryTable) return false
 
   // If only the history table is missing, we create it if we can, but the database is usable without it.
-  const { rowCount } = await client.query(CAN_MIGRATE)
-  const canMigrate = rowCount === 1
-  if (hasPending && !canMigrate) throw createNotMigratedError(url)
-  return canMigrate
+  const problem = explainMissingPrivilege(privileges, url)
+  if (hasPending && problem !== undefined) throw new TableUnavailableError('not-migrated', problem)
+  if (isNewDatabase(history)) await warnAboutDefaultSchema(logger, client)
+  return problem === undefined
 }
 
 /** Throws if our tables were dropped or belong to another program. We don't repair either problem, because the operator must decide how. */
@@ -132,8 +159,8 @@ async function applyWithRetries(logger: Logger, url: string, client: Client): Pr
 
       const lockHolder = await findLockHolder(async (text, values) => (await client.query(text, values)).rows)
       const message =
-        `Cannot migrate ${describeDatabase(url)} while a long query or a backup is using its tables. Wait for it to ` +
-        `finish, or cancel it: ${lockHolder ?? 'see pg_stat_activity'}`
+        `Cannot migrate ${describeDatabase(url)} while its tables are in use by ` +
+        `${lockHolder ?? 'another connection (see pg_stat_activity)'}. Wait for it to finish, or cancel it`
       if (attempt === MAX_BUSY_ATTEMPTS) throw new TableUnavailableError('other', `${message}.`, { cause: error })
       if (attempt === 1) logger.warn(message)
       await sleep(BUSY_RETRY_MS)
@@ -146,6 +173,7 @@ async function applyPending(logger: Logger, client: Client): Promise<readonly st
   if (!hasLock) return []
 
   const history = await readMigrationHistory(client)
+  if (history.pending.length > 0) await client.query(INTERRUPT_AUTOVACUUM)
   for (const name of history.pending) await client.query(await readUpMigration(name))
   if (isNewDatabase(history)) await client.query(CREATE_INDEXES)
   await recordMigrations(logger, client, history)

@@ -4,6 +4,7 @@
  * @see https://www.postgresql.org/docs/18/errcodes-appendix.html
  */
 export const SQL_STATE = {
+  untranslatableCharacter: '22P05',
   uniqueViolation: '23505',
   readOnlyTransaction: '25006',
   invalidAuthorization: '28000',

@@ -36,6 +36,7 @@ import {
 } from './day-proofs.ts'
 import type { ConnectionPool } from '../connection/connection-pool.ts'
 import * as sql from '../write/day-sql.ts'
+import { type VersionRow, decodeMemberNames } from '../write/stored-version.ts'
 
 /** The cache needs room for the newest record, and for the records of the eight days before it, which its history doesn't include yet. */
 const MAX_CACHED_PROVING_DAYS = 16
@@ -161,8 +162,9 @@ export class SignedDayReader {
   }
 
   /** Returns the network's signed versions in the format of the HTTP API, oldest first. */
-  listVersions(): Promise<readonly unknown[]> {
-    return this.#queryIfReadable('network_versions', sql.READ_NETWORK_VERSIONS)
+  async listVersions(): Promise<readonly unknown[]> {
+    const rows = await this.#queryIfReadable<VersionRow>('network_versions', sql.READ_NETWORK_VERSIONS)
+    return rows.map(decodeMemberNames)
   }
 
   /** Proves that a price is part of a signed day. Returns undefined if its day isn't signed or doesn't include it. */

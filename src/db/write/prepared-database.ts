@@ -81,6 +81,8 @@ export class PreparedDatabase {
   protected readonly probePool: ConnectionPool
   /** An id that the server shares only with its physical copies, such as standbys. It is undefined if the server hides it. */
   protected systemIdentifier: string | undefined
+  /** How often a new connection has reached a different or restarted server. */
+  protected serverChangeCount = 0
   readonly #components: PoolComponents
   /** The running or completed preparation. It is cleared after any failure, because the next server that we reach may be a different one. */
   #preparation: Promise<void> | undefined
@@ -95,10 +97,11 @@ export class PreparedDatabase {
       url: options.url,
       ...PROBE_POOL_OPTIONS,
       onConnectionLost: () => this.#onConnectionLost?.(),
+      onServerChanged: () => this.#handleServerChange(),
     })
   }
 
-  /** Sets the callback for when the idle probe connection breaks. */
+  /** Sets the callback for when the idle probe connection breaks, or is closed because the server has changed. */
   watch(onConnectionLost: () => void): void {
     this.#onConnectionLost = onConnectionLost
   }
@@ -148,6 +151,16 @@ export class PreparedDatabase {
           `node uses ${intervalMs / 1_000} s. Set GP_FETCHPRICEINTERVAL to ${registeredSeconds}, or choose another GP_NETWORK.`,
       )
     }
+  }
+
+  #handleServerChange(): void {
+    this.#components.logger.warn(
+      `Postgres at ${this.pool.name} has restarted, or its address leads to another server. Any rows that are missing there ` +
+        'will be written again. If this keeps happening, make sure that the address leads to only one server.',
+    )
+    this.serverChangeCount += 1
+    this.#preparation = undefined
+    this.#onConnectionLost?.()
   }
 
   async #prepare(): Promise<void> {

@@ -104,27 +104,42 @@ FROM (
   FROM unnest('{public.prices,public.equivocations,public.signed_days,public.network_versions}'::regclass[]) AS oid
 ) AS changes`
 
-/** Stores statements whose slot in `prices` is already taken by a different statement. */
-export const INSERT_EQUIVOCATIONS = `-- name: insert_equivocations
-INSERT INTO public.equivocations (${COLUMNS})
-SELECT ${VALUES}
-FROM ${ROWS}
-ORDER BY position
-ON CONFLICT DO NOTHING`
+/** Matches the row of `prices` that is in the slot of the row `given`. */
+const IS_SAME_SLOT = `
+  prices.network = $1 AND prices.pair = given.pair AND prices.round = given.round AND prices.first_signer = given.first_signer`
 
 /**
- * Finds the row that occupies the slot of each given statement. $2 to $5 are parallel arrays of ids, pairs, rounds and proposers.
+ * Stores the statements whose slot in `prices` is taken by a different statement, and returns their ids. It checks the slots itself,
+ * because an earlier query may have reached a different server.
+ */
+export const INSERT_EQUIVOCATIONS = `-- name: insert_equivocations
+WITH conflicting AS MATERIALIZED (
+  SELECT *
+  FROM ${ROWS}
+  WHERE EXISTS (SELECT FROM public.prices WHERE ${IS_SAME_SLOT} AND prices.id <> given.id)
+),
+inserted AS (
+  INSERT INTO public.equivocations (${COLUMNS})
+  SELECT ${VALUES}
+  FROM conflicting
+  ORDER BY position
+  ON CONFLICT DO NOTHING
+)
+SELECT id FROM conflicting`
+
+/**
+ * For each given statement, finds the row that occupies its slot (`holder`, or null), and whether any row has its id. $2 to $5 are
+ * parallel arrays of ids, pairs, rounds and proposers.
  *
  * This must be a separate statement from the insert. The insert waits for a concurrent transaction that writes the same slot, but can't
  * see that transaction's row afterwards, because its snapshot is older.
  */
 export const FIND_SLOT_HOLDERS = `-- name: find_holders
-SELECT given.id, prices.id AS holder
-FROM unnest($2::text[], $3::text[], $4::bigint[], $5::text[]) AS given (id, pair, round, first_signer)
-JOIN public.prices ON prices.network = $1
-  AND prices.pair = given.pair
-  AND prices.round = given.round
-  AND prices.first_signer = given.first_signer`
+SELECT
+  given.id,
+  (SELECT id FROM public.prices WHERE ${IS_SAME_SLOT} LIMIT 1) AS holder,
+  EXISTS (SELECT FROM public.prices WHERE prices.id = given.id) AS "isIdUsed"
+FROM unnest($2::text[], $3::text[], $4::bigint[], $5::text[]) AS given (id, pair, round, first_signer)`
 
 /** The select list for reading a row in the form of `RowColumns`. */
 export const STORED_COLUMNS = `

@@ -7,6 +7,7 @@ import {
   TableUnavailableError,
   type WriteResult,
 } from '../../core/consensus/price-rows.ts'
+import { getErrorCode } from '../../lib/errors.ts'
 import type { DayTable } from '../../days/day-ledger.ts'
 import type { VerifiedTimestamp, TimestampTable } from '../../days/day-timestamper.ts'
 import type { IncompleteRound, RoundsTable } from '../../days/incomplete-rounds.ts'
@@ -14,18 +15,28 @@ import type { RoundStatements } from '../../days/open-days.ts'
 import { type StoredDay, toStoredDayJson } from '../../protocol/days/day-json.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
 import { type Round, type StatementId, getSlotKey } from '../../protocol/statement.ts'
+import type { NetworkVersion } from '../../protocol/members/network-version.ts'
 import type { VersionChain } from '../../protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../protocol/members/version-json.ts'
+import { SQL_STATE } from '../connection/sql-state.ts'
 import { READ_TIMESTAMPED_DAYS, READ_STORED_DAYS } from './day-sql.ts'
 import { PreparedDatabase } from './prepared-database.ts'
 import { FIND_SLOT_HOLDERS, FIND_STATEMENTS, INSERT_EQUIVOCATIONS, INSERT_PRICES } from './price-sql.ts'
-import { classifyRowError, deferDiscardedRow, isRowError } from './row-errors.ts'
+import { classifyRowError, deferDiscardedRow, deferRowWithUsedId, isRowError } from './row-errors.ts'
 import { toRowParameters } from './stored-row.ts'
+import { encodeMemberNames } from './stored-version.ts'
 
 /** Until a network's first price is written, another node can register a different round length. We then register ours again and retry. */
 const MAX_INSERT_ATTEMPTS = 3
 
 type WriteResults = Map<StatementId, WriteResult>
+
+/** A result row of {@link FIND_SLOT_HOLDERS}. */
+interface SlotRow {
+  readonly id: StatementId
+  readonly holder: StatementId | null
+  readonly isIdUsed: boolean
+}
 
 interface ContentsRow extends Omit<TableContents, 'committed' | 'disputed'> {
   readonly committed: readonly StatementId[]
@@ -53,9 +64,9 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
 
     return this.whenPrepared(async () => {
       const missingRows = await this.#writeBatch(sortForLocking(networkRows), results)
-      // A failover between two of our statements can lose rows, so missing rows are written once more.
-      const skippedRows = await this.#writeBatch(missingRows, results)
-      await this.#classifySkippedRows(skippedRows, results)
+      // A failover between two of our statements can lose rows, so missing rows are written once more before they are deferred.
+      for (const { attestation } of missingRows) results.delete(attestation.id)
+      await this.#writeBatch(missingRows, results)
       return results
     })
   }
@@ -64,27 +75,20 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
     return this.whenPrepared(async () => {
       const values = [this.options.network, from, before, this.systemIdentifier]
       const row = await this.probePool.queryOne<ContentsRow>(FIND_STATEMENTS, values)
-      return { ...row, committed: new Set(row.committed), disputed: new Set(row.disputed) }
+      // Rows may have gone to another server in between, even if the same server responds to this query again.
+      const removals = `${this.serverChangeCount} ${row.removals}`
+      return { ...row, removals, committed: new Set(row.committed), disputed: new Set(row.disputed) }
     })
   }
 
   /** Stores any network versions that the database doesn't have yet. Readers need them to verify the rows. */
   async saveVersions(chain: VersionChain): Promise<void> {
-    const insert = `-- name: insert_versions
-      INSERT INTO public.network_versions (id, network, number, parent, first_round, document, signatures)
-      SELECT
-        item ->> 'id',
-        item #>> '{version,network}',
-        (item #>> '{version,number}')::bigint,
-        item #>> '{version,parent}',
-        (item #>> '{version,firstRound}')::bigint,
-        item -> 'version',
-        item -> 'signatures'
-      FROM jsonb_array_elements($1::jsonb) WITH ORDINALITY AS given (item, position)
-      ORDER BY position
-      ON CONFLICT DO NOTHING`
-    const items = JSON.stringify(chain.map((signed) => ({ id: signed.id, ...toSignedVersionJson(signed) })))
-    await this.whenPrepared(() => this.pool.query(insert, [items]))
+    try {
+      await this.#insertVersions(chain, (version) => version)
+    } catch (error) {
+      if (getErrorCode((error as Error).cause) !== SQL_STATE.untranslatableCharacter) throw error
+      await this.#insertVersions(chain, encodeMemberNames)
+    }
   }
 
   readSignedDays(): ReturnType<DayTable['readSignedDays']> {
@@ -153,10 +157,31 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
     return this.whenPrepared(() => this.pool.query<R>(sql, [this.options.network, ...values]))
   }
 
+  async #insertVersions(chain: VersionChain, toDocument: (version: NetworkVersion) => object): Promise<void> {
+    const insert = `-- name: insert_versions
+      INSERT INTO public.network_versions (id, network, number, parent, first_round, document, signatures)
+      SELECT
+        item ->> 'id',
+        item #>> '{version,network}',
+        (item #>> '{version,number}')::bigint,
+        item #>> '{version,parent}',
+        (item #>> '{version,firstRound}')::bigint,
+        item -> 'version',
+        item -> 'signatures'
+      FROM jsonb_array_elements($1::jsonb) WITH ORDINALITY AS given (item, position)
+      ORDER BY position
+      ON CONFLICT DO NOTHING`
+    const items = chain.map((signed) => {
+      const { version, signatures } = toSignedVersionJson(signed)
+      return { id: signed.id, version: toDocument(version), signatures }
+    })
+    await this.whenPrepared(() => this.pool.query(insert, [JSON.stringify(items)]))
+  }
+
   /**
    * Inserts the rows and records their results. A row whose slot is taken by a different statement goes to `equivocations`.
    *
-   * @returns the rows that have no result yet, because they are missing from the table even though no other row occupies their slot
+   * @returns the rows that are missing from the table although their slots are free. They are recorded as deferred
    */
   async #writeBatch(rows: readonly PriceRow[], results: WriteResults): Promise<readonly PriceRow[]> {
     await this.#isolateErrors(rows, results, async (batch) => {
@@ -166,25 +191,28 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
     const notInserted = rows.filter(({ attestation }) => !results.has(attestation.id))
     if (notInserted.length === 0) return []
 
-    const slotHolders = await this.#findSlotHolders(notInserted)
-    const missingRows: PriceRow[] = []
+    const slots = await this.#findSlotHolders(notInserted)
     const conflictingRows: PriceRow[] = []
     for (const row of notInserted) {
       const { id } = row.attestation
-      const holder = slotHolders.get(id)
-      if (holder === undefined) {
-        missingRows.push(row)
-      } else if (holder === id) {
-        results.set(id, { kind: 'present' })
-      } else {
-        results.set(id, { kind: 'slot-taken' })
-        conflictingRows.push(row)
-      }
+      const holder = slots.get(id)?.holder ?? null
+      if (holder === id) results.set(id, { kind: 'present' })
+      else if (holder !== null) conflictingRows.push(row)
     }
 
     await this.#isolateErrors(conflictingRows, results, async (batch) => {
-      await this.pool.query(INSERT_EQUIVOCATIONS, [this.options.network, ...toRowParameters(batch)])
+      const values = [this.options.network, ...toRowParameters(batch)]
+      const confirmed = await this.pool.query<{ id: StatementId }>(INSERT_EQUIVOCATIONS, values)
+      for (const { id } of confirmed) results.set(id, { kind: 'slot-taken' })
     })
+
+    // Either the id is used by another row, or a trigger or unique index that the user added to the table discarded the row.
+    const missingRows = notInserted.filter(({ attestation }) => !results.has(attestation.id))
+    for (const { attestation } of missingRows) {
+      const { id } = attestation
+      const isIdUsed = slots.get(id)?.isIdUsed === true
+      results.set(id, isIdUsed ? deferRowWithUsedId(id, this.pool.name) : deferDiscardedRow(this.pool.name))
+    }
     return missingRows
   }
 
@@ -227,34 +255,17 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
     }
   }
 
-  /** Maps each row's id to the id of the stored row in the same slot. Rows whose slot is free have no entry. */
-  async #findSlotHolders(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, StatementId>> {
+  /** Looks up what the table contains in each row's slot. The keys are the ids of the given rows. */
+  async #findSlotHolders(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, SlotRow>> {
     const statements = rows.map(({ attestation }) => attestation.statement)
-    const holders = await this.pool.query<{ id: StatementId; holder: StatementId }>(FIND_SLOT_HOLDERS, [
+    const slots = await this.pool.query<SlotRow>(FIND_SLOT_HOLDERS, [
       this.options.network,
       rows.map(({ attestation }) => attestation.id),
       statements.map(({ pair }) => pair),
       statements.map(({ round }) => String(round)),
       statements.map(({ proposer }) => proposer),
     ])
-    return new Map(holders.map(({ id, holder }) => [id, holder]))
-  }
-
-  /**
-   * Records the results of rows that the insert skipped without an error, although their slots are free. Either their id is already
-   * used by another row, or a trigger or unique index that the user added to the table discarded them.
-   */
-  async #classifySkippedRows(rows: readonly PriceRow[], results: WriteResults): Promise<void> {
-    if (rows.length === 0) return
-    const ids = rows.map(({ attestation }) => attestation.id)
-    const select = `-- name: find_taken_ids
-      SELECT id FROM public.prices WHERE id = ANY ($1::text[])`
-    const takenIds = await this.pool.query<{ id: StatementId }>(select, [ids])
-
-    for (const id of ids) results.set(id, deferDiscardedRow(this.pool.name))
-    for (const { id } of takenIds) {
-      results.set(id, { kind: 'refused', reason: 'its id is already used by a row in another slot' })
-    }
+    return new Map(slots.map((slot) => [slot.id, slot]))
   }
 }
 

@@ -1,5 +1,6 @@
 import { DatabaseError } from 'pg'
 import type { WriteResult } from '../../core/consensus/price-rows.ts'
+import type { StatementId } from '../../protocol/statement.ts'
 
 /** The CHECK constraints that our migrations put on `prices` and `equivocations`. A row that violates one can never be stored. */
 export const ROW_CONSTRAINTS: ReadonlySet<string> = new Set([
@@ -52,6 +53,14 @@ export function classifyRowError(error: DatabaseError, database: string): WriteR
   const reason =
     `${database} rejects rows: ${message} (SQLSTATE ${code}${context}). Fix or remove the trigger or constraint that ` +
     'raises this error. The pending rows will then be written automatically.'
+  return { kind: 'deferred', reason }
+}
+
+/** Returns the result for a row whose id is used by a row in another slot. That row is invalid, because an id is a hash of the slot. */
+export function deferRowWithUsedId(id: StatementId, database: string): WriteResult {
+  const reason =
+    `${database} contains an invalid row with the id ${id}, which blocks the valid row with that id. Check who has write ` +
+    'access to the table prices, and delete the invalid row. The valid row will then be written automatically.'
   return { kind: 'deferred', reason }
 }
 

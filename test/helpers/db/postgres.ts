@@ -73,16 +73,18 @@ export interface TestDatabase {
 /**
  * A database with the current schema for one test, dropped afterwards. The test fails if it leaves a connection open.
  *
- * @param options - `migrated`: false for an empty one; `language`: for one that sorts text as in this language, empty too
+ * @param options - `migrated`: false for an empty one; `language`: for one that sorts text as in this language, empty too;
+ * `encoding`: for an empty one with this encoding
  */
 export async function createTestDatabase(
   t: TestContext,
-  { migrated = true, language }: { migrated?: boolean; language?: string } = {},
+  { migrated = true, language, encoding }: { migrated?: boolean; language?: string; encoding?: string } = {},
 ): Promise<TestDatabase> {
   const name = `test_${randomBytes(8).toString('hex')}`
-  const template = migrated && language === undefined ? TEMPLATE : 'template0'
+  const template = migrated && language === undefined && encoding === undefined ? TEMPLATE : 'template0'
   const collation = language === undefined ? '' : `LOCALE_PROVIDER icu ICU_LOCALE '${language}'`
-  await queryServer(`CREATE DATABASE ${name} TEMPLATE ${template} STRATEGY FILE_COPY ${collation}`)
+  const charset = encoding === undefined ? '' : `ENCODING '${encoding}' LOCALE_PROVIDER libc LOCALE 'C'`
+  await queryServer(`CREATE DATABASE ${name} TEMPLATE ${template} STRATEGY FILE_COPY ${collation} ${charset}`)
   const url = urlOf(await serverUrl(), name)
   defer(t, async () => {
     try {

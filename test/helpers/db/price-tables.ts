@@ -2,6 +2,7 @@ import type { PriceRow, WriteResult } from '../../../src/core/consensus/price-ro
 import { type PostgresPriceReader, createPostgresPriceReader } from '../../../src/db/read/postgres-price-reader.ts'
 import type { SignerQuietPeriod } from '../../../src/db/write/prepared-database.ts'
 import { PostgresPriceTable } from '../../../src/db/write/price-table.ts'
+import { type Clock, systemClock } from '../../../src/lib/clock.ts'
 import type { StatementId } from '../../../src/protocol/statement.ts'
 import type { TestDatabase } from './postgres.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
@@ -11,6 +12,7 @@ export interface TableOptions {
   readonly url?: string
   readonly network?: string
   readonly intervalMs?: number
+  readonly clock?: Clock
   readonly counters?: RecordingCounters
   readonly logger?: RecordingLogger
   readonly quietPeriod?: SignerQuietPeriod | undefined
@@ -22,12 +24,13 @@ export function tableOf(database: Pick<TestDatabase, 'url' | 'defer'>, options: 
     url = database.url,
     network = 'test-network',
     intervalMs = INTERVAL_MS,
+    clock = systemClock,
     counters,
     logger,
     quietPeriod,
   } = options
   const table = new PostgresPriceTable(
-    { logger: logger ?? new RecordingLogger(), counters: counters ?? new RecordingCounters() },
+    { clock, logger: logger ?? new RecordingLogger(), counters: counters ?? new RecordingCounters() },
     { url, network, intervalMs, quietPeriod },
   )
   database.defer(() => table.close())

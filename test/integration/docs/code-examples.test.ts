@@ -14,7 +14,8 @@ import { textOf } from '../../helpers/documents.ts'
 import { openStream } from '../../helpers/api/event-reader.ts'
 import { startSilentServer } from '../../helpers/db/silent-server.ts'
 import { query } from '../../helpers/db/postgres-server.ts'
-import { createTestDatabase } from '../../helpers/db/postgres.ts'
+import { startSwitchableProxy } from '../../helpers/db/switchable-proxy.ts'
+import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { kindsOf, tableOf } from '../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
@@ -22,6 +23,24 @@ import { runCli } from '../../helpers/cli/run-cli.ts'
 import { INTERVAL_MS, alice, bob, price } from '../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 import { until } from '../../helpers/until.ts'
+
+/** Runs a copy of examples/follow.js with shorter timeouts, and returns the lines that it prints. */
+async function startListener(t: TestContext, program: string, url: string): Promise<AsyncIterator<string>> {
+  assert.notEqual(program, textOf('examples/follow.js'))
+  const script = await scriptOf(t, program)
+  const env = { ...process.env, GP_DATABASEURL: url }
+  const child = spawn(process.execPath, [script], { env, stdio: ['ignore', 'pipe', 'ignore'] })
+  defer(t, async () => {
+    child.kill('SIGKILL')
+    if (child.exitCode === null && child.signalCode === null) await once(child, 'exit')
+  })
+  return createInterface({ input: child.stdout })[Symbol.asyncIterator]()
+}
+
+async function waitForListener(database: TestDatabase): Promise<void> {
+  const listening = `SELECT FROM pg_stat_activity WHERE datname = current_database() AND query LIKE '%ANY ($1)'`
+  await until(async () => (await database.query(listening)).length === 1, 'the script is listening')
+}
 
 /** Writes a program to a script next to the tests, so that its imports resolve. */
 async function scriptOf(t: TestContext, program: string): Promise<string> {
@@ -64,27 +83,26 @@ describe('the example programs for rows', () => {
   it('keep following the table when a connection fails silently', async (t) => {
     const database = await createTestDatabase(t)
     const server = await startSilentServer(t, database.url)
-    const program = textOf('examples/follow.js')
-    const accelerated = program.replace('30_000', '300').replace('10_000', '1_000')
-    assert.notEqual(accelerated, program)
-    const script = await scriptOf(t, accelerated)
-    const env = { ...process.env, GP_DATABASEURL: server.url }
-    const child = spawn(process.execPath, [script], { env, stdio: ['ignore', 'pipe', 'ignore'] })
-    defer(t, async () => {
-      child.kill('SIGKILL')
-      if (child.exitCode === null && child.signalCode === null) await once(child, 'exit')
-    })
-    const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
-    await until(async () => {
-      const listening = `SELECT FROM pg_stat_activity WHERE datname = current_database() AND query LIKE '%ANY ($1)'`
-      return (await database.query(listening)).length === 1
-    }, 'the script is listening')
+    const program = textOf('examples/follow.js').replace('30_000', '300').replace('10_000', '1_000')
+    const lines = await startListener(t, program, server.url)
+    await waitForListener(database)
     await database.query(`SELECT pg_notify('price_committed', '{"network":"x","ids":[],"probe":"y"}')`)
     await tableOf(database).write([priceRow()])
     assert.match(String((await lines.next()).value), /^ETH-USD 3021\.455000000000000000 \d+$/)
     server.hang()
     await tableOf(database).write([priceRow({ pair: 'BTC-USD' })])
     assert.match(String((await lines.next()).value), /^BTC-USD 3021\.455000000000000000 \d+$/)
+  })
+
+  it('keep following the table when its address moves to another server', async (t) => {
+    const [blue, green] = [await createTestDatabase(t), await createTestDatabase(t)]
+    const proxy = await startSwitchableProxy(t, blue.url)
+    const program = textOf('examples/follow.js').replace('30_000', '50').replace('60_000', '500')
+    const lines = await startListener(t, program, proxy.url)
+    await waitForListener(blue)
+    proxy.switchTo(green.url)
+    await tableOf(green).write([priceRow()])
+    assert.match(String((await lines.next()).value), /^ETH-USD /)
   })
 })
 

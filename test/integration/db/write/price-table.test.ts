@@ -11,6 +11,7 @@ import * as fc from '../../../helpers/fast-check.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { createTestDatabase, startOwnPostgres } from '../../../helpers/db/postgres.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
+import { textOf as readDocument } from '../../../helpers/documents.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { kindsOf, readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
 import { RecordingCounters } from '../../../helpers/recorders.ts'
@@ -162,6 +163,21 @@ describe('writing rows', () => {
     assert.ok(outcome?.kind === 'refused')
     assert.match(outcome.reason, / elsewhere, not test-network$/)
     assert.equal(counters.count('gp_sql_statements_total', { statement: 'insert_prices' }), 0)
+  })
+
+  it('defers a row whose id is used by an invalid row, until that row is deleted as the manual describes', async (t) => {
+    const database = await createTestDatabase(t)
+    const table = tableOf(database)
+    const row = priceRow()
+    const { id, statement } = row.attestation
+    await table.write([{ ...row, attestation: { ...row.attestation, statement: { ...statement, pair: 'BTC-USD' } } }])
+    const result = (await table.write([row])).get(id)
+    assert.ok(result?.kind === 'deferred')
+    assert.ok(result.reason.includes(id))
+
+    const [deleteRow = ''] = /^BEGIN;\nALTER TABLE prices[^`]*/m.exec(readDocument('docs/database.md')) ?? []
+    await database.query(deleteRow.replace('0x…', id))
+    assert.deepEqual(kindsOf(await table.write([row]), [row]), ['written'])
   })
 
   it('writes a row again if the database loses it during the write', async (t) => {

@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict'
+import { readFileSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { it } from 'node:test'
+import { withRowReader } from '../../../../src/cli/connect/database.ts'
+import { type DayNumber, getFirstRoundOfDay } from '../../../../src/protocol/days/day-record.ts'
+import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
+import { PACKAGE_DIRECTORY } from '../../../../src/version.ts'
+import { createTestDatabase } from '../../../helpers/db/postgres.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { kindsOf, readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { firstVersion } from '../../../helpers/members/version-chains.ts'
+import { signDay } from '../../../helpers/protocol/signed-days.ts'
+import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, price } from '../../../helpers/protocol/statements.ts'
+
+it('all SQL files are ASCII, which every database encoding can represent', () => {
+  for (const folder of ['migrations', 'sql']) {
+    for (const file of readdirSync(join(PACKAGE_DIRECTORY, folder))) {
+      assert.doesNotMatch(readFileSync(join(PACKAGE_DIRECTORY, folder, file), 'utf8'), /\P{ASCII}/u, file)
+    }
+  }
+})
+
+for (const encoding of ['LATIN1', 'SQL_ASCII']) {
+  it(`a ${encoding} database can be migrated, and stores prices, days and members with any name`, async (t) => {
+    const database = await createTestDatabase(t, { encoding })
+    const table = tableOf(database)
+    const [row, conflictingRow] = [priceRow(), priceRow({ price: price('1') })]
+    assert.deepEqual(kindsOf(await table.write([row]), [row]), ['written'])
+    assert.deepEqual(kindsOf(await table.write([conflictingRow]), [conflictingRow]), ['slot-taken'])
+
+    const day = (OBSERVED_AT / 86_400_000) as DayNumber
+    const constants = { network: 'test-network', intervalMs: INTERVAL_MS }
+    const rounds = { from: getFirstRoundOfDay(day, constants), before: getFirstRoundOfDay(day + 1, constants) }
+    await table.saveDay(signDay(day, [{ pair: 'ETH-USD', round: rounds.from, ids: [row.attestation.id] }]), rounds)
+    assert.equal((await table.readSignedDays()).length, 1)
+    assert.equal((await table.readContents(rounds)).committed.size, 1)
+
+    const version = firstVersion([
+      [alice, 'Zürich'],
+      [bob, '東京 100% 🗼'],
+      [carol, '%41+b'],
+    ])
+    await table.saveVersions([version])
+    const expected = [toSignedVersionJson(version)]
+    assert.deepEqual(await readerOf(database).listVersions(), expected)
+    assert.deepEqual(await withRowReader(database.url, (reader) => reader.readVersions(version.id)), expected)
+  })
+}
