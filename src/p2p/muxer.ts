@@ -8,6 +8,12 @@ const PING_AFTER_SILENCE_MS = 20_000
 /** A peer that doesn't respond to a ping within this time is disconnected. */
 const PING_TIMEOUT_MS = 5_000
 
+/**
+ * A connection is closed if this much data is waiting for its socket. The limits of single streams aren't enough, because a peer can
+ * keep enlarging their windows, or keep sending pings, without ever reading.
+ */
+const MAX_WRITE_BUFFER_BYTES = 16 * 1024 * 1024
+
 /** Private properties of a yamux stream, which its type declarations don't expose. */
 interface YamuxStream {
   /** The size of the receive window. */
@@ -33,6 +39,7 @@ export function createMuxer({ clock }: { readonly clock: Clock }, options: Yamux
     const createStreamMuxer = factory.createStreamMuxer.bind(factory)
     return Object.assign(factory, {
       createStreamMuxer(connection: MessageStream): YamuxMuxer {
+        connection.maxWriteBufferLength = MAX_WRITE_BUFFER_BYTES
         const muxer = createStreamMuxer(connection)
         throttleWindowUpdates(muxer)
         void disconnectWhenUnresponsive(muxer, connection, clock)

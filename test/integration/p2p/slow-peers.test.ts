@@ -43,6 +43,22 @@ describe('gossip between a fast and a slow peer', { timeout: 300_000 }, () => {
     assert.deepEqual([outbound.status, outbound.writeBufferLength], ['aborted', 0])
   })
 
+  it('closes the connection to a peer that stops reading its socket, but keeps asking for more data', async () => {
+    const { sender, receiver } = await connectPair()
+    const [connection = assert.fail()] = sender.host.getConnections()
+    const outbound = findGossipStream(sender, 'outbound')
+    Reflect.get(receiver.host.getConnections()[0] ?? assert.fail(), 'maConn').pause()
+    const grantWindow = (bytes: number) =>
+      Reflect.get(outbound, 'handleWindowUpdate').call(outbound, { header: { flag: 0, length: bytes } })
+
+    // That is 64 MiB, which also fills the kernel's buffers.
+    for (let number = 0; number < 1_024 && connection.status === 'open'; number++) {
+      await sender.publish(createLargeMessage(number))
+      grantWindow(2 * MESSAGE_BYTES)
+    }
+    assert.notEqual(connection.status, 'open')
+  })
+
   it('pauses reading from a peer whose messages are discarded, and loses none of its later messages', async (t) => {
     const { sender, receiver } = await connectPair({
       validate: async (text) => (text === 'valid' ? accept : ignore('flood')),
