@@ -26,6 +26,18 @@ export function linksOf(text: string): string[] {
   return links.filter((link) => !/^[a-z]+:/.test(link))
 }
 
+/** Lists a document's headings, with any links reduced to their text. */
+export function listHeadings(text: string): string[] {
+  const headings = text.replaceAll(/```[\s\S]*?```/g, '').matchAll(/^#+ (.*)$/gm)
+  return Array.from(headings, ([, heading = '']) => heading.replaceAll(/\[([^\]]*)\]\([^)]*\)/g, '$1'))
+}
+
+/** Lists the anchors that GitHub generates for a document's headings. */
+export function listAnchors(text: string): Set<string> {
+  const withoutPunctuation = listHeadings(text).map((heading) => heading.replaceAll(/[^\p{L}\p{N} _-]/gu, ''))
+  return new Set(withoutPunctuation.map((heading) => heading.toLowerCase().replaceAll(' ', '-')))
+}
+
 /** A document of this repository. Its tables and code blocks are found by the text before them. */
 export class Document {
   readonly text: string
