@@ -1,5 +1,5 @@
 import type { Address } from '../protocol/address.ts'
-import { type DayNumber, formatDay, getFirstRoundOfDay, getDayStartMs } from '../protocol/days/day-record.ts'
+import { type DayNumber, formatDayRange, getFirstRoundOfDay, getDayStartMs } from '../protocol/days/day-record.ts'
 import { type ConstantsByRound, formatSignerLabel } from '../protocol/network.ts'
 import type { DayAgreement } from './day-agreement.ts'
 
@@ -32,9 +32,10 @@ export function getOverdueDelayMs(constants: ConstantsByRound): number {
 /** Explains to an operator why the signers have not agreed on a day's record, and what to do about it. */
 export function explainOverdueDay(day: DayNumber, context: OverdueContext): string {
   const { agreement, constants, isHistoryMissing } = context
-  const unconfirmed = agreement.getUnconfirmedDays(day).map((earlier) => formatDay(earlier, constants.network))
-  if (unconfirmed.length > 0) {
-    const days = unconfirmed.length === 1 ? unconfirmed[0] : `${unconfirmed[0]} to ${unconfirmed.at(-1)}`
+  const unconfirmed = agreement.getUnconfirmedDays(day)
+  const [firstUnconfirmed] = unconfirmed
+  if (firstUnconfirmed !== undefined) {
+    const days = formatDayRange(firstUnconfirmed, unconfirmed.at(-1) ?? firstUnconfirmed, constants.network)
     return (
       `only former signers have signed the records of earlier days (${days}), and too few current signers have confirmed them. ` +
       'Start and update all nodes that have these records, or restore their signed_days table from a backup and restart them. ' +

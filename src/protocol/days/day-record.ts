@@ -131,11 +131,19 @@ export function findMissingDays(days: readonly DayNumber[]): readonly DayNumber[
 
 /** Formats a day for messages: as its UTC date, or as its range of rounds in a simulated network. */
 export function formatDay(day: DayNumber, network: string): string {
-  if (!isSimulatedNetwork(network)) return formatUtcTime(day * DAY_MS).slice(0, 10)
+  return formatDayRange(day, day, network)
+}
 
-  const firstRound = day * ROUNDS_PER_SIMULATED_DAY
-  const lastRound = (day + 1) * ROUNDS_PER_SIMULATED_DAY - 1
-  return `rounds ${firstRound} to ${lastRound}`
+/** Formats consecutive days, as in `2026-12-01 to 2026-12-09`, or as a single range of rounds in a simulated network. */
+export function formatDayRange(firstDay: DayNumber, lastDay: DayNumber, network: string): string {
+  if (isSimulatedNetwork(network)) {
+    const firstRound = firstDay * ROUNDS_PER_SIMULATED_DAY
+    const lastRound = (lastDay + 1) * ROUNDS_PER_SIMULATED_DAY - 1
+    return `rounds ${firstRound} to ${lastRound}`
+  }
+
+  const formatDate = (day: DayNumber): string => formatUtcTime(day * DAY_MS).slice(0, 10)
+  return firstDay === lastDay ? formatDate(firstDay) : `${formatDate(firstDay)} to ${formatDate(lastDay)}`
 }
 
 /**

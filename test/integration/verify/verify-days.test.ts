@@ -283,7 +283,7 @@ describe('verifying signed days', () => {
     const cli = (...args: string[]) => runCli(['verify', ...args], { directory, env: { GP_DATABASEURL: database.url } })
     const alone = await cli()
     assert.deepEqual([alone.exitCode, alone.stderr], [0, ''])
-    assert.match(alone.stdout, /^test-network has 9 signed days, from 2025-01-01 to 2025-01-09$/m)
+    assert.match(alone.stdout, /^test-network has 9 signed days, covering 2025-01-01 to 2025-01-09$/m)
     assert.match(alone.stdout, /--url to compare them with a node$/m)
 
     const { server, node } = await startApi(t)

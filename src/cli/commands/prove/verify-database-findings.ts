@@ -112,7 +112,7 @@ export class FindingFormatter {
   #formatUnlisted(): string {
     if (this.#firstUnlisted === undefined || this.#lastUnlisted === undefined) return ''
     const count = formatCount(this.counts.dayProblems - MAX_LISTED_DAY_PROBLEMS, 'more finding')
-    const range = `from ${formatProblemTime(this.#firstUnlisted)} to ${formatProblemTime(this.#lastUnlisted)}`
+    const range = `between ${formatProblemTime(this.#firstUnlisted)} and ${formatProblemTime(this.#lastUnlisted)}`
     return wrapLine(`${count}, ${range}: --json lists all`, this.#layout.width)
   }
 }

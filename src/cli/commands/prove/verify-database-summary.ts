@@ -5,7 +5,7 @@
 
 import { type Result, isErr } from '../../../lib/result.ts'
 import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
-import { type DayNumber, formatDay } from '../../../protocol/days/day-record.ts'
+import { type DayNumber, formatDay, formatDayRange } from '../../../protocol/days/day-record.ts'
 import type { DatedRecord, UndatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
 import type { RowRange } from '../../../verify/row-sql.ts'
 import type { TrustSettings } from '../../../verify/trust-settings.ts'
@@ -162,7 +162,7 @@ function describeNetworkDays(
   }
 
   const lines = [
-    `${network} has ${formatCount(signedDays.length, 'signed day')}, from ${formatDay(firstDay, network)} to ${formatDay(newestDay, network)}`,
+    `${network} has ${formatCount(signedDays.length, 'signed day')}, covering ${formatDayRange(firstDay, newestDay, network)}`,
     'missing rows cannot be detected on other days, such as today',
   ]
   if (unsignedDays.length > 0) {

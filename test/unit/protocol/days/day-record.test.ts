@@ -12,6 +12,7 @@ import {
   type UnsignedDay,
   getAnnouncementDataToSign,
   createUnsignedDay,
+  formatDayRange,
   getDayDataToSign,
   getDayOfRound,
   getFirstRoundOfDay,
@@ -191,5 +192,18 @@ describe('DayAgreement', () => {
       getAnnouncementDataToSign('other', day(5), id),
     ]
     assert.equal(new Set(digests.map(({ digest }) => digest)).size, 3)
+  })
+})
+
+describe('formatDayRange', () => {
+  const [first, second] = [1, 2] as [DayNumber, DayNumber]
+
+  it('formats dates, and a single date only once', () => {
+    assert.equal(formatDayRange(first, second, NETWORK), '1970-01-02 to 1970-01-03')
+    assert.equal(formatDayRange(first, first, NETWORK), '1970-01-02')
+  })
+
+  it('joins simulated days into one range of rounds', () => {
+    assert.equal(formatDayRange(first, second, 'demo-simulated'), 'rounds 60 to 179')
   })
 })
