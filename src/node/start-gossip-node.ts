@@ -6,6 +6,7 @@ import { DayTimestamper, type TimestampTable } from '../days/day-timestamper.ts'
 import { openRemoteSigner } from '../keys/remote-signer.ts'
 import { loadSigningKey } from '../keys/signing-key.ts'
 import { type TypedDataSigner, createLocalSigner } from '../keys/typed-data-signer.ts'
+import type { Instant } from '../lib/clock.ts'
 import { withChildLogger } from '../lib/components.ts'
 import { createDiskWatch } from '../monitoring/node-disk-watch.ts'
 import { NodeDisk } from '../db/disk/node-disk.ts'
@@ -14,6 +15,7 @@ import { getQuorumAt, addQuorumChange } from '../db/disk/sqlite-quorums.ts'
 import { type OpenDecisions, NO_OPEN_DECISIONS, registerDecisionMetrics } from '../members/open-decisions.ts'
 import type { EntryOptions } from '../members/saved-network.ts'
 import { createNetworkSource } from '../sources/source-prices.ts'
+import { findRecentSignersInPool } from '../monitoring/recent-signers.ts'
 import type { Address } from '../protocol/address.ts'
 import { toHex } from '../protocol/hex.ts'
 import { type NetworkConstants, getConstantsAtTime, isSimulatedNetwork } from '../protocol/network.ts'
@@ -100,7 +102,7 @@ export async function startGossipNode(
   // The key must stop before the engine, which would otherwise wait for pending signatures.
   shutdown.add('signing key', () => key.stop())
   const { peers } = network
-  ledger?.connect({ ...peers.members, getOnlineSigners: () => getSignerAddresses(node, peers) })
+  ledger?.connect({ ...peers.members, getOnlineSigners: () => getSignerAddresses(node, peers, clock.now()) })
   const { days, incompleteRounds, timestamper } = startSignedDays(context, { node, key, disk, table, peers })
   const notifyVersionWriter = createVersionWriter(logger, table.table, versions)
   node.events.subscribe((activity) => {
@@ -181,10 +183,16 @@ function hasSignedPrices(history: SigningHistory, signer: Address, { network, pa
 }
 
 /** Maps each online signer to the multiaddrs of its peer. The list is empty if this node isn't connected to that peer. */
-function getSignerAddresses(node: GossipNode, peers: Libp2pNetwork) {
+function getSignerAddresses(node: GossipNode, peers: Libp2pNetwork, now: Instant) {
   const addressesByPeer = new Map(peers.peerList.peers().map((peer) => [peer.peerId, peer.addresses]))
-  const nodes = node.directory.getNodes()
-  return new Map(nodes.map(({ signer, status }) => [signer, addressesByPeer.get(status.peerId) ?? []]))
+  const addressesBySigner = new Map<Address, readonly string[]>()
+  // Only a status says which peer belongs to a signer, so a signature alone gives no addresses.
+  for (const signer of findRecentSignersInPool(node.engine.pool, now)) addressesBySigner.set(signer, [])
+  for (const { signer, status } of node.directory.getNodes()) {
+    addressesBySigner.set(signer, addressesByPeer.get(status.peerId) ?? [])
+  }
+  addressesBySigner.delete(node.signer.address)
+  return addressesBySigner
 }
 
 interface SignedDaysBackends {

@@ -30,6 +30,14 @@ export interface AgreedConstants {
 export const STATUS_INTERVAL_MS = 15_000
 export const STATUS_INTERVAL_PER_NODE_MS = 300
 
+/**
+ * Whether a signature is recent enough to show that its signer is online. It counts until the signer's next status is due, because
+ * a node that has just connected signs prices several seconds before it sends that status.
+ */
+export function isRecentSignature(signedAtMs: number, nowMs: number): boolean {
+  return nowMs - signedAtMs < STATUS_INTERVAL_MS
+}
+
 /** The most entries that {@link NodeReport.peers} and {@link NodeReport.received} can have. */
 export const MAX_REPORTED_PEERS = 32
 export const MAX_REPORTED_SIGNERS = 32

@@ -172,6 +172,17 @@ describe('NetworkLedger', () => {
     )
   })
 
+  test('shows the other first members as online while their nodes start, before any status has arrived', async () => {
+    const members = new Members()
+    await members.createNetwork()
+    await members.ledgers[1]?.waitForVersion()
+    const otherMembers = [0, 2, 3].map((index) => members.addressOf(index))
+    assert.deepEqual(new Set((await members.membership(1)).online), new Set(otherMembers))
+
+    await members.clock.advance(45_000)
+    assert.deepEqual((await members.membership(1)).online, [])
+  })
+
   for (const moment of ['before it became a member', 'as a member']) {
     test(`does not request to join again after its removal if it was started with join ${moment}`, async () => {
       const members = new Members()

@@ -1,7 +1,8 @@
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
-import { escapeUnprintable } from '../../../lib/text.ts'
+import { escapeUnprintable, formatList } from '../../../lib/text.ts'
 import { parseReportedSigners } from '../../../protocol/signer-set.ts'
 import { getRoundAt } from '../../../protocol/statement.ts'
+import { findRecentSigners } from '../../../web/dashboard/signers/recent-signers.ts'
 import { type NetworkResponse, type WithOptionalFields, listWarnings } from '../../connect/node-api.ts'
 import { abbreviateAddress, formatRoughDuration } from '../../output/abbreviate.ts'
 import type { Layout, Paint } from '../../output/terminal.ts'
@@ -38,8 +39,12 @@ interface OverviewLayout extends Layout {
 
 /** Formats the screen of `gossip-price status`: the node's health, the latest prices, all nodes and the pending statements. */
 export function formatOverview(overview: Overview, layout: OverviewLayout): readonly string[] {
-  const { network, statements, latest } = overview
+  const { statements, latest } = overview
   const { paint, width, nowMs, keyHint, problem } = layout
+  const signersWithoutStatus = findSignersWithoutStatus(overview, nowMs)
+  // If one of these signers is still listed as offline, that entry is out of date.
+  const nodes = overview.network.nodes.filter(({ signer }) => !signersWithoutStatus.includes(signer))
+  const network = { ...overview.network, nodes }
   const lines: string[] = []
 
   function addWrapped(text: string, color: (line: string) => string): void {
@@ -54,7 +59,7 @@ export function formatOverview(overview: Overview, layout: OverviewLayout): read
 
   // Don't show a node that has stopped responding in green.
   const healthColor = problem === undefined ? getHealthColor(network, paint) : paint.dim
-  for (const line of formatHealth(overview, nowMs)) addWrapped(line, healthColor)
+  for (const line of formatHealth({ network, latest }, signersWithoutStatus, nowMs)) addWrapped(line, healthColor)
   if (typeof latest === 'string') {
     addWrapped(`  ${latest}`, paint.bold)
   } else {
@@ -68,11 +73,24 @@ export function formatOverview(overview: Overview, layout: OverviewLayout): read
 
   const nodeTable = formatNodeTable(network, layout, nowMs)
   lines.push('', ...nodeTable.lines)
+  if (signersWithoutStatus.length > 0) {
+    const addresses = formatList(signersWithoutStatus.map((signer) => abbreviateAddress(signer)))
+    addWrapped(`  ${addresses}: online and signing; no status received yet.`, paint.dim)
+  }
   lines.push('', ...formatPendingStatements(statements, layout), '')
   for (const footer of [keyHint, nodeTable.legend]) {
     if (footer) lines.push(...wrapToWidth(footer, { width }).map(paint.dim))
   }
   return lines
+}
+
+/** Finds the current signers that are known to be online only because they have just signed. */
+function findSignersWithoutStatus({ network, statements, latest }: Overview, nowMs: number): readonly string[] {
+  const prices = typeof latest === 'string' ? [] : latest.flatMap((round) => round.prices)
+  const recentSigners = [...findRecentSigners({ prices, statements }, nowMs)]
+  const roundSigners = findCurrentSigners(network, nowMs)
+  const withStatus = new Set(network.nodes.filter(({ state }) => state !== 'gone').map(({ signer }) => signer))
+  return recentSigners.filter((signer) => !withStatus.has(signer) && (roundSigners?.has(signer) ?? true)).toSorted()
 }
 
 function formatTitle({ network, url, fetchedAtMs }: Overview, { paint, width }: Layout): readonly string[] {
@@ -97,7 +115,11 @@ function getHealthColor({ health }: NetworkResponse, paint: Paint): (text: strin
 }
 
 /** Returns one summary line, followed by the reasons if the node is not ready or not healthy. */
-function formatHealth({ network, latest }: Overview, nowMs: number): readonly string[] {
+function formatHealth(
+  { network, latest }: Pick<Overview, 'network' | 'latest'>,
+  signersWithoutStatus: readonly string[],
+  nowMs: number,
+): readonly string[] {
   const { health, nodes, self } = network
   const { sentences: notReadyReasons } = health
   const unhealthyReasons = (health.problems ?? []).map(({ sentence }) => sentence)
@@ -107,28 +129,29 @@ function formatHealth({ network, latest }: Overview, nowMs: number): readonly st
     return [uptimeMs < STARTUP_GRACE_MS ? '● Starting:' : '● Not ready:', ...reasonLines]
   }
 
-  const signerCount = formatSignerCount(network, nowMs)
+  const signerCount = formatSignerCount(network, signersWithoutStatus, nowMs)
   if (unhealthyReasons.length > 0) return [`● Unhealthy: ${signerCount}.`, ...reasonLines]
   if (typeof latest === 'string') return [`● Ready: ${signerCount}.`]
   return [`● Ready: ${signerCount}; ${formatPriceAge(latest, nowMs)}${formatNextPrice(network, nowMs)}.`]
 }
 
 /** Formats how many signers are online. Those that are online but not signing are counted separately: they don't help a quorum. */
-function formatSignerCount(network: NetworkResponse, nowMs: number): string {
+function formatSignerCount(network: NetworkResponse, signersWithoutStatus: readonly string[], nowMs: number): string {
   const roundSigners = findCurrentSigners(network, nowMs)
   // `listed` means that a node's key is on the list of signers, which can also contain former and future signers.
   const signerNodes = network.nodes.filter(({ listed, signer }) => listed && (roundSigners?.has(signer) ?? true))
   // Prefer the round's list of signers for the total, because `network.nodes` omits signers that have never sent a status.
-  const total = roundSigners?.size ?? signerNodes.length
+  const total = roundSigners?.size ?? signerNodes.length + signersWithoutStatus.length
   if (total === 0) return 'no status received from any signer'
 
   const online = signerNodes.filter((node) => node.state === 'here' && !isUnconnected(node))
+  const onlineCount = online.length + signersWithoutStatus.length
   const notSigningCount = online.filter((node) => isNotSigning(node, network)).length
   const unconnectedCount = signerNodes.filter(isUnconnected).length
 
-  let text = `${online.length} of ${total} signers online`
+  let text = `${onlineCount} of ${total} signers online`
   if (notSigningCount > 0) {
-    text = `${online.length - notSigningCount} of ${total} signers signing, ${notSigningCount} online but not signing`
+    text = `${onlineCount - notSigningCount} of ${total} signers signing, ${notSigningCount} online but not signing`
   }
   if (unconnectedCount > 0) text += `, ${unconnectedCount} not connected`
   return text

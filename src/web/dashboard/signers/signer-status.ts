@@ -9,6 +9,7 @@ import type { Network } from '../state/api-types.ts'
 import { type PageState, getConstants } from '../state/page-state.ts'
 import { formatSigner } from '../ui/format.ts'
 import { formatTimeToMinute } from '../ui/time-format.ts'
+import { findRecentSigners } from './recent-signers.ts'
 
 const getSignerSet = memoize(({ signers }: Network) => parseReportedSigners(signers))
 
@@ -30,12 +31,9 @@ interface SignerAvailability {
   readonly conditions: ReadonlyMap<string, NodeCondition>
 }
 
-/** A signer is treated as online for this long after it has signed, because its next status message can take that long to arrive. */
-const RECENT_SIGNATURE_MS = 15_000
-
 export function getSignerAvailability(state: PageState): SignerAvailability {
   const signers = getSignersAt(state, state.nowMs) ?? [...state.nodes.keys()].toSorted()
-  const recentSigners = findRecentSigners(state)
+  const recentSigners = findRecentSigners(state, state.nowMs)
 
   const conditions = new Map<string, NodeCondition>()
   const offline: string[] = []
@@ -48,18 +46,6 @@ export function getSignerAvailability(state: PageState): SignerAvailability {
     if (!isOnline(condition)) offline.push(signer)
   }
   return { signers, offline, onlineCount: signers.length - offline.length, conditions }
-}
-
-function findRecentSigners({ prices, statements, nowMs }: PageState): ReadonlySet<string> {
-  const isRecent = (time = ''): boolean => nowMs - Date.parse(time) < RECENT_SIGNATURE_MS
-  const recentPrices = prices.filter(({ lastSignedTime }) => isRecent(lastSignedTime))
-  const recentSigners = new Set(recentPrices.flatMap(({ signers }) => signers))
-  for (const statement of statements) {
-    for (const { signer, time } of statement.signers) {
-      if (isRecent(time)) recentSigners.add(signer)
-    }
-  }
-  return recentSigners
 }
 
 /** After starting, nodes can take this long to find each other. */

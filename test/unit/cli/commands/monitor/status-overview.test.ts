@@ -66,6 +66,15 @@ describe('gossip-price status', () => {
     assert.ok(lines.includes('  1 request to join: see gossip-price members.'))
   })
 
+  it('counts a signer as online if it has just signed, although its status is missing or out of date', () => {
+    const node = new FakeNode()
+    node.described = { nodes: [seenNode({ signer: alice.address }), seenNode({ signer: bob.address, state: 'gone' })] }
+    const screen = text(node, { nowMs: OBSERVED_AT + 3_000 })
+    assert.match(screen, /3 of 4 signers online.*\n.*signed by 3/)
+    assert.doesNotMatch(screen, /offline/)
+    assert.match(text(node), /1 of 4 signers online/)
+  })
+
   it('escapes the names of signers, and keeps the lines aligned', () => {
     const node = new FakeNode()
     const nodes = [alice, bob, carol, dave].map(({ address }) => seenNode({ signer: address }))
