@@ -16,6 +16,7 @@ import type { NetworkVersion } from '../protocol/members/network-version.ts'
 import { getRecordSizeWarning } from '../protocol/days/record-size.ts'
 import { isDisputePossible, getMaxSignerCount } from '../protocol/signer-set.ts'
 import { type Round, getRoundAt } from '../protocol/statement.ts'
+import { DEFAULT_TIMESTAMP_SERVER } from '../protocol/timestamps/authorities.ts'
 
 interface StartLogOptions extends Pick<Components, 'logger' | 'clock'> {
   readonly signer: Signer
@@ -100,6 +101,14 @@ export function logPlannedNetwork(logger: Logger, { network, interval, pairs, mi
   // The number of members isn't known yet, so assume the smallest network that still has a quorum with one member offline.
   const sizeWarning = getRecordSizeWarning({ network, intervalMs: interval, pairs, signerCount: minimum + 1 })
   if (sizeWarning !== undefined) logger.warn(sizeWarning)
+}
+
+/** Tells the operator of a new member how to turn timestamps on. Simulated prices are never timestamped. */
+export function logTimestampAdvice(logger: Logger, network: string, stampServers: readonly unknown[]): void {
+  if (stampServers.length > 0 || isSimulatedNetwork(network)) return
+  logger.info(
+    `to prove when each day was signed, accept Sectigo's terms and set GP_TIMESTAMPURL=${DEFAULT_TIMESTAMP_SERVER}`,
+  )
 }
 
 /**

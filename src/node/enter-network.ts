@@ -1,3 +1,4 @@
+import type { ApiServer } from '../api/server/http-server.ts'
 import { ConfigError } from '../config/problem.ts'
 import { inlinePgVariables } from '../db/connection/database-target.ts'
 import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
@@ -14,7 +15,7 @@ import {
   createOtherNetworkError,
   writeNetwork,
 } from '../members/saved-network.ts'
-import { logPlannedNetwork } from '../monitoring/start-log.ts'
+import { logPlannedNetwork, logTimestampAdvice } from '../monitoring/start-log.ts'
 import { createFixedConstants } from '../protocol/network.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import type { NetworkContext, NodeContext } from './components.ts'
@@ -22,6 +23,8 @@ import { serveWaitingRoom } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
 import { requireNewNetwork, requireNoNetwork, requireSameNetwork, saveNetworkInKeystore } from './keystore-network.ts'
 import { Shutdown } from './shutdown.ts'
+
+const STARTING_REASON = 'the network has its first members, and this node is starting: try again in a few seconds'
 
 export interface NodeKey {
   readonly key: TypedDataSigner
@@ -37,6 +40,8 @@ export interface EnteredContext extends NodeContext, NetworkContext {
   /** Undefined in an open network, which has no members. */
   readonly ledger: NetworkLedger | undefined
   readonly versions: () => VersionChain
+  /** The HTTP server that was started while the network had no members. It is still running. */
+  readonly waitingRoom?: ApiServer | undefined
 }
 
 /** A bootstrap node passes no key. */
@@ -65,6 +70,8 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
     requireNewNetwork(managedKeystore, saved.network, config.dataDir)
   }
 
+  if (entry !== undefined) logTimestampAdvice(context.logger, saved.network, config.stampServers)
+
   const membersContext = { ...context, logger: context.logger.child('members') }
   const ledger = createLedger(membersContext, saved, options)
   if (hasKey) registerDecisionMetrics(context.gauges, () => ledger.getOpenDecisions())
@@ -78,10 +85,15 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
   shutdown.add('ledger', () => ledger.stop())
 
   let { listenAddresses } = config
+  let waitingRoom: ApiServer | undefined
   if (isAwaitingFirstVersion(saved)) {
     const constants = { ...config.constants, network: saved.network }
     const waitingConfig = { ...applyInvitation(config, saved), constants }
     const waitingContext = { ...membersContext, config: waitingConfig, shutdown: new Shutdown() }
+    waitingRoom = await serveWaitingRoom(membersContext, {
+      getReason: () => (ledger.chain.length > 0 ? STARTING_REASON : describeWait(saved)),
+      membership: () => ledger.getMembership(),
+    })
     listenAddresses = await waitForFirstVersion(waitingContext, ledger, { saved, entry })
   }
 
@@ -97,7 +109,7 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
       current: settings.config.constants,
     })
   }
-  return { ...context, ...settings, ledger, versions }
+  return { ...context, ...settings, ledger, versions, waitingRoom }
 }
 
 function createLedger(context: NodeContext, saved: SavedNetwork, options: EnterOptions): NetworkLedger {
@@ -174,10 +186,8 @@ async function waitForFirstVersion(
     ledger.connect(network.members)
     network.start()
 
-    const reason = `waiting for a signed version of the network ${saved.network}: ${describeNextStep(saved)}`
-    await serveWaitingRoom(context, { reason, membership: () => ledger.getMembership() })
     entry?.onInvitation?.((await ledger.getMembership()).invitation)
-    logger.info(reason)
+    logger.info(describeWait(saved))
     if (saved.draft !== undefined) logPlannedNetwork(logger, saved.draft)
 
     await ledger.waitForVersion()
@@ -186,6 +196,10 @@ async function waitForFirstVersion(
     stopping?.removeEventListener('abort', onStop)
     await shutdown.run(context)
   }
+}
+
+function describeWait(saved: SavedNetwork): string {
+  return `waiting for a signed version of the network ${saved.network}: ${describeNextStep(saved)}`
 }
 
 function describeNextStep({ draft }: SavedNetwork): string {

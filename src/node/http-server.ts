@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import type { WaitingRoomComponents } from '../api/api-server.ts'
-import type { ListenAddress } from '../api/server/http-server.ts'
+import type { ApiServer, ListenAddress } from '../api/server/http-server.ts'
 import type { NodeView } from '../api/node-view.ts'
 import type { Config } from '../config/config.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
@@ -11,28 +11,33 @@ import type { NodeContext, RunningNode } from './components.ts'
 const PORTS_TO_TRY = 200
 const HTTP_STOP_TIMEOUT_MS = 1_500
 
-/** Serves health checks, metrics and a waiting page while a new network is being created, and has no signed settings yet. */
+/**
+ * Serves health checks, metrics and a waiting page while a new network is being created, and has no signed settings yet.
+ *
+ * @returns the server, which runs until {@link serveNode} replaces it. Undefined if HTTP is turned off
+ */
 export async function serveWaitingRoom(
   context: NodeContext,
-  waitingRoom: Pick<WaitingRoomComponents, 'reason' | 'membership'>,
-): Promise<void> {
+  waitingRoom: Pick<WaitingRoomComponents, 'getReason' | 'membership'>,
+): Promise<ApiServer | undefined> {
   const { httpAddress, httpHosts: hosts } = context.config
-  if (httpAddress.kind === 'off') return
+  if (httpAddress.kind === 'off') return undefined
 
   const [{ startWaitingRoomServer }, { loadAssets }] = await importServerModules()
   const components = { ...context, ...waitingRoom, files: await loadAssets() }
   const server = await startWaitingRoomServer(components, { address: toListenAddress(httpAddress), hosts })
-  context.shutdown.add('HTTP server', () => server.close())
+  context.shutdown.add('waiting room', () => server.close(), { atMostMs: HTTP_STOP_TIMEOUT_MS })
   await context.onHttp?.(server.url)
+  return server
 }
 
 /** Starts a node's HTTP server, unless it is turned off, and returns the handle for the running node. */
 export async function serveNode(
-  context: NodeContext,
+  context: NodeContext & { readonly waitingRoom?: ApiServer | undefined },
   network: Libp2pNetwork,
   { view, prices }: { readonly view: NodeView; readonly prices?: PriceReader },
 ): Promise<RunningNode> {
-  const { config, shutdown } = context
+  const { config, shutdown, waitingRoom } = context
   const { peerId, addresses } = network
   const node = { peerId, addresses, readiness: () => view.getReadinessFailures(), stop: () => shutdown.run(context) }
   if (config.httpAddress.kind === 'off') return { ...node, httpUrl: undefined }
@@ -42,7 +47,12 @@ export async function serveNode(
   const files = [...(await loadAssets()), ...(await listLargeFiles())]
   const server = await startApiServer(
     { ...context, logger, view, prices, files },
-    { address: toListenAddress(config.httpAddress), hosts: config.httpHosts, bootId: randomBytes(6).toString('hex') },
+    {
+      address: toListenAddress(config.httpAddress),
+      hosts: config.httpHosts,
+      bootId: randomBytes(6).toString('hex'),
+      replaces: waitingRoom,
+    },
   )
   shutdown.add('HTTP server', () => server.close(), { atMostMs: HTTP_STOP_TIMEOUT_MS })
 

@@ -24,7 +24,7 @@ it(
         clock: systemClock,
         logger: new RecordingLogger(),
         metrics: undefined,
-        reason: 'waiting',
+        getReason: () => 'waiting',
         membership: async () => membership,
         files: await loadAssets(),
       },

@@ -14,7 +14,7 @@ import { renderSiteHeader } from './site-header.ts'
  * `src/web/dashboard/waiting-room.ts` keeps the page up to date until the dashboard replaces it.
  */
 export function renderWaitingRoomPage(membership: Membership): string {
-  const { network, own: localSigner, requests, pending, invitation } = membership
+  const { state, network, own: localSigner, requests, pending, invitation } = membership
   // The only change that can be pending is the proposed list of first members.
   const firstMembers = pending[0]?.change.members ?? []
   const applicants = requests.filter(({ signer }) => !firstMembers.some((member) => member.signer === signer))
@@ -36,7 +36,7 @@ export function renderWaitingRoomPage(membership: Membership): string {
       <body>
         ${renderSiteHeader({ isSimulated: isSimulatedNetwork(network) })}
         <main id="waiting-room">
-          <h1>${network} is waiting for its first members</h1>
+          <h1>${network} is ${state === 'agreed' ? 'starting' : 'waiting for its first members'}</h1>
           <p>${describeNextStep(membership)} This page will then switch to the dashboard automatically.</p>
           <h2>Invitation</h2>
           ${renderInvitation(invitation)} ${renderFirstMembers(membership, firstMembers)}
@@ -48,7 +48,8 @@ export function renderWaitingRoomPage(membership: Membership): string {
     </html> `.text
 }
 
-function describeNextStep({ current: currentVersion, pending: pendingChanges, online }: Membership): string {
+function describeNextStep({ state, current: currentVersion, pending: pendingChanges, online }: Membership): string {
+  if (state === 'agreed') return 'The first members have signed the member list, and this node is opening its database.'
   if (pendingChanges.length > 0) {
     return 'The network starts once the nodes of all first members have signed the member list.'
   }

@@ -7,9 +7,10 @@ import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify }
 import type { Components } from '../../lib/components.ts'
 import { CodedError } from '../../lib/errors.ts'
 import type { AcceptWebSocket } from '../../p2p/websocket-listener.ts'
+import { isPageRequest, renderProblemPage } from '../pages/problem-page.ts'
 import { getPathParameters, parseParameters } from '../parameters.ts'
 import { type HttpProblem, PROBLEM_TYPE, handleClientError, toProblem } from '../problem.ts'
-import { type ApiRequest, type ApiResponse, type Endpoint, type Routes, STREAM_PATH } from '../route.ts'
+import { type ApiRequest, type ApiResponse, type Endpoint, HTML_TYPE, type Routes, STREAM_PATH } from '../route.ts'
 import { API_LIMITS, type ApiLimits, createAccessControl, isAllowedHost, isLoopbackHost } from './access-control.ts'
 import { forwardWebSockets, limitConnections } from './connections.ts'
 import { GZIP_HEADERS } from './static-files.ts'
@@ -22,6 +23,8 @@ export interface ServerOptions {
   readonly hosts: readonly string[]
   /** Defaults to {@link API_LIMITS}. */
   readonly limits?: ApiLimits
+  /** A server whose listening socket the new one takes over, so that no connection is refused. Close it after the new one. */
+  readonly replaces?: ApiServer | undefined
 }
 
 export interface ListenAddress {
@@ -34,6 +37,8 @@ export interface ListenAddress {
 export interface ApiServer {
   /** The address that the server is listening on, as `http://HOST:PORT`. */
   readonly url: string
+  /** Lets another server accept all new connections, and ends the existing ones so that their clients reconnect. */
+  handOver(successor: Server): Promise<void>
   /** Starts handing WebSocket connections over to `accept`. */
   forwardWebSockets(accept: AcceptWebSocket): void
   /** Ends all event streams and requests within a second. It is safe to call this more than once. */
@@ -55,14 +60,14 @@ declare module 'fastify' {
 /**
  * Serves routes with Fastify, and adds access control, limits, metrics and error responses to all of them.
  *
- * @param notFound - the response for all other URLs
+ * @param getNotFound - returns the response for all other URLs
  * @throws {HttpAddressError} if the server can't listen on the address
  */
 export async function startServer(
   { logger, clock, counters, histograms }: ServerComponents,
-  { address, hosts, limits = API_LIMITS }: ServerOptions,
+  { address, hosts, limits = API_LIMITS, replaces }: ServerOptions,
   routes: Routes<Endpoint>,
-  notFound: HttpProblem,
+  getNotFound: () => HttpProblem,
 ): Promise<ApiServer> {
   // The Host header is checked to keep websites away from a loopback address. A server on any other address is public anyway.
   const isLoopbackOnly = isLoopbackHost(address.host)
@@ -72,16 +77,20 @@ export async function startServer(
   // Until this is set, a request for a WebSocket is treated like any other request.
   let acceptWebSocket: AcceptWebSocket | undefined
 
-  /** Responds with a problem document. The cause of an internal error is logged, but never sent to the client. */
+  /** Responds with a problem document, or with a page for a browser. The cause of an internal error is logged, but never sent to the client. */
   function sendError(error: unknown, request: FastifyRequest, reply: FastifyReply): void {
     const problem = toProblem(error)
     const path = request.routeOptions.url
     if (problem.status === 500) logger.error('a request failed: please report this', { path, error })
     else if (problem.cause !== undefined) logger.debug('a request failed', { path, error: problem.cause })
 
-    // The body is a buffer, because Fastify would add a charset to the content type of a string.
-    const body = Buffer.from(JSON.stringify(problem))
-    reply.code(problem.status).headers(problem.headers).type(PROBLEM_TYPE).send(body)
+    reply.code(problem.status).headers(problem.headers)
+    if (isPageRequest(request.headers.accept)) {
+      reply.type(HTML_TYPE).send(renderProblemPage(problem, getRelativeRoot(request.url, routeRoots)))
+    } else {
+      // The body is a buffer, because Fastify would add a charset to the content type of a string.
+      reply.type(PROBLEM_TYPE).send(Buffer.from(JSON.stringify(problem)))
+    }
   }
 
   /** Fastify runs no hooks for a URL that it can't decode, so this applies the access control itself. */
@@ -99,7 +108,7 @@ export async function startServer(
     bodyLimit: 1,
     // If a reverse proxy is configured, it may run in another container, so private addresses are trusted too.
     trustProxy: hosts.length === 0 ? ['loopback'] : ['loopback', 'uniquelocal', 'linklocal'],
-    rewriteUrl: ({ url = '/' }) => stripTrailingSlash(stripProxyPrefix(url, routeRoots)),
+    rewriteUrl: ({ url = '/' }) => stripTrailingSlash(stripProxyPrefix(addValueExtension(url), routeRoots)),
     routerOptions: { maxParamLength: limits.urlLength },
     connectionTimeout: limits.silenceMs,
     keepAliveTimeout: limits.keepAliveMs,
@@ -125,7 +134,7 @@ export async function startServer(
   app.addHook('onRequest', accessControl)
   app.setErrorHandler(sendError)
   app.setNotFoundHandler(() => {
-    throw notFound
+    throw getNotFound()
   })
   app.addHook('onResponse', async (request, reply) => {
     const route = request.routeOptions.url ?? 'none'
@@ -135,11 +144,18 @@ export async function startServer(
   for (const [path, route] of Object.entries(routes)) addRoute(app, path, route)
 
   await app.ready()
-  const url = await listen(app.server, address)
+  await replaces?.handOver(app.server)
+  const url = replaces?.url ?? (await listen(app.server, address))
   app.server.on('error', (error) => logger.error('the HTTP server failed', { error }))
 
   return {
     url,
+    async handOver(successor) {
+      successor.listen(app.server)
+      await once(successor, 'listening')
+      app.server.closeIdleConnections()
+      clock.after(limits.closeMs, () => app.server.closeAllConnections())
+    },
     forwardWebSockets(accept) {
       acceptWebSocket = accept
     },
@@ -238,6 +254,22 @@ function stripProxyPrefix(url: string, routeRoots: ReadonlySet<string>): string 
     if (canStartRoute && routeRoots.has(segment)) return `/${segments.slice(index).join('/')}${queryString}`
   }
   return url
+}
+
+/**
+ * Returns the dashboard's URL relative to a URL without a proxy prefix. If that URL doesn't start like any route, there is no
+ * telling where the prefix ends. Its own directory then works, because it is taken for a prefix.
+ */
+function getRelativeRoot(url: string, routeRoots: ReadonlySet<string>): string {
+  const [path = ''] = url.split('?', 1)
+  const [, firstSegment = '', ...otherSegments] = path.split('/')
+  const levelsUp = routeRoots.has(firstSegment) ? otherSegments.length : 0
+  return `./${'../'.repeat(levelsUp)}`
+}
+
+/** Serves the payments page at `/value`, like the other pages. As a route of its own, it would rule out `/value` as a proxy prefix. */
+function addValueExtension(url: string): string {
+  return url.replace(/^(?<path>[^?]*\/value)(?=\?|$)/, '$<path>.html')
 }
 
 /** Monitoring tools are often configured with a trailing slash, so it is tolerated on their routes. */

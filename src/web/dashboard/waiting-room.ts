@@ -11,7 +11,7 @@ let displayedHtml = ''
 
 /** Fetches the page again and displays it if it has changed. */
 async function refresh(): Promise<void> {
-  // Failures are expected, because the node is briefly unreachable before it starts to serve the dashboard.
+  // If the node is restarting, a later refresh succeeds.
   const response = await fetch('./', { cache: 'no-store' }).catch(() => undefined)
   if (response?.ok !== true) return
   const html = await response.text()

@@ -56,7 +56,7 @@ it('a node without members serves its metrics, and explains at all other URLs wh
       clock: systemClock,
       logger: new RecordingLogger(),
       metrics,
-      reason,
+      getReason: () => reason,
       membership: async () => testMembership(),
       files: FILES,
     },
@@ -74,6 +74,61 @@ it('a node without members serves its metrics, and explains at all other URLs wh
     [503, true],
     [200, false],
   ])
+})
+
+it('the API takes over the port of the waiting room without refusing a connection', async (t) => {
+  const components = { ...noopMetrics, clock: systemClock, logger: new RecordingLogger(), files: FILES }
+  const options = { address: { host: '127.0.0.1', port: 0, tries: 1 }, hosts: [] }
+  const waitingRoom = await startWaitingRoomServer(
+    { ...components, getReason: () => 'starting', membership: async () => testMembership() },
+    options,
+  )
+  defer(t, () => waitingRoom.close())
+  const getStatusLine = async () =>
+    (await exchange(t, waitingRoom.url, 'GET /v1/network HTTP/1.0\r\n\r\n')).slice(0, 12)
+  assert.equal(await getStatusLine(), 'HTTP/1.1 503')
+  const oldConnectionClosed = rest(await dial(t, waitingRoom.url))
+
+  const requestDuringHandover = getStatusLine()
+  const server = await startApiServer(
+    { ...components, view: new FakeNode() },
+    { ...options, bootId: 'a', replaces: waitingRoom },
+  )
+  defer(t, () => server.close())
+
+  assert.match(await requestDuringHandover, /^HTTP\/1.1 (?:200|503)$/)
+  assert.equal(await getStatusLine(), 'HTTP/1.1 200')
+  await server.close()
+  await oldConnectionClosed
+  await assert.rejects(dial(t, server.url), { code: 'ECONNREFUSED' })
+})
+
+describe('a wrong URL', () => {
+  const BROWSER = { accept: 'text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8' }
+
+  it('gives a browser a page that links to the dashboard, also below a proxy prefix', async (t) => {
+    const { ask, server } = await startApi(t, { components: { files: FILES } })
+    const dashboards = { '/nothing': '/', '/eth/nothing': '/eth/', '/v1/a/b': '/', '/eth/v1/a?b=/c': '/eth/' }
+    for (const [path, dashboard] of Object.entries(dashboards)) {
+      const { status, headers, body } = await ask(path, { headers: BROWSER })
+      assert.deepEqual([status, headers['content-type']], [404, 'text/html; charset=utf-8'])
+      const [, link = ''] = /<a [^>]*href="([^"]*)"/.exec(body) ?? []
+      assert.equal(new URL(link, `${server.url}${path}`).pathname, dashboard)
+    }
+  })
+
+  it('gives other clients a problem document, even if they accept HTML', async (t) => {
+    const { ask } = await startApi(t)
+    const { headers } = await ask('/nothing', { headers: { accept: 'text/html, image/gif, */*; q=.2' } })
+    assert.equal(headers['content-type'], 'application/problem+json')
+  })
+
+  it('does not include /value, which also works as a proxy prefix', async (t) => {
+    const { ask } = await startApi(t, { components: { files: [['/value.html', PAGE]] } })
+    for (const path of ['/value', '/value?pair=ETH-USD', '/eth/value', '/value/v1/network']) {
+      assert.equal((await ask(path)).status, 200, path)
+    }
+  })
 })
 
 describe('every response', () => {

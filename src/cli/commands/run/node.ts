@@ -3,7 +3,6 @@ import { requireConfig } from '../../../config/config.ts'
 import { readEnvironment } from '../../../config/environment.ts'
 import { systemClock } from '../../../lib/clock.ts'
 import type { EntryOptions } from '../../../members/saved-network.ts'
-import { DEFAULT_TIMESTAMP_SERVER } from '../../../protocol/timestamps/authorities.ts'
 import { httpAddressFile } from '../../connect/local-nodes.ts'
 import { type DataDirFlags, addDataDirFlag } from '../../options/flags.ts'
 import { createProcessLogger, runUntilStopped } from '../../runtime.ts'
@@ -43,11 +42,6 @@ export async function runNode({ dataDir }: DataDirFlags, entry?: EntryOptions): 
   const config = requireConfig(readEnvironment((warning) => warnings.push(warning)))
   const logger = createProcessLogger({ level: config.logLevel, format: config.logFormat })
   for (const warning of warnings) logger.warn(warning)
-  if (entry !== undefined && config.stampServers.length === 0) {
-    logger.info(
-      `to prove when each day was signed, accept Sectigo's terms and set GP_TIMESTAMPURL=${DEFAULT_TIMESTAMP_SERVER}`,
-    )
-  }
 
   // libp2p creates Error objects during normal operation, and capturing their stack traces would dominate our CPU time. Only
   // debug logs show stack traces.
