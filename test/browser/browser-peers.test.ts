@@ -31,7 +31,7 @@ const AS_OVER_HTTP = `
 
 /** The date is removed, because the page starts to include it at midnight. */
 async function timesOf(page: Page): Promise<readonly string[]> {
-  const times = await page.locator('#rounds tbody th').allTextContents()
+  const times = await page.locator('#rounds tbody th:not([colspan])').allTextContents()
   return times.map((time) => time.replace(/^.*, /, ''))
 }
 

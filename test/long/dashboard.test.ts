@@ -305,7 +305,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     const [, relayed, indirect, apart] = world.members as [Member, Member, Member, Member]
     world.connections.set(relayed.peerId, 'relayed').set(indirect.peerId, 'indirect').set(apart.peerId, 'none')
     const { page } = await openNetwork(t, world)
-    await page.getByText('5 of 6 nodes online').waitFor()
+    await page.locator('#nodes-section').getByText('5 of 6 signers online').waitFor()
     assert.equal(await page.locator('.link.relayed').count(), 1)
     assert.equal(await page.locator('.node.indirect').count(), 1)
     await page.locator('.node.bootstrap.connected').getByText('bootstrap', { exact: true }).waitFor()

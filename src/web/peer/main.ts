@@ -14,7 +14,7 @@ import { PeerDatabase } from './database.ts'
 import { forgetNetworkKey, promptForNetworkKey } from './network-key.ts'
 import { renderPeerPage } from './peer-view.ts'
 import { fetchPinnedNetwork, resolvePinnedNetwork, savePinnedNetwork } from './pinned-network.ts'
-import { startPricePeer } from './price-peer.ts'
+import { type PricePeer, startPricePeer } from './price-peer.ts'
 import { PriceStore } from './price-store.ts'
 import { type PinnedNetwork, TrustedNetwork } from './trusted-network.ts'
 
@@ -34,9 +34,11 @@ async function start(): Promise<void> {
   const network = new TrustedNetwork(pinnedNetwork)
   const { constants } = network
   let peers: readonly ConnectedPeer[] = []
+  let pricePeer: PricePeer | undefined
 
   const render = (): void => {
-    renderPeerPage({ pinnedNetwork, constants, store, peers }, Date.now())
+    const loadedUntilMs = pricePeer?.getLoadedUntilMs() ?? 0
+    renderPeerPage({ pinnedNetwork, constants, store, peers, loadedUntilMs }, Date.now())
     if (network.versionConflict === undefined) return
     // `versionConflict` ends with advice on how to resolve the conflict. "Until then" means until it has been resolved.
     showProblem(
@@ -59,7 +61,7 @@ async function start(): Promise<void> {
   void checkForNetworkChanges(pinnedNetwork, network)
   const isPrivate = pinnedNetwork.network.private
   const networkKey = isPrivate ? await promptForNetworkKey() : undefined
-  await startPricePeer({
+  pricePeer = await startPricePeer({
     network,
     store,
     networkKey,

@@ -5,7 +5,9 @@ import { type ConstantsByRound, type NetworkConstants, isSimulatedNetwork } from
 import { getMaxPriceAgeMs } from '../../protocol/price-rules.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import { type Attestation, type Round, getRoundAt } from '../../protocol/statement.ts'
+import type { Gap } from '../dashboard/chart/chart-data.ts'
 import { showPairs, showPrice } from '../dashboard/price/latest-price.ts'
+import { describeGap } from '../dashboard/state/missing-rounds.ts'
 import { choosePair, parsePageLink, validatePageLink } from '../dashboard/state/page-link.ts'
 import { announce, el, getElement, patchChildren, setAttributes, setText, showText } from '../dashboard/ui/dom.ts'
 import { shortenPeerId } from '../dashboard/ui/format.ts'
@@ -23,6 +25,8 @@ interface PeerState {
   readonly constants: ConstantsByRound
   readonly store: PriceStore
   readonly peers: readonly ConnectedPeer[]
+  /** All prices from before this time have been loaded. */
+  readonly loadedUntilMs: number
 }
 
 let lastAnnouncedRound = 0
@@ -36,7 +40,7 @@ export function renderPeerPage(state: PeerState, nowMs: number): void {
   const prices = store.getLatestRoundPrices(pair, MAX_TABLE_ROWS)
   const decimals = chooseDecimals(prices.map(({ statement }) => formatPrice(statement.price)))
 
-  patchChildren(getElement('lists'), drawPriceTable(prices, constants, decimals, nowMs), drawConnectionTable(peers))
+  patchChildren(getElement('lists'), drawPriceTable(prices, state, decimals, nowMs), drawConnectionTable(peers))
   showConnectionStatus(peers.length)
   showNetworkInHeader({ simulated: isSimulatedNetwork(constants.network), role: pinnedNetwork.network.role })
   showText('link-error', validatePageLink(location.search, pairs)?.error ?? '')
@@ -47,21 +51,38 @@ export function renderPeerPage(state: PeerState, nowMs: number): void {
 
 function drawPriceTable(
   prices: readonly Attestation[],
-  constants: ConstantsByRound,
+  state: PeerState,
   decimals: number,
   nowMs: number,
 ): HTMLElement {
-  const rows = prices.map(({ statement, signatures }): TableRow => {
+  const { constants } = state
+  const rows: TableRow[] = []
+  for (const [index, { statement, signatures }] of prices.entries()) {
     const signerCount = constants.signers.getSizeAt(statement.round)
     const cells = [
       formatTableTime(statement.observedAt, nowMs),
       formatDisplayPrice(formatPrice(statement.price), decimals),
       formatSignatureCount(signatures.size, signerCount),
     ]
-    return { key: String(statement.round), cells, signatures: { count: signatures.size, signerCount } }
-  })
+    rows.push({ key: String(statement.round), cells, signatures: { count: signatures.size, signerCount } })
+
+    const previousRound = prices[index + 1]?.statement.round ?? Infinity
+    const gap = { first: previousRound + 1, last: statement.round - 1 }
+    if (gap.first <= gap.last) rows.push(toGapRow(gap, state))
+  }
   const columns = { [`Time ${formatTimeZone(nowMs)}`]: '', Price: 'number strong', 'Signed by': 'signature-count' }
-  return createSection('rounds', 'Prices', createTable('rounds', columns, rows))
+  return createSection('rounds', 'Prices', createTable('rounds', columns, rows.slice(0, MAX_TABLE_ROWS)))
+}
+
+/** Explains why the table skips some rounds. Past prices arrive in no particular order, so it has many gaps while they load. */
+function toGapRow(gap: Gap, { constants, peers, loadedUntilMs }: PeerState): TableRow {
+  const key = String(gap.last)
+  const endMs = (gap.last + 1) * constants.intervalMs
+  if (endMs <= loadedUntilMs) return { key, state: 'missing', cells: [describeGap(gap, '')] }
+
+  const rounds = formatCount(gap.last - gap.first + 1, 'round')
+  const canLoad = peers.length > 0 && !constants.signers.open
+  return { key, state: 'loading', cells: [canLoad ? `loading ${rounds}…` : `${rounds} not received`] }
 }
 
 /** In an open network, `signerCount` is Infinity and is omitted. */

@@ -18,13 +18,13 @@ import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
 import { createTopic } from '../../p2p/gossip-topic.ts'
 import { createHost } from '../../p2p/host.ts'
 import { PeerManager } from '../../p2p/peer-manager.ts'
-import { HistorySync } from '../../p2p/sync/history-sync.ts'
 import { PeerSync } from '../../p2p/sync/peer-sync.ts'
 import { createRequestStreams } from '../../p2p/sync/request-streams.ts'
 import { createRelayTransport } from '../../p2p/transports.ts'
 import { getConstantsAtTime } from '../../protocol/network.ts'
 import { nobleSecp256k1 as curve } from '../../protocol/noble-secp256k1.ts'
 import { BROWSER_AGENT } from '../../version.ts'
+import { TrackedHistorySync } from './history-progress.ts'
 import type { PriceStore } from './price-store.ts'
 import { browserSavedPeers } from './saved-peers.ts'
 import type { TrustedNetwork } from './trusted-network.ts'
@@ -63,11 +63,16 @@ interface PricePeerOptions {
   readonly onNewVersions: () => void
 }
 
+export interface PricePeer {
+  /** Returns the time up to which the peer has loaded all past prices. */
+  readonly getLoadedUntilMs: () => number
+}
+
 /**
  * Joins the network, and writes every statement that reaches a quorum to the store. The peer uses the same components as a node
  * to validate and collect signatures, but it never signs. It runs until the page is closed.
  */
-export async function startPricePeer(options: PricePeerOptions): Promise<void> {
+export async function startPricePeer(options: PricePeerOptions): Promise<PricePeer> {
   const { network, store } = options
   const { constants } = network
 
@@ -126,6 +131,8 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
   // Catch up on the statements that the peer has missed.
   const budget = new TimeBudget({ clock }, HISTORY_TIME_BUDGET)
   const historyComponents = { ...components, constants, verifier, budget, history: store, table: store }
+  // History is not synchronized in an open network, because anyone could forge it.
+  const history = constants.signers.open ? undefined : new TrackedHistorySync(historyComponents, options.historyMs)
   const sync = new PeerSync(
     {
       ...components,
@@ -135,8 +142,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
       pending: engine.pool,
       receive: (data, peerId) => inbox.receive(data, peerId),
       isBanned: (peerId) => scores.isBanned(peerId),
-      // History is not synchronized in an open network, because anyone could forge it.
-      history: constants.signers.open ? undefined : new HistorySync(historyComponents, options.historyMs),
+      history,
     },
     { intervalMs: SYNC_INTERVAL_MS },
   )
@@ -152,6 +158,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<void> {
     },
   )
   peerManager.start()
+  return { getLoadedUntilMs: () => history?.loadedUntilMs ?? 0 }
 }
 
 /** Returns a function that passes an event to the consensus engine, carries out its effects, and schedules its next tick. */

@@ -52,7 +52,8 @@ function findNodeKey(target: EventTarget | null): string | undefined {
 }
 
 function highlightNode(state: PageState, key: string | undefined): void {
-  const peerId = key && (state.nodes.get(key)?.node.peerId ?? key)
+  // A signer that has sent no status has a row, but no known peer.
+  const peerId = key?.startsWith('0x') === true ? state.nodes.get(key)?.node.peerId : key
   highlightedKey = key
   highlightLinks(getElement('diagram'), key)
   const hint = peerId ? preventLineBreaks(summarizePeer(peerId, state)) : DEFAULT_HINT
@@ -62,7 +63,7 @@ function highlightNode(state: PageState, key: string | undefined): void {
 /** Renders the page for operators: this node's health, the network's settings, all nodes, and the recent rounds. */
 export function renderNetworkPage(page: Page, network: Network): void {
   const nodes = Array.from(page.nodes.values(), ({ node }) => node)
-  const summary = summarizeNetwork(nodes, getSignerAvailability(page).conditions)
+  const summary = summarizeNetwork(nodes, getSignerAvailability(page).conditions, page.bootstraps.size)
   const openNode = (key: string): void => page.openDialog((currentPage) => getNodeDialog(currentPage, key))
 
   setText(getElement('network-name'), network.network)

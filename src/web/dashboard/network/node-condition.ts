@@ -49,22 +49,25 @@ export function describeCondition(node: SeenNode): string {
 }
 
 /**
- * Summarizes the network, for example as `3 of 4 nodes online, 1 offline`. Observers (nodes that don't sign) are included only
- * while they are online and up to date.
+ * Summarizes every row of the table of nodes, for example as `3 of 4 signers online, 1 offline; 1 bootstrap node`.
  *
  * @param signerConditions - the same conditions that the site header uses, so that both show the same numbers
  */
 export function summarizeNetwork(
   nodes: readonly SeenNode[],
   signerConditions: ReadonlyMap<string, NodeCondition>,
+  bootstrapCount: number,
 ): string {
-  const onlineObservers = nodes.filter(
-    (node) => !signerConditions.has(node.signer) && isUpToDate(getNodeCondition(node)),
-  )
-  const conditions = [...signerConditions.values(), ...onlineObservers.map(getNodeCondition)]
-  if (conditions.length === 0) return 'No nodes yet'
+  const observerCount = nodes.filter(({ signer }) => !signerConditions.has(signer)).length
+  const groups: string[] = []
+  if (signerConditions.size > 0) groups.push(summarizeSigners([...signerConditions.values()]))
+  if (observerCount > 0) groups.push(formatCount(observerCount, 'observer'))
+  if (bootstrapCount > 0) groups.push(formatCount(bootstrapCount, 'bootstrap node'))
+  return groups.length === 0 ? 'No nodes yet' : groups.join('; ')
+}
 
-  const phrases = [`${conditions.filter(isOnline).length} of ${formatCount(conditions.length, 'node')} online`]
+function summarizeSigners(conditions: readonly NodeCondition[]): string {
+  const phrases = [`${conditions.filter(isOnline).length} of ${formatCount(conditions.length, 'signer')} online`]
   for (const problem of ['behind', 'unknown', 'unconnected', 'gone'] as const) {
     const count = conditions.filter((condition) => condition === problem).length
     if (count === 0) continue

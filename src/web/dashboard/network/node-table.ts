@@ -1,5 +1,5 @@
 import { formatClockOffset } from '../../../lib/text.ts'
-import { isNotSigning } from '../signers/signer-status.ts'
+import { getSignerAvailability, isNotSigning } from '../signers/signer-status.ts'
 import type { Network } from '../state/api-types.ts'
 import type { BootstrapNode, NodeSnapshot, PageState } from '../state/page-state.ts'
 import { shortenPeerId } from '../ui/format.ts'
@@ -8,6 +8,7 @@ import { formatAge, formatDuration, formatTableTime, formatTimeZone } from '../u
 import {
   CONDITION_LABELS,
   NOT_SIGNING_LABEL,
+  type NodeCondition,
   describeCondition,
   getNodeCondition,
   isUpToDate,
@@ -22,9 +23,16 @@ type OpenNode = (key: string) => void
 
 /** Draws the network page's table of all nodes, with the bootstrap nodes at the end. */
 export function drawNodeTable(state: PageState, network: Network, openNode: OpenNode): HTMLElement {
-  const snapshots = [...state.nodes.values()].toSorted((a, b) => (a.node.signer < b.node.signer ? -1 : 1))
+  const { conditions } = getSignerAvailability(state)
+  const addresses = [...new Set([...state.nodes.keys(), ...conditions.keys()])].toSorted()
+  const nodeRows = addresses.map((address) => {
+    const snapshot = state.nodes.get(address)
+    const signerCondition = conditions.get(address)
+    if (snapshot === undefined) return toRowWithoutStatus(address, signerCondition ?? 'unknown', network)
+    return toNodeRow(snapshot, signerCondition ?? getNodeCondition(snapshot.node), state, openNode)
+  })
   const rows = [
-    ...snapshots.map((snapshot) => toNodeRow(snapshot, state, openNode)),
+    ...nodeRows,
     ...Array.from(state.bootstraps.values(), (bootstrap) => toBootstrapRow(bootstrap, network, openNode)),
   ]
   // Each header maps to its column's CSS classes. `from-tablet` and `from-laptop` hide a column on screens narrower than that device.
@@ -44,10 +52,15 @@ export function drawNodeTable(state: PageState, network: Network, openNode: Open
   return createTable('nodes', columns, rows)
 }
 
-function toNodeRow(snapshot: NodeSnapshot, state: PageState, openNode: OpenNode): TableRow {
+/** The row of a signer from which no status message has arrived, so that there are no details to show. */
+function toRowWithoutStatus(signer: string, condition: NodeCondition, { names }: Network): TableRow {
+  const cells = [createSignerCell(signer, names), 'signer', CONDITION_LABELS[condition], '']
+  return { key: signer, cells, state: condition }
+}
+
+function toNodeRow(snapshot: NodeSnapshot, condition: NodeCondition, state: PageState, openNode: OpenNode): TableRow {
   const { node } = snapshot
   const name = createSignerCell(node.signer, state.network?.names)
-  const condition = getNodeCondition(node)
   const isConnected = condition !== 'unconnected' && condition !== 'gone'
 
   // `listed` is true if the node's address is on the network's list of signers.
@@ -100,7 +113,7 @@ function toBootstrapRow({ peer, isConnected }: BootstrapNode, { links }: Network
   const measurements = [NO_VALUE, NO_VALUE, peerCount, NO_VALUE, NO_VALUE, NO_VALUE, NO_VALUE]
   return {
     key: peerId,
-    cells: [name, 'bootstrap', status, '', ...measurements],
+    cells: [createSignerCell(peerId, {}, name), 'bootstrap', status, '', ...measurements],
     button: { label: `Bootstrap node ${name}, ${status}. Show details`, open: () => openNode(peerId) },
   }
 }

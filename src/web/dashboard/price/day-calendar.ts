@@ -17,6 +17,7 @@ const DAY_STATE_LABELS = { signed: 'signed', waiting: 'not signed yet', unsigned
 type DayState = keyof typeof DAY_STATE_LABELS
 
 const MONTHS_PER_REQUEST = 6
+const WEEKDAYS = ['Mo', 'Tu', 'We', 'Th', 'Fr', 'Sa', 'Su']
 
 /** How far each arrow key moves in the list of days, which is sorted newest first. */
 const ARROW_KEY_STEPS: Readonly<Record<string, number>> = { ArrowLeft: 1, ArrowRight: -1, ArrowUp: 7, ArrowDown: -7 }
@@ -51,9 +52,14 @@ export async function createDayCalendar(page: Page, onPick: (date: string) => vo
   }
 
   function drawMonth(month: string, monthDays: readonly Day[]): HTMLElement {
-    const squares = monthDays.toReversed().map((day) => createDayButton(day, page, day === selected, () => pick(day)))
+    const squares = listDates(month).map((date) => {
+      const day = monthDays.find((loadedDay) => loadedDay.day === date)
+      if (day === undefined) return createEmptySquare(date)
+      return createDayButton(day, page, day === selected, () => pick(day))
+    })
+    const weekdays = WEEKDAYS.map((name) => el('span', { class: 'weekday', 'aria-hidden': 'true' }, name))
     const heading = el('h3', {}, MONTH_FORMAT.format(toLocalMidnight(`${month}-01`)))
-    return el('section', {}, heading, el('div', { class: 'squares' }, squares))
+    return el('section', {}, heading, el('div', { class: 'squares' }, weekdays, squares))
   }
 
   async function loadMonths(): Promise<void> {
@@ -165,6 +171,26 @@ function createLegend(): HTMLElement {
   return createList(items, 'legend')
 }
 
+/** Lists all dates of a month, given as YYYY-MM. */
+function listDates(month: string): readonly string[] {
+  const lastDay = toLocalMidnight(`${month}-01`)
+  // Day 0 of the next month is the last day of this one.
+  lastDay.setMonth(lastDay.getMonth() + 1, 0)
+  return Array.from({ length: lastDay.getDate() }, (_, index) => `${month}-${String(index + 1).padStart(2, '0')}`)
+}
+
+/** Weeks start on Monday, so Sunday is in column 7 instead of 0. */
+function getGridColumn(date: Date): number {
+  return date.getDay() || 7
+}
+
+/** Creates the square of a day that is in the future, or from before the network's first price. Screen readers skip it. */
+function createEmptySquare(date: string): HTMLElement {
+  const midnight = toLocalMidnight(date)
+  const attributes = { class: 'square empty', 'aria-hidden': 'true', '--weekday': getGridColumn(midnight) }
+  return el('span', attributes, String(midnight.getDate()))
+}
+
 function createDayButton(day: Day, state: PageState, isSelected: boolean, onclick: () => void): HTMLButtonElement {
   const dayState = getDayState(day, state)
   const window = getDayWindow(day.day)
@@ -180,8 +206,7 @@ function createDayButton(day: Day, state: PageState, isSelected: boolean, onclic
     'aria-pressed': String(isSelected),
     'aria-label': label,
     class: ['square', dayState, day.missing > 0 && 'missing'],
-    // This is the grid column. Weeks start on Monday, so Sunday is 7 instead of 0.
-    '--weekday': date.getDay() || 7,
+    '--weekday': getGridColumn(date),
   }
   return el('button', attributes, String(date.getDate()))
 }

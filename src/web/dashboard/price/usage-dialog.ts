@@ -48,7 +48,8 @@ async function loadVerifyingExamples(
 
   const clientOptions = JSON.stringify({ nodes: [nodeUrl], ...trustOptions }, undefined, 2)
   const clientSnippet = [
-    "import { latestPrice } from 'gossip-price/client'",
+    '// To install this package, see "JavaScript and TypeScript" in docs/clients.md.',
+    "import { latestPrice } from 'gossip-price-client'",
     '',
     `const { price } = await latestPrice(${JSON.stringify(pair)}, ${clientOptions})`,
   ]

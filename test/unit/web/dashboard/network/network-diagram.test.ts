@@ -56,9 +56,13 @@ function networkLayout(graph: Graph): { nodes: ReturnType<typeof layOutNodes>; l
 const NONE: Bootstraps = new Map()
 const nodes = ['c', 'a', 'b'].map((signer) => nodeOf(signer))
 
-function summaryOf(seen: readonly SeenNode[], signers: readonly string[]): string {
+function summaryOf(seen: readonly SeenNode[], signers: readonly string[], bootstrapCount = 0): string {
   const known = new Map(seen.map((node) => [node.signer, getNodeCondition(node)]))
-  return summarizeNetwork(seen, new Map(signers.map((signer) => [signer, known.get(signer) ?? 'unknown'])))
+  return summarizeNetwork(
+    seen,
+    new Map(signers.map((signer) => [signer, known.get(signer) ?? 'unknown'])),
+    bootstrapCount,
+  )
 }
 
 describe('the network diagram', () => {
@@ -206,10 +210,10 @@ describe('the network diagram', () => {
 
   it('has a one-line summary', () => {
     assert.equal(summaryOf([], []), 'No nodes yet')
-    assert.equal(summaryOf(nodes, []), '3 of 3 nodes online')
+    assert.equal(summaryOf(nodes, ['a', 'b', 'c']), '3 of 3 signers online')
     assert.equal(
       summaryOf([nodeOf('a'), nodeOf('b', 'gone'), nodeOf('c', 'behind')], ['a', 'b', 'c']),
-      '2 of 3 nodes online, 1 of them lagging, 1 offline',
+      '2 of 3 signers online, 1 of them lagging, 1 offline',
     )
   })
 
@@ -221,14 +225,17 @@ describe('the network diagram', () => {
     ]
     assert.equal(
       summaryOf([nodeOf('a'), unconnected, ...others], ['a', 'b', 'c', 'd']),
-      '2 of 4 nodes online, 1 not connected, 1 offline',
+      '2 of 4 signers online, 1 not connected, 1 offline',
     )
   })
 
-  it('counts signers that have not been seen yet, and counts observers only while they are online', () => {
-    assert.equal(summaryOf([nodeOf('a')], ['a', 'b', 'c', 'd']), '1 of 4 nodes online, 3 not seen yet')
+  it('counts signers that have not been seen yet, and counts observers and bootstrap nodes separately', () => {
+    assert.equal(summaryOf([nodeOf('a')], ['a', 'b', 'c', 'd']), '1 of 4 signers online, 3 not seen yet')
     const observers = [nodeOf('b'), nodeOf('c', 'gone')]
-    assert.equal(summaryOf([nodeOf('a'), ...observers], ['a']), '2 of 2 nodes online')
+    assert.equal(
+      summaryOf([nodeOf('a'), ...observers], ['a'], 1),
+      '1 of 1 signer online; 2 observers; 1 bootstrap node',
+    )
   })
 })
 
