@@ -35,7 +35,8 @@ export const STATUS_INTERVAL_PER_NODE_MS = 300
  * a node that has just connected signs prices several seconds before it sends that status.
  */
 export function isRecentSignature(signedAtMs: number, nowMs: number): boolean {
-  return nowMs - signedAtMs < STATUS_INTERVAL_MS
+  // A time in the future comes from a wrong clock, and must not keep a signer online until then.
+  return Math.abs(nowMs - signedAtMs) < STATUS_INTERVAL_MS
 }
 
 /** The most entries that {@link NodeReport.peers} and {@link NodeReport.received} can have. */

@@ -137,8 +137,11 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
     })
 
     await t.test('shows a stopped node as offline', async () => {
-      world.setState(second, 'gone')
-      await page.locator('#nodes tr[data-state=gone]', { hasText: second.address.slice(0, 6) }).waitFor()
+      // The other members have just signed, so they would count as online for some more seconds.
+      for (const state of ['here', 'gone'] as const) {
+        world.setState(fourth, state)
+        await page.locator(`#nodes tr[data-state=${state}]`, { hasText: fourth.address.slice(0, 6) }).waitFor()
+      }
       await page.locator('.node.bootstrap.connected').waitFor()
     })
     assert.equal(await page.evaluate('window.loadedOnce'), true)

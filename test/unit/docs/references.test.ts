@@ -11,7 +11,7 @@ const CODE_FILES = [
 ]
 
 /** Matches `docs/page.md`, `docs/page.md#anchor` and `"Heading" in docs/page.md`. */
-const REFERENCE = /(?:"(?<heading>[^"]+)" in )?(?<page>docs\/[\w-]+\.md)(?:#(?<anchor>[\w-]+))?/g
+const REFERENCE = /(?:"([^"]+)" in )?(docs\/[\w-]+\.md)(?:#([\w-]+))?/g
 
 /** Undoes line wrapping, in comments and in concatenated strings, and the escaping of quotes. */
 function unwrap(code: string): string {
@@ -24,7 +24,13 @@ function unwrap(code: string): string {
 it('every reference from the code to the manual names an existing page and heading', () => {
   const files = globSync(CODE_FILES, { cwd: ROOT }).filter((file) => statSync(join(ROOT, file)).isFile())
   const references = files.flatMap((file) =>
-    Array.from(unwrap(textOf(file)).matchAll(REFERENCE), (match) => ({ file, text: match[0], ...match.groups })),
+    Array.from(unwrap(textOf(file)).matchAll(REFERENCE), ([text, heading, page = '', anchor]) => ({
+      file,
+      text,
+      heading,
+      page,
+      anchor,
+    })),
   )
   assert.ok(references.some(({ heading }) => heading !== undefined))
 
