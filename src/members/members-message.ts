@@ -45,7 +45,7 @@ export interface MembersMessage {
   readonly network: string
   /** The signer that the sender claims to be, or null if it has no key. Release 0.2 doesn't send this field. */
   readonly sender?: Address | null | undefined
-  /** The id of the sender's newest version, or null if it has none. */
+  /** The id of the version after which the sender wants the receiver's versions, normally its newest. Null means all of them. */
   readonly newest: VersionId | null
   /** The versions that the receiver may be missing, oldest first. */
   readonly versions: VersionChain

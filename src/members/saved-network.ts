@@ -13,7 +13,7 @@ import type { NetworkConstants } from '../protocol/network.ts'
 import { createConfiguredVersion } from '../protocol/members/network-version.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
 import { createSignerSet } from '../protocol/signer-set.ts'
-import { type VersionChain, validateChain } from '../protocol/members/version-chain.ts'
+import { type VersionChain, findContradiction, getElectors, validateChain } from '../protocol/members/version-chain.ts'
 import { parseVersionChain, toSignedVersionJson } from '../protocol/members/version-json.ts'
 import { toCertificateJson, parseCertificates } from './approval-json.ts'
 import type { DismissedRequests } from './join-requests.ts'
@@ -188,14 +188,23 @@ function isRequestedNetwork(saved: SavedNetwork, { config, localSigner, entry }:
 /**
  * Whether an invitation turns out to be for a different network with the same name.
  *
- * @param chains.peerChain - a peer's chain of versions, which contradicts the local chain
+ * Only the versions that the invitation's pin proves are considered. Signatures aren't, because any peer can leave them out.
+ *
+ * @param peerChain - a peer's chain of versions, which this node has rejected
  */
 export function isInvitedElsewhere(
   { pin }: Invitation,
-  { localChain, peerChain }: { readonly localChain: VersionChain; readonly peerChain: VersionChain },
+  { root, chain }: SavedNetwork,
+  peerChain: VersionChain,
 ): boolean {
-  if (pin.kind !== 'version' || localChain.some(({ id }) => id === pin.id)) return false
-  return validateChain(peerChain, pin) === undefined
+  if (pin.kind !== 'version' || chain.some(({ id }) => id === pin.id)) return false
+  const invitedChain = peerChain.slice(0, peerChain.findIndex(({ id }) => id === pin.id) + 1)
+  const [first] = invitedChain
+  if (first === undefined || validateChain(invitedChain, pin) !== undefined) return false
+
+  if (chain.length > 0) return findContradiction(chain, invitedChain) !== undefined
+  if (root.kind === 'founder') return !getElectors(first.version).includes(root.founder)
+  return root.kind === 'version' && !peerChain.some(({ id }) => id === root.id)
 }
 
 /** Creates the error for a data directory that belongs to a different network than the one to join or create. */

@@ -9,7 +9,7 @@ import {
   type SignedVersion,
   type VersionChain,
   findContradiction,
-  validateSuccessor,
+  validateSignedVersion,
 } from '../protocol/members/version-chain.ts'
 import { parseSignedVersion } from '../protocol/members/version-json.ts'
 import { recoverAddress } from '../protocol/recover-address.ts'
@@ -54,28 +54,7 @@ function validateVersion(signed: SignedVersion, ancestors: VersionChain | undefi
   if (signed.version.network !== network) return { error: `it belongs to the network ${signed.version.network}` }
   if (ancestors === undefined) return { error: 'the version before it is missing' }
 
-  const parent = ancestors.at(-1)
-  if (parent === undefined) return validateFirstVersion(signed)
-  return validateSuccessor(parent.version, signed)
-}
-
-/**
- * All members sign the first version of a newly created network. But if the network was statically configured until then, a
- * majority of the configured signers is enough. The version lists those signers, including any that it removes.
- */
-function validateFirstVersion({ version, signatures }: SignedVersion): Err | undefined {
-  const { members, firstRound } = version
-  // Find the signers from just before this version. A round of 0 means that the member has no first round, or no last round.
-  const earlierMembers = members.filter(({ fromRound, toRound }) => {
-    const hadJoined = fromRound === 0 || fromRound < firstRound
-    const hadNotLeft = toRound === 0 || toRound === firstRound - 1
-    return hadJoined && hadNotLeft
-  })
-  const majority = Math.floor(earlierMembers.length / 2) + 1
-
-  const signedBy = [...signatures.keys()].filter((signer) => members.some((member) => member.signer === signer))
-  if (signedBy.length >= majority) return undefined
-  return { error: `it is signed by ${signedBy.length} of its members, but needs ${majority}` }
+  return validateSignedVersion(signed, ancestors.at(-1)?.version)
 }
 
 export function findNewestVersion(memberList: MemberList): NetworkVersion | undefined {

@@ -72,6 +72,35 @@ export function validateSuccessor(parent: NetworkVersion, next: SignedVersion): 
   return undefined
 }
 
+/**
+ * Checks that the members who had to sign a version have signed it. Anybody can create a chain that passes this check, so it doesn't
+ * show that the version can be trusted.
+ *
+ * @param parent - undefined for a first version
+ */
+export function validateSignedVersion(signed: SignedVersion, parent: NetworkVersion | undefined): Err | undefined {
+  return parent === undefined ? validateFirstMajority(signed) : validateSuccessor(parent, signed)
+}
+
+/**
+ * All members sign the first version of a newly created network. But if the network was statically configured until then, a
+ * majority of the configured signers is enough. The version lists those signers, including any that it removes.
+ */
+function validateFirstMajority({ version, signatures }: SignedVersion): Err | undefined {
+  const { members, firstRound } = version
+  // Find the signers from just before this version. A round of 0 means that the member has no first round, or no last round.
+  const earlierMembers = members.filter(({ fromRound, toRound }) => {
+    const hadJoined = fromRound === 0 || fromRound < firstRound
+    const hadNotLeft = toRound === 0 || toRound === firstRound - 1
+    return hadJoined && hadNotLeft
+  })
+  const majority = Math.floor(earlierMembers.length / 2) + 1
+
+  const signedBy = [...signatures.keys()].filter((signer) => members.some((member) => member.signer === signer))
+  if (signedBy.length >= majority) return undefined
+  return { error: `it is signed by ${signedBy.length} of its members, but needs ${majority}` }
+}
+
 /** Checks that a chain has no gaps, and that each of its versions can be trusted on the basis of `root`. */
 export function validateChain(chain: VersionChain, root: TrustRoot): Err | undefined {
   const [first] = chain
