@@ -108,5 +108,7 @@ export function createSimulatedTable(components: ConnectionComponents): PriceTab
       return outcomes
     },
     readContents: (rounds) => query(() => database.readContents(rounds)),
+    // This query only serves a warning, so it is given no latency and no faults.
+    readUndisputedPrices: async (rounds) => database.readUndisputedPrices(rounds),
   }
 }

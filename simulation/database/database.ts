@@ -1,4 +1,4 @@
-import type { PriceRow, RoundRange, TableContents } from '../../src/core/consensus/price-rows.ts'
+import type { PriceRow, RoundRange, TableContents, UndisputedPrice } from '../../src/core/consensus/price-rows.ts'
 import { getOrInsert } from '../../src/lib/memoize.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import { type Round, type StatementId, getSlotKey } from '../../src/protocol/statement.ts'
@@ -111,6 +111,16 @@ export class SimulatedDatabase {
       for (const id of ids.disputed) disputed.add(id)
     }
     return { committed, disputed, server: this.server, removals: '', insertions: this.#log.length }
+  }
+
+  readUndisputedPrices(rounds: readonly Round[]): readonly UndisputedPrice[] {
+    return rounds.flatMap((round) => {
+      const { committed = [], disputed = [] } = this.#idsByRound.get(round) ?? {}
+      const equivocations = [...disputed].flatMap((id) => this.equivocations.get(id)?.attestation ?? [])
+      const disputedSlots = new Set(equivocations.map(({ statement }) => getSlotKey(statement)))
+      const attestations = [...committed].flatMap((id) => this.rows.get(id)?.attestation ?? [])
+      return attestations.filter(({ statement }) => !disputedSlots.has(getSlotKey(statement)))
+    })
   }
 
   /** Looks for a statement in both tables. Only the invariant checks call this, so it doesn't count as a query. */

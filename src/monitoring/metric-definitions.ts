@@ -102,7 +102,7 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
   gp_foreign_signatures_total: counter("Signatures that another process made with this node's key"),
   gp_shared_key_total: counter("Status messages from another process that uses this node's key"),
   // The network settings are called `NetworkConstants` in the code, hence the name.
-  gp_other_constants_total: counter("Status messages from nodes whose network settings differ from this node's"),
+  gp_other_constants_total: counter("Status messages from signers whose network settings differ from this node's"),
 
   gp_open_decisions: gauge(
     "Join requests and proposed network changes that are waiting for this node's operator",
@@ -173,6 +173,11 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
   gp_sql_statements_total: counter('SQL statements executed, by name', 'statement'),
 
   gp_audited_rows: gauge('Rows that the background audit has checked since the node started'),
+  gp_final_price_changes_total: counter(
+    'Changes to the price of a final round by a late row, by whether the row came from a peer or from this node',
+    'pair',
+    'origin',
+  ),
   gp_false_rows_total: counter('Problems that the background audit found in rows, by code', 'code'),
 
   gp_sync_sessions_total: counter('Sync sessions with peers, by outcome', 'outcome'),

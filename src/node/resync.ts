@@ -5,6 +5,7 @@ import { TableWriter } from '../core/table-writer.ts'
 import type { Clock } from '../lib/clock.ts'
 import { withChildLogger } from '../lib/components.ts'
 import { readLastSettings } from '../members/network-settings.ts'
+import { watchFinalPrices } from '../monitoring/final-prices.ts'
 import { type HistoryProgress, HistorySync, type HistorySyncResult, getHistoryRange } from '../p2p/sync/history-sync.ts'
 import { SyncPeer } from '../p2p/sync/sync-peer.ts'
 import type { Round } from '../protocol/statement.ts'
@@ -74,7 +75,8 @@ export async function resync(
     const disk = openDisk(components, config)
     shutdown.add('disk', () => disk.close())
     const { table, history, onEvent } = await openTable(context)
-    const writer = new TableWriter({ ...components, constants, table, onEvent })
+    const watchedTable = watchFinalPrices({ ...common, constants, formatPeer: (peerId) => `peer ${peerId}` }, table)
+    const writer = new TableWriter({ ...components, constants, table: watchedTable, onEvent })
 
     // This queries an empty range of rounds, just to throw if the database is unavailable.
     const assertDatabaseAvailable = (): Promise<unknown> =>

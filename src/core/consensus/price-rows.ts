@@ -1,12 +1,20 @@
 import { CodedError } from '../../lib/errors.ts'
 import type { Hex } from '../../protocol/hex.ts'
-import type { Attestation, Round, StatementId } from '../../protocol/statement.ts'
+import type { Attestation, PriceStatement, Round, StatementId } from '../../protocol/statement.ts'
 
 /** A row to be written to the `prices` table: a statement with a quorum of signatures. */
 export interface PriceRow {
   readonly attestation: Attestation
   /** When the last signature was added, on the wall clock of the node that writes the row. */
   readonly lastSignedAtMs: number
+  /** The peer from whose history the row was copied, if any. It is not stored. */
+  readonly suppliedBy?: string
+}
+
+/** A stored row that counts toward the price of its round. */
+export interface UndisputedPrice {
+  readonly id: StatementId
+  readonly statement: Pick<PriceStatement, 'pair' | 'round' | 'price' | 'source'>
 }
 
 /**
@@ -63,6 +71,12 @@ export interface PriceTable {
    * @throws {TableUnavailableError} even if the table is readable and only writes would fail
    */
   readContents(rounds: RoundRange): Promise<TableContents>
+  /**
+   * Reads the rows that determine the prices of these rounds.
+   *
+   * @throws {TableUnavailableError}
+   */
+  readUndisputedPrices(rounds: readonly Round[]): Promise<readonly UndisputedPrice[]>
   /** Registers a callback that is called whenever the connection used by {@link readContents} is lost, or the server changes. */
   watch?(onLost: () => void): void
 }

@@ -5,6 +5,7 @@ import {
   type RoundRange,
   type TableContents,
   TableUnavailableError,
+  type UndisputedPrice,
   type WriteResult,
 } from '../../core/consensus/price-rows.ts'
 import { getErrorCode } from '../../lib/errors.ts'
@@ -14,6 +15,7 @@ import type { IncompleteRound, RoundsTable } from '../../days/incomplete-rounds.
 import type { RoundStatements } from '../../days/open-days.ts'
 import { type StoredDay, toStoredDayJson } from '../../protocol/days/day-json.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
+import type { Price } from '../../protocol/price.ts'
 import { type Round, type StatementId, getSlotKey } from '../../protocol/statement.ts'
 import type { NetworkVersion } from '../../protocol/members/network-version.ts'
 import type { VersionChain } from '../../protocol/members/version-chain.ts'
@@ -41,6 +43,12 @@ interface SlotRow {
 interface ContentsRow extends Omit<TableContents, 'committed' | 'disputed'> {
   readonly committed: readonly StatementId[]
   readonly disputed: readonly StatementId[]
+}
+
+interface UndisputedPriceRow extends Omit<UndisputedPrice['statement'], 'price'> {
+  readonly id: StatementId
+  /** The price as an integer, in units of 10^-18. */
+  readonly units: string
 }
 
 /**
@@ -81,7 +89,19 @@ export class PostgresPriceTable extends PreparedDatabase implements PriceTable, 
     })
   }
 
-  /** Stores any network versions that the database doesn't have yet. Readers need them to verify the rows. */
+  async readUndisputedPrices(rounds: readonly Round[]): Promise<readonly UndisputedPrice[]> {
+    const select = `-- name: read_undisputed_prices
+      SELECT id, pair, round::float8 AS round, source, trunc(price * 1e18)::text AS units
+      FROM public.undisputed_prices
+      WHERE network = $1 AND round = ANY ($2::bigint[])`
+    const rows = await this.#query<UndisputedPriceRow>(select, [rounds])
+    return rows.map(({ id, units, ...fields }) => ({ id, statement: { ...fields, price: BigInt(units) as Price } }))
+  }
+
+  /**
+   * Stores any network versions that the database doesn't have yet. Readers need them to verify the rows. If a stored version has too
+   * few signatures, a trigger adds the missing ones.
+   */
   async saveVersions(chain: VersionChain): Promise<void> {
     try {
       await this.#insertVersions(chain, (version) => version)

@@ -3,6 +3,7 @@ import { getOrInsert } from '../../lib/memoize.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
 import { equalBytes } from '../../protocol/hex.ts'
+import { type ConstantsByRound, formatSignerLabel } from '../../protocol/network.ts'
 import {
   type NodeStatus,
   type SignedStatus,
@@ -109,6 +110,12 @@ export class NodeDirectory {
   getSigners(peerId: string): readonly Address[] {
     this.#removeExpired()
     return [...(this.#signersByPeer.get(peerId) ?? [])]
+  }
+
+  /** Describes a peer for the log, as `the node of SIGNER` or `peer ID`. */
+  formatPeer(peerId: string, names: Pick<ConstantsByRound, 'getSignerName'>): string {
+    const signer = this.findSigner(peerId)
+    return signer === undefined ? `peer ${peerId}` : `the node of ${formatSignerLabel(names, signer)}`
   }
 
   /** Returns the peer ids that listed signers currently claim. */

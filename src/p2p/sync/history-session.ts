@@ -225,7 +225,8 @@ export class HistorySession {
   async #write(attestations: readonly Attestation[]): Promise<void> {
     const { table, clock, counters } = this.#components
     const lastSignedAtMs = clock.now().wallMs
-    const outcomes = await table.write(attestations.map((attestation) => ({ attestation, lastSignedAtMs })))
+    const suppliedBy = this.#peer.peerId
+    const outcomes = await table.write(attestations.map((attestation) => ({ attestation, lastSignedAtMs, suppliedBy })))
     for (const { kind } of outcomes.values()) {
       const counter = kind === 'slot-taken' ? 'disputed' : kind
       this.rowCounts[counter] += 1

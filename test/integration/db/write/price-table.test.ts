@@ -373,3 +373,15 @@ it('a statement is stored with its signers in ascending order', async (t) => {
   )
   assert.deepEqual(row?.signers, [alice, bob, carol, dave].map(({ address }) => address).toSorted())
 })
+
+it('reads the exact prices of the undisputed rows of the given rounds', async (t) => {
+  const table = tableOf(await createTestDatabase(t))
+  const undisputed = priceRow({ round: round(1), price: price('123456789012345678.000000000000000001') })
+  const disputed = ['1', '2'].map((value) => priceRow({ round: round(2), price: price(value) }))
+  await table.write([undisputed, ...disputed, priceRow({ round: round(3) })])
+
+  const { id, statement } = undisputed.attestation
+  assert.deepEqual(await table.readUndisputedPrices([round(1), round(2)]), [
+    { id, statement: { pair: statement.pair, round: round(1), source: statement.source, price: statement.price } },
+  ])
+})
