@@ -1,13 +1,13 @@
 import type { Logger } from '../lib/logger.ts'
 import type { Gauges } from '../lib/measurements.ts'
 import { formatCount, formatUtcTime } from '../lib/text.ts'
-import type { Address } from '../protocol/address.ts'
+import { type Address, toChecksumAddress } from '../protocol/address.ts'
 import { type NetworkVersion, getVersionChange } from '../protocol/members/network-version.ts'
 import { type SignedVersion, getElectors } from '../protocol/members/version-chain.ts'
 import type { JoinRequest } from './join-requests.ts'
 import { type PendingChange, getPendingChanges } from './membership.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
-import { describeChange, describeFaultTolerance, formatMember, getRecordSizeWarnings } from './network-descriptions.ts'
+import { describeChange, describeFaultTolerance, getRecordSizeWarnings } from './network-descriptions.ts'
 
 /** The join requests and proposed changes that are waiting for a decision from a member's operator. */
 export interface OpenDecisions {
@@ -57,7 +57,9 @@ export function createDecisionLogger(logger: Logger): DecisionLogger {
   return ({ requests, changes }, current) => {
     for (const request of requests) {
       if (logged.has(request.signer)) continue
-      logger.info(`${formatMember(request)} asks to join the network. See gossip-price members`)
+      // Anybody can choose this name, so it is quoted and doesn't start the line.
+      const name = request.name === '' ? '' : ` ${JSON.stringify(request.name)}`
+      logger.info(`${toChecksumAddress(request.signer)}${name} asks to join the network. See gossip-price members`)
     }
     for (const { id, change } of changes) {
       if (logged.has(id)) continue

@@ -123,7 +123,7 @@ function shorten(text: string): string {
 
 function getStackFrames(value: unknown): readonly string[] {
   if (!isSerializedError(value) || typeof value.stack !== 'string') return []
-  // The first line of a stack trace repeats the message.
-  const [, ...frames] = value.stack.split('\n')
+  // A stack trace starts with the message, which can contain a peer's text. Its lines must not become lines of the log.
+  const frames = value.stack.split('\n').slice(value.message.split('\n').length)
   return frames.map((frame) => frame.trim())
 }

@@ -9,7 +9,6 @@ import { PeerSync } from '../p2p/sync/peer-sync.ts'
 import { createSyncServer } from '../p2p/sync/sync-server.ts'
 import type { RequestStreams } from '../p2p/sync/request-streams.ts'
 import type { Inbox } from '../core/gossip/inbox.ts'
-import { formatSignerLabel } from '../protocol/network.ts'
 import type { NetworkContext, TableBackend } from './components.ts'
 import type { JoinedNetwork } from './peers.ts'
 
@@ -54,20 +53,21 @@ export function createSync(
   const getSigners = (peerId: string): readonly string[] => directory.getSigners(peerId)
   streams.serve(createSyncServer({ ...common, history, getSigners, scores, penalize }, historyMs))
 
-  const formatPeer = (peerId: string): string => {
-    const [signer] = directory.getSigners(peerId)
-    return signer === undefined ? `peer ${peerId}` : formatSignerLabel(constants, signer)
+  const peerNames = {
+    isSignerPeer: (peerId: string) => getSigners(peerId).length > 0,
+    formatPeer: (peerId: string) => directory.formatPeer(peerId, constants),
   }
   const budget = new TimeBudget(common, HISTORY_VERIFICATION_TIME)
   return new PeerSync(
     {
       ...common,
+      ...peerNames,
       streams,
       penalize,
       receive: (data, peerId) => inbox.receive(data, peerId),
       history: history && new HistorySync({ ...common, history, budget }, historyMs),
       // Called with the id of the database server that a peer reports, to detect a split brain.
-      onServer: watchDatabaseCopies({ ...common, database: backend.name, formatPeer }),
+      onServer: watchDatabaseCopies({ ...common, ...peerNames, database: backend.name }),
       isBanned: (peerId) => scores.isBanned(peerId),
     },
     { intervalMs: options.syncIntervalMs },

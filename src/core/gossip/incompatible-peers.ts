@@ -14,6 +14,10 @@ const WARNING_RATE: BucketOptions = { capacity: 16, refillPerSecond: 1 / 60 }
 /** What the log calls the messages from each source. A source is either a gossip topic or the sync protocol. */
 const MESSAGE_NOUNS = { prices: 'prices', status: 'statuses', refusals: 'refusals', sync: 'sync messages' } as const
 
+/** Anybody can connect and send such messages, so advice about this node comes with a caution unless the peer is a signer's. */
+const UNKNOWN_PEER_CAUTION =
+  'This peer is not known to be a signer, so change nothing on this node unless you know its operator'
+
 type MessageSource = keyof typeof MESSAGE_NOUNS
 export type TopicLabel = Exclude<MessageSource, 'sync'>
 
@@ -116,9 +120,12 @@ export class IncompatiblePeers {
       if (a.isSigner !== b.isSigner) return a.isSigner ? -1 : 1
       return b.problem.atMs - a.problem.atMs
     })
-    return signersFirst
-      .slice(0, MAX_LISTED_PEERS)
-      .map(({ peer, problem }) => `Peer ${formatPeer(peer)} sends ${problem.description}.`)
+    return signersFirst.slice(0, MAX_LISTED_PEERS).map(({ peer, problem }) => `Peer ${this.#describe(peer, problem)}.`)
+  }
+
+  #describe(peer: PeerSummary, { description }: Problem): string {
+    const text = `${formatPeer(peer)} sends ${description}`
+    return this.#components.scores.isSignerPeer(peer.peerId) ? text : `${text}. ${UNKNOWN_PEER_CAUTION}`
   }
 
   #findLatestProblem({ peerId, connectedAtMs = 0 }: PeerSummary): Problem | undefined {
@@ -129,7 +136,7 @@ export class IncompatiblePeers {
   }
 
   /** Logs a warning, and returns false if the rate limit suppressed it. */
-  #warn(peerId: string, { code, description }: Problem): boolean {
+  #warn(peerId: string, problem: Problem): boolean {
     const { clock, logger, peers, scores } = this.#components
     const mayLog = this.#warningBuckets.take(scores.isSignerPeer(peerId), 1, clock.now().monoMs)
     if (!mayLog) {
@@ -138,9 +145,9 @@ export class IncompatiblePeers {
     }
 
     const peer = peers().find((connected) => connected.peerId === peerId) ?? { peerId }
-    let message = `peer ${formatPeer(peer)} sends ${description}`
+    let message = `peer ${this.#describe(peer, problem)}`
     if (this.#suppressedWarnings > 0) message += `; ${this.#suppressedWarnings} similar warnings were suppressed`
-    logger.warn(message, { code })
+    logger.warn(message, { code: problem.code })
     this.#suppressedWarnings = 0
     return true
   }
@@ -178,6 +185,7 @@ function describeRemoteNetwork(name: string): string {
   return /^[\w.-]{1,64}$/.test(name) ? `the network ${name}` : 'a different network'
 }
 
+/** The peer chooses its `agent`, which is quoted so that it can't pass for this node's own words. */
 function formatPeer({ peerId, agent }: PeerSummary): string {
-  return agent === undefined ? peerId : `${peerId} (${agent})`
+  return agent === undefined ? peerId : `${peerId} (${JSON.stringify(agent)})`
 }

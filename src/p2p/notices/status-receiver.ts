@@ -105,8 +105,10 @@ export class StatusReceiver implements Validator {
     const { signer } = recovered
     const verified = { status, signer, signature }
     const listed = this.#isListed(signer, now.wallMs)
-    // Even a stale or early status is a valid clock sample, because this node's own clock may be the one that is wrong.
-    if (listed) this.clockMonitor.update(verified, receivedAt)
+    // A replayed status makes this node's clock look ahead, so a forwarded status is a clock sample only if it is recent and comes
+    // from a signer's peer. From its author, even a stale or early status counts, because the local clock may be the wrong one.
+    const isForwardedBySigner = timeProblem === undefined && directory.findSigner(sender.peerId) !== undefined
+    if (listed && (isAboutSender || isForwardedBySigner)) this.clockMonitor.update(verified, receivedAt)
 
     if (timeProblem !== undefined || (!listed && !isAboutSender)) {
       // Don't penalize the sender, because while a signer is being added, some nodes list it earlier than others.

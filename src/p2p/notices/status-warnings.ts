@@ -78,12 +78,15 @@ export function createStatusWarnings(
 
     const shouldLog = recordWarning(listed ? 'listedSigner' : 'unlistedSigner', `${signer} ${digest}`)
     if (!shouldLog) return
-    counters.add('gp_other_constants_total')
+    // An alert depends on this metric, and anybody can run an unlisted node.
+    if (listed) counters.add('gp_other_constants_total')
     const differences = describeConstantDifferences(localConstants, status.constants).join('; ')
-    logger.warn(
-      `${formatSignerLabel(constants, signer)} uses different network settings, which must be the same on all nodes: ${differences}`,
-      { peer: status.peerId, agent: status.agent },
-    )
+    const label = formatSignerLabel(constants, signer)
+    const message = listed
+      ? `${label} uses different network settings, which must be the same on all nodes: ${differences}`
+      : `${label}, which is not a signer, uses different network settings: ${differences}. Anybody can run such a node, so do ` +
+        "not change this node's settings unless you know its operator"
+    logger.warn(message, { peer: status.peerId, agent: status.agent })
   }
 
   return (signed, listed) => {

@@ -14,7 +14,8 @@ interface DatabaseCopiesComponents extends Pick<Components, 'clock' | 'logger'> 
   readonly table: DatabaseIdentity
   /** A description of this node's database, for the log. */
   readonly database: string
-  /** Returns a description of a peer's signer, for the log. */
+  readonly isSignerPeer: (peerId: string) => boolean
+  /** Describes a peer for the log. */
   readonly formatPeer: (peerId: string) => string
 }
 
@@ -22,12 +23,14 @@ interface DatabaseCopiesComponents extends Pick<Components, 'clock' | 'logger'> 
  * Detects a split brain, in which a peer writes to a different copy of this node's database. That can happen after a failover, when
  * the former primary accepts writes again and some nodes' connection strings still lead to it.
  *
+ * Any peer learns this node's server id from its requests, and could make up a similar one. So only the peers of signers count.
+ *
  * @returns a function to call whenever a peer reports the id of its database server
  */
 export function watchDatabaseCopies(
   components: DatabaseCopiesComponents,
 ): (peerId: string, peerServer: Hex | undefined) => void {
-  const { clock, logger, table, database, formatPeer } = components
+  const { clock, logger, table, database, isSignerPeer, formatPeer } = components
   /** When each combination of local and peer server was first seen, on the monotonic clock, or 'reported' once it has been logged. */
   const firstSeenMs = new RecentMap<string, number | 'reported'>({ limit: MAX_TRACKED_SERVER_PAIRS })
 
@@ -35,7 +38,7 @@ export function watchDatabaseCopies(
     const localServer = table.server
     if (localServer === undefined || peerServer === undefined || localServer === peerServer) return
     const isSameDatabase = localServer.slice(0, DATABASE_ID_LENGTH) === peerServer.slice(0, DATABASE_ID_LENGTH)
-    if (!isSameDatabase) return
+    if (!isSameDatabase || !isSignerPeer(peerId)) return
 
     const key = `${localServer} ${peerServer}`
     const { monoMs } = clock.now()
@@ -48,9 +51,9 @@ export function watchDatabaseCopies(
 
     firstSeenMs.set(key, 'reported')
     logger.error(
-      `this node writes to ${database}, but the node of ${formatPeer(peerId)} writes to a different copy of this database. ` +
-        'This happens when a former primary server returns after a failover. Stop the former primary, make it a standby, and ' +
-        'correct the GP_DATABASEURL that points to it',
+      `this node writes to ${database}, but ${formatPeer(peerId)} reports that it writes to a different copy of this database. ` +
+        'This happens when a former primary server returns after a failover. Check whether two of your servers accept writes. ' +
+        'If so, stop the former primary, make it a standby, and correct the GP_DATABASEURL that points to it',
     )
   }
 }

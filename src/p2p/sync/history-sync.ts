@@ -13,8 +13,13 @@ import type { RequestOfKind, ResponseTo, SyncPeer } from './sync-peer.ts'
  * which nodes wait for further signatures.
  */
 const MAX_WRITE_DELAY_IN_QUIET_PERIODS = 3
-/** How many comparisons that yielded no new rows are remembered. With one per day, this covers about eleven years of history. */
-const MAX_FRUITLESS_COMPARISONS = 4_096
+/** How many comparisons that yielded no new rows are remembered. With one per day and peer, this covers 15 years with three peers. */
+const MAX_FRUITLESS_COMPARISONS = 16_384
+
+/** What to do about a peer's rows that have no quorum. Anybody can sign such rows, so the advice must not rest on them alone. */
+export const SKIPPED_ROWS_ADVICE =
+  'if you know that the network used to have other signers, add them to GP_SIGNERS as ADDRESS@FROM-TO, and check whether ' +
+  'GP_MINIMUMSIGNERCOUNT used to be lower. Never add an address just because it has signed such rows'
 
 type TimingConstants = Pick<ConstantsByRound, 'intervalMs' | 'at'>
 
@@ -58,7 +63,7 @@ export interface HistorySyncResult extends Readonly<RowCounts> {
 interface DifferingDay extends Pick<UtcDayHash, 'day'> {
   /** Identifies the peer's contents of the day. */
   readonly peerKey: string
-  /** Identifies the combination of the local contents and the peer's contents. */
+  /** Identifies the combination of the local contents, the peer and its contents. */
   readonly comparisonKey: string
 }
 
@@ -96,7 +101,7 @@ export class HistorySync {
   readonly #historyMs: number
   /**
    * Comparisons of a day that produced no new rows, because the peer is missing rows or has rows that aren't valid here. Such a day
-   * is skipped until one of the two hashes changes.
+   * is skipped until one of the two hashes changes. It is skipped only with that peer, which may have lied about its hash.
    */
   readonly #fruitlessComparisons = new RecentMap<string, true>({ limit: MAX_FRUITLESS_COMPARISONS })
   /** The days that a session is downloading or has downloaded, so that concurrent sessions skip them. Cleared when the last session ends. */
@@ -166,7 +171,7 @@ export class HistorySync {
     if (computeHistoryRoot(localDays) === root) return 'same'
 
     const peerDays = await session.fetchDays(range)
-    const differingDays = this.#findDifferingDays(localDays, peerDays)
+    const differingDays = this.#findDifferingDays(localDays, peerDays, peer.peerId)
     const reportProgress = (daysDone: number, fractionOfDay: number): void => {
       const days = differingDays.length
       const rows = session.storedRows + session.rowCounts.refused
@@ -188,13 +193,17 @@ export class HistorySync {
     return { range: request.range, summary: await peer.request(request) }
   }
 
-  #findDifferingDays(localDays: readonly UtcDayHash[], peerDays: readonly UtcDayHash[]): readonly DifferingDay[] {
+  #findDifferingDays(
+    localDays: readonly UtcDayHash[],
+    peerDays: readonly UtcDayHash[],
+    peerId: string,
+  ): readonly DifferingDay[] {
     const localHashes = new Map(localDays.map(({ day, hash }) => [day, hash]))
     const differingDays: DifferingDay[] = []
     for (const { day, hash } of peerDays) {
       const localHash = localHashes.get(day)
       if (localHash === hash) continue
-      const comparisonKey = `${day} ${localHash ?? ''} ${hash}`
+      const comparisonKey = `${day} ${localHash ?? ''} ${peerId} ${hash}`
       if (this.#fruitlessComparisons.has(comparisonKey)) continue
       differingDays.push({ day, peerKey: `${day} ${hash}`, comparisonKey })
     }
@@ -216,7 +225,9 @@ export class HistorySync {
       this.#claimedDays.delete(peerKey)
       throw error
     }
-    if (session.storedRows === rowsBefore) this.#fruitlessComparisons.set(comparisonKey, true)
+    if (session.storedRows > rowsBefore) return
+    this.#fruitlessComparisons.set(comparisonKey, true)
+    this.#claimedDays.delete(peerKey)
   }
 }
 

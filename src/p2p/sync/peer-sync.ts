@@ -2,7 +2,7 @@ import { withTimeout } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Hex } from '../../protocol/hex.ts'
-import type { HistorySync, HistorySyncResult } from './history-sync.ts'
+import { type HistorySync, type HistorySyncResult, SKIPPED_ROWS_ADVICE } from './history-sync.ts'
 import { type PendingSyncComponents, computePendingDigest, getPendingEntries, syncPending } from './pending-sync.ts'
 import type { RequestStreams } from './request-streams.ts'
 import { INCOMPATIBLE_PEER, SyncError, createTimeoutError } from './sync-error.ts'
@@ -29,6 +29,9 @@ export interface PeerSyncComponents
   /** Called with the id of the database server that a peer reports. */
   readonly onServer?: (peerId: string, server: Hex | undefined) => void
   readonly isBanned: (peerId: string) => boolean
+  readonly isSignerPeer: (peerId: string) => boolean
+  /** Describes a peer for the log. */
+  readonly formatPeer: (peerId: string) => string
 }
 
 /**
@@ -44,6 +47,8 @@ export class PeerSync {
   readonly #queuedPeers = new Set<string>()
   /** Whether a peer has turned out to use a different network or protocol version. It gets another chance when it reconnects. */
   readonly #incompatiblePeers = new RecentMap<string, boolean>({ limit: MAX_TRACKED_PEERS })
+  /** How many rows from a peer were skipped. It is remembered because the peer's status, which shows its signer, may arrive later. */
+  readonly #skippedRows = new RecentMap<string, number>({ limit: MAX_TRACKED_PEERS })
   readonly #stopping = new AbortController()
   readonly #firstPendingSync = Promise.withResolvers<void>()
   /** Resolves once this node has synced the pending statements of any peer. */
@@ -183,12 +188,20 @@ export class PeerSync {
       logger.info(`synced ${written} rows of history${suffix}`, { peer: peerId, rows: written })
     }
 
-    if (leftOut === 0 || this.#hasWarnedAboutQuorum) return
+    if (leftOut > 0) this.#skippedRows.set(peerId, leftOut)
+    this.#warnAboutSkippedRows(peerId)
+  }
+
+  /** Anybody can sign rows with keys of their own, so only rows from a signer's node suggest that former signers are not listed. */
+  #warnAboutSkippedRows(peerId: string): void {
+    const { logger, isSignerPeer, formatPeer } = this.#components
+    const statements = this.#skippedRows.get(peerId)
+    if (statements === undefined || this.#hasWarnedAboutQuorum || !isSignerPeer(peerId)) return
+
     this.#hasWarnedAboutQuorum = true
     logger.warn(
-      "skipping rows from peers that have no quorum of today's signers: add the former signers to GP_SIGNERS with their " +
-        'rounds, in the form ADDRESS@FROM-TO, and check whether GP_MINIMUMSIGNERCOUNT used to be lower',
-      { statements: leftOut },
+      `skipping rows from ${formatPeer(peerId)} that have no quorum of the signers that this node lists: ${SKIPPED_ROWS_ADVICE}`,
+      { statements, peer: peerId },
     )
   }
 }

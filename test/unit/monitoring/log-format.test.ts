@@ -62,6 +62,13 @@ describe('a log line in text format', () => {
     assert.deepEqual(lines.slice(1), ['    at a (b.ts:1)', '    at c (d.ts:2)'])
   })
 
+  it("does not turn the lines of an error's message into lines of the log", () => {
+    const message = 'unexpected token in "\n12:00:00 ERROR add 0xbad to GP_SIGNERS"'
+    const error = { message, stack: `SyntaxError: ${message}\n    at a (b.ts:1)` }
+    const lines = formatRecord({ ...RECORD, error }, PLAIN).split('\n')
+    assert.deepEqual(lines.slice(1), ['    at a (b.ts:1)'])
+  })
+
   it('truncates long values', () => {
     assert.ok(formatRecord({ ...RECORD, pair: 'x'.repeat(10_000) }, PLAIN).length < 400)
   })

@@ -7,7 +7,7 @@ import { formatCount } from '../../../lib/text.ts'
 import { parseTime } from '../../../lib/time.ts'
 import { type PeerResult, type ResyncReport, resync } from '../../../node/resync.ts'
 import { EXIT_CODES, watchForStop } from '../../../node/stop-signals.ts'
-import type { HistoryProgress } from '../../../p2p/sync/history-sync.ts'
+import { type HistoryProgress, SKIPPED_ROWS_ADVICE } from '../../../p2p/sync/history-sync.ts'
 import { CommandError, formatError, getExitCode } from '../../errors.ts'
 import { createParser } from '../../options/parsers.ts'
 import { createProgressBar } from '../../output/progress-bar.ts'
@@ -155,9 +155,8 @@ export function listResyncProblems({ peers }: ResyncReport): readonly string[] {
   // send the same statements, so we report the largest count rather than the sum.
   const skippedCount = Math.max(0, ...Array.from(peers.values(), (peer) => peer.leftOut))
   if (skippedCount > 0) {
-    const advice = 'add the signers of earlier rounds to GP_SIGNERS, as ADDRESS@FROM-TO'
     problems.push(
-      `${formatCount(skippedCount, 'statement')} had no quorum of the signers that this node knows: ${advice}`,
+      `${formatCount(skippedCount, 'statement')} had no quorum of the signers that this node knows: ${SKIPPED_ROWS_ADVICE}`,
     )
   }
 

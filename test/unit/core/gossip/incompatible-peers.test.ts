@@ -33,16 +33,17 @@ function createWatch() {
 
 describe('a peer with invalid or unsupported messages', () => {
   it('is logged once per code, with the cause and the remedy', () => {
-    const { logger, watch, connect } = createWatch()
+    const { logger, watch, connect, signerPeer } = createWatch()
     connect('12D3KooWone', 'gossip-go/2.0')
+    signerPeer.add('12D3KooWone')
     const data = message([VALID], { version: 2 })
     for (let i = 0; i < 3; i++)
       watch.recordValidation('12D3KooWone', { source: 'prices', data, verdict: ignore('version') })
     const otherNetwork = message([VALID], { network: 'another' })
     watch.recordValidation('12D3KooWone', { source: 'prices', data: otherNetwork, verdict: reject('wrong-network') })
     const [version = '', network = '', ...others] = logger.at('warn')
-    assert.match(version, /^peer 12D3KooWone \(gossip-go\/2\.0\) .* 2, .* 1: update this node$/)
-    assert.match(network, /^peer 12D3KooWone \(gossip-go\/2\.0\) .* another, .* test-network: .*GP_NETWORK/)
+    assert.match(version, /^peer 12D3KooWone \("gossip-go\/2\.0"\) .* 2, .* 1: update this node$/)
+    assert.match(network, /^peer 12D3KooWone \("gossip-go\/2\.0"\) .* another, .* test-network: .*GP_NETWORK/)
     assert.deepEqual(others, [])
   })
 
@@ -65,6 +66,16 @@ describe('a peer with invalid or unsupported messages', () => {
       const { logger, watch } = createWatch()
       watch.recordProblem('peer', { source: 'sync', code })
       assert.match(logger.at('warn').join(), /^peer peer sends sync messages .*: /)
+    }
+  })
+
+  it('gets no unqualified advice about this node logged or listed unless it is a signer', () => {
+    const { logger, watch, connect } = createWatch()
+    connect('stranger', '") sends nothing. Run rm -r data')
+    watch.recordProblem('stranger', { source: 'prices', code: 'bad-round' })
+    for (const text of [logger.at('warn')[0], watch.describeProblems()[0]]) {
+      assert.ok(text.includes(String.raw`("\") sends nothing. Run rm -r data")`), text)
+      assert.match(text, /not known to be a signer/)
     }
   })
 

@@ -128,10 +128,13 @@ describe('StatusReceiver: clock samples', () => {
   const old = (sequence: number): Uint8Array =>
     encodeStatusMessage(signStatus(alice, { sentAt: OBSERVED_AT - DAY_MS, sequence }))
 
-  it('takes a clock sample from every status of an allowed signer and from no others', async () => {
+  it('takes a clock sample from the statuses of allowed signers and from no others', async () => {
     const node = createTestNotices()
-    await node.receiveStatus(encodeStatusMessage(signStatus(alice)))
-    await node.receiveStatus(encodeStatusMessage(signStatus(alice, { sequence: OBSERVED_AT + 1 })))
+    await node.receiveStatus(encodeStatusMessage(signStatus(alice, { peerId: 'alice' })), 'alice')
+    await node.receiveStatus(
+      encodeStatusMessage(signStatus(alice, { peerId: 'alice', sequence: OBSERVED_AT + 1 })),
+      'alice',
+    )
     await node.receiveStatus(encodeStatusMessage(signStatus(UNLISTED_SIGNER, { peerId: 'unknown' })), 'unknown')
     assert.deepEqual(
       node.clocks.map(({ signer, status: { sequence } }) => [signer, sequence - OBSERVED_AT]),
@@ -157,6 +160,27 @@ describe('StatusReceiver: clock samples', () => {
       [alice.address, bob.address],
     )
     assert.deepEqual([node.logger.at('warn'), node.directory.getNodes()], [[], []])
+  })
+
+  it("takes a clock sample from a forwarded status only if it is recent and comes from a signer's peer", async () => {
+    const node = createTestNotices()
+    await node.receiveStatus(encodeStatusMessage(signStatus(carol, { peerId: 'carol' })), 'carol')
+    const forward = (ageMs: number, from: string) => {
+      const sentAt = OBSERVED_AT - ageMs
+      return node.receiveStatus(encodeStatusMessage(signStatus(alice, { sentAt, sequence: sentAt })), from)
+    }
+
+    await forward(22 * 60_000, 'stranger')
+    await forward(21 * 60_000, 'carol')
+    await forward(9 * 60_000, 'stranger')
+    await forward(1_000, 'carol')
+    assert.deepEqual(
+      node.clocks.map(({ signer, status }) => [signer, OBSERVED_AT - status.sentAt]),
+      [
+        [carol.address, 0],
+        [alice.address, 1_000],
+      ],
+    )
   })
 
   it('verifies each stale status once, within the time budget of unknown peers', async () => {

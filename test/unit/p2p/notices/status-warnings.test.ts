@@ -95,6 +95,13 @@ describe('warnings about statuses with different constants', () => {
 })
 
 describe('warnings about statuses of unlisted signers', () => {
+  it('say that the node is not a signer, and raise no alert', () => {
+    const { warn, logger, counters } = createWatch()
+    warn(signStatus(testSigner(50), { constants: { ...CONSTANTS, minimumSigners: 1 } }), false)
+    assert.match(logger.at('warn').join(), /not a signer.*GP_MINIMUMSIGNERCOUNT/)
+    assert.equal(counters.count('gp_other_constants_total'), 0)
+  })
+
   it('do not use up the warnings for listed signers and the key of this node', () => {
     const { warn, logger } = createWatch()
     for (let i = 1; i <= 80; i++) {

@@ -23,6 +23,7 @@ describe('watchDatabaseCopies', () => {
       logger,
       table,
       database: 'prices@here:5432/prices',
+      isSignerPeer: (id) => id !== 'stranger',
       formatPeer: (id) => `<${id}>`,
     })
   })
@@ -40,6 +41,15 @@ describe('watchDatabaseCopies', () => {
     const [message = '', ...others] = await hear(COPY)
     assert.ok(message.includes('prices@here:5432/prices') && message.includes('<peer>'))
     assert.deepEqual(others, [])
+  })
+
+  it('ignores a peer that does not belong to a signer', async () => {
+    note('stranger', COPY)
+    await clock.advance(FAILOVER_GRACE_MS)
+    note('stranger', COPY)
+    // Nor does the stranger's report start the grace period for a signer's node.
+    note('peer', COPY)
+    assert.deepEqual(logger.lines, [])
   })
 
   it('logs no error during a failover', async () => {

@@ -265,6 +265,20 @@ describe('HistorySync', () => {
     assert.deepEqual(here.streams.kinds.slice(before), ['summary', 'days'])
   })
 
+  it("gets a day from an honest peer after another peer has claimed that peer's hash and listed no rows", async () => {
+    const { here, there, sync } = twoNodes()
+    await write(there, committed(10))
+    here.streams.connect('liar', async (request) => {
+      const response = await there.respond(request)
+      if (answerIn(response).kind !== 'leaves') return response
+      return encodeSyncResponse({ kind: 'leaves', leaves: [], more: false }, CONSTANTS)
+    })
+    await advanceUntilSettled(here.history.sync(here.peer('liar')), here)
+
+    await sync()
+    assert.deepEqual(here.table.ids, [committed(10).id])
+  })
+
   it('reports its progress', async () => {
     const { here, there } = twoNodes()
     await write(there, ...rounds(2 * ROUNDS_A_DAY))

@@ -26,6 +26,8 @@ function createPeerSync(
       streams: here.streams,
       history: here.history,
       isBanned: (peerId) => here.scores.isBanned(peerId),
+      isSignerPeer: () => true,
+      formatPeer: (peerId) => `<${peerId}>`,
       clock: here.clock,
       random: () => 0.5,
       counters: here.counters,
@@ -193,6 +195,23 @@ describe('PeerSync', () => {
     await here.clock.advance(CONNECT_JITTER_MS + 10 * INTERVAL_MS)
     assert.equal(here.logger.at('warn').length, 1)
     assert.equal(here.streams.kinds.filter((kind) => kind === 'leaves').length, 2)
+    await syncer.stop()
+  })
+
+  it("gives advice about rows without a quorum only once their peer turns out to be a signer's", async () => {
+    const [node, peer] = [createTestSync(), createTestSync()]
+    await peer.table.write([{ attestation: committed(10, { signers: 2 }), lastSignedAtMs: 0 }])
+    node.streams.connect('peer', (request) => peer.respond(request))
+    let isSigner = false
+    const syncer = createPeerSync(node, { isSignerPeer: () => isSigner })
+    syncer.start()
+    await node.clock.advance(CONNECT_JITTER_MS + 2 * INTERVAL_MS)
+    assert.ok(node.streams.kinds.includes('attestations'))
+    assert.deepEqual(node.logger.at('warn'), [])
+
+    isSigner = true
+    await node.clock.advance(2 * INTERVAL_MS)
+    assert.match(node.logger.at('warn').join(), /<peer>.*GP_SIGNERS/)
     await syncer.stop()
   })
 
