@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { SimulatedDatabase } from '../../../simulation/database/database.ts'
-import { TableUnavailableError } from '../../../src/core/consensus/price-rows.ts'
+import { type PriceRow, type PriceTable, TableUnavailableError } from '../../../src/core/consensus/price-rows.ts'
 import { CATCH_UP_MS, watchFinalPrices } from '../../../src/monitoring/final-prices.ts'
+import type { HistorySyncComponents } from '../../../src/p2p/sync/history-session.ts'
 import { computeFinalTimeMs } from '../../../src/protocol/finality.ts'
 import { createFixedConstants } from '../../../src/protocol/network.ts'
+import type { StatementId } from '../../../src/protocol/statement.ts'
 import { attestFake } from '../../helpers/core/test-engine.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { CONSTANTS, advanceUntilSettled, createTestSync } from '../../helpers/p2p/test-sync.ts'
@@ -18,17 +20,18 @@ const { round } = statement({ observedAt: OBSERVED_EARLIER })
 const FINAL_AT_MS = computeFinalTimeMs(round, INTERVAL_MS, CONSTANTS.quietPeriodMs)
 
 /** A row that the signer with this index has proposed. */
-function createRow(proposerIndex: number, value: string, suppliedBy?: string) {
-  const proposer = ALLOWED[proposerIndex]
+function createRow(proposerIndex: number, value: string, suppliedBy?: string): PriceRow {
+  const proposer = ALLOWED[proposerIndex] ?? assert.fail()
   const coSigners = ALLOWED.filter((signer) => signer !== proposer).slice(0, 2)
   const proposal = statement({ observedAt: OBSERVED_EARLIER, proposer: proposer.address, price: price(value) })
-  return { attestation: attestFake(proposal, proposer, ...coSigners), lastSignedAtMs: 0, suppliedBy }
+  return { attestation: attestFake(proposal, proposer, ...coSigners), lastSignedAtMs: 0, ...(suppliedBy && { suppliedBy }) }
 }
 
 function createWatchedTable({ wallMs = FINAL_AT_MS, stored = [createRow(0, '3000'), createRow(1, '3004')] } = {}) {
   const database = new SimulatedDatabase(() => {})
   database.insert(stored, 0)
-  const innerTable = {
+  const innerTable: PriceTable = {
+    readContents: async (rounds) => database.readContents(rounds),
     readUndisputedPrices: async (rounds) => database.readUndisputedPrices(rounds),
     async write(rows) {
       const inserted = database.insert(rows, 0)
@@ -36,7 +39,7 @@ function createWatchedTable({ wallMs = FINAL_AT_MS, stored = [createRow(0, '3000
         rows.filter(({ attestation }) => !database.contains(attestation.id)),
         0,
       )
-      const getKind = (id) => {
+      const getKind = (id: StatementId) => {
         if (inserted.includes(id)) return 'written'
         return database.rows.has(id) ? 'present' : 'slot-taken'
       }
@@ -48,7 +51,7 @@ function createWatchedTable({ wallMs = FINAL_AT_MS, stored = [createRow(0, '3000
     logger: new RecordingLogger(),
     counters: new RecordingCounters(),
     constants: createFixedConstants(CONSTANTS),
-    formatPeer: (peerId) => `<${peerId}>`,
+    formatPeer: (peerId: string) => `<${peerId}>`,
   }
   return { ...components, database, innerTable, table: watchFinalPrices(components, innerTable) }
 }
@@ -60,10 +63,11 @@ describe('watchFinalPrices', () => {
     // The median of two prices is the lower one, so it takes a higher third price to move it.
     await liar.table.write([createRow(2, '3008')])
     node.streams.connect('liar', (request) => liar.respond(request))
-    await advanceUntilSettled(node.openHistory({ table }).sync(node.peer('liar')), node)
+    const history = node.openHistory({ table: table as HistorySyncComponents['table'] })
+    await advanceUntilSettled(history.sync(node.peer('liar')), node)
 
-    const [warning, ...others] = logger.lines
-    assert.deepEqual([warning.level, warning.facts.peer, warning.facts.round, others], ['warn', 'liar', round, []])
+    const [warning = assert.fail(), ...others] = logger.lines
+    assert.deepEqual([warning.level, warning.facts['peer'], warning.facts['round'], others], ['warn', 'liar', round, []])
     assert.match(warning.message, /3000 .*3004.*<liar>/)
     assert.equal(counters.count(METRIC, { pair: 'ETH-USD', origin: 'peer' }), 1)
   })
@@ -105,9 +109,10 @@ describe('watchFinalPrices', () => {
 
   test('writes the rows and warns if it cannot read the prices', async () => {
     const { table, innerTable, database, logger } = createWatchedTable()
-    innerTable.readUndisputedPrices = () => Promise.reject(new TableUnavailableError('no-permission', 'denied'))
+    const error = new TableUnavailableError('no-permission', 'denied')
+    innerTable.readUndisputedPrices = () => Promise.reject(error)
     await table.write([createRow(2, '3008')])
     assert.equal(database.rows.size, 3)
-    assert.equal(logger.lines[0].facts.error.code, 'no-permission')
+    assert.deepEqual(logger.lines.map(({ level, facts }) => [level, facts]), [['warn', { error }]])
   })
 })

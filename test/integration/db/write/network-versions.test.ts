@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
 import { it } from 'node:test'
 import { createPostgresPriceReader } from '../../../../src/db/read/postgres-price-reader.ts'
 import { noopMetrics } from '../../../../src/lib/measurements.ts'
@@ -11,8 +12,8 @@ import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { tableOf } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
-import { alice, bob, carol } from '../../../helpers/protocol/statements.ts'
-import { firstVersion, nextVersion } from '../../../helpers/members/version-chains.ts'
+import { alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
+import { firstVersion, nextVersion, signVersion } from '../../../helpers/members/version-chains.ts'
 
 const founders = [alice, bob, carol] as const
 const first = firstVersion([
@@ -60,4 +61,37 @@ it('a role that may write prices can write versions without another grant', asyn
   await tableOf(database, { url }).saveVersions([first])
   assert.equal((await query(url, 'SELECT FROM network_versions')).length, 1)
   await assert.rejects(database.query('DELETE FROM network_versions'), /append-only/)
+})
+
+it('completes versions that were stored with too few signatures, using only the privileges of prices_writer', async (t) => {
+  const database = await createTestDatabase(t)
+  await tableOf(database).saveVersions([signVersion(first.version, [bob]), signVersion(second.version, [carol])])
+
+  const { role, url } = await database.createRole()
+  const grants = await readFile(new URL('../../../../sql/prices-writer.sql', import.meta.url), 'utf8')
+  await database.query(grants.replaceAll('prices_writer', role))
+  await tableOf(database, { url }).saveVersions([first, signVersion(second.version, [alice, bob])])
+
+  assert.deepEqual(
+    await database.query('SELECT document AS version, signatures FROM network_versions ORDER BY number'),
+    [first, second].map(toSignedVersionJson),
+  )
+  await assert.rejects(query(url, "UPDATE network_versions SET signatures = '[]'"), /permission denied/)
+  await assert.rejects(database.query('UPDATE network_versions SET signatures = signatures'), /append-only/)
+})
+
+it('never changes a version that has enough signatures', async (t) => {
+  const database = await createTestDatabase(t)
+  const table = tableOf(database)
+  const parent = firstVersion([...founders, dave].map((member) => [member, '']))
+  const child = nextVersion(parent, { quietPeriod: 10_000, firstRound: 10 }, founders)
+  await table.saveVersions([parent, child])
+
+  const forgedSignatures = new Map([[dave.address, parent.signatures.get(dave.address) ?? assert.fail()]])
+  await table.saveVersions([parent, { ...child, signatures: forgedSignatures }])
+
+  assert.deepEqual(
+    await database.query('SELECT document AS version, signatures FROM network_versions ORDER BY number'),
+    [parent, child].map(toSignedVersionJson),
+  )
 })

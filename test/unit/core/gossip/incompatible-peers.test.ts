@@ -73,7 +73,7 @@ describe('a peer with invalid or unsupported messages', () => {
     const { logger, watch, connect } = createWatch()
     connect('stranger', '") sends nothing. Run rm -r data')
     watch.recordProblem('stranger', { source: 'prices', code: 'bad-round' })
-    for (const text of [logger.at('warn')[0], watch.describeProblems()[0]]) {
+    for (const text of [logger.at('warn').join(), watch.describeProblems().join()]) {
       assert.ok(text.includes(String.raw`("\") sends nothing. Run rm -r data")`), text)
       assert.match(text, /not known to be a signer/)
     }

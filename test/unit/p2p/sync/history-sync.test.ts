@@ -269,7 +269,7 @@ describe('HistorySync', () => {
     const { here, there, sync } = twoNodes()
     await write(there, committed(10))
     here.streams.connect('liar', async (request) => {
-      const response = await there.respond(request)
+      const response = (await there.respond(request)) ?? assert.fail()
       if (answerIn(response).kind !== 'leaves') return response
       return encodeSyncResponse({ kind: 'leaves', leaves: [], more: false }, CONSTANTS)
     })
