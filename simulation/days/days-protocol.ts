@@ -9,6 +9,7 @@ import {
   computeRecordId,
   getAnnouncementDataToSign,
   getConfirmationDataToSign,
+  getEndorsementDataToSign,
 } from '../../src/protocol/days/day-record.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import type { ConstantsByRound } from '../../src/protocol/network.ts'
@@ -18,15 +19,25 @@ import type { JsonProtocol } from '../exchange/json-dialect.ts'
 export function describeDaysProtocol(network: string): JsonProtocol {
   const getRecordId = ({ record }: JsonObject): Hex => computeRecordId(parseDayRecord(record, network))
   return {
-    emptyMessage: { network, has: [], needs: [], complete: [], announcements: [], confirmations: [], incomplete: [] },
+    emptyMessage: {
+      network,
+      has: [],
+      needs: [],
+      complete: [],
+      announcements: [],
+      endorsements: [],
+      confirmations: [],
+      incomplete: [],
+    },
     digests: {
       announcements: ({ day, id }) => getAnnouncementDataToSign(network, day as DayNumber, id as DayRecordId).digest,
+      endorsements: ({ day, id }) => getEndorsementDataToSign(network, day as DayNumber, id as DayRecordId).digest,
       confirmations: ({ day, id }) => getConfirmationDataToSign(network, day as DayNumber, id as DayRecordId).digest,
       incomplete: getRecordId,
       complete: getRecordId,
     },
     similarLists: [
-      ['announcements', 'confirmations'],
+      ['announcements', 'endorsements', 'confirmations'],
       ['incomplete', 'complete'],
     ],
     indivisibleLists: ['has', 'needs', 'earlier'],

@@ -8,17 +8,19 @@ import type { Signature } from '../protocol/statement.ts'
 const MAX_ANNOUNCEMENTS_PER_DAY = 32
 const MAX_SIGNATURES_PER_DAY = 4
 
-/** One possible record of a day, with the announcements and signatures that it has received so far. */
+/** One possible record of a day, with the announcements, endorsements and signatures that it has received so far. */
 export interface Candidate {
+  readonly id: DayRecordId
   /** The record itself. Undefined while only its id is known, because announcements contain only the id. */
   unsignedDay: UnsignedDay | undefined
   readonly announcements: Map<Address, Signature>
+  readonly endorsements: Map<Address, Signature>
   readonly signatures: Map<Address, Signature>
 }
 
 /**
  * Holds the competing records of each day that has no complete record yet. A day record summarizes the prices of one day. Signers
- * first announce the record that they have computed, and then sign one. `DayAgreement` decides which.
+ * first announce the record that they have computed, and then sign one. `RecordChoice` decides which.
  */
 export class CandidatePool {
   readonly #byDay = new Map<DayNumber, Map<DayRecordId, Candidate>>()
@@ -38,8 +40,10 @@ export class CandidatePool {
   getOrCreate(day: DayNumber, id: DayRecordId): Candidate {
     const candidates = getOrInsert(this.#byDay, day, () => new Map())
     return getOrInsert(candidates, id, () => ({
+      id,
       unsignedDay: undefined,
       announcements: new Map(),
+      endorsements: new Map(),
       signatures: new Map(),
     }))
   }

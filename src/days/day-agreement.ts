@@ -13,6 +13,7 @@ import {
 import type { Signature, SignatureSet, VerifiedSignature } from '../protocol/statement.ts'
 import { type Candidate, CandidatePool } from './candidate-pool.ts'
 import { type Confirmation, Confirmations, type CurrentSigners } from './confirmations.ts'
+import { RecordChoice, getFewestWithHonestSigner } from './record-choice.ts'
 
 /** A day can be signed for this many days after it ends. */
 const OPEN_DAYS = HISTORY_DELAY_DAYS - 1
@@ -27,6 +28,9 @@ export interface Announcement extends VerifiedSignature {
   readonly day: DayNumber
   readonly id: DayRecordId
 }
+
+/** A signer's signed claim that a record was permitted in time to be chosen. See {@link RecordChoice}. */
+export type Endorsement = Announcement
 
 /** What the local signer has to do next. A `sign` task must be saved to disk before its signature is used. */
 export interface DayTask {
@@ -47,6 +51,7 @@ export type EarlierRecords = ReadonlyMap<DayNumber, DayRecord>
 /** The state of the days that are still being agreed on, as it is sent to peers. */
 interface PendingDays {
   readonly announcements: readonly Announcement[]
+  readonly endorsements: readonly Endorsement[]
   readonly confirmations: readonly Confirmation[]
   /** Records that have some signatures but are not complete. */
   readonly days: readonly SignedDay[]
@@ -60,18 +65,18 @@ interface MissingSigners {
 }
 
 /**
- * The logic by which signers agree on the record of each day, which summarizes that day's prices. It does no I/O and uses no
- * clock, and the caller must have verified all signatures.
+ * The logic by which signers agree on the record of each day, which summarizes that day's prices. It does no I/O, and the caller
+ * must have verified all signatures. Times are on the monotonic clock.
  *
- * The signers' tables can differ when a day ends, but each signer may only ever sign one record per day. So there are two phases:
+ * The signers' tables can differ when a day ends, but each signer may only ever sign one record per day. So there are three phases:
  *
  * 1. Each signer announces the record that it has computed, and announces again whenever that record changes.
- * 2. A record is *permitted* once its announcements reach the number of required signatures. The signers that announced it sign it,
- *    unless they have already signed a record of that day. The other signers sign it too once more than a third have done so.
+ * 2. A record is *permitted* once its announcements reach the number of required signatures. Several records can be permitted, so the
+ *    signers choose one by endorsing them (see {@link RecordChoice}).
+ * 3. Each signer signs the chosen record, unless it has already signed a record of that day.
  *
  * A record with enough signatures is *complete*. Two records of one day can't both be complete as long as at most a third of the
- * signers are dishonest. But while the tables of honest signers differ, even one dishonest signer can get two records permitted and
- * split the signatures between them. That day then has no record, which doesn't affect any other day.
+ * signers are dishonest. A day can end up without a record, which doesn't affect any other day.
  *
  * Each record has a `history`, a hash of the records that are at least {@link HISTORY_DELAY_DAYS} days older. Those days are
  * *decided*: only the record in the history is valid, and a day that isn't in the history never gets a record.
@@ -91,6 +96,7 @@ export class DayAgreement {
    */
   readonly #awaitingHistory = new Map<DayNumber, SignedDay>()
   readonly #candidates = new CandidatePool()
+  readonly #choice: RecordChoice
   readonly #confirmations: Confirmations
   /** Days whose record is fully signed, but could be a forgery by former signers until more current signers confirm it. */
   readonly #awaitingConfirmation = new Set<DayNumber>()
@@ -99,6 +105,7 @@ export class DayAgreement {
   constructor(options: DayAgreementOptions) {
     this.#options = options
     this.#signedLocally = new Map(options.signed)
+    this.#choice = new RecordChoice(this.#candidates, options)
     this.#confirmations = new Confirmations(options)
   }
 
@@ -242,18 +249,22 @@ export class DayAgreement {
 
   getPending(today: DayNumber): PendingDays {
     const announcements: Announcement[] = []
+    const endorsements: Endorsement[] = []
     const partlySignedRecords: SignedDay[] = []
     for (const dayNumber of this.getWantedDays(today)) {
       for (const [id, candidate] of this.#candidates.getEntries(dayNumber)) {
         for (const [signer, signature] of candidate.announcements) {
           announcements.push({ day: dayNumber, id, signer, signature })
         }
+        for (const [signer, signature] of candidate.endorsements) {
+          endorsements.push({ day: dayNumber, id, signer, signature })
+        }
         if (candidate.unsignedDay !== undefined && candidate.signatures.size > 0) {
           partlySignedRecords.push({ ...candidate.unsignedDay, signatures: candidate.signatures })
         }
       }
     }
-    return { announcements, confirmations: this.#confirmations.getAll(), days: partlySignedRecords }
+    return { announcements, endorsements, confirmations: this.#confirmations.getAll(), days: partlySignedRecords }
   }
 
   /** Returns which of `signers` are holding up the record of a day. */
@@ -272,7 +283,24 @@ export class DayAgreement {
 
   /** Whether the signatures for a day are split between several permitted records. */
   isSplit(day: DayNumber): boolean {
-    return this.#getPermittedCandidates(day).filter(({ signatures }) => signatures.size > 0).length > 1
+    return this.#choice.getPermitted(day).filter(({ signatures }) => signatures.size > 0).length > 1
+  }
+
+  /** Whether the local signer has announced so many records of a day that it may not announce another. */
+  hasUsedUpAnnouncements(day: DayNumber): boolean {
+    return !this.#candidates.hasRoomForAnnouncement(day, this.#options.localSigner)
+  }
+
+  /** Returns the records that the local signer has to endorse now. It needn't have computed them, or any record of their day. */
+  getRecordsToEndorse(today: DayNumber, nowMs: number): readonly Pick<Endorsement, 'day' | 'id'>[] {
+    const { localSigner, getSigners } = this.#options
+    const days = this.getOpenDays(today).filter((day) => getSigners(day).isSigner(localSigner) && !this.hasSigned(day))
+    return days.flatMap((day) => this.#choice.selectRecordsToEndorse(day, nowMs).map((id) => ({ day, id })))
+  }
+
+  /** Returns when the local signer next has to choose a record, or Infinity if it isn't waiting to. */
+  getNextChoiceTimeMs(nowMs: number): number {
+    return this.#choice.getNextChoiceTimeMs(nowMs)
   }
 
   /**
@@ -281,13 +309,13 @@ export class DayAgreement {
    * @param computed - the records that this node computes from its table. Pass only days for which the key's signing history
    *   is complete, or the key could sign a day twice
    */
-  getNextTask(computed: readonly UnsignedDay[]): DayTask | undefined {
+  getNextTask(computed: readonly UnsignedDay[], nowMs: number): DayTask | undefined {
     for (const dayNumber of this.#getLostDays()) {
       const task = this.#getTaskForLostDay(dayNumber)
       if (task !== undefined) return task
     }
     for (const day of computed) {
-      const task = this.#getTaskForOpenDay(day)
+      const task = this.#getTaskForOpenDay(day, nowMs)
       if (task !== undefined) return task
     }
     return undefined
@@ -311,12 +339,27 @@ export class DayAgreement {
   /** @returns whether the announcement was added */
   addAnnouncement({ day, id, signer, signature }: Announcement): boolean {
     if (this.#isClosed(day)) return false
-    if (!this.#options.getSigners(day).isSigner(signer)) return false
-    if (!this.#candidates.hasRoomForAnnouncement(day, signer)) return false
+    const { isSigner, requiredSignatures } = this.#options.getSigners(day)
+    if (!isSigner(signer)) return false
+
+    // The limit doesn't apply to a record that an honest signer has announced. Otherwise a dishonest signer could use up its limit on
+    // some nodes only, and they would disagree with the others about which records are permitted.
+    const announcerCount = this.#candidates.find(day, id)?.announcements.size ?? 0
+    const isAnnouncedByHonestSigner = announcerCount >= getFewestWithHonestSigner(requiredSignatures)
+    if (!isAnnouncedByHonestSigner && !this.#candidates.hasRoomForAnnouncement(day, signer)) return false
 
     const { announcements } = this.#candidates.getOrCreate(day, id)
     if (announcements.has(signer)) return false
     announcements.set(signer, signature)
+    return true
+  }
+
+  /** @returns whether the endorsement was added. Only permitted records can be endorsed, which limits the number of endorsements */
+  addEndorsement({ day, id, signer, signature }: Endorsement): boolean {
+    const candidate = this.#choice.getPermitted(day).find((permitted) => permitted.id === id)
+    if (candidate === undefined || candidate.endorsements.has(signer)) return false
+    if (!this.#options.getSigners(day).isSigner(signer)) return false
+    candidate.endorsements.set(signer, signature)
     return true
   }
 
@@ -408,6 +451,7 @@ export class DayAgreement {
     const complete = { ...signedDay, historyDays: history.map((record) => record.day) }
     this.#complete.set(dayNumber, complete)
     this.#candidates.deleteDay(dayNumber)
+    this.#choice.deleteDay(dayNumber)
     this.#awaitingConfirmation.delete(dayNumber)
     if (dayNumber >= (this.#newest?.record.day ?? 0)) this.#setNewest(complete, history)
   }
@@ -436,7 +480,7 @@ export class DayAgreement {
   }
 
   /** As a side effect, this stores the computed record as a candidate, because announcements from peers contain only its id. */
-  #getTaskForOpenDay(computed: UnsignedDay): DayTask | undefined {
+  #getTaskForOpenDay(computed: UnsignedDay, nowMs: number): DayTask | undefined {
     const { localSigner, getSigners } = this.#options
     const dayNumber = computed.record.day
     if (!getSigners(dayNumber).isSigner(localSigner) || this.#isClosed(dayNumber)) return undefined
@@ -446,14 +490,14 @@ export class DayAgreement {
 
     const candidate = this.#candidates.getOrCreate(dayNumber, computed.id)
     candidate.unsignedDay = withoutRounds(computed)
-    // Dishonest signers can keep changing the tables, and thus the computed record, by signing conflicting prices. Once this node has
+    // Dishonest signers can keep changing the tables, and thus the computed record, with late rows. Once this node has
     // reached its limit of announcements, it stops announcing, even though the day might then never get a record.
     const isAnnounced = candidate.announcements.has(localSigner)
     if (!isAnnounced && this.#candidates.hasRoomForAnnouncement(dayNumber, localSigner)) {
       return { kind: 'announce', day: computed }
     }
 
-    const chosen = this.#chooseRecordToSign(dayNumber)
+    const chosen = this.#choice.choose(dayNumber, nowMs)
     return chosen && { kind: 'sign', day: chosen }
   }
 
@@ -467,31 +511,6 @@ export class DayAgreement {
     // The table may have lost earlier records too. In that case, wait until peers have sent them again.
     if (this.#resolveHistory(locallySignedRecord) === undefined) return undefined
     return { kind: 'sign', day: locallySignedRecord }
-  }
-
-  #chooseRecordToSign(day: DayNumber): UnsignedDay | undefined {
-    const { localSigner, getSigners } = this.#options
-    const { requiredSignatures } = getSigners(day)
-    const permitted = this.#getPermittedCandidates(day)
-
-    // A record needs more than two thirds of the signers, so half of the required signatures is more than a third of the signers.
-    // Once that many have signed one record, the rest are too few to complete another. This node then signs the record even if the
-    // local table differs, so that the day doesn't depend on a signer that announced the record and then withholds its signature.
-    const halfOfRequired = requiredSignatures / 2
-    const onlyViable = permitted.find(({ signatures }) => signatures.size >= halfOfRequired)
-    if (onlyViable !== undefined) return onlyViable.unsignedDay
-
-    return permitted.find(({ announcements }) => announcements.has(localSigner))?.unsignedDay
-  }
-
-  /** The result is sorted by id, so that signers who know the same permitted records choose the same one. */
-  #getPermittedCandidates(day: DayNumber): readonly Candidate[] {
-    const { requiredSignatures } = this.#options.getSigners(day)
-    return this.#candidates
-      .getEntries(day)
-      .toSorted(([idA], [idB]) => (idA < idB ? -1 : 1))
-      .map(([, candidate]) => candidate)
-      .filter((candidate) => candidate.unsignedDay !== undefined && candidate.announcements.size >= requiredSignatures)
   }
 
   #buildHistory(day: DayNumber, undecided: readonly SignedDay[]): readonly DayRecord[] | undefined {

@@ -21,6 +21,7 @@ import {
   getDayDataToSign,
   getDayOfRound,
   getDaySigners,
+  getEndorsementDataToSign,
   getFirstRoundOfDay,
   hasEnoughCurrentSigners,
 } from '../protocol/days/day-record.ts'
@@ -99,6 +100,8 @@ export class DayLedger {
   readonly #openDays: OpenDays
   readonly #exchange: PeerExchange<DaysMessage, OutgoingDaysMessage>
   readonly #updateTask: ScheduledTask
+  /** Signs the chosen record once the signers have had time to endorse their records. */
+  readonly #choiceTask: ScheduledTask
   /** Runs one operation at a time, so that nothing can change between saving a decision and signing it. */
   readonly #runExclusively = createSerialQueue()
   readonly #startedAtMs: number
@@ -145,6 +148,10 @@ export class DayLedger {
       onMessage: (message) => this.#handleMessage(message),
     })
     this.#updateTask = new ScheduledTask(components, () => void this.#update())
+    this.#choiceTask = new ScheduledTask(components, () => {
+      // If signing fails, the next update tries again and reports the error.
+      this.#runExclusively(() => this.#signRecords()).catch(() => undefined)
+    })
   }
 
   /** Starts computing records and exchanging them with peers. */
@@ -159,6 +166,7 @@ export class DayLedger {
     // Wait for the running operation before canceling, because it may schedule another update.
     await this.#runExclusively(() => undefined)
     this.#updateTask.cancel()
+    this.#choiceTask.cancel()
   }
 
   /** Reads the table again. Call this when the database may have lost records, was replaced, or is back after an outage. */
@@ -300,10 +308,11 @@ export class DayLedger {
       .slice(-MAX_SUPERSEDED_RECORDS)
   }
 
-  /** Creates all announcements, signatures and confirmations that the agreement currently calls for. */
+  /** Creates all announcements, endorsements, signatures and confirmations that the agreement currently calls for. */
   async #signRecords(): Promise<void> {
     const { constants, key, getSigningHistoryStartMs } = this.#components
     const signingHistoryStartMs = getSigningHistoryStartMs()
+    const startedAtMs = this.#monoMs
 
     // The key must never sign a day twice, and a day can be signed only after it ends. So it is safe to sign a day if the signing
     // history began before that day ended, because the history then contains any signature that the key has made for the day.
@@ -311,13 +320,16 @@ export class DayLedger {
       ({ record }) => this.#getDayEndMs(record.day) >= signingHistoryStartMs,
     )
     for (;;) {
-      const task = this.#agreement.getNextTask(safeToSign)
+      const task = this.#agreement.getNextTask(safeToSign, this.#monoMs)
       if (task === undefined) break
       await this.#performTask(task)
       this.#exchange.scheduleBroadcast()
     }
 
     const maySign = signingHistoryStartMs < Infinity
+    if (maySign) await this.#endorseRecords()
+    if (!this.#isStopped) this.#choiceTask.runWithin(this.#agreement.getNextChoiceTimeMs(startedAtMs) - this.#monoMs)
+
     const daysToConfirm = maySign ? this.#agreement.getDaysToConfirm() : []
     for (const { id, record } of daysToConfirm) {
       const signature = await key.sign(getConfirmationDataToSign(constants.network, record.day, id))
@@ -330,6 +342,15 @@ export class DayLedger {
       const complete = this.#agreement.get(computed.record.day)
       const hasSamePrices = complete?.record.prices === computed.record.prices
       if (hasSamePrices) this.#queueSave({ ...complete, rounds: computed.rounds })
+    }
+  }
+
+  async #endorseRecords(): Promise<void> {
+    const { constants, key } = this.#components
+    for (const { day, id } of this.#agreement.getRecordsToEndorse(this.#today, this.#monoMs)) {
+      const signature = await key.sign(getEndorsementDataToSign(constants.network, day, id))
+      this.#agreement.addEndorsement({ day, id, signer: key.address, signature })
+      this.#exchange.scheduleBroadcast()
     }
   }
 
@@ -396,6 +417,7 @@ export class DayLedger {
       complete,
       earlier: this.#agreement.getHistoryForPeer(daysToSend, peerMessage?.has ?? []),
       announcements: pending.announcements,
+      endorsements: pending.endorsements,
       confirmations: pending.confirmations,
       incomplete: [...pending.days, ...signaturesOnly.flatMap((day) => this.#agreement.get(day) ?? [])],
     }
@@ -468,7 +490,8 @@ export class DayLedger {
   }
 
   /** @returns whether the message contained anything new */
-  #applyMessage({ complete, earlier, announcements, confirmations, incomplete }: DaysMessage): boolean {
+  #applyMessage(message: DaysMessage): boolean {
+    const { complete, earlier, announcements, endorsements, confirmations, incomplete } = message
     const agreement = this.#agreement
     const results: boolean[] = []
 
@@ -482,7 +505,10 @@ export class DayLedger {
       if (accepted?.id === storedDay.id) this.#queueSave({ ...accepted, rounds: storedDay.rounds })
     }
 
-    for (const announcement of announcements) results.push(agreement.addAnnouncement(announcement))
+    // Twice, because an announcement beyond its signer's limit is accepted only after other announcements of the same record.
+    for (const announcement of [...announcements, ...announcements])
+      results.push(agreement.addAnnouncement(announcement))
+    for (const endorsement of endorsements) results.push(agreement.addEndorsement(endorsement))
     for (const signedDay of incomplete) results.push(agreement.addSignatures(signedDay))
     return results.includes(true)
   }
@@ -516,6 +542,10 @@ export class DayLedger {
   #getDayEndMs(day: DayNumber): number {
     const { constants } = this.#components
     return getFirstRoundOfDay(day + 1, constants) * constants.intervalMs
+  }
+
+  get #monoMs(): number {
+    return this.#components.clock.now().monoMs
   }
 
   get #today(): DayNumber {

@@ -20,6 +20,7 @@ import {
   getAnnouncementDataToSign,
   getConfirmationDataToSign,
   getDaySigners,
+  getEndorsementDataToSign,
 } from '../protocol/days/day-record.ts'
 import { isHash, toHex } from '../protocol/hex.ts'
 import { type ConstantsByRound, MAX_PAIRS } from '../protocol/network.ts'
@@ -27,7 +28,7 @@ import type { Curve } from '../protocol/signature.ts'
 import { isNonNegativeInteger } from '../protocol/statement.ts'
 import { parseAndVerifySignature } from '../protocol/members/version-json.ts'
 import type { Confirmation } from './confirmations.ts'
-import type { Announcement, EarlierRecords } from './day-agreement.ts'
+import type { Announcement, EarlierRecords, Endorsement } from './day-agreement.ts'
 
 const MAX_MESSAGE_BYTES = 32 * 1024 * 1024
 
@@ -60,6 +61,8 @@ export interface DaysMessage {
   readonly earlier: EarlierRecords
   /** Each announcement is a signer's claim that it has computed a certain record. Signers announce a record before they sign it. */
   readonly announcements: readonly Announcement[]
+  /** With endorsements, signers choose between announced records. Releases up to 1.0 don't send this field. */
+  readonly endorsements: readonly Endorsement[]
   /** With a confirmation, a current signer vouches for a record that former signers have signed. Release 0.3 doesn't send this field. */
   readonly confirmations: readonly Confirmation[]
   /** Records without their *rounds*, the lists of statement ids that they summarize. Most don't have enough signatures yet. */
@@ -83,7 +86,7 @@ interface DaysMessageContext {
 }
 
 const DayNumberSchema = v.custom<DayNumber>(isNonNegativeInteger)
-/** Announcements and confirmations have the same fields. Their `signer` and `signature` are checked during verification. */
+/** Announcements, endorsements and confirmations have the same fields. Their `signer` and `signature` are checked during verification. */
 const AnnouncementSchema = v.object({ day: DayNumberSchema, id: v.custom<DayRecordId>(isHash) })
 /** The part of a signed day that is needed to decide whether to parse the rest. */
 const DayHeaderSchema = v.object({ record: v.object({ day: DayNumberSchema }) })
@@ -93,6 +96,7 @@ export function encodeDaysMessage(message: OutgoingDaysMessage): Uint8Array {
   const json = {
     ...message,
     announcements: message.announcements.map(toAnnouncementJson),
+    endorsements: message.endorsements.map(toAnnouncementJson),
     confirmations: message.confirmations.map(toAnnouncementJson),
     incomplete: message.incomplete.map(toSignedDayJson),
   }
@@ -117,10 +121,10 @@ export function decodeDaysMessage(curve: Curve, bytes: Uint8Array, context: Days
     .filter((item) => isMissing(parseDayNumber(item)))
     .map((item) => keepSignaturesOfSigners(item, constants))
     .filter((item) => item.signatures.length >= getDaySigners(parseDayNumber(item), constants).requiredSignatures)
-  const announcements = parseObjectArray(json['announcements'], MAX_LIST_ITEMS).filter(
-    ({ day, signer }) =>
-      acceptedDays.has(day) && getDaySigners(day as DayNumber, constants).isSigner(signer as Address),
-  )
+  const isFromSignerOfAcceptedDay = ({ day, signer }: JsonObject): boolean =>
+    acceptedDays.has(day) && getDaySigners(day as DayNumber, constants).isSigner(signer as Address)
+  const announcements = parseObjectArray(json['announcements'], MAX_LIST_ITEMS).filter(isFromSignerOfAcceptedDay)
+  const endorsements = parseObjectArray(json['endorsements'] ?? [], MAX_LIST_ITEMS).filter(isFromSignerOfAcceptedDay)
   const confirmations = parseObjectArray(json['confirmations'] ?? [], MAX_LIST_ITEMS).filter(({ signer }) =>
     isCurrentSigner(signer as Address),
   )
@@ -136,6 +140,7 @@ export function decodeDaysMessage(curve: Curve, bytes: Uint8Array, context: Days
     complete: complete.map((item) => parseStoredDay(curve, item, network)),
     earlier,
     announcements: announcements.map((item) => parseAnnouncement(curve, item, network, getAnnouncementDataToSign)),
+    endorsements: endorsements.map((item) => parseAnnouncement(curve, item, network, getEndorsementDataToSign)),
     confirmations: confirmations.map((item) => parseAnnouncement(curve, item, network, getConfirmationDataToSign)),
     incomplete: incomplete.map((item) => parseIncompleteDay(curve, item, constants)),
   }
@@ -145,7 +150,7 @@ function toAnnouncementJson({ day, id, signer, signature }: Announcement | Confi
   return { day, id, signer, signature: toHex(signature) }
 }
 
-/** Parses and verifies an announcement or a confirmation. The two differ only in the data that is signed. */
+/** Parses and verifies an announcement, an endorsement or a confirmation. They differ only in the data that is signed. */
 function parseAnnouncement(
   curve: Curve,
   json: JsonObject,

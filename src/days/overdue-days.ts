@@ -57,6 +57,14 @@ export function explainOverdueDay(day: DayNumber, context: OverdueContext): stri
     )
   }
 
+  if (agreement.hasUsedUpAnnouncements(day)) {
+    return (
+      "this day's rows changed so often after it ended that this node may not announce another record of it. A dishonest signer " +
+      'can cause that by withholding rows: search the logs for "synced" and "late row" to see which peer supplied them. Other days ' +
+      'are not affected'
+    )
+  }
+
   return explainMissingSigners(day, context)
 }
 

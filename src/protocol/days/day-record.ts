@@ -68,6 +68,9 @@ const DAY_STRUCT = /* @__PURE__ */ new Struct('Day', {
 const ANNOUNCEMENT_STRUCT = /* @__PURE__ */ new Struct('DayAnnouncement', {
   DayAnnouncement: 'uint64 day, bytes32 record',
 })
+const ENDORSEMENT_STRUCT = /* @__PURE__ */ new Struct('DayEndorsement', {
+  DayEndorsement: 'uint64 day, bytes32 record',
+})
 const CONFIRMATION_STRUCT = /* @__PURE__ */ new Struct('DayConfirmation', {
   DayConfirmation: 'uint64 day, bytes32 record',
 })
@@ -83,6 +86,11 @@ export const computeRecordId: (record: DayRecord) => DayRecordId = /* @__PURE__ 
 /** An announcement tells peers which record a signer has computed. It is not binding: the signer may still sign a different one. */
 export function getAnnouncementDataToSign(network: string, day: DayNumber, record: DayRecordId): DataToSign {
   return ANNOUNCEMENT_STRUCT.getDataToSign(network, { day, record })
+}
+
+/** With an endorsement, a signer attests that it learned in time that enough signers have announced a record. It is not binding. */
+export function getEndorsementDataToSign(network: string, day: DayNumber, record: DayRecordId): DataToSign {
+  return ENDORSEMENT_STRUCT.getDataToSign(network, { day, record })
 }
 
 /**

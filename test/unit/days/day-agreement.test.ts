@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { DayAgreement, type EarlierRecords } from '../../../src/days/day-agreement.ts'
+import { STEP_MS } from '../../../src/days/record-choice.ts'
 import type { Address } from '../../../src/protocol/address.ts'
 import {
   type DayNumber,
@@ -13,6 +14,8 @@ import type { Round, StatementId } from '../../../src/protocol/statement.ts'
 const SIGNERS = [1, 2, 3, 4].map((digit) => `0x${`${digit}`.repeat(40)}` as Address)
 const [OWN, ...OTHERS] = SIGNERS as [Address, ...Address[]]
 const SIGNATURE = new Uint8Array(65)
+/** How long four signers take to choose a record. */
+const CHOICE_MS = 2 * STEP_MS
 
 function dayWith(day: number, statement: number, history: readonly UnsignedDay[] = []): UnsignedDay {
   const id = `0x${statement.toString(16).padStart(64, '0')}` as StatementId
@@ -43,10 +46,18 @@ function recordsOf(...days: readonly Pick<UnsignedDay, 'record'>[]): EarlierReco
   return new Map(days.map(({ record }) => [record.day, record]))
 }
 
+/** Endorses the permitted records of recent days at time 0. */
+function endorse(agreement: DayAgreement): void {
+  for (const record of agreement.getRecordsToEndorse(102 as DayNumber, 0)) {
+    agreement.addEndorsement({ ...record, signer: OWN, signature: SIGNATURE })
+  }
+}
+
 /** Announces and signs all there is, and fails if that never ends. */
 function perform(agreement: DayAgreement, computed: readonly UnsignedDay[]): void {
   for (let turn = 0; turn < 10; turn++) {
-    const task = agreement.getNextTask(computed)
+    endorse(agreement)
+    const task = agreement.getNextTask(computed, CHOICE_MS)
     if (task === undefined) return
     const { day, kind } = task
     if (kind === 'announce') {
@@ -87,23 +98,28 @@ describe('DayAgreement', () => {
     const agreement = createAgreement()
     const records = [dayWith(100, 1), dayWith(100, 2)] as const
     for (const each of records) {
-      assert.deepEqual(agreement.getNextTask([each]), { kind: 'announce', day: each })
+      assert.deepEqual(agreement.getNextTask([each], 0), { kind: 'announce', day: each })
       announce(agreement, each, OWN, BOB)
-      assert.equal(agreement.getNextTask([each]), undefined)
+      assert.equal(agreement.getNextTask([each], 0), undefined)
     }
     for (const each of records) announce(agreement, each, CAROL)
     const [lowest] = records.toSorted((one, other) => (one.id < other.id ? -1 : 1))
-    for (const each of records) assert.deepEqual(agreement.getNextTask([each]), { kind: 'sign', day: lowest })
+    for (const { id, record } of records)
+      agreement.addEndorsement({ day: record.day, id, signer: BOB, signature: SIGNATURE })
+    endorse(agreement)
+    assert.equal(agreement.getNextTask(records, CHOICE_MS - 1), undefined)
+    for (const each of records)
+      assert.deepEqual(agreement.getNextTask([each], CHOICE_MS), { kind: 'sign', day: lowest })
   })
 
-  it('signs a record that it did not compute only if that record is permitted and no other can be completed', () => {
+  it('signs a record without waiting only if that record is permitted and no other can be completed', () => {
     const [own, other] = [dayWith(100, 1), dayWith(100, 2)]
     const taskAfter = (announcers: readonly Address[], signers: readonly Address[], signed: UnsignedDay[] = []) => {
       const agreement = createAgreement(signed)
       perform(agreement, [own])
       announce(agreement, other, ...announcers)
       agreement.addSignatures(complete(other, signers))
-      return agreement.getNextTask([own])
+      return agreement.getNextTask([own], 0)
     }
     assert.deepEqual(taskAfter(OTHERS, [BOB, CAROL]), { kind: 'sign', day: other })
     assert.equal(taskAfter(OTHERS, [BOB]), undefined)
@@ -115,10 +131,10 @@ describe('DayAgreement', () => {
     const day = dayWith(100, 1)
     const observer = createAgreement([], STRANGER)
     announce(observer, day, BOB, CAROL, DAVE)
-    assert.equal(observer.getNextTask([day]), undefined)
+    assert.equal(observer.getNextTask([day], 0), undefined)
     const agreement = createAgreement()
     agreement.addSignatures(complete(day))
-    assert.equal(agreement.getNextTask([dayWith(100, 2)]), undefined)
+    assert.equal(agreement.getNextTask([dayWith(100, 2)], 0), undefined)
   })
 
   it('accepts signatures only from signers, once each, and for at most four records per day', () => {

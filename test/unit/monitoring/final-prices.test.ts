@@ -24,7 +24,11 @@ function createRow(proposerIndex: number, value: string, suppliedBy?: string): P
   const proposer = ALLOWED[proposerIndex] ?? assert.fail()
   const coSigners = ALLOWED.filter((signer) => signer !== proposer).slice(0, 2)
   const proposal = statement({ observedAt: OBSERVED_EARLIER, proposer: proposer.address, price: price(value) })
-  return { attestation: attestFake(proposal, proposer, ...coSigners), lastSignedAtMs: 0, ...(suppliedBy && { suppliedBy }) }
+  return {
+    attestation: attestFake(proposal, proposer, ...coSigners),
+    lastSignedAtMs: 0,
+    ...(suppliedBy && { suppliedBy }),
+  }
 }
 
 function createWatchedTable({ wallMs = FINAL_AT_MS, stored = [createRow(0, '3000'), createRow(1, '3004')] } = {}) {
@@ -67,7 +71,10 @@ describe('watchFinalPrices', () => {
     await advanceUntilSettled(history.sync(node.peer('liar')), node)
 
     const [warning = assert.fail(), ...others] = logger.lines
-    assert.deepEqual([warning.level, warning.facts['peer'], warning.facts['round'], others], ['warn', 'liar', round, []])
+    assert.deepEqual(
+      [warning.level, warning.facts['peer'], warning.facts['round'], others],
+      ['warn', 'liar', round, []],
+    )
     assert.match(warning.message, /3000 .*3004.*<liar>/)
     assert.equal(counters.count(METRIC, { pair: 'ETH-USD', origin: 'peer' }), 1)
   })
@@ -113,6 +120,9 @@ describe('watchFinalPrices', () => {
     innerTable.readUndisputedPrices = () => Promise.reject(error)
     await table.write([createRow(2, '3008')])
     assert.equal(database.rows.size, 3)
-    assert.deepEqual(logger.lines.map(({ level, facts }) => [level, facts]), [['warn', { error }]])
+    assert.deepEqual(
+      logger.lines.map(({ level, facts }) => [level, facts]),
+      [['warn', { error }]],
+    )
   })
 })
