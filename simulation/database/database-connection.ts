@@ -1,6 +1,6 @@
 import {
   type PriceRow,
-  type PriceTable,
+  type ReadablePriceTable,
   TableUnavailableError,
   type WriteResult,
 } from '../../src/core/consensus/price-rows.ts'
@@ -33,7 +33,7 @@ export interface ConnectionComponents {
  * Creates a process's connection to the simulated database, with latency and connection failures. As in real life, a
  * write can succeed even though the process sees it fail.
  */
-export function createSimulatedTable(components: ConnectionComponents): PriceTable {
+export function createSimulatedTable(components: ConnectionComponents): ReadablePriceTable {
   const { scheduler, random, database, isAlive, writerIndex, onWrite } = components
 
   function drawLatencyMs(): number {

@@ -1,4 +1,10 @@
-import type { PriceRow, PriceTable, UndisputedPrice, WriteResult } from '../core/consensus/price-rows.ts'
+import type {
+  PriceRow,
+  PriceTable,
+  ReadablePriceTable,
+  UndisputedPrice,
+  WriteResult,
+} from '../core/consensus/price-rows.ts'
 import type { Components } from '../lib/components.ts'
 import type { Logger } from '../lib/logger.ts'
 import { RecentMap } from '../lib/recent-map.ts'
@@ -29,24 +35,23 @@ type RoundPrices = ReadonlyMap<string, Price | undefined>
  * Such a row can't be refused: it has a quorum, other tables may contain it, and all tables must converge. But readers may already have
  * used the earlier price, and a dishonest signer can cause the change on purpose, by withholding the signature that completes a row.
  */
-export function watchFinalPrices(components: FinalPriceComponents, table: PriceTable): PriceTable {
+export function watchFinalPrices(components: FinalPriceComponents, table: ReadablePriceTable): PriceTable {
   const watch = new FinalPriceWatch(components, table)
   return {
     write: (rows) => watch.write(rows),
     readContents: (rounds) => table.readContents(rounds),
-    readUndisputedPrices: (rounds) => table.readUndisputedPrices(rounds),
     watch: (onLost) => table.watch?.(onLost),
   }
 }
 
 class FinalPriceWatch {
   readonly #components: FinalPriceComponents
-  readonly #table: PriceTable
+  readonly #table: ReadablePriceTable
   readonly #throttledLogger: Logger
   /** When a final round without a price got its first row, on the monotonic clock. Filling such a gap doesn't count as a change. */
   readonly #filledAtMs = new RecentMap<string, number>({ limit: MAX_FILLED_ROUNDS })
 
-  constructor(components: FinalPriceComponents, table: PriceTable) {
+  constructor(components: FinalPriceComponents, table: ReadablePriceTable) {
     this.#components = components
     this.#table = table
     this.#throttledLogger = throttleWarnings(components)

@@ -4,7 +4,7 @@ import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
 import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
 import { createTimeSlice } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
-import type { PriceTable } from '../core/consensus/price-rows.ts'
+import type { ReadablePriceTable } from '../core/consensus/price-rows.ts'
 import type { TableEvent } from '../core/events.ts'
 import type { PriceHistory } from '../protocol/history.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
@@ -60,7 +60,7 @@ export function loadCurve({ clock, logger, counters }: Components): Pick<NodeCon
 
 /** The database that a node writes its rows to. */
 export interface TableBackend {
-  readonly table: PriceTable
+  readonly table: ReadablePriceTable
   /** A description of the database for log messages. */
   readonly name: string
   /** Whether other nodes may write to the same database, in which case they take turns. */

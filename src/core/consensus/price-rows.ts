@@ -71,14 +71,18 @@ export interface PriceTable {
    * @throws {TableUnavailableError} even if the table is readable and only writes would fail
    */
   readContents(rounds: RoundRange): Promise<TableContents>
+  /** Registers a callback that is called whenever the connection used by {@link readContents} is lost, or the server changes. */
+  watch?(onLost: () => void): void
+}
+
+/** A table that can also show what a write has done to the price of a round. */
+export interface ReadablePriceTable extends PriceTable {
   /**
    * Reads the rows that determine the prices of these rounds.
    *
    * @throws {TableUnavailableError}
    */
   readUndisputedPrices(rounds: readonly Round[]): Promise<readonly UndisputedPrice[]>
-  /** Registers a callback that is called whenever the connection used by {@link readContents} is lost, or the server changes. */
-  watch?(onLost: () => void): void
 }
 
 export type TableUnavailableCode =

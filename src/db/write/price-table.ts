@@ -1,7 +1,7 @@
 import type { QueryResultRow } from 'pg'
 import {
   type PriceRow,
-  type PriceTable,
+  type ReadablePriceTable,
   type RoundRange,
   type TableContents,
   TableUnavailableError,
@@ -57,7 +57,10 @@ interface UndisputedPriceRow extends Omit<UndisputedPrice['statement'], 'price'>
  *
  * The table `prices` has at most one row per slot, which is a combination of network, pair, round and proposer.
  */
-export class PostgresPriceTable extends PreparedDatabase implements PriceTable, DayTable, RoundsTable, TimestampTable {
+export class PostgresPriceTable
+  extends PreparedDatabase
+  implements ReadablePriceTable, DayTable, RoundsTable, TimestampTable
+{
   async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>> {
     const { network } = this.options
     const results: WriteResults = new Map()

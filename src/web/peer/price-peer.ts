@@ -142,6 +142,9 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
       pending: engine.pool,
       receive: (data, peerId) => inbox.receive(data, peerId),
       isBanned: (peerId) => scores.isBanned(peerId),
+      // A page doesn't read statuses, so it can't tell which peers belong to signers.
+      isSignerPeer: () => false,
+      formatPeer: (peerId) => `peer ${peerId}`,
       history,
     },
     { intervalMs: SYNC_INTERVAL_MS },

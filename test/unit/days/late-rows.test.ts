@@ -103,6 +103,21 @@ async function announce(node: HonestNode, ids: readonly DayRecordId[]): Promise<
   return JSON.parse(new TextDecoder().decode(response)).announcements
 }
 
+/** Gives one node a row just before each computation, and all nodes that row and another one just after it. */
+async function keepTablesDifferent(minutes: number): Promise<HonestNode> {
+  const { clock, nodes } = await startNodes()
+  const [first, , third] = nodes
+  for (let minute = 1; minute <= minutes; minute++) {
+    addRow(2 * minute, [third])
+    await clock.advance(30_000)
+    addRow(2 * minute, nodes)
+    addRow(2 * minute + 1, nodes)
+    await clock.advance(30_000)
+  }
+  await clock.advance(HOUR_MS)
+  return first
+}
+
 describe('a signer that has withheld rows of a day', () => {
   test('cannot split the signatures between the records with and without a late row', async () => {
     const { clock, nodes } = await startNodes()
@@ -120,21 +135,6 @@ describe('a signer that has withheld rows of a day', () => {
     const signedIds = nodes.flatMap(({ ledger }) => ledger.getSignedDays().map(({ id }) => id))
     assert.deepEqual([signedIds.length, new Set(signedIds).size], [3, 1])
   })
-
-  /** Gives one node a row just before each computation, and all nodes that row and another one just after it. */
-  async function keepTablesDifferent(minutes: number): Promise<HonestNode> {
-    const { clock, nodes } = await startNodes()
-    const [first, , third] = nodes
-    for (let minute = 1; minute <= minutes; minute++) {
-      addRow(2 * minute, [third])
-      await clock.advance(30_000)
-      addRow(2 * minute, nodes)
-      addRow(2 * minute + 1, nodes)
-      await clock.advance(30_000)
-    }
-    await clock.advance(HOUR_MS)
-    return first
-  }
 
   test('only delays the record by keeping the tables different for 31 announcements', async () => {
     const { ledger } = await keepTablesDifferent(31)

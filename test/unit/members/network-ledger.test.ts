@@ -360,7 +360,7 @@ describe('NetworkLedger', () => {
     const without3 = current.members.filter(({ signer }) => signer !== members.addressOf(3))
     await members.approve({ ...current, members: without3 }, 0)
     const log = (index: number): string => members.loggers[index]?.at('info').join('\n') ?? ''
-    assert.match(log(1), /lagos 0x/)
+    assert.match(log(1), /0x\w+ "lagos" asks/)
     assert.match(log(1), /- city3 0x\w+; members: 4 → 3/)
     assert.doesNotMatch(log(0) + log(4), /- city3/)
     const counts = (): readonly (readonly number[])[] =>

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { SimulatedDatabase } from '../../../simulation/database/database.ts'
-import { type PriceRow, type PriceTable, TableUnavailableError } from '../../../src/core/consensus/price-rows.ts'
+import {
+  type PriceRow,
+  type ReadablePriceTable,
+  TableUnavailableError,
+} from '../../../src/core/consensus/price-rows.ts'
 import { CATCH_UP_MS, watchFinalPrices } from '../../../src/monitoring/final-prices.ts'
 import type { HistorySyncComponents } from '../../../src/p2p/sync/history-session.ts'
 import { computeFinalTimeMs } from '../../../src/protocol/finality.ts'
@@ -34,7 +38,7 @@ function createRow(proposerIndex: number, value: string, suppliedBy?: string): P
 function createWatchedTable({ wallMs = FINAL_AT_MS, stored = [createRow(0, '3000'), createRow(1, '3004')] } = {}) {
   const database = new SimulatedDatabase(() => {})
   database.insert(stored, 0)
-  const innerTable: PriceTable = {
+  const innerTable: ReadablePriceTable = {
     readContents: async (rounds) => database.readContents(rounds),
     readUndisputedPrices: async (rounds) => database.readUndisputedPrices(rounds),
     async write(rows) {

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { SimpleMerkleTree, StandardMerkleTree } from '@openzeppelin/merkle-tree'
 import { hashTypedData, keccak256, toHex } from 'viem'
 import { DayAgreement, type DayAgreementOptions } from '../../../../src/days/day-agreement.ts'
+import { STEP_MS } from '../../../../src/days/record-choice.ts'
 import { parseStoredDay, toStoredDayJson } from '../../../../src/protocol/days/day-json.ts'
 import {
   type DayNumber,
@@ -124,35 +125,47 @@ function announce(agreement: DayAgreement, { id, record }: UnsignedDay, ...signe
   }
 }
 
+/** How long the signers take to choose a record. */
+const CHOICE_MS = 2 * STEP_MS
+
+/** Endorses the permitted records of a day at time 0. */
+function endorse(agreement: DayAgreement, { record }: UnsignedDay): void {
+  for (const permitted of agreement.getRecordsToEndorse(day(record.day + 1), 0)) {
+    agreement.addEndorsement({ ...permitted, signer: alice.address, signature: SIGNATURE })
+  }
+}
+
 describe('DayAgreement', () => {
   it('signs a record once the required number of signers have computed it', () => {
     const agreement = agreementOf()
     const computed = created(5)
-    assert.deepEqual(agreement.getNextTask([computed]), { kind: 'announce', day: computed })
+    assert.deepEqual(agreement.getNextTask([computed], CHOICE_MS), { kind: 'announce', day: computed })
     announce(agreement, computed, 0, 1)
-    assert.equal(agreement.getNextTask([computed]), undefined)
+    assert.equal(agreement.getNextTask([computed], CHOICE_MS), undefined)
     announce(agreement, computed, 2)
-    assert.deepEqual(agreement.getNextTask([computed]), { kind: 'sign', day: computed })
+    endorse(agreement, computed)
+    assert.deepEqual(agreement.getNextTask([computed], CHOICE_MS), { kind: 'sign', day: computed })
   })
 
   it('never signs two records for a day, and signs the same record again after a crash', () => {
     const [first, second] = [created(5, 1), created(5, 2)]
     const agreement = agreementOf(new Map([[day(5), first]]))
     announce(agreement, second, 0, 1, 2, 3)
-    assert.deepEqual(agreement.getNextTask([second]), { kind: 'sign', day: first })
+    assert.deepEqual(agreement.getNextTask([second], CHOICE_MS), { kind: 'sign', day: first })
     agreement.addSignatures({ ...first, signatures: new Map([[alice.address, SIGNATURE]]) })
-    assert.equal(agreement.getNextTask([second]), undefined)
+    assert.equal(agreement.getNextTask([second], CHOICE_MS), undefined)
   })
 
   it('signs the record that it announced earlier, even if its table has gained rows since', () => {
     const agreement = agreementOf()
     const [before, now] = [created(5, 1), created(5, 2)]
-    assert.equal(agreement.getNextTask([before])?.kind, 'announce')
+    assert.equal(agreement.getNextTask([before], CHOICE_MS)?.kind, 'announce')
     announce(agreement, before, 0)
-    assert.equal(agreement.getNextTask([now])?.kind, 'announce')
+    assert.equal(agreement.getNextTask([now], CHOICE_MS)?.kind, 'announce')
     announce(agreement, now, 0)
     announce(agreement, before, 1, 2)
-    assert.deepEqual(agreement.getNextTask([now]), { kind: 'sign', day: before })
+    endorse(agreement, before)
+    assert.deepEqual(agreement.getNextTask([now], CHOICE_MS), { kind: 'sign', day: before })
   })
 
   it('adds a record to the history eight days later, and never adds one that was completed after that', () => {
