@@ -2,12 +2,10 @@
  * The `prepare` script: builds `dist/` after `npm ci`, before `npm pack`, and when npm installs from a git URL. It is plain
  * JavaScript because it may start on a Node.js version that cannot run TypeScript.
  */
-import { spawnSync } from 'node:child_process'
 import { lstatSync, mkdirSync, realpathSync, unlinkSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { join } from 'node:path'
+import { ROOT, isAnyDependencyMissing, runNpmCi } from './dependencies.js'
 
-const ROOT = dirname(dirname(fileURLToPath(import.meta.url)))
 const REQUIRED_NODE = 24
 /** EX_CONFIG in sysexits.h, which the commands also use for problems that a retry won't fix. */
 const CONFIGURATION_EXIT_CODE = 78
@@ -32,10 +30,16 @@ const isGlobalInstallFromGit = isGlobal && env['_PACOTE_NO_PREPARE_'] !== undefi
 
 if (isGlobalInstallFromGit) {
   requireNodeVersion()
-  installBuildDependencies()
+  await installBuildDependencies()
   removeLinkToClone()
 }
 await import('./require-node.js')
+if (isAnyDependencyMissing()) {
+  process.stderr.write(
+    'gossip-price: building the program needs the dev dependencies, so they are being installed too\n',
+  )
+  await installBuildDependencies()
+}
 await import('./build.ts')
 await recordCommit()
 
@@ -47,23 +51,10 @@ function requireNodeVersion() {
   process.exit(CONFIGURATION_EXIT_CODE)
 }
 
-function installBuildDependencies() {
-  const args = [
-    'ci',
-    '--prefix',
-    ROOT,
-    '--omit=dev',
-    '--include=optional',
-    '--ignore-scripts',
-    '--no-audit',
-    '--no-fund',
-  ]
-  const localEnv = { ...env, npm_config_global: 'false', npm_config_location: 'project' }
-  const { status } = spawnSync(process.execPath, [env['npm_execpath'] ?? 'npm', ...args], {
-    env: localEnv,
-    stdio: 'inherit',
-  })
-  if (status !== 0) process.exit(status ?? 1)
+async function installBuildDependencies() {
+  // Without this option, npm would run this script again.
+  const isInstalled = await runNpmCi(['--ignore-scripts'])
+  if (!isInstalled) process.exit(1)
 }
 
 /** Replaces the link to the clone with an empty directory, because the outer npm is about to unpack the package there. */

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { isInstalled } from './dependencies.js'
 
 // Checks the Node.js version before any TypeScript is loaded, because an older Node.js can't parse it. Normally npm scripts run
 // on the Node.js from the npm package `node`. That package is unusable after an install with NODE_ENV=production, or with
@@ -6,11 +6,6 @@ import { existsSync } from 'node:fs'
 const REQUIRED_NODE = 24
 /** EX_CONFIG in sysexits.h, which the commands also use for problems that a retry won't fix. */
 const CONFIGURATION_EXIT_CODE = 78
-
-/** @param {string} file - a path within node_modules */
-function isInstalled(file) {
-  return existsSync(new URL(`../node_modules/${file}`, import.meta.url))
-}
 
 if (Number.parseInt(process.versions.node, 10) < REQUIRED_NODE) {
   // If npm has installed the package `node` and we still run on an old Node.js, the package's install script was skipped, as a

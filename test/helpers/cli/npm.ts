@@ -6,13 +6,15 @@ import type { CliResult } from './run-cli.ts'
 
 /**
  * Runs a program as a user would in a terminal, with this Node.js first on the PATH. The variables that `npm test` sets for its
- * scripts are not passed on, because they would configure a nested npm.
+ * scripts are not passed on, because they would configure a nested npm. Only those that it needs to reach the registry are.
  */
 export async function runProgram(
   [program = '', ...args]: readonly string[],
   { directory, env = {} }: { readonly directory: string; readonly env?: Readonly<Record<string, string>> },
 ): Promise<CliResult> {
-  const inherited = Object.entries(process.env).filter(([name]) => !/^(?:npm_(?!config_registry)|GP_|NODE_)/.test(name))
+  const inherited = Object.entries(process.env).filter(
+    ([name]) => !/^(?:npm_(?!config_registry)|GP_|NODE_(?!EXTRA_CA_CERTS))/.test(name),
+  )
   const PATH = `${dirname(process.execPath)}${delimiter}${process.env['PATH']}`
   const child = spawn(program, args, {
     cwd: directory,

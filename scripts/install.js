@@ -1,0 +1,66 @@
+/**
+ * Installs the locked dependencies if they are missing. npm runs this before `npm start` and `npm test`, and then starts the actual
+ * script in a new shell, which finds the Node.js 24 that the install has put into node_modules/.bin.
+ */
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { ROOT, isInstallComplete, runNpmCi } from './dependencies.js'
+
+/** Contains the pid of the process that is installing. It can't be in node_modules, because `npm ci` empties that directory. */
+const LOCK_FILE = join(ROOT, '.cache/install.lock')
+const LOCK_POLL_MS = 200
+
+if (!isInstallComplete()) {
+  await acquireLock()
+  try {
+    // Another command may have done the work while this one was waiting for the lock.
+    if (!isInstallComplete()) await install()
+  } finally {
+    rmSync(LOCK_FILE, { force: true })
+  }
+}
+
+async function install() {
+  print(
+    'installing the dependencies into node_modules with npm ci, including Node.js 24 and Postgres. This can take a few minutes.',
+  )
+  if (await runNpmCi()) return
+  print('the install did not finish. If npm has reported an error above, fix that. Then run the same command again.')
+  process.exitCode = 1
+}
+
+async function acquireLock() {
+  mkdirSync(dirname(LOCK_FILE), { recursive: true })
+  if (tryLock()) return
+  print(`waiting for another command to finish installing the dependencies. If none is running, delete ${LOCK_FILE}`)
+  while (!tryLock()) await sleep(LOCK_POLL_MS)
+}
+
+function tryLock() {
+  if (isLockAbandoned()) rmSync(LOCK_FILE, { force: true })
+  try {
+    writeFileSync(LOCK_FILE, String(process.pid), { flag: 'wx' })
+    return true
+  } catch (error) {
+    if (error.code === 'EEXIST') return false
+    throw error
+  }
+}
+
+/** Whether the lock file was left behind by a process that has been killed. */
+function isLockAbandoned() {
+  try {
+    const pid = Number(readFileSync(LOCK_FILE, 'utf8'))
+    // Signal 0 only checks that the process exists. In a restarted container, the killed process may have had our own pid.
+    process.kill(pid, 0)
+    return pid === process.pid
+  } catch (error) {
+    return error.code === 'ESRCH'
+  }
+}
+
+/** @param {string} message */
+function print(message) {
+  process.stderr.write(`gossip-price: ${message}\n`)
+}
