@@ -29,7 +29,7 @@ const CRASH_POINTS: readonly WriteFault[] = ['crash-before', 'crash-within', 'cr
 const MAX_CLOCK_JUMP_MS = 180_000
 const MAX_DATABASE_LATENCY_MS = 20_000
 
-/** The faults `skew`, `market` and `dishonest` have no schedule, because they don't come and go. */
+/** The faults `skew`, `market`, `cache` and `dishonest` have no schedule, because they don't come and go. */
 const SCHEDULES: Partial<Record<Fault, FaultSchedule>> = {
   loss: { meanPauseRounds: 1, meanDurationRounds: 2, start: createMessageFault('loss', 0.3) },
   duplication: { meanPauseRounds: 1, meanDurationRounds: 2, start: createMessageFault('duplication', 0.3) },

@@ -43,7 +43,11 @@ export function createWorld(
     streams,
     network: new GossipNetwork(scheduler, streams),
     router: new RequestRouter(),
-    market: new Market(scheduler, { seed: scenario.seed, isFast: scenario.faults.includes('market') }),
+    market: new Market(scheduler, {
+      seed: scenario.seed,
+      isFast: scenario.faults.includes('market'),
+      hasSharpMoves: scenario.faults.includes('cache'),
+    }),
     curve: createMemoizedCurve(scenario.realKeys ? loadSecp256k1().curve : createKeyedHashCurve()),
     trace: createTrace({ nowUs: () => scheduler.nowUs, write }),
   }

@@ -3,7 +3,7 @@ import type { Random } from '../../src/lib/clock.ts'
 import { getOrInsert } from '../../src/lib/memoize.ts'
 import { isPriceParseError, parsePrice } from '../../src/protocol/price.ts'
 import type { ProcessClock } from '../runtime/process-clock.ts'
-import { createRandomStreams, drawPlusMinusOne } from '../runtime/random-streams.ts'
+import { createRandomStreams, drawOne, drawPlusMinusOne } from '../runtime/random-streams.ts'
 import type { Scheduler } from '../runtime/scheduler.ts'
 
 /** The market price takes one random step at this interval. */
@@ -13,9 +13,13 @@ const START_CENTS = 300_000
 const MAX_CALM_MOVE = 0.000_4
 /** The largest relative change per step in a fast market. It results in a standard deviation of 2% per minute. */
 const MAX_FAST_MOVE = 0.014
+/** The relative size of a sharp move. It exceeds the deviation of 1% that signers allow. */
+const SHARP_MOVE = 0.015
+/** In a market with sharp moves, this fraction of the steps includes one. */
+const SHARP_MOVE_PROBABILITY = 0.1
 /** The largest relative difference between the market price and what a working source reports. */
 const MAX_SOURCE_NOISE = 0.000_5
-/** In a fast market, each node's source serves a cached price, which it refreshes at this interval. */
+/** Unless the market is calm, each node's source serves a cached price, which it refreshes at this interval. */
 const CACHE_TTL_MS = 30_000
 
 const MIN_LATENCY_MS = 20
@@ -35,18 +39,22 @@ export function createSourceState(): SourceState {
   return { isDown: false, priceFactor: 1, maxJitterMs: DEFAULT_MAX_JITTER_MS }
 }
 
+interface MarketOptions {
+  readonly seed: number
+  readonly isFast: boolean
+  readonly hasSharpMoves: boolean
+}
+
 /** The true price of every pair, which follows a random walk. */
 export class Market {
   readonly #scheduler: Scheduler
-  readonly #seed: number
-  readonly #isFast: boolean
+  readonly #options: MarketOptions
   /** The steps of each pair's walk that have been computed so far. */
   readonly #walks = new Map<string, { readonly random: Random; readonly centsByStep: number[] }>()
 
-  constructor(scheduler: Scheduler, { seed, isFast }: { readonly seed: number; readonly isFast: boolean }) {
+  constructor(scheduler: Scheduler, options: MarketOptions) {
     this.#scheduler = scheduler
-    this.#seed = seed
-    this.#isFast = isFast
+    this.#options = options
   }
 
   /**
@@ -57,23 +65,31 @@ export class Market {
    */
   getCents(pair: string, cachePhase?: number): number {
     const nowMs = this.#scheduler.nowUs / 1_000
-    const isCached = this.#isFast && cachePhase !== undefined
+    const { isFast, hasSharpMoves } = this.#options
+    const isCached = (isFast || hasSharpMoves) && cachePhase !== undefined
     const cacheAgeMs = isCached ? (nowMs + cachePhase * CACHE_TTL_MS) % CACHE_TTL_MS : 0
     return this.#getCentsAtStep(pair, Math.floor((nowMs - cacheAgeMs) / STEP_MS))
   }
 
   #getCentsAtStep(pair: string, step: number): number {
     const { random, centsByStep } = getOrInsert(this.#walks, pair, () => ({
-      random: createRandomStreams(this.#seed)(`price of ${pair}`),
+      random: createRandomStreams(this.#options.seed)(`price of ${pair}`),
       centsByStep: [START_CENTS],
     }))
     while (centsByStep.length <= step) {
       const previousCents = centsByStep.at(-1) ?? START_CENTS
-      const maxMove = this.#isFast ? MAX_FAST_MOVE * Math.sqrt(random()) : MAX_CALM_MOVE
-      centsByStep.push(previousCents * (1 + maxMove * drawPlusMinusOne(random)))
+      centsByStep.push(previousCents * (1 + this.#drawMove(random)))
     }
     // A cached price can be from before the first step.
     return centsByStep[step] ?? START_CENTS
+  }
+
+  /** Draws the relative change of one step. */
+  #drawMove(random: Random): number {
+    const { isFast, hasSharpMoves } = this.#options
+    if (hasSharpMoves && random() < SHARP_MOVE_PROBABILITY) return drawOne(random, [-SHARP_MOVE, SHARP_MOVE])
+    const maxMove = isFast ? MAX_FAST_MOVE * Math.sqrt(random()) : MAX_CALM_MOVE
+    return maxMove * drawPlusMinusOne(random)
   }
 }
 

@@ -18,7 +18,7 @@ describe('the honest range', () => {
   })
 
   it('holds against the same signer with the range check, even in a moving market', async () => {
-    for (const faults of [options.faults, [...options.faults, 'market', 'skew']] as const) {
+    for (const faults of [options.faults, [...options.faults, 'market', 'cache', 'skew']] as const) {
       const { violation, counters } = await runScenario({ ...options, faults })
       assert.equal(violation, undefined)
       assert.ok(counters.coveredRounds >= 4, `${counters.coveredRounds} rounds were checked`)

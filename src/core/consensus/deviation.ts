@@ -28,6 +28,6 @@ export function formatPercent(scaledFraction: bigint): string {
   return `${Number(thousandthsOfPercent) / 1000}%`
 }
 
-function getDistance(a: Price, b: Price): bigint {
+export function getDistance(a: Price, b: Price): bigint {
   return a > b ? a - b : b - a
 }

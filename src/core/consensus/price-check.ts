@@ -7,6 +7,7 @@ import {
   type RangeRules,
   type RangeVerdict,
   type RoundProposals,
+  confirmsPrice,
   includesHonestProposer,
   isNearSignedPrice,
   judgeRange,
@@ -78,23 +79,27 @@ export const LATE_OBJECTION: Objection = {
 export async function checkPrice(components: PriceCheckComponents, check: PriceCheck): Promise<Objection | undefined> {
   const { statement, constants, localPrice, getProposals } = check
   const { maxDeviation } = constants
-  const verdict = await waitForRangeVerdict(components, check)
-  if (verdict === 'late') return LATE_OBJECTION
+  const isClose = (price: Price): boolean => !exceedsDeviation(statement.price, { price, maxDeviation })
+  const isConfirmation = (price: Price): boolean =>
+    isClose(price) && confirmsPrice(price, statement, getProposals(), constants)
 
-  const isFarFromLocalPrice = exceedsDeviation(statement.price, { price: localPrice, maxDeviation })
-  if (verdict === 'pass') {
-    if (!isFarFromLocalPrice) return undefined
-    // In a fast market, a price that this node observes a few seconds earlier or later may be close enough.
-    const hasClosePrice = await recheckLocalPrice(components, check)
-    if (hasClosePrice) return undefined
-  }
+  // In a fast market, a price that this node observes a few seconds earlier or later may be close enough. The search starts
+  // during the range check, because the market may have moved on by the time that ends.
+  const isFarFromLocalPrice = !isClose(localPrice)
+  const [verdict, hasClosePrice] = await Promise.all([
+    waitForRangeVerdict(components, check),
+    isFarFromLocalPrice ? recheckLocalPrice(components, check, isClose) : true,
+  ])
+  if (verdict === 'late') return LATE_OBJECTION
+  if (verdict === 'pass' && hasClosePrice) return undefined
+  if (verdict === 'needs-confirmation' && (await recheckLocalPrice(components, check, isConfirmation))) return undefined
 
   const comparison = `proposed ${formatPrice(statement.price)}, observed here ${formatPrice(localPrice)}`
   let cause = "at the edge of this round's proposals"
   if (isFarFromLocalPrice) {
     cause = `${formatDeviation(statement.price, localPrice)} apart, more than ${formatPercent(maxDeviation)}`
   }
-  const isRoutine = verdict === 'edge' && isNearSignedPrice(statement, getProposals(), constants)
+  const isRoutine = verdict !== 'pass' && isNearSignedPrice(statement, getProposals(), constants)
   return { code: 'deviation', message: `${comparison}: ${cause}`, ownPrice: localPrice, isRoutine }
 }
 
@@ -135,15 +140,15 @@ async function waitForRoundStart(
 }
 
 /**
- * Checks whether any local observation is close to the statement's price. New prices are fetched only as long as the round
- * has no price yet.
+ * Checks whether this node observes a price that `fits`, at about the time of the statement. New prices are fetched only as long
+ * as the round has no price yet.
  */
 async function recheckLocalPrice(
   { observations, changes, clock }: PriceCheckComponents,
   { statement, constants, getProposals, isSignable, signal }: PriceCheck,
+  fits: (price: Price) => boolean,
 ): Promise<boolean> {
-  const { maxDeviation, intervalMs } = constants
-  const untilDeadlineMs = getDecisionDeadlineMs(statement, intervalMs) - clock.now().wallMs
+  const untilDeadlineMs = getDecisionDeadlineMs(statement, constants.intervalMs) - clock.now().wallMs
   const search = new AbortController()
   const abortIfPointless = (): void => {
     const roundHasPrice = getProposals().withQuorum.length > 0
@@ -159,7 +164,7 @@ async function recheckLocalPrice(
       return observations.recheck(statement.pair, {
         observedAtMs: statement.observedAt,
         withinMs: MAX_CO_SIGN_AGE_MS,
-        fits: ({ price }) => !exceedsDeviation(statement.price, { price, maxDeviation }),
+        fits: ({ price }) => fits(price),
         signal: search.signal,
       })
     })

@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { countToleratedFaults, judgeRange } from '../../../../src/core/consensus/honest-range.ts'
+import { type RangeRules, countToleratedFaults, judgeRange } from '../../../../src/core/consensus/honest-range.ts'
 import type { Price } from '../../../../src/protocol/price.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import type { PriceStatement } from '../../../../src/protocol/statement.ts'
 import * as fc from '../../../helpers/fast-check.ts'
 import { OBSERVED_AT, statement, testSigners } from '../../../helpers/protocol/statements.ts'
 import { constants } from '../../../helpers/core/test-driver.ts'
 
 const OPTIONS = { numRuns: 300 }
+/** The guarantee assumes that honest proposals arrive within this time. */
+const ON_TIME_MS = 20_000
 const SIGNERS = testSigners(13)
 const { round } = statement()
 
@@ -41,16 +44,47 @@ const rounds = fc
     })
   })
 
+/** Asserts that only prices within the honest range get through, whether or not they still need a confirmation. */
+function assertSafe(
+  { rules, honest, dishonest }: { rules: RangeRules; honest: PriceStatement[]; dishonest: PriceStatement[] },
+  { received, waitedMs }: { received: PriceStatement[]; waitedMs: number },
+): void {
+  const proposals = { all: [...received, ...dishonest], withQuorum: [] }
+  const prices = honest.map(({ price }) => Number(price))
+  for (const candidate of dishonest) {
+    const { kind } = judgeRange(candidate, proposals, rules, { waitedMs, untilDeadlineMs: 1 })
+    if (kind !== 'pass' && kind !== 'needs-confirmation') continue
+    assert.ok(Number(candidate.price) >= 0.999 * Math.min(...prices) - 1e-6)
+    assert.ok(Number(candidate.price) <= 1.001 * Math.max(...prices) + 1e-6)
+  }
+}
+
 describe('the range check', () => {
-  it('passes no price outside the honest range, however long it has waited', () => {
+  it('passes no price outside the honest range, however long it has waited and whichever faulty signers are absent', () => {
     fc.assert(
-      fc.property(rounds, ({ rules, honest, dishonest, waitedMs }) => {
-        const proposals = { all: [...honest, ...dishonest], withQuorum: [] }
-        const prices = honest.map(({ price }) => Number(price))
-        for (const candidate of dishonest) {
-          if (judgeRange(candidate, proposals, rules, { waitedMs, untilDeadlineMs: 1 }).kind !== 'pass') continue
-          assert.ok(Number(candidate.price) >= 0.999 * Math.min(...prices) - 1e-6)
-          assert.ok(Number(candidate.price) <= 1.001 * Math.max(...prices) + 1e-6)
+      fc.property(rounds, (drawn) => {
+        for (const waitedMs of [drawn.waitedMs, 60_000]) assertSafe(drawn, { received: drawn.honest, waitedMs })
+      }),
+      OPTIONS,
+    )
+  })
+
+  it('passes no price outside the honest range while honest proposals are still on their way', () => {
+    fc.assert(
+      fc.property(rounds, fc.integer({ min: 0, max: SIGNERS.length }), (drawn, receivedCount) => {
+        assertSafe(drawn, { received: drawn.honest.slice(0, receivedCount), waitedMs: ON_TIME_MS - 1 })
+      }),
+      OPTIONS,
+    )
+  })
+
+  it('eventually lets every proposal through if all tolerated signers are down', () => {
+    fc.assert(
+      fc.property(rounds, ({ rules, honest }) => {
+        const proposals = { all: honest, withQuorum: [] }
+        for (const candidate of honest) {
+          const { kind } = judgeRange(candidate, proposals, rules, { waitedMs: 2 * ON_TIME_MS, untilDeadlineMs: 1 })
+          assert.ok(kind === 'pass' || kind === 'needs-confirmation', kind)
         }
       }),
       OPTIONS,

@@ -22,6 +22,7 @@ import {
 import { attest, constants, createDriver, observe } from '../../../helpers/core/test-driver.ts'
 
 const PATIENCE_MS = 20_000
+const ABSENT_AFTER_MS = 40_000
 const DEADLINE_MS = 57_000
 
 /** Alice's node in a network of four, at the start of a round. Her source returns 3000. */
@@ -109,7 +110,7 @@ describe('a proposal outside the range of the others', () => {
     assert.deepEqual([node.answerTo(first), node.answerTo(second)], ['slot-contested', 'slot-contested'])
   })
 
-  it('is never signed while a quorum of signers has proposed, even if the round gets no price', async () => {
+  it('is not signed in a calm market while a quorum of signers has proposed, even if the round gets no price', async () => {
     const node = createNode()
     await node.propose()
     await node.receive(proposal(bob, '3000'))
@@ -117,7 +118,6 @@ describe('a proposal outside the range of the others', () => {
     await node.receive(outlier)
     await node.clock.advance(DEADLINE_MS)
     assert.equal(node.answerTo(outlier), 'deviation')
-    assert.equal(node.feed.calls.length, 1)
   })
 
   it('causes no warning in a round that has a price, when it is refused or when it expires', async () => {
@@ -212,6 +212,7 @@ describe('a supported proposal that is far from the local price', () => {
     node.feed.always = priced({ price: '2950' })
     await node.clock.advance(PAIR_INTERVAL_MS)
     assert.equal(node.answerTo(middle), 'signed')
+    await node.receive(attest(middle.statement, bob, carol))
     await node.clock.advance(INTERVAL_MS)
     assert.equal(node.feed.calls.length, 3)
   })
@@ -231,5 +232,62 @@ describe('a supported proposal that is far from the local price', () => {
     assert.equal(node.answerTo(middle), 'deviation')
     await node.clock.advance(INTERVAL_MS)
     assert.equal(node.feed.calls.length, 1)
+  })
+})
+
+/** Only carol has seen a fall of 1.5% when the round starts. Alice's source catches up later, and dave hasn't proposed. */
+async function receiveFreshPrice(laterLocalPrice = '2955') {
+  const node = createNode()
+  await node.propose()
+  await node.receive(proposal(bob, '3000'))
+  const fresh = proposal(carol, '2955')
+  await node.receive(fresh)
+  node.feed.always = priced({ price: laterLocalPrice })
+  return { node, fresh }
+}
+
+describe('the only proposal from after a sharp move', () => {
+  it('is signed once the fourth signer counts as absent', async () => {
+    const { node, fresh } = await receiveFreshPrice()
+    await node.clock.advance(ABSENT_AFTER_MS - 1)
+    assert.equal(node.answerTo(fresh), 'undecided')
+    await node.clock.advance(1)
+    assert.equal(node.answerTo(fresh), 'signed')
+  })
+
+  it('is signed if the local source confirmed it during the wait, and has moved on since', async () => {
+    const { node, fresh } = await receiveFreshPrice()
+    await node.clock.advance(PAIR_INTERVAL_MS)
+    node.feed.always = priced({ price: '2900' })
+    await node.clock.advance(ABSENT_AFTER_MS)
+    assert.equal(node.answerTo(fresh), 'signed')
+  })
+
+  for (const [laterLocalPrice, expected] of [
+    ['2977.5', 'signed'],
+    ['2977.51', 'deviation'],
+    ['2900', 'deviation'],
+  ]) {
+    it(`needs a local price that is close to it, and at least halfway there: ${laterLocalPrice}`, async () => {
+      const { node, fresh } = await receiveFreshPrice(laterLocalPrice)
+      await node.clock.advance(DEADLINE_MS)
+      assert.equal(node.answerTo(fresh), expected)
+    })
+  }
+
+  it('is refused if the fourth signer was only slow, because its proposer may then be dishonest', async () => {
+    const { node, fresh } = await receiveFreshPrice()
+    await node.clock.advance(ABSENT_AFTER_MS - 1_000)
+    await node.receive(proposal(dave, '3000'))
+    await node.clock.advance(DEADLINE_MS)
+    assert.equal(node.answerTo(fresh), 'deviation')
+  })
+
+  it('is refused if the round gets a price in the meantime', async () => {
+    const { node, fresh } = await receiveFreshPrice()
+    await node.clock.advance(PATIENCE_MS)
+    await node.receive(attest(proposal(bob, '3000').statement, bob, carol))
+    await node.clock.advance(DEADLINE_MS)
+    assert.equal(node.answerTo(fresh), 'deviation')
   })
 })
