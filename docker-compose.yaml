@@ -119,6 +119,9 @@ services:
       - /data/node2
       - /data/node3
       - /data/node4
+    environment:
+      # If a volume was lost, its former signer stays on the list with a last round, whose number depends on this variable.
+      GP_FETCHPRICEINTERVAL:
     healthcheck: { disable: true }
     volumes: ['signers:/signers', 'node1:/data/node1', 'node2:/data/node2', 'node3:/data/node3', 'node4:/data/node4']
     depends_on:

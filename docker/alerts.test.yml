@@ -361,7 +361,7 @@ tests:
           - exp_labels: { severity: critical, instance: node5 }
             exp_annotations:
               summary: node5 has found invalid rows in its table
-              description: Search the node's log for FALSE ROW, and run `gossip-price verify` to check the whole table. Then find out who has write access to it.
+              description: Search the node's log for FALSE ROW, and run `gossip-price verify` to check the whole table. Unless the log points to GP_SIGNERS, find out who has write access to it.
               runbook: docs/operations.md#alerts
 
   - name: what happened once, for an hour

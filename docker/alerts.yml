@@ -150,7 +150,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} has found invalid rows in its table'
-          description: Search the node's log for FALSE ROW, and run `gossip-price verify` to check the whole table. Then find out who has write access to it.
+          description: Search the node's log for FALSE ROW, and run `gossip-price verify` to check the whole table. Unless the log points to GP_SIGNERS, find out who has write access to it.
           runbook: docs/operations.md#alerts
 
       # This alert and the next three stay active for an hour after each event.

@@ -15,8 +15,10 @@ import { createControlClient } from '../members/control-socket.ts'
 import { provisionSigner } from '../node/data-directory.ts'
 import { markAsEmbedded } from '../node/database-record.ts'
 import { Shutdown } from '../node/shutdown.ts'
+import { type ProvisionedKey, updateSignerList } from '../node/signer-list.ts'
 import { openUniswapPool } from '../node/uniswap-pool.ts'
 import type { NetworkConstants } from '../protocol/network.ts'
+import { formatSignerEntry } from '../protocol/signer-set.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { startSimulatedPriceServer } from '../sources/simulated-price-server.ts'
 import { createExchangeSources } from '../sources/source-prices.ts'
@@ -92,7 +94,7 @@ async function startServices(
 
   const firstPort = await chooseFirstPort(options)
   await assertPortsFree(firstPort, options)
-  const signers = await provisionSigners(components, options)
+  const keys = await provisionKeys(components, options)
 
   let simulatedUrl: string | undefined
   if (isSimulated) {
@@ -104,15 +106,27 @@ async function startServices(
   }
 
   // Validate the configuration of every node before starting Postgres. The placeholder URL is never connected to.
-  const plan = { options, env, simulatedUrl, signers, firstPort }
+  const plan = { options, env, simulatedUrl, signers: keys.map(({ address }) => address), firstPort }
   const [bootstrapNode, ...signingNodes] = planProcesses({ ...plan, databaseUrl: 'postgres://localhost' })
   const { constants } = requireConfig(bootstrapNode.env)
   for (const node of signingNodes) requireConfig(node.env)
 
+  // The list includes the signers of earlier runs, whose rows are still in the database.
+  const signersFile = join(options.dataDir, 'signers.txt')
+  const getIntervalMs = (): number => constants.intervalMs
+  const { entries } = await updateSignerList(components, { file: signersFile, keys, getIntervalMs })
+  const signers = entries.map(formatSignerEntry)
+
   const { databaseUrl, nodeEnv } = await prepareDatabase(components, options, env)
 
   // Choose the ports again, because another cluster may have taken them while Postgres was starting.
-  const processes = planProcesses({ ...plan, env: nodeEnv, databaseUrl, firstPort: await chooseFirstPort(options) })
+  const processes = planProcesses({
+    ...plan,
+    signers,
+    env: nodeEnv,
+    databaseUrl,
+    firstPort: await chooseFirstPort(options),
+  })
   const dashboardUrl = await startNodes(components, processes)
 
   const quietPeriodMs = (await readQuietPeriodMs(components, options.dataDir)) ?? constants.quietPeriodMs
@@ -173,16 +187,17 @@ async function assertPortsFree(firstPort: number, { nodes }: ClusterOptions): Pr
   }
 }
 
-/** Creates a signing key for each node that doesn't have one yet, and returns the addresses of all keys. */
-async function provisionSigners(
+/** Creates a signing key for each node that doesn't have one yet, and returns all keys. */
+async function provisionKeys(
   { clock, logger }: ClusterComponents,
   { dataDir, nodes }: ClusterOptions,
-): Promise<string[]> {
-  const signers: string[] = []
+): Promise<ProvisionedKey[]> {
+  const keys: ProvisionedKey[] = []
   for (const name of getNodeNames(nodes)) {
-    signers.push(await provisionSigner({ clock, logger: logger.child(name) }, { directory: join(dataDir, name) }))
+    const directory = join(dataDir, name)
+    keys.push({ address: await provisionSigner({ clock, logger: logger.child(name) }, { directory }), directory })
   }
-  return signers
+  return keys
 }
 
 async function serveSimulatedPrices({ clock, logger, shutdown }: StartupComponents): Promise<string> {

@@ -7,7 +7,7 @@ import { RecentMap } from '../lib/recent-map.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
 import type { BlockRange, RowChanges, RowReader } from './row-reader.ts'
 import { ROW_TABLES, type RawRow, type RowTable } from './row-sql.ts'
-import { type ExpectedRules, type InvalidRow, findInvalidRows } from './validate-row.ts'
+import { type ExpectedRules, type InvalidRow, findInvalidRows, hasOnlyUnlistedSigners } from './validate-row.ts'
 
 export interface TableAuditComponents extends Pick<Components, 'clock' | 'random' | 'logger' | 'isBusy'> {
   readonly curve: Secp256k1
@@ -63,6 +63,11 @@ const MIN_CONFLICT_SEARCH_INTERVAL_MS = 10 * 60_000
 const MAX_REMEMBERED_INVALID_ROWS = 10_000
 const MAX_LOGGED_INVALID_ROWS = 100
 const RETRY_BACKOFF = { firstMs: 1_000, capMs: 60_000 }
+const CHANGED_ROW_ADVICE =
+  'Someone inserted or changed this row by hand: check who has write access to the table, and run gossip-price verify to list all invalid rows'
+const UNLISTED_SIGNER_ADVICE =
+  'The signatures are genuine, so GP_SIGNERS may be missing a former signer: list it on all nodes as ADDRESS@-ROUND, with its last round. ' +
+  'If the address was never a signer, do not trust this row'
 
 /** A range of blocks that is waiting to be validated. */
 interface PendingRange extends BlockRange {
@@ -300,11 +305,8 @@ export class TableAudit {
 
     // Operators' scripts match the words FALSE ROW.
     const reasons = problems.map(({ message }) => message).join('; ')
-    logger.error(
-      `FALSE ROW in table ${row.table}: ${reasons}. Someone inserted or changed this row by hand: check who has write ` +
-        'access to the table, and run gossip-price verify to list all invalid rows',
-      { id: row.id, place: row.place },
-    )
+    const advice = hasOnlyUnlistedSigners(invalidRow) ? UNLISTED_SIGNER_ADVICE : CHANGED_ROW_ADVICE
+    logger.error(`FALSE ROW in table ${row.table}: ${reasons}. ${advice}`, { id: row.id, place: row.place })
     if (this.#reportedRows.size === MAX_LOGGED_INVALID_ROWS) {
       logger.error(
         `FALSE ROWS: ${MAX_LOGGED_INVALID_ROWS} invalid rows were found, and any further ones are counted but not logged: ` +

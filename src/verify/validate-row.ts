@@ -57,6 +57,13 @@ export function isTampered({ faults }: InvalidRow): boolean {
   return faults.some(({ code }) => code === 'wrong-id' || code === 'wrong-signer' || code.endsWith('-format'))
 }
 
+/** Returns whether a row would be valid if all its signers were trusted. The list of signers may then be what is wrong. */
+export function hasOnlyUnlistedSigners({ faults }: InvalidRow): boolean {
+  // Leaving out the unlisted signers can also leave the row without a quorum.
+  const causes = faults.filter(({ code }) => code !== 'below-threshold')
+  return causes.length > 0 && causes.every(({ code }) => code === 'signer-not-allowed')
+}
+
 /** Validates rows, and returns the invalid ones in the same order. */
 export function findInvalidRows(rows: readonly RawRow[], options: RowOptions): readonly InvalidRow[] {
   const invalidRows: InvalidRow[] = []

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { copyFile, chmod, mkdir, readFile, stat, writeFile } from 'node:fs/promises'
+import { copyFile, chmod, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -239,6 +239,12 @@ describe('gossip-price keys', () => {
     const env = { GP_SIGNERS: '@signers.txt', GP_MINIMUMSIGNERCOUNT: '2', GP_DATADIR: 'two' }
     assert.match(succeeded(await cli('keys show', { env })), new RegExp(`^address   ${second}\nfrom {6}two/`))
     assert.ok(!existsSync(join(directory, '~')))
+
+    await rm(join(directory, 'two'), { recursive: true })
+    const afterLoss = await cli(command, { env: { GP_FETCHPRICEINTERVAL: '10' } })
+    assert.equal(afterLoss.exitCode, 0)
+    assert.match(afterLoss.stderr, new RegExp(`${second}.* last round[^]* 10 s`))
+    assert.match(await readFile(join(directory, 'signers.txt'), 'utf8'), new RegExp(`^${second}@-\\d+ `, 'm'))
   })
 
   it('prints commands that work in a directory whose name contains special characters', async (test) => {

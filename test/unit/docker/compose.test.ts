@@ -69,6 +69,10 @@ describe('docker-compose.yaml', () => {
     assert.equal(dependsOn?.['keys']?.condition, 'service_completed_successfully')
   })
 
+  it('passes the round length to the service that writes the signer set', () => {
+    assert.equal(serviceOf('keys').environment?.['GP_FETCHPRICEINTERVAL'], null)
+  })
+
   it('uses no unknown variable', () => {
     const named = Object.values(services).flatMap(({ environment = {} }) => Object.keys(environment))
     const unknown = named.filter((name) => name.startsWith('GP_') && !VARIABLE_NAMES.includes(name))

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { TableUnavailableError } from '../../../src/core/consensus/price-rows.ts'
+import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { InvalidRow } from '../../../src/verify/validate-row.ts'
 import type { RawRow } from '../../../src/verify/row-sql.ts'
 import { TableAudit, type TableAuditOptions } from '../../../src/verify/table-audit.ts'
@@ -82,6 +83,30 @@ describe('TableAudit', () => {
     isBusy = false
     await clock.advance(4_000)
     assert.equal(audit.validatedRowCount, 200)
+  })
+
+  it('points to GP_SIGNERS only if the signatures are genuine and a signer is not listed', async (t) => {
+    const entries = [alice, bob].map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
+    const expected = () => ({ signers: createSignerSet(entries), minimumSigners: 3 })
+    const tooFewSigners = rawRow(attest(statement(), alice, bob))
+    const cases = [
+      { row: trueRow(), pointsToSigners: true },
+      { row: falseRow(), pointsToSigners: false },
+      { row: tooFewSigners, pointsToSigners: false },
+    ]
+    for (const { row, pointsToSigners } of cases) {
+      const source = new RowsInMemory()
+      source.add(row)
+      const { audit, clock, logger } = auditOf(t, source, { expected })
+      audit.start()
+      await clock.advance(MINUTE_MS)
+      const [message = ''] = logger.at('error')
+      assert.match(message, /^FALSE ROW/)
+      assert.deepEqual(
+        [message.includes('GP_SIGNERS'), message.includes('by hand')],
+        [pointsToSigners, !pointsToSigners],
+      )
+    }
   })
 
   it('reports each invalid row once, newest first', async (t) => {

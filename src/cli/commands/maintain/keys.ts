@@ -8,9 +8,10 @@ import { loadSecp256k1 } from '../../../keys/native-secp256k1.ts'
 import { openRemoteSigner } from '../../../keys/remote-signer.ts'
 import { type SigningKey, describeMissingKey, findSigningKey } from '../../../keys/signing-key.ts'
 import { systemClock } from '../../../lib/clock.ts'
-import { readTextStream, writeFileAtomically } from '../../../lib/files.ts'
+import { readTextStream } from '../../../lib/files.ts'
 import { stripInvisible } from '../../../lib/text.ts'
 import { provisionSigner } from '../../../node/data-directory.ts'
+import { type ProvisionedKey, updateSignerList } from '../../../node/signer-list.ts'
 import { type Address, toChecksumAddress } from '../../../protocol/address.ts'
 import { toHex } from '../../../protocol/hex.ts'
 import { CommandError } from '../../errors.ts'
@@ -66,6 +67,10 @@ Examples:
   gossip-price keys export --raw`,
   provision: `
 Creates a key and a signing history in each data directory. Existing keys are kept, so it is safe to run this again.
+
+If the --signers file lists an address whose key is in none of the directories, that address stays in the file with a last round,
+and new keys sign from the next round on. Set GP_FETCHPRICEINTERVAL as for the nodes, because round numbers depend on it. To
+start a new network instead, delete the file first.
 
 Examples:
   gossip-price keys provision node1 node2 node3 --signers signers.txt`,
@@ -160,15 +165,28 @@ async function provisionKeys(
   flags: JsonFlag & { readonly signers?: string },
 ): Promise<void> {
   const logger = createCommandLogger()
-  const signers: { readonly address: string; readonly directory: string }[] = []
+  const components = { clock: systemClock, logger }
+  const keys: ProvisionedKey[] = []
   for (const directory of directories) {
-    const address = await provisionSigner({ clock: systemClock, logger }, { directory })
-    signers.push({ address: toChecksumAddress(address), directory })
+    keys.push({ address: await provisionSigner(components, { directory }), directory })
   }
 
+  const signers = keys.map(({ address, directory }) => ({ address: toChecksumAddress(address), directory }))
   const lines = signers.map(({ address, directory }) => `${address}  # ${directory}`)
   printResult(flags, signers, lines)
-  if (flags.signers !== undefined) await writeFileAtomically(flags.signers, `${lines.join('\n')}\n`)
+  if (flags.signers === undefined) return
+
+  const { hasChanged } = await updateSignerList(components, { file: flags.signers, keys, getIntervalMs })
+  if (hasChanged) {
+    logger.warn(
+      `restart any node that is still running with the old list. The round numbers assume rounds of ${getIntervalMs() / 1_000} s: ` +
+        'if the nodes use another GP_FETCHPRICEINTERVAL, set it and run this command again',
+    )
+  }
+}
+
+function getIntervalMs(): number {
+  return readSettings('intervalMs').intervalMs
 }
 
 /** Returns the keystore in `--key-file`, or else the key that a node would use with the current GP_* variables. */

@@ -18,10 +18,13 @@ import { describeRecordTimestamps } from './verify-timestamps.ts'
 
 const MAX_LISTED_UNSIGNED_DAYS = 5
 
+const FORMER_SIGNER_ADVICE =
+  'if signers have left or joined, list the current signers in --signers and GP_SIGNERS, and list each former one as ADDRESS@-ROUND with its last round'
+
 /** What the user can do about a finding, keyed by the finding's code. */
 const ADVICE_BY_CODE: Readonly<Record<string, string>> = {
-  'below-threshold':
-    'if signers have left or joined, list the current signers, and list each former one as ADDRESS@-ROUND with its last round',
+  'below-threshold': FORMER_SIGNER_ADVICE,
+  'signer-not-allowed': FORMER_SIGNER_ADVICE,
   'missing-rows':
     'running nodes restore missing rows of the last 14 days within two minutes; gossip-price resync copies older rows from nodes with another database',
   'removed-days':
@@ -109,10 +112,10 @@ export function formatSummary(report: DatabaseReport, width: number): string {
   if (areConflictsTruncated) lines.push('more rows contradict each other than are listed')
 
   for (const code of codes) {
-    // The advice about former signers only applies if the user has listed the signers.
-    if (code === 'below-threshold' && trusted.signers === undefined) continue
     const advice = ADVICE_BY_CODE[code]
-    if (advice !== undefined) lines.push(advice)
+    // The advice about former signers only applies if the user has listed the signers.
+    if (advice === FORMER_SIGNER_ADVICE && trusted.signers === undefined) continue
+    if (advice !== undefined && !lines.includes(advice)) lines.push(advice)
   }
 
   lines.push(...(local === undefined ? describeTrust(trusted) : describeLocalComparison(local)))

@@ -64,7 +64,9 @@ describe('gossip-price verify', () => {
     assert.deepEqual([against.exitCode, against.stdout.includes('not checked')], [0, false])
     const outdated = await cli('verify', '--signers', dave.address, '--threshold', '1')
     assert.equal(outdated.exitCode, 1)
-    assert.match(outdated.stdout, /each former one as ADDRESS@-ROUND/)
+    assert.equal(outdated.stdout.match(/GP_SIGNERS.* each former one as ADDRESS@-ROUND/g)?.length, 1)
+    const oneMissing = await cli('verify', '--signers', `${alice.address},${bob.address}`, '--threshold', '1')
+    assert.match(oneMissing.stdout, /GP_SIGNERS/)
   })
 
   it('needs only the fingerprint of a network version, and checks each price against the version of its round', async (t) => {
