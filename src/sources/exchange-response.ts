@@ -20,6 +20,9 @@ const MAX_QUOTED_LENGTH = 60
 /** The paths at which the various exchanges put their error messages. */
 const ERROR_MESSAGE_PATHS = ['errors.0.message', 'error.0', 'response_explanation', 'message']
 
+/** Matches the error messages with which exchanges report a rate limit, even if the status is not 429. */
+const RATE_LIMIT_MESSAGE = /too many requests|rate.?limit|throttled/i
+
 const INVALID_PRICE_REASONS: Readonly<Record<Exclude<ReturnType<typeof parseTruncatedPrice>, Price>, string>> = {
   'not-decimal': 'is not a plain decimal number',
   zero: 'is zero to 18 decimal places',
@@ -94,6 +97,7 @@ function createUnexpectedResponseError(body: string, json: unknown, context: Res
   // Kraken reports errors with the status 200.
   const errorMessage = findErrorMessage(body)
   if (errorMessage !== undefined) {
+    if (isRateLimitMessage(errorMessage)) return createRateLimitError(serverName, errorMessage)
     return new SourceError('error-answer', `${serverName} returned the error ${errorMessage}: ${CHECK_PAIRS}`)
   }
   if (Array.isArray(json) && json.length === 0) {
@@ -186,6 +190,17 @@ export function findErrorMessage(body: string): string | undefined {
     if (typeof message === 'string') return quoteRemoteValue(message)
   }
   return undefined
+}
+
+export function isRateLimitMessage(errorMessage: string): boolean {
+  return RATE_LIMIT_MESSAGE.test(errorMessage)
+}
+
+/** @param details - how the server reported the limit */
+export function createRateLimitError(serverName: string, details: string, retryAfterMs?: number): SourceError {
+  const likelyCause = 'other nodes or programs may be sending requests from the same IP address'
+  const message = `${serverName} is rate limiting requests (${details}): ${likelyCause}`
+  return new SourceError('rate-limited', message, { retryAfterMs })
 }
 
 /** Fills in the currencies of a pair, such as `ETH-USD`, in an {@link Exchange}'s URL or path. */

@@ -1,3 +1,12 @@
+/** An exchange's documented limit on the requests from one IP address. */
+export interface RateLimit {
+  readonly requestsPerMinute: number
+  /** How many requests may be sent at the same time. */
+  readonly burst: number
+  /** Whether the limit applies to each pair separately. */
+  readonly isPerPair?: boolean
+}
+
 /** Describes an exchange's API: which URL every node requests, and which value in the JSON response it signs as the price. */
 export interface Exchange {
   /** `{BASE}` and `{QUOTE}` are replaced with the pair's currencies, and `{base}` and `{quote}` with the same in lower case. */
@@ -13,6 +22,8 @@ export interface Exchange {
   readonly basePath?: string
   /** Maps our currency codes to the exchange's, where they differ. */
   readonly symbols?: ReadonlyMap<string, string>
+  /** Undefined if the exchange documents no limit for this URL. */
+  readonly rateLimit?: RateLimit
   /** A response for ETH-USD in the documented format, with invented values. The simulated exchanges use it as a template. */
   readonly example: unknown
 }
@@ -23,6 +34,8 @@ const DEFINITIONS = {
     url: 'https://api.coinbase.com/v2/exchange-rates?currency={BASE}',
     pricePath: 'data.rates.{QUOTE}',
     basePath: 'data.currency',
+    // Coinbase documents a limit only for authenticated requests.
+    // https://docs.cdp.coinbase.com/coinbase-app/api-architecture/rate-limiting
     example: { data: { currency: 'ETH', rates: { EUR: '2781.40395125', USD: '3021.455' } } },
   },
   // https://docs.kraken.com/api/docs/rest-api/get-recent-trades
@@ -34,6 +47,8 @@ const DEFINITIONS = {
       ['BTC', 'XBT'],
       ['DOGE', 'XDG'],
     ]),
+    // https://support.kraken.com/articles/206548367-what-are-the-api-rate-limits-
+    rateLimit: { requestsPerMinute: 60, burst: 1, isPerPair: true },
     example: {
       error: [],
       result: {
@@ -48,6 +63,8 @@ const DEFINITIONS = {
     url: 'https://www.bitstamp.net/api/v2/transactions/{base}{quote}/?time=hour',
     pricePath: '0.price',
     timePath: '0.date',
+    // 10,000 requests per 10 minutes, and 400 per second: https://www.bitstamp.net/api/
+    rateLimit: { requestsPerMinute: 1_000, burst: 400 },
     example: [{ date: '1735689599', tid: '500000001', amount: '0.25000000', type: '0', price: '3021.4' }],
   },
   // https://developer.gemini.com/trading/rest-api/market-data/list-trades
@@ -55,6 +72,9 @@ const DEFINITIONS = {
     url: 'https://api.gemini.com/v1/trades/{BASE}{QUOTE}?limit_trades=1',
     pricePath: '0.price',
     timePath: '0.timestampms',
+    // Gemini queues five more requests, but delays them to the same rate. We leave that queue as a margin for network jitter.
+    // https://developer.gemini.com/rate-limit
+    rateLimit: { requestsPerMinute: 120, burst: 1 },
     example: [
       {
         timestamp: 1_735_689_599,

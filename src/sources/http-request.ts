@@ -12,7 +12,7 @@ import { SourceError } from '../core/price-source.ts'
 import type { Clock } from '../lib/clock.ts'
 import { isLoopback } from '../lib/loopback.ts'
 import { DAY_MS } from '../lib/time.ts'
-import { type ResponseTimes, findErrorMessage } from './exchange-response.ts'
+import { type ResponseTimes, createRateLimitError, findErrorMessage, isRateLimitMessage } from './exchange-response.ts'
 
 /** We cap `Retry-After` at a day, because a longer delay must be a mistake. Timers also can't wait for more than 24.8 days. */
 const MAX_RETRY_AFTER_MS = DAY_MS
@@ -156,16 +156,14 @@ function createStatusError(response: AxiosResponse<string>, { serverName, proxy 
 
   const retryAfterMs = parseRetryAfter({ retryAfter: headers['retry-after'], date: headers['date'] }, nowMs)
   const retryHint = retryAfterMs === undefined ? '' : `, retry after ${Math.ceil(retryAfterMs / 1000)} s`
-  if (status === 429) {
-    const likelyCause = 'other programs may be sending requests from the same IP address'
-    const message = `${serverName} is rate limiting requests (HTTP 429${retryHint}): ${likelyCause}`
-    return new SourceError('rate-limited', message, { retryAfterMs })
-  }
+  if (status === 429) return createRateLimitError(serverName, `HTTP 429${retryHint}`, retryAfterMs)
 
-  let message = `${serverName} returned HTTP ${status}`
   const errorMessage = findErrorMessage(data)
-  if (errorMessage !== undefined) message += ` ${errorMessage}`
-  message += `${retryHint}: ${getStatusAdvice(status, proxy)}`
+  const details =
+    errorMessage === undefined ? `HTTP ${status}${retryHint}` : `HTTP ${status} ${errorMessage}${retryHint}`
+  if (isRateLimitMessage(errorMessage ?? '')) return createRateLimitError(serverName, details, retryAfterMs)
+
+  const message = `${serverName} returned ${details}: ${getStatusAdvice(status, proxy)}`
   return new SourceError('http-status', message, { retryAfterMs })
 }
 

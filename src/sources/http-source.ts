@@ -4,9 +4,10 @@ import type { Counters, Histograms } from '../lib/measurements.ts'
 import type { Exchange } from './exchanges.ts'
 import { type ResponseContext, fillTemplate, getOldDateWarning, parseExchangeResponse } from './exchange-response.ts'
 import { sendRequest } from './http-request.ts'
+import { RequestPacer } from './request-pacer.ts'
 import { type SourceResponse, SourceError, type PriceSource, getBaseCurrency } from '../core/price-source.ts'
 
-/** The timeout covers the whole request, including redirects and the last byte of the body. */
+/** The timeout covers the whole request, including the wait for its turn, redirects and the last byte of the body. */
 export const DEFAULT_REQUEST_TIMEOUT_MS = 5_000
 
 export interface SourceComponents extends Pick<Components, 'clock' | 'logger'> {
@@ -18,20 +19,22 @@ interface HttpSourceOptions {
   /** The source's name, for messages. */
   readonly source: string
   readonly exchange: Exchange
+  /** The length of a round. */
+  readonly intervalMs: number
   readonly timeoutMs?: number
 }
 
 /**
  * Creates a source that fetches prices from one exchange over HTTP.
  *
- * `fetch` doesn't retry. If the server has sent a `Retry-After` header, `fetch` sends no requests until that time has passed, and
- * immediately fails with a `rate-limited` error that contains the remaining time.
+ * `fetch` doesn't retry, and keeps to the exchange's rate limit. After a `Retry-After` header or a rate limit error, it sends no
+ * requests for a while, and immediately fails with a `rate-limited` error that contains the remaining time.
  */
 export function createHttpSource(components: SourceComponents, options: HttpSourceOptions): PriceSource {
   const { clock, logger } = components
-  const { source, exchange, timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options
+  const { source, exchange, intervalMs, timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options
   const server = `${source} (${new URL(exchange.url).host})`
-  let pausedUntilMs = Number.NEGATIVE_INFINITY
+  const pacer = new RequestPacer(clock, server, { rateLimit: exchange.rateLimit, timeoutMs, intervalMs })
   /** The URLs whose last response had an old `Date` header. The warning is only logged for the first of them, so that it isn't repeated. */
   const urlsWithOldDate = new Set<string>()
 
@@ -46,26 +49,20 @@ export function createHttpSource(components: SourceComponents, options: HttpSour
   }
 
   async function fetchUrl(url: string, pairs: readonly string[], signal: AbortSignal): Promise<SourceResponse> {
-    const remainingPauseMs = pausedUntilMs - clock.now().monoMs
-    if (remainingPauseMs > 0) {
-      const message = `${server} asked us to wait, so requests are paused for another ${Math.ceil(remainingPauseMs / 1000)} s`
-      throw new SourceError('rate-limited', message, { retryAfterMs: remainingPauseMs })
-    }
-
+    const remainingMs = await pacer.waitForTurn(url, signal)
     try {
-      const request = withTimeout({ clock, ms: timeoutMs, signal }, (timeoutSignal) =>
+      const request = withTimeout({ clock, ms: remainingMs, signal }, (timeoutSignal) =>
         sendRequest(url, { source, timeoutMs, clock }, timeoutSignal),
       )
       // Unlike `server`, which has the configured host, `serverName` describes the actual route, including any proxy.
       const { body, serverName, times } = await raceSignal(request, signal)
       const context = { exchange, serverName, pairs, times, observedAtMs: clock.now().wallMs }
       warnAboutOldDate(url, context)
-      return parseExchangeResponse(body, context)
+      const response = parseExchangeResponse(body, context)
+      pacer.recordSuccess()
+      return response
     } catch (error) {
-      if (error instanceof SourceError && error.retryAfterMs !== undefined) {
-        pausedUntilMs = Math.max(pausedUntilMs, clock.now().monoMs + error.retryAfterMs)
-      }
-      throw error
+      throw error instanceof SourceError ? pacer.recordFailure(error) : error
     }
   }
 

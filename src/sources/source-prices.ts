@@ -10,6 +10,7 @@ import { type Observation, type Price, formatPrice } from '../protocol/price.ts'
 import { type Round, getRoundAt } from '../protocol/statement.ts'
 import { createChainSource } from './chain-source.ts'
 import { type SourceComponents, DEFAULT_REQUEST_TIMEOUT_MS, createHttpSource } from './http-source.ts'
+import { getMaxPairs } from './request-pacer.ts'
 import {
   type PairResult,
   type PriceSource,
@@ -168,18 +169,30 @@ function computeMedian(observations: readonly Observation[]): Price | undefined 
   return ((lowerMiddle + upperMiddle) / 2n) as Price
 }
 
-/** Creates a source that fetches prices from the configured exchanges over HTTP. */
+/** Creates a source that fetches prices from the configured exchanges over HTTP. It warns if there are too many pairs for one of them. */
 export function createExchangeSources(
   components: SourceComponents,
   options: SourceSettings & Pick<NetworkConstants, 'pairs' | 'intervalMs' | 'maxDeviation'>,
 ): CombinedSource {
+  const { pairs, intervalMs } = options
   const definitions = resolveExchanges(options)
   let timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS
-  if (definitions.size > 1) timeoutMs = Math.min(timeoutMs, options.intervalMs * MAX_ROUND_FRACTION_TO_WAIT)
+  if (definitions.size > 1) timeoutMs = Math.min(timeoutMs, intervalMs * MAX_ROUND_FRACTION_TO_WAIT)
 
   const exchanges = new Map<string, PriceSource>()
   for (const [source, exchange] of definitions) {
-    exchanges.set(source, createHttpSource(components, { source, exchange, timeoutMs }))
+    exchanges.set(source, createHttpSource(components, { source, exchange, intervalMs, timeoutMs }))
+
+    const maxPairs = getMaxPairs({ rateLimit: exchange.rateLimit, timeoutMs, intervalMs })
+    if (pairs.length > maxPairs) {
+      const consequence =
+        definitions.size > 1 ? 'it is left out of the median for the others' : 'the others are late or missing'
+      components.logger.warn(
+        `the rate limit of ${source} allows only ${maxPairs} of the ${pairs.length} pairs to be fetched in time, with rounds of ` +
+          `${intervalMs / 1_000} s, so ${consequence}: use fewer pairs (GP_PAIRS) or other exchanges (GP_SOURCE)`,
+        { source, maxPairs },
+      )
+    }
   }
   return combineSources({ logger: components.logger, exchanges }, options)
 }

@@ -11,5 +11,5 @@ export function createCoinbaseFeed(
 ): PriceSource {
   const exchange = resolveExchanges({ sources: [source], priceUrl: new URL(url) }).get(source)
   assert.ok(exchange)
-  return createHttpSource({ ...components, logger: new RecordingLogger() }, { source, exchange })
+  return createHttpSource({ ...components, logger: new RecordingLogger() }, { source, exchange, intervalMs: 600_000 })
 }

@@ -78,7 +78,7 @@ describe('the Coinbase source', () => {
     it('warns only once about an old Date header without an Age header, since a wrong clock could also explain it', async () => {
       const logger = new RecordingLogger()
       const exchange = { ...EXCHANGES.coinbase, url: `${coinbase.url}/v2/exchange-rates?currency={BASE}` }
-      const feed = createHttpSource({ clock, logger }, { source: 'coinbase', exchange })
+      const feed = createHttpSource({ clock, logger }, { source: 'coinbase', exchange, intervalMs: 600_000 })
       coinbase.always(withHeaders({ date: dateBefore(clock, 3 * HOUR_MS) }))
       for (const round of [1, 2]) {
         assert.equal((await feed.fetch(['ETH-USD'], never)).observations.length, 1, `round ${round}`)
@@ -261,12 +261,22 @@ describe('the Coinbase source', () => {
   })
 
   describe('rate limits', () => {
-    it('reports a 429 without Retry-After as rate-limited, with no retry delay', async () => {
+    it('reports a 429 without Retry-After as rate-limited, and backs off', async () => {
+      const feed = createFeed()
       coinbase.next(answers.tooManyRequests())
-      const failure = await failureOf(fetchUsd())
-      assert.equal(failure.code, 'rate-limited')
-      assert.equal(failure.retryAfterMs, undefined)
+      const failure = await failureOf(feed.fetch(['ETH-USD'], never))
+      assert.deepEqual([failure.code, failure.retryAfterMs], ['rate-limited', 10_000])
       assert.match(failure.message, /HTTP 429/)
+      await failureOf(feed.fetch(['BTC-USD'], never))
+      assert.equal(coinbase.requests.length, 1)
+    })
+
+    it('recognizes a rate limit by its message, whatever the status', async () => {
+      for (const status of [200, 400]) {
+        coinbase.next(answers.status(status, 'Request rejected due to exceeded rate limit'))
+        const failure = await failureOf(fetchUsd())
+        assert.deepEqual([failure.code, failure.retryAfterMs], ['rate-limited', 10_000])
+      }
     })
 
     it('reads the retry delay of a 429 response, in seconds or as a date', async () => {

@@ -44,8 +44,11 @@ async function openExchanges(
 
 describe('exchanges behind a base URL', () => {
   it('are queried in their own formats and symbols, for every pair that they list', async (t) => {
-    const { sources } = await openExchanges(t, EXCHANGE_NAMES, ['BTC-USD', 'BTC-EUR'])
-    const { observations, failures: faults } = await sources.fetch(['BTC-USD', 'BTC-EUR'], never)
+    const { clock, sources } = await openExchanges(t, EXCHANGE_NAMES, ['BTC-USD', 'BTC-EUR'])
+    const fetching = sources.fetch(['BTC-USD', 'BTC-EUR'], never)
+    // Gemini's second request waits for its turn.
+    await clock.advance(500)
+    const { observations, failures: faults } = await fetching
     assert.deepEqual(faults, [])
     assert.equal(observations.length, 2)
     for (const { name, pair, price, problem } of sources.getLatestPrices()) {
@@ -55,12 +58,13 @@ describe('exchanges behind a base URL', () => {
   })
 
   it('are excluded when they are stale or far from the others, as long as more than half remain', async (t) => {
-    const { failures, sources } = await openExchanges(t)
-    const { observations: before } = await sources.fetch(['ETH-USD'], never)
+    const { clock, failures, sources } = await openExchanges(t)
     failures.set('kraken', 'stale')
     const { observations } = await sources.fetch(['ETH-USD'], never)
-    assert.deepEqual(observations, before)
+    const coinbase = sources.getLatestPrices().find(({ name }) => name === 'coinbase')
+    assert.equal(observations[0]?.price, coinbase?.price ?? assert.fail())
     failures.set('gemini', 'wrong')
+    await clock.advance(1_000)
     const { failures: faults } = await sources.fetch(['ETH-USD'], never)
     assert.match(faults[0]?.reason ?? '', /^Only 2 of 4 .* 60 min old; gemini returned .* median/)
   })

@@ -268,6 +268,16 @@ describe('exchange responses', () => {
     })
   })
 
+  it("report Kraken's rate limits as such, without blaming the pair", () => {
+    for (const message of [
+      'EGeneral:Too many requests',
+      'EAPI:Rate limit exceeded',
+      'EService:Throttled: 1700000000',
+    ]) {
+      assert.throws(() => ask('kraken', { error: [message] }), { code: 'rate-limited', message: /^(?!.*GP_PAIRS)/ })
+    }
+  })
+
   for (const [name, answer, message] of [
     ['coinbase', { errors: [{ id: 'rate_limit_exceeded', message: 'Too many requests' }] }, '"Too many requests"'],
     ['bitstamp', { response_code: '400.002', response_explanation: 'Too many' }, '"Too many"'],
