@@ -27,6 +27,19 @@ export function listSettingsMismatches(nodes: readonly KnownNode[], constants: C
   })
 }
 
+/** Whether enough online signers for a quorum have a different list of signers than this node. */
+export function hasQuorumWithOtherSigners(
+  nodes: readonly KnownNode[],
+  constants: ConstantsByRound,
+  wallMs: number,
+): boolean {
+  const disagreeing = nodes.filter(({ listed, status }) => {
+    const localConstants = toAgreedConstants(getConstantsAtTime(constants, status.sentAt))
+    return listed && status.constants.signersHash !== localConstants.signersHash
+  })
+  return disagreeing.length >= getConstantsAtTime(constants, wallMs).minimumSigners
+}
+
 function describeMismatch({ status }: KnownNode, constants: ConstantsByRound): string {
   // Settings can change from one round to the next, so use those that applied when the status was sent.
   const localConstants = toAgreedConstants(getConstantsAtTime(constants, status.sentAt))

@@ -39,6 +39,8 @@ export interface PriceHealthOptions extends Pick<Components, 'clock' | 'logger'>
   readonly localSigner: Address
   /** Explains that this node's key is no longer a signer, if it isn't. */
   readonly getRemoval: () => string | undefined
+  /** Whether a quorum of other signers has a different list of signers, which may not include this node. */
+  readonly isSignerListDisputed: () => boolean
   /** Describes an unconfirmed switch from an external database to an embedded Postgres, if there is one. */
   readonly getDatabaseChange: () => string | undefined
   readonly writer: Pick<MonitoredNode['writer'], 'getProblem'>
@@ -86,7 +88,7 @@ export class PriceHealth {
         // A statement is `closed` once it has a quorum and accepts no more signatures, so its list of signers is complete.
         if (effect.kind !== 'moved' || effect.to !== 'closed') continue
         const { held: snapshot } = effect
-        this.#signerActivity.recordQuorum(snapshot)
+        this.#recordQuorum(snapshot)
       }
     }
   }
@@ -142,6 +144,17 @@ export class PriceHealth {
   getWarnings(): readonly string[] {
     const { clock, constants } = this.#options
     return this.#roundGaps.getWarnings(getRoundAt(clock.now().wallMs, constants.intervalMs))
+  }
+
+  /**
+   * This node always accepts its own signatures, even if the others have removed it from their lists. While the lists differ, only
+   * a quorum for one of its own proposals shows that the others accept its signatures too.
+   */
+  #recordQuorum({ id, statement, signatures }: Attestation): void {
+    const { localSigner, isSignerListDisputed } = this.#options
+    const acceptedSignatures = new Map(signatures)
+    if (statement.proposer !== localSigner && isSignerListDisputed()) acceptedSignatures.delete(localSigner)
+    this.#signerActivity.recordQuorum({ id, statement, signatures: acceptedSignatures })
   }
 
   /** @param attestation - undefined if another node wrote the row, and we only know its id */
@@ -224,9 +237,12 @@ export class PriceHealth {
   }
 
   #explainAbsence(signer: Address, { pair, lastStatement }: MissedPair): string | undefined {
-    const { constants, localSigner, statements } = this.#options
+    const { constants, localSigner, statements, isSignerListDisputed } = this.#options
     const localFailure = signer === localSigner ? this.#proposalFailures.get(pair) : undefined
     if (localFailure !== undefined) return toSentence(`it is not proposing a price: ${localFailure}`)
+    if (signer === localSigner && isSignerListDisputed()) {
+      return 'The others have a different GP_SIGNERS, and may have removed this node.'
+    }
 
     // We only need the missing signers, so we skip the row lookup and explain the statement as a node without a table would.
     const { missing } = statements.explain(lastStatement, 'no table')
