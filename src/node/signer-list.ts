@@ -27,6 +27,11 @@ interface Term extends ProvisionedKey {
   readonly untilMs?: number | undefined
 }
 
+interface CommentedEntry {
+  readonly entry: SignerEntry
+  readonly comment: string
+}
+
 interface SignerListOptions {
   readonly file: string
   /** The keys that exist now. They become the only current signers. */
@@ -37,19 +42,20 @@ interface SignerListOptions {
 
 interface SignerList {
   readonly entries: readonly SignerEntry[]
-  /** Whether a signer has left or taken over in this update. */
+  /** Whether this update has set or changed a signer's first or last round. */
   readonly hasChanged: boolean
 }
 
 const COMMENT_PATTERN = /^(?<directory>.*?)(?:, since (?<since>\S+Z))?(?:, until (?<until>\S+Z))?$/
 
-/** Creates or updates a file for `GP_SIGNERS=@FILE`, and logs a warning for each signer that leaves or takes over. */
+/** Creates or updates a file for `GP_SIGNERS=@FILE`, and logs a warning for each first or last round that it sets. */
 export async function updateSignerList(
   { clock, logger }: Pick<Components, 'clock' | 'logger'>,
   options: SignerListOptions,
 ): Promise<SignerList> {
   const { file, keys, getIntervalMs } = options
-  const previousTerms = readTerms(logger, options)
+  const previous = readList(logger, file)
+  const previousTerms = previous.map(({ entry, comment }) => toTerm(entry, comment, getIntervalMs))
   const terms = updateTerms(previousTerms, keys, clock.now().wallMs)
 
   const listed = terms
@@ -58,12 +64,13 @@ export async function updateSignerList(
     .filter(({ entry: { fromRound = 0, toRound = Infinity } }) => fromRound <= toRound)
   await writeFileAtomically(file, listed.map(({ term, entry }) => formatLine(term, entry)).join(''))
 
-  const changes = listed.filter(({ term }) => !previousTerms.includes(term) && isLimited(term))
+  const previousEntries = new Set(previous.map(({ entry }) => formatSignerEntry(entry)))
+  const changes = listed.filter(({ term, entry }) => isLimited(term) && !previousEntries.has(formatSignerEntry(entry)))
   for (const { term, entry } of changes) logger.warn(describeChange(term, entry, file))
   return { entries: listed.map(({ entry }) => entry), hasChanged: changes.length > 0 }
 }
 
-/** Ends the terms of the keys that are gone, and starts one for each new key. Unchanged terms are returned as the same objects. */
+/** Ends the terms of the keys that are gone, and starts one for each new key. */
 function updateTerms(previousTerms: readonly Term[], keys: readonly ProvisionedKey[], nowMs: number): readonly Term[] {
   const isGone = ({ address }: Term): boolean => !keys.some((key) => key.address === address)
   const formerTerms: Term[] = []
@@ -83,8 +90,7 @@ function updateTerms(previousTerms: readonly Term[], keys: readonly ProvisionedK
 
   const currentTerms = keys.map((key) => {
     const term = openTerms.get(key.address)
-    if (term === undefined) return startTerm(key)
-    return term.directory === key.directory ? term : { ...term, directory: key.directory }
+    return term === undefined ? startTerm(key) : { ...term, directory: key.directory }
   })
   return [...currentTerms, ...formerTerms]
 }
@@ -119,10 +125,10 @@ function formatLine({ address, directory, sinceMs, untilMs }: Term, entry: Signe
 }
 
 /** Reads the existing list, which may have been edited by hand. Anything that is not a valid entry is reported and left out. */
-function readTerms(logger: Logger, { file, getIntervalMs }: SignerListOptions): readonly Term[] {
+function readList(logger: Logger, file: string): readonly CommentedEntry[] {
   if (!existsSync(file)) return []
 
-  const terms: Term[] = []
+  const entries: CommentedEntry[] = []
   for (const [index, line] of readTextFileLeniently(file).split('\n').entries()) {
     const [content = '', ...commentParts] = line.split('#')
     const comment = commentParts.join('#').trim()
@@ -130,10 +136,10 @@ function readTerms(logger: Logger, { file, getIntervalMs }: SignerListOptions): 
     for (const item of items) {
       const entry = parseSignerEntry(item)
       if (isErr(entry)) logger.warn(`removing an invalid entry from ${file} line ${index + 1}: expected ${entry.error}`)
-      else terms.push(toTerm(entry, comment, getIntervalMs))
+      else entries.push({ entry, comment })
     }
   }
-  return terms
+  return entries
 }
 
 function toTerm({ address, fromRound, toRound }: SignerEntry, comment: string, getIntervalMs: () => number): Term {

@@ -71,12 +71,13 @@ describe('a generated list of signers', () => {
     assert.deepEqual((await provision(150, [A, B])).entries, [A, `${B}@201-`, `${B}@-200`])
   })
 
-  it('follows the round length in both directions', async (t) => {
+  it('follows the round length in both directions, and reports the new rounds', async (t) => {
     const { provision } = await createList(t)
     await provision(100, [A, B], 10_000)
     const withShortRounds = [A, `${C}@12003-`, `${B}@-12002`]
     assert.deepEqual((await provision(200, [A, C], 10_000)).entries, withShortRounds)
-    assert.deepEqual((await provision(300, [A, C])).entries, [A, `${C}@201-`, `${B}@-200`])
+    const { entries, warnings } = await provision(300, [A, C])
+    assert.deepEqual([entries, warnings.length], [[A, `${C}@201-`, `${B}@-200`], 2])
     assert.deepEqual((await provision(400, [A, C], 10_000)).entries, withShortRounds)
   })
 
