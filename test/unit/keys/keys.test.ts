@@ -317,7 +317,7 @@ describe('key files', () => {
 
   it('of another user, like a mounted Secret, cause a warning only if everybody can read them', async (test) => {
     const { file, passwordFile } = await written(test)
-    test.mock.method(process, 'geteuid', () => 54_321)
+    test.mock.method(process as Required<typeof process>, 'geteuid', () => 54_321)
     const warned = new RecordingLogger()
     await chmod(file, 0o440)
     await readKeyFiles({ file, passwordFile }, warned)
