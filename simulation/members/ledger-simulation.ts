@@ -2,6 +2,7 @@ import type { PrivateKey } from '../../src/keys/keystore.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import { NO_DECISIONS } from '../../src/members/network-agreement.ts'
 import type { SavedNetwork } from '../../src/members/saved-network.ts'
+import { validateSignatures } from '../../src/members/version-signatures.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
 import {
   type NetworkChange,
@@ -10,7 +11,7 @@ import {
   getVersionChangeId,
   getVersionId,
 } from '../../src/protocol/members/network-version.ts'
-import { type SignedVersion, findContradiction, validateSuccessor } from '../../src/protocol/members/version-chain.ts'
+import { type SignedVersion, findContradiction } from '../../src/protocol/members/version-chain.ts'
 import { getRoundAt } from '../../src/protocol/statement.ts'
 import { createKeyedHashCurve } from '../../test/helpers/keys/keyed-hash-curve.ts'
 import { Violation } from '../checks/violation.ts'
@@ -196,10 +197,8 @@ class LedgerSimulation {
       throw new Violation('one-chain', `the versions of ${key.address} and ${other.key.address} contradict each other`)
     }
 
-    for (const [index, signed] of chain.entries()) {
-      const parent = chain[index - 1]
-      const invalid = parent && validateSuccessor(parent.version, signed)
-      if (invalid !== undefined) throw new Violation('one-chain', `${key.address} stores a version: ${invalid.error}`)
-    }
+    const unsigned = validateSignatures(chain)
+    if (unsigned !== undefined)
+      throw new Violation('one-chain', `${key.address} stores unsigned versions: ${unsigned.error}`)
   }
 }

@@ -19,7 +19,7 @@ describe('nodes that sign days', () => {
     assert.ok((await run(2, {})).unsignedDays <= 1)
   })
 
-  it('never sign two records for a day when one signer is dishonest', async () => {
+  it('never sign two records for a day, nor pass on an invalid entry, when one signer is the liar', async () => {
     assert.ok((await run(4, { dishonest: 1 })).unsignedDays <= 3)
   })
 
