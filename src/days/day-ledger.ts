@@ -506,8 +506,9 @@ export class DayLedger {
     }
 
     // Twice, because an announcement beyond its signer's limit is accepted only after other announcements of the same record.
-    for (const announcement of [...announcements, ...announcements])
+    for (const announcement of [...announcements, ...announcements]) {
       results.push(agreement.addAnnouncement(announcement))
+    }
     for (const endorsement of endorsements) results.push(agreement.addEndorsement(endorsement))
     for (const signedDay of incomplete) results.push(agreement.addSignatures(signedDay))
     return results.includes(true)

@@ -4,6 +4,7 @@
  * A node that joins with an invitation trusts the pinned version and its ancestors because of their hashes. It still needs their
  * signatures: receipts contain them, and so do its responses to clients and nodes that start from an older version.
  */
+import { memoize } from '../lib/memoize.ts'
 import type { Err } from '../lib/result.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import {
@@ -50,8 +51,11 @@ export function getVersionToReport(chain: VersionChain, root: TrustRoot): Versio
   return completeVersions.at(-1)?.id ?? null
 }
 
-/** Returns the index of the first version for which peers may have signatures that somebody needs, or -1. */
-function findIncompleteVersion(chain: VersionChain): number {
+/**
+ * Returns the index of the first version for which peers may have signatures that somebody needs, or -1. Every message needs the
+ * result, and computing it hashes every version.
+ */
+const findIncompleteVersion = memoize((chain: VersionChain): number => {
   return chain.findIndex((signed, index) => {
     const parent = chain[index - 1]
     if (parent !== undefined) return validateSignedVersion(signed, parent.version) !== undefined
@@ -59,4 +63,4 @@ function findIncompleteVersion(chain: VersionChain): number {
     const isSignedByAll = getElectors(signed.version).every((member) => signed.signatures.has(member))
     return !isSignedByAll || validateSignedVersion(signed, undefined) !== undefined
   })
-}
+})
