@@ -126,8 +126,8 @@ describe('a signer that has withheld rows of a day', () => {
     await clock.advance(35_000)
     addRow(1, nodes)
 
-    // Just before the first two nodes announce the new record, the dishonest signer completes the announcements of the old one.
-    await clock.advance(30_000 - 20)
+    // While the announcements of the new record are on their way, the dishonest signer completes those of the old one.
+    await clock.advance(30_000 + LATENCY_MS / 5)
     const oldRecord = (await announce(first, [])).find(({ signer }) => signer === HONEST[0]?.address) ?? assert.fail()
     await announce(first, [oldRecord.id])
     await clock.advance(MINUTE_MS)
