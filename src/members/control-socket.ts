@@ -60,7 +60,8 @@ export async function startControlServer(
   const file = resolve(options.directory, SOCKET_FILE)
   const server = createServer({ allowHalfOpen: true }, (socket) => {
     socket.on('error', (error) => logger.debug('a command closed its connection to the control socket', { error }))
-    void text(socket).then(
+    // Reading to the end must leave the socket open for the response. Whether it does by default depends on the Node.js version.
+    void text(socket.iterator({ destroyOnReturn: false })).then(
       async (request) => socket.end(JSON.stringify(await handleRequest(options, request))),
       () => socket.destroy(),
     )
