@@ -44,6 +44,7 @@ export interface PriceHealthOptions extends Pick<Components, 'clock' | 'logger'>
   /** Describes an unconfirmed switch from an external database to an embedded Postgres, if there is one. */
   readonly getDatabaseChange: () => string | undefined
   readonly writer: Pick<MonitoredNode['writer'], 'getProblem'>
+  readonly hasReachedDatabase: () => boolean
   readonly prices: Pick<PriceReader, 'getLatestRounds'>
   readonly nodes: () => readonly ApiJson<'Node'>[]
   readonly statements: Pick<StatementExplainer, 'explain'>
@@ -120,8 +121,8 @@ export class PriceHealth {
 
     const problems = [...this.#overdueProblems]
     const { readError } = this.#overduePrices
-    // During an outage, the readiness check already reports the same error.
-    if (readError !== undefined && !this.#isDatabaseDown()) {
+    // The readiness check already reports an outage. It also covers startup, when the tables may not have been created yet.
+    if (readError !== undefined && !this.#isDatabaseDown() && this.#options.hasReachedDatabase()) {
       const sentence = toSentence(`prices cannot be read from the database: ${readError}`)
       problems.push({ code: 'unreadable', pairs: [], sentence })
     }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { Browser } from 'playwright-core'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { accessibilityProblems, openDashboard } from '../helpers/browser/dashboard-browser.ts'
+import { DESKTOP, accessibilityProblems, openDashboard } from '../helpers/browser/dashboard-browser.ts'
 import { type Member, SampleNetwork } from '../helpers/browser/sample-network.ts'
 
 describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
@@ -41,6 +41,17 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
         .getByText(/4 signers .* a simulated exchange.* at least 3 /)
         .waitFor()
       await page.locator('#simulated').waitFor()
+    })
+
+    await t.test('does not cut off the headers of the signers table', async () => {
+      const findCutOffHeaders = `[...document.querySelectorAll('#signers thead th')]
+        .filter((header) => header.scrollWidth > header.clientWidth).map((header) => header.textContent)`
+      await page.locator('#signers').waitFor()
+      // The last width is the one that the other tests use.
+      for (const width of [1_101, 1_200, DESKTOP.width]) {
+        await page.setViewportSize({ ...DESKTOP, width })
+        assert.deepEqual(await page.evaluate(findCutOffHeaders), [], `at ${width} pixels`)
+      }
     })
 
     await t.test('marks offline signers, and says that the round is waiting for them', async () => {

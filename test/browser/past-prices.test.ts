@@ -74,6 +74,8 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
     const dialog = page.locator('dialog[open]')
     // The newest day is selected.
     await dialog.locator('.day dd').first().waitFor()
+    const monthLength = await dialog.locator('.squares').first().locator('.square').count()
+    assert.ok(monthLength >= 28, 'the whole month is shown, although only a few days have prices')
     const today = dialog.locator('.squares button[tabindex="0"]')
     const time = dialog.getByLabel('Price at', { exact: true })
     const now = await time.inputValue()

@@ -17,7 +17,7 @@ async function offlineNpm(t: TestContext): Promise<Record<string, string>> {
   return { npm_config_cache: cache, npm_config_offline: 'true', npm_config_audit: 'false' }
 }
 
-/** A checkout with the real install scripts, in which the build has a single, local dependency. */
+/** A checkout with the real install scripts, in which the build has only local dependencies. */
 async function createCheckout(t: TestContext, env: Record<string, string>): Promise<string> {
   const directory = await temporaryDirectory(t)
   const { name, type, bin, scripts } = JSON.parse(textOf('package.json'))
@@ -30,15 +30,19 @@ async function createCheckout(t: TestContext, env: Record<string, string>): Prom
       files: ['dist'],
       scripts: { prepare: scripts.prepare, prestart: scripts.prestart, start: scripts.start },
       dependencies: { bundler: 'file:bundler' },
+      devDependencies: { minifier: 'file:minifier' },
       bundleDependencies: ['bundler'],
     }),
     'bundler/package.json': JSON.stringify({ name: 'bundler', version: '1.0.0', type: 'module' }),
     'bundler/index.js': `export const program = '#!/usr/bin/env node\\nconsole.log("built")'`,
+    'minifier/package.json': JSON.stringify({ name: 'minifier', version: '1.0.0' }),
+    'minifier/index.js': '',
     'src/main.ts': `import 'bundler/index.js'
       console.log(JSON.stringify(process.argv.slice(2)))
       process.exitCode = 3`,
     'scripts/build.ts': `import { mkdirSync, writeFileSync } from 'node:fs'
       import { program } from 'bundler/index.js'
+      import 'minifier/index.js'
       mkdirSync('dist', { recursive: true })
       writeFileSync('dist/main.js', program)`,
     ...Object.fromEntries([...INSTALL_SCRIPTS, 'src/lib/commit.ts', '.npmrc'].map((path) => [path, textOf(path)])),
@@ -108,7 +112,9 @@ describe('npm start in a fresh clone', () => {
 
   it('installs again after an install was killed', async (t) => {
     const { directory, start } = await createClone(t)
-    await cp(join(directory, 'bundler'), join(directory, 'node_modules/bundler'), { recursive: true })
+    for (const name of ['bundler', 'minifier']) {
+      await cp(join(directory, name), join(directory, 'node_modules', name), { recursive: true })
+    }
     await rm(join(directory, 'node_modules/.package-lock.json'), { force: true })
     const deadPid = await runOrFail(['sh', '-c', 'echo $$'], { directory })
     await mkdir(join(directory, '.cache'))
@@ -162,6 +168,13 @@ describe('installation', () => {
     assert.equal(exitCode, 78)
     assert.equal(stderr.match(/gossip-price needs Node 24 or newer .* run npm ci/g)?.length, 1, stderr)
     assert.doesNotMatch(stderr, / {4}at /)
+  })
+
+  it('builds the program in a checkout even if dev dependencies are omitted', async (t) => {
+    const env = await offlineNpm(t)
+    const directory = await createCheckout(t, env)
+    await runOrFail(['npm', 'ci', '--omit=dev'], { directory, env })
+    assert.ok((await readdir(join(directory, 'dist'))).includes('main.js'))
   })
 
   it('prints nothing while it builds', async () => {

@@ -32,6 +32,7 @@ function getProblemCodes(proposers: readonly string[], { nodesWithOtherList }: {
     getDatabaseChange: () => undefined,
     isSignerListDisputed: () => hasQuorumWithOtherSigners(knownNodes as unknown as KnownNode[], constants, 0),
     writer: { getProblem: () => undefined },
+    hasReachedDatabase: () => true,
     prices: { getLatestRounds: () => Promise.resolve([]) },
     nodes: () => SIGNERS.map((signer) => seenNode({ signer })),
   } as unknown as PriceHealthOptions)

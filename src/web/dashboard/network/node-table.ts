@@ -115,5 +115,6 @@ function toBootstrapRow({ peer, isConnected }: BootstrapNode, { links }: Network
     key: peerId,
     cells: [createSignerCell(peerId, {}, name), 'bootstrap', status, '', ...measurements],
     button: { label: `Bootstrap node ${name}, ${status}. Show details`, open: () => openNode(peerId) },
+    state: isConnected ? 'here' : 'gone',
   }
 }
