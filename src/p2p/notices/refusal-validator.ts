@@ -4,7 +4,7 @@ import type { MessageRules } from '../../core/gossip/price-validator.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { type Result, isErr } from '../../lib/result.ts'
 import type { Address } from '../../protocol/address.ts'
-import { equalBytes } from '../../protocol/hex.ts'
+import { equalBytes, toHex } from '../../protocol/hex.ts'
 import type { Refusal, SignedRefusal } from '../../protocol/refusal.ts'
 import type { Round, StatementId } from '../../protocol/statement.ts'
 import { getRefusalDataToSign } from '../../protocol/typed-data.ts'
@@ -63,6 +63,10 @@ export function createRefusalValidator(components: RefusalValidatorComponents, r
       else if (isRejectCode(result.error)) return reject(result.error)
       else ignoreCodes.push(result.error)
     }
+
+    // Both copies of a repeated refusal may be known here, but a node that doesn't know it would charge for the second copy.
+    const distinctSignatures = new Set(refusals.map(({ signature }) => toHex(signature)))
+    if (distinctSignatures.size < refusals.length) ignoreCodes.push(ALREADY_RESPONDED)
 
     if (accepted.length > 0) deliver(accepted)
     return combineItemResults({ bytes: data.length, newSignatures: accepted.length, ignoreCodes })

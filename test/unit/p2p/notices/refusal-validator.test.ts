@@ -133,6 +133,18 @@ describe('RefusalValidator: messages with several refusals', () => {
     assert.equal(node.engine.pool.get(REFUSED.id)?.roomForRefusals, 0)
   })
 
+  it('does not forward a known refusal twice in one message, which would cost it a penalty at a node that lacks it', async () => {
+    const node = createTestNotices()
+    await node.receive(REFUSED)
+    await node.receiveRefusals(message(signRefusal(bob)))
+    const result = await node.receiveRefusals(message(signRefusal(bob), signRefusal(bob), signRefusal(carol)))
+    assert.deepEqual(result, { kind: 'ignore', code: 'second-refusal' })
+    assert.deepEqual(
+      node.refused.map(({ signer }) => signer),
+      [bob.address, carol.address],
+    )
+  })
+
   it('accepts a message with both known and new refusals', async () => {
     const node = createTestNotices()
     await node.receive(REFUSED)
