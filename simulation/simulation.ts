@@ -4,8 +4,8 @@ import { checkNoLostRows, checkSameHistory, checkSamePending } from './checks/fi
 import { InvariantChecker, type RunCounters } from './checks/invariant-checker.ts'
 import { Violation } from './checks/violation.ts'
 import { type QueryCounts, SimulatedDatabase } from './database/database.ts'
-import { DishonestSigner } from './dishonest/dishonest-signer.ts'
 import { type Cluster, scheduleFaults } from './fault-plan.ts'
+import { Liar } from './liar/liar.ts'
 import { Machine, SYNC_INTERVAL_MS } from './machine/machine.ts'
 import type { Traffic } from './network/gossip-network.ts'
 import { drawPlusMinusOne } from './runtime/random-streams.ts'
@@ -161,7 +161,7 @@ function scheduleRun(cluster: Cluster, checker: InvariantChecker): void {
   for (const machine of machines) scheduler.after(startRandom() * MAX_START_DELAY_US, () => machine.start())
   for (const [index, key] of scenario.keys.entries()) {
     const isDishonest = index >= machines.length
-    if (isDishonest) new DishonestSigner(world, { index, key, untilUs: faultsEndUs }).start()
+    if (isDishonest) new Liar(world, { index, key, untilUs: faultsEndUs }).start()
   }
   scheduleFaults(cluster, { fromUs: FIRST_FAULT_MS * 1_000, untilUs: faultsEndUs })
 

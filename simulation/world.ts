@@ -22,6 +22,8 @@ export interface World {
   readonly scheduler: Scheduler
   readonly streams: RandomStreams
   readonly network: GossipNetwork
+  /** The peers that every node has configured as bootstrap addresses. */
+  readonly bootstrapPeerIds: Set<string>
   readonly router: RequestRouter
   readonly market: Market
   /** Unless the scenario uses real keys, this curve "signs" with a keyed hash, which is much faster. */
@@ -42,6 +44,7 @@ export function createWorld(
     scheduler,
     streams,
     network: new GossipNetwork(scheduler, streams),
+    bootstrapPeerIds: new Set(),
     router: new RequestRouter(),
     market: new Market(scheduler, {
       seed: scenario.seed,

@@ -1,5 +1,6 @@
 // The invariants that only have to hold once the faults have ended and the nodes have had time to recover.
 
+import { MAX_STATEMENTS_PER_SLOT } from '../../src/core/consensus/statement-pool.ts'
 import { type UtcDay, computeHistoryRoot } from '../../src/protocol/history.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import type { Cluster } from '../fault-plan.ts'
@@ -20,6 +21,7 @@ export function checkSamePending({ machines }: Cluster, checker: InvariantChecke
       const expected = expectedById.get(id) ?? 'nothing'
       const actual = actualById.get(id) ?? 'nothing'
       if (expected === actual || checker.futureStatements.has(id)) continue
+      if (hasNoRoomFor(id, process, reference) || hasNoRoomFor(id, reference, process)) continue
 
       const message = `for ${id}, ${reference.machine.name} has ${expected}, but ${process.machine.name} has ${actual}`
       checker.fail('same-pending', message)
@@ -62,6 +64,13 @@ export function checkSameHistory({ databases }: Cluster, checker: InvariantCheck
   const missingId = [...reference.rows.keys()].find((id) => !differing.rows.has(id))
   if (missingId !== undefined) message += `; only n0 has the row ${missingId}`
   checker.fail('same-history', message)
+}
+
+/** A node keeps only two statements per slot, so if a dishonest proposer makes more, nodes may keep different ones. */
+function hasNoRoomFor(id: StatementId, { engine }: NodeProcess, holder: NodeProcess): boolean {
+  const statement = holder.engine?.pool.get(id)?.statement
+  if (engine === undefined || statement === undefined) return false
+  return engine.pool.get(id) === undefined && engine.pool.countInSlot(statement) >= MAX_STATEMENTS_PER_SLOT
 }
 
 /**

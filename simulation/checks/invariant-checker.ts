@@ -9,9 +9,11 @@ import { recoverSigner } from '../../src/protocol/signature.ts'
 import { type Signature, type SignatureSet, type StatementId, getSlotKey } from '../../src/protocol/statement.ts'
 import type { SignedStatus } from '../../src/protocol/status.ts'
 import { computeStatementId } from '../../src/protocol/typed-data.ts'
+import { isLiarPeer } from '../liar/liar.ts'
 import { getSimulatedPeerId } from '../machine/machine.ts'
 import type { NodeProcess, ProcessObserver } from '../machine/node-process.ts'
 import { SIMULATION_START_MS } from '../runtime/process-clock.ts'
+import { isSigner } from '../scenario.ts'
 import type { World } from '../world.ts'
 import { HonestRangeCheck } from './honest-range-check.ts'
 import { ProcessTimeline } from './process-timeline.ts'
@@ -168,10 +170,8 @@ export class InvariantChecker implements ProcessObserver {
     for (const row of rows) {
       // A row that was copied from a peer's history has already had its quiet period on that peer.
       // A dishonest peer's history can also have rows that it completed with a withheld signature.
-      const { id } = row.attestation
-      const mayBeFromLiar = this.#world.scenario.dishonest > 0 && !this.storedRows.has(id)
-      const isCopy = !this.#engineRows.has(row) && (this.#idsInAnyDatabase.has(id) || mayBeFromLiar)
-      if (isCopy) continue
+      const isCopy = !this.#engineRows.has(row) && this.#idsInAnyDatabase.has(row.attestation.id)
+      if (isCopy || isLiarPeer(row.suppliedBy ?? '')) continue
 
       const invalid = timeline.validateWriteTime(row, process.clock.monoMs)
       if (invalid) this.fail('not-before-quiet', `${process.machine.name}, ${formatRow(row)}: ${invalid.error}`)
@@ -179,6 +179,8 @@ export class InvariantChecker implements ProcessObserver {
   }
 
   onStatus(process: NodeProcess, signed: SignedStatus): void {
+    // A node stores one status per peer that is not a signer, whichever key has signed it.
+    if (!isSigner(this.#world.scenario, signed.signer)) return
     const history = this.#statusHistories.get(process) ?? new StatusHistory()
     this.#statusHistories.set(process, history)
     const invalid = history.recordAccepted(signed, process.clock.monoMs)

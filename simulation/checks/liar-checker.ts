@@ -1,20 +1,27 @@
 import type { EngineEvent } from '../../src/core/consensus/engine.ts'
 import { getOrInsert } from '../../src/lib/memoize.ts'
 import type { JoinedNetwork } from '../../src/node/peers.ts'
-import { type Price, formatPrice } from '../../src/protocol/price.ts'
-import { type Round, getRoundAt } from '../../src/protocol/statement.ts'
+import { type Observation, formatPrice } from '../../src/protocol/price.ts'
+import { type PriceStatement, type Round, getRoundAt } from '../../src/protocol/statement.ts'
+import type { SignedStatus } from '../../src/protocol/status.ts'
 import { isLiarPeer } from '../liar/liar.ts'
 import type { MachineResources, NodeProcess, ProcessObserver } from '../machine/node-process.ts'
 import { SIMULATION_START_MS } from '../runtime/process-clock.ts'
+import { isSigner } from '../scenario.ts'
 import type { World } from '../world.ts'
+import { ContentCheck } from './content-check.ts'
 import { isOutsideRange } from './honest-range-check.ts'
 import { InvariantChecker } from './invariant-checker.ts'
 import { PeerTreatmentCheck } from './peer-treatment-check.ts'
+import { findViolationInWarning } from './warning-check.ts'
 
 /** A node is on time for a round if it has been running for this long when the round starts. */
 const STARTUP_MS = 5_000
 /** A round has to get a price only if the honest proposals are within 1% (1/100) of each other. */
 const DEVIATION_DIVISOR = 100n
+
+/** A price may be dated 10 seconds ahead, and the honest signers need a moment to give the round a price. */
+const LATE_AFTER_MS = 15_000
 
 /** When one process of a machine ran, in true time. */
 interface Uptime {
@@ -28,13 +35,19 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
   /** The number of the liar's messages that honest nodes have accepted. */
   acceptedCount = 0
   readonly #world: World
+  readonly #isOutsider: boolean
+  readonly #content: ContentCheck
+  readonly #treatmentChecks = new WeakMap<NodeProcess, PeerTreatmentCheck>()
   readonly #uptimes: Uptime[] = []
   /** By pair and round. */
-  readonly #honestProposals = new Map<string, Price[]>()
+  readonly #honestProposals = new Map<string, PriceStatement[]>()
 
-  constructor(world: World) {
+  /** @param options.isOutsider - whether the liar has no signer's key */
+  constructor(world: World, { isOutsider }: { readonly isOutsider: boolean }) {
     super(world)
     this.#world = world
+    this.#isOutsider = isOutsider
+    this.#content = new ContentCheck(world)
   }
 
   onJoined(process: NodeProcess, network: JoinedNetwork): void {
@@ -44,6 +57,22 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
       onAccepted: () => (this.acceptedCount += 1),
     })
     check.watch(network)
+    this.#treatmentChecks.set(process, check)
+  }
+
+  override onStatus(process: NodeProcess, signed: SignedStatus): void {
+    super.onStatus(process, signed)
+    if (isSigner(this.#world.scenario, signed.signer)) this.#treatmentChecks.get(process)?.recordLearned()
+  }
+
+  onFetched(process: NodeProcess, observations: readonly Observation[]): void {
+    this.#content.recordFetched(process, observations)
+  }
+
+  onWarning(process: NodeProcess, message: string): void {
+    const hasHadOutage = this.#uptimes.some(({ untilMs }) => untilMs !== Infinity)
+    const invariant = findViolationInWarning(message, this.#world, { isOutsider: this.#isOutsider, hasHadOutage })
+    if (invariant !== undefined) this.fail(invariant, `${process.machine.name} warns: ${message}`)
   }
 
   override onExit(process: NodeProcess): void {
@@ -59,9 +88,14 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
 
   override onEvent(process: NodeProcess, event: EngineEvent, outcome: Parameters<ProcessObserver['onEvent']>[2]): void {
     super.onEvent(process, event, outcome)
+    const invalid = this.#content.validateEvent(process, event)
+    if (invalid) this.fail(invalid.invariant, `${process.machine.name} ${invalid.error}`)
+    const hasLearned = outcome.effects.some(({ kind }) => kind === 'signature' || kind === 'refused')
+    if (hasLearned) this.#treatmentChecks.get(process)?.recordLearned()
+
     if (event.kind !== 'signed' || event.statement.proposer !== process.machine.key.address) return
-    const { pair, round, price } = event.statement
-    getOrInsert(this.#honestProposals, `${pair} ${round}`, () => []).push(price)
+    const { pair, round } = event.statement
+    getOrInsert(this.#honestProposals, `${pair} ${round}`, () => []).push(event.statement)
   }
 
   /**
@@ -82,21 +116,20 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
 
   #checkRound(signers: readonly MachineResources[], pair: string, round: Round): void {
     const proposals = this.#honestProposals.get(`${pair} ${round}`) ?? []
-    const subject = `${pair} in round ${round}`
-    const context = `the honest signers proposed ${proposals.map((price) => formatPrice(price)).join(', ')}`
-    const doSignersAgree = proposals.every((a) => proposals.every((b) => (a - b) * DEVIATION_DIVISOR <= b))
+    const prices = proposals.map(({ price }) => price)
+    const doSignersAgree = prices.every((a) => prices.every((b) => (a - b) * DEVIATION_DIVISOR <= b))
+    const lateFromMs = Math.max(...proposals.map(({ observedAt }) => observedAt)) + LATE_AFTER_MS
+    const context = `${pair} in round ${round}, for which the honest signers proposed ${prices.map((price) => formatPrice(price)).join(', ')}`
 
     for (const { name, database } of signers) {
-      const prices = Array.from(database.rows.values(), ({ attestation }) => attestation.statement)
-        .filter((statement) => statement.pair === pair && statement.round === round)
-        .map(({ price }) => price)
-      if (prices.length === 0 && doSignersAgree) {
-        this.fail('has-price', `the table of ${name} has no price for ${subject}; ${context}`)
-      }
+      const statements = Array.from(database.rows.values(), ({ attestation }) => attestation.statement).filter(
+        (statement) => statement.pair === pair && statement.round === round,
+      )
+      if (statements.length === 0 && doSignersAgree) this.fail('has-price', `${name} has no price for ${context}`)
 
-      const outlier = prices.find((price) => isOutsideRange(price, proposals))
-      if (outlier !== undefined) {
-        this.fail('honest-range', `the table of ${name} has ${formatPrice(outlier)} for ${subject}, but ${context}`)
+      for (const { price, observedAt } of statements) {
+        if (isOutsideRange(price, prices)) this.fail('honest-range', `${name} has ${formatPrice(price)} for ${context}`)
+        if (doSignersAgree && observedAt > lateFromMs) this.fail('signs-valid', `${name} has a late row for ${context}`)
       }
     }
   }

@@ -3,6 +3,7 @@ import type { ValidationResult } from '../../src/core/gossip/validation-result.t
 import type { JoinedNetwork } from '../../src/node/peers.ts'
 import { isLiarPeer } from '../liar/liar.ts'
 import type { NodeProcess } from '../machine/node-process.ts'
+import { isSigner } from '../scenario.ts'
 import type { World } from '../world.ts'
 import { findNewcomerObjection } from './newcomer-check.ts'
 import type { Invariant } from './violation.ts'
@@ -22,6 +23,7 @@ export class PeerTreatmentCheck {
   readonly #listener: PeerTreatmentListener
   /** The number of wasted signatures, by peer and round. */
   readonly #wasteCounts = new Map<string, number>()
+  #learnedCount = 0
 
   constructor(world: World, process: NodeProcess, listener: PeerTreatmentListener) {
     this.#world = world
@@ -29,17 +31,25 @@ export class PeerTreatmentCheck {
     this.#listener = listener
   }
 
+  /** Call this whenever the process stores a signature, a refusal, or a signer's status. */
+  recordLearned(): void {
+    this.#learnedCount += 1
+  }
+
   watch(network: JoinedNetwork): void {
     for (const label of TOPIC_LABELS) this.#watchTopic(network, label)
     this.#watchScores(network)
   }
 
-  #watchTopic({ topics }: JoinedNetwork, label: TopicLabel): void {
+  #watchTopic({ topics, directory }: JoinedNetwork, label: TopicLabel): void {
     const topic = topics[label]
     const start = topic.start.bind(topic)
     topic.start = (validate) =>
       start(async (data, peerId) => {
+        const learnedBefore = this.#learnedCount
         const result = await validate(data, peerId)
+        if (result.kind === 'accept' && this.#learnedCount === learnedBefore) this.#failForUselessMessage(label)
+        if (label === 'status') this.#checkSignersOfPeer(directory.getSigners(peerId))
         await this.#checkResult({ label, data, peerId }, result)
         return result
       })
@@ -65,6 +75,20 @@ export class PeerTreatmentCheck {
     if (objection === undefined) return
     const { name } = this.#process.machine
     this.#listener.fail('forwards-valid', `${name} sends a message on ${label} that a newcomer penalizes: ${objection}`)
+  }
+
+  /** The rate limits rely on this. A liar can make any number of messages that teach a node nothing. */
+  #failForUselessMessage(label: TopicLabel): void {
+    if (!this.#process.isAlive) return
+    const { name } = this.#process.machine
+    this.#listener.fail('forwards-new', `${name} forwards a message on ${label} from which it has stored nothing`)
+  }
+
+  /** A signer's peer has privileges, such as its own rate limit. */
+  #checkSignersOfPeer(signers: readonly string[]): void {
+    const outsider = signers.find((signer) => !isSigner(this.#world.scenario, signer))
+    if (outsider === undefined) return
+    this.#listener.fail('holds-valid', `${this.#process.machine.name} treats the outsider ${outsider} as a signer`)
   }
 
   #watchScores({ scores }: JoinedNetwork): void {

@@ -24,12 +24,17 @@ export const INVARIANTS = {
 /** The further invariants of `npm run simulate -- liar`. Other faults, such as lost messages, could violate them. */
 export const LIAR_INVARIANTS = {
   'forwards-valid': 'a node that knows nothing yet would not penalize any message that an honest node forwards',
+  'forwards-new': "a node only forwards a message if it has stored a signer's signature, refusal or status from it",
   'not-penalized': 'no honest node penalizes another, apart from the small charge for a few wasted signatures',
   'not-rate-limited': "no honest node drops another's messages or requests because of a rate limit",
-  'not-banned': 'no honest node bans another',
+  'not-banned': 'no honest node bans another, or puts it on probation',
+  'not-blamed':
+    'no warning blames an honest node, or gives dangerous advice on the word of a peer that is not a signer',
+  'holds-valid': 'a node only uses genuine signatures and refusals of signers, for pairs and sources of the network',
+  'signs-valid': 'an honest signer only co-signs recent prices within 1% of one that it fetched, in undisputed slots',
+  'has-price': 'a round has a price if all honest signers are running, and their prices are within 1% of each other',
   'one-chain': 'the network versions of honest nodes never contradict each other, and have enough signatures',
   'change-in-time': 'a change of the network that all honest members approve takes effect in time',
-  'has-price': 'a round has a price if all honest signers are running, and their prices are within 1% of each other',
 } as const
 
 export const ALL_INVARIANTS = { ...INVARIANTS, ...LIAR_INVARIANTS }

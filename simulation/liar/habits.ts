@@ -26,6 +26,8 @@ export interface Habits extends RecombinerHabits {
   readonly relay: number
   /** A peer that connects is sent the oldest recorded messages. */
   readonly greet: number
+  /** Before a message is sent, all other peers get it on another topic. */
+  readonly wrongTopic: number
 
   /** The largest number of different proposals for one pair and round. */
   readonly proposalsPerSlot: number
@@ -41,6 +43,8 @@ export interface Habits extends RecombinerHabits {
   readonly falseStatus: number
   /** A sync request or response is changed. */
   readonly falseSync: number
+  /** The liar offers a statement as history this much later than an honest node would. */
+  readonly historyDelayMs: number
 }
 
 export function drawHabits(random: Random): Habits {
@@ -62,6 +66,7 @@ export function drawHabits(random: Random): Habits {
     react: drawRate(random) / 2,
     relay: drawRate(random) / 4,
     greet: drawRate(random),
+    wrongTopic: drawRate(random) / 16,
     proposalsPerSlot: drawOne(random, [0, 1, 1, 1, 2, 2, 8]),
     coSign: drawOne(random, [0, 0.8, 0.8, 1]),
     otherRound: drawOne(random, [0.1, 0.1, 0.6]),
@@ -69,6 +74,7 @@ export function drawHabits(random: Random): Habits {
     otherKey: drawRate(random) / 4,
     falseStatus: drawRate(random),
     falseSync: drawRate(random) / 2,
+    historyDelayMs: drawOne(random, [0, 90_000]),
   }
 }
 
@@ -86,6 +92,7 @@ export const FLOODING_HABITS: Partial<Habits> = {
   focus: 1,
   react: 0,
   relay: 1,
+  wrongTopic: 0,
   proposalsPerSlot: 2,
   coSign: 1,
   otherRound: 0.6,

@@ -17,6 +17,8 @@ const QUORUM = 3
 const LIAR_INDEX = 3
 const BOOTSTRAP_INDEX = 4
 const QUIET_PERIOD_MS = 5_000
+/** The machines start about this long before the first round that counts. */
+const WARM_UP_MS = 15_000
 const MAX_START_DELAY_US = 3_000_000
 const MAX_DOWNTIME_US = 10_000_000
 /** In some runs, each honest node's source is off by up to this fraction, so that some proposals are at the edge of the range. */
@@ -31,11 +33,13 @@ interface Profile {
   readonly habits?: Partial<Habits>
 }
 
-const SHORT: Profile = { rounds: 3, intervalMs: 30_000, pairCount: 1, restartRate: 0.3 }
+const NORMAL: Profile = { rounds: 2, intervalMs: 30_000, pairCount: 1, restartRate: 0.25 }
+/** In short rounds, the timeouts of the range check are shorter than the time by which a price may be dated ahead. */
+const SHORT: Profile = { rounds: 3, intervalMs: 10_000, pairCount: 1, restartRate: 0.25 }
 /** Long enough for rounds to become final, and for statuses to become stale. */
 const LONG: Profile = { rounds: 3, intervalMs: 240_000, pairCount: 1, restartRate: 0.8 }
 /** With few pairs, the rate limits are too generous to be reached with valid messages. */
-const WIDE: Profile = { rounds: 3, intervalMs: 60_000, pairCount: 12, restartRate: 0, habits: FLOODING_HABITS }
+const WIDE: Profile = { rounds: 3, intervalMs: 60_000, pairCount: 8, restartRate: 0, habits: FLOODING_HABITS }
 
 export interface LiarRunOptions {
   /** Receives a line for every event. */
@@ -65,17 +69,23 @@ export async function simulateLiar(seed: number, { trace }: LiarRunOptions = {})
   const profile = selectProfile(seed)
   const world = createWorld(drawScenario(random, seed, profile), { write: trace })
   const isOutsider = profile !== WIDE && random() < 0.125
-  const checker = new LiarChecker(world)
+  const checker = new LiarChecker(world, { isOutsider })
 
   const signers = createSigners(world, checker, random)
   const machines = random() < 0.25 ? [...signers, createBootstrapNode(world, checker)] : signers
-  for (const machine of machines) world.scheduler.after(random() * MAX_START_DELAY_US, () => machine.start())
+  const startUs = Math.max(0, profile.intervalMs - WARM_UP_MS) * 1_000
+  for (const machine of machines) world.scheduler.after(startUs + random() * MAX_START_DELAY_US, () => machine.start())
   const roundsEndUs = (1 + profile.rounds) * profile.intervalMs * 1_000
-  if (random() < profile.restartRate) scheduleRestarts(world, machines, random, roundsEndUs)
+  if (random() < profile.restartRate) {
+    scheduleRestarts(world, machines, random, {
+      fromUs: startUs + MAX_START_DELAY_US,
+      untilUs: roundsEndUs - MAX_DOWNTIME_US,
+    })
+  }
 
   const key = (isOutsider ? getOutsiderKeys() : world.scenario.keys).at(-1) as PrivateKey
   const liar = new Liar(world, { index: LIAR_INDEX, key, untilUs: Infinity, habits: profile.habits })
-  liar.start()
+  world.scheduler.after(startUs, () => liar.start())
 
   let checkedRounds = 0
   await recordErrors(checker, async () => {
@@ -95,7 +105,8 @@ export async function simulateLiar(seed: number, { trace }: LiarRunOptions = {})
 /** Long and wide runs are rare, because they take much more time. */
 function selectProfile(seed: number): Profile {
   if (seed % 100 === 0) return WIDE
-  return seed % 25 === 10 ? LONG : SHORT
+  if (seed % 40 === 10) return LONG
+  return seed % 3 === 0 ? SHORT : NORMAL
 }
 
 function drawScenario(random: Random, seed: number, { rounds, intervalMs, pairCount }: Profile): World['scenario'] {
@@ -137,11 +148,16 @@ function createMachine(
 }
 
 /** Stops or kills up to two machines at random times, and starts each of them again a few seconds later. */
-function scheduleRestarts({ scheduler }: World, machines: readonly Machine[], random: Random, untilUs: number): void {
+function scheduleRestarts(
+  { scheduler }: World,
+  machines: readonly Machine[],
+  random: Random,
+  { fromUs, untilUs }: { readonly fromUs: number; readonly untilUs: number },
+): void {
   for (let count = drawOne(random, [1, 1, 2]); count > 0; count--) {
     const machine = drawOne(random, machines)
     // The square root favors late restarts, by which time the liar has recorded more.
-    const stopAtUs = MAX_START_DELAY_US + Math.sqrt(random()) * (untilUs - 3 * MAX_DOWNTIME_US)
+    const stopAtUs = fromUs + Math.sqrt(random()) * (untilUs - fromUs)
     const isGraceful = random() < 0.5
     scheduler.after(stopAtUs, () => (isGraceful ? machine.stop() : machine.kill()))
     scheduler.after(stopAtUs + random() * MAX_DOWNTIME_US, () => machine.start())

@@ -138,8 +138,10 @@ export class LiarSync {
   }
 
   #listHistory({ fromDay, untilMs }: HistoryRange): readonly Attestation[] {
-    return [...this.#knowledge.statements.values(), ...this.#unpublished.items].filter(
-      ({ statement: { observedAt } }) => getUtcDay(observedAt) >= fromDay && observedAt < untilMs,
+    const { statements, habits } = this.#knowledge
+    return [...statements.values(), ...this.#unpublished.items].filter(
+      ({ statement: { observedAt } }) =>
+        getUtcDay(observedAt) >= fromDay && observedAt < untilMs - habits.historyDelayMs,
     )
   }
 

@@ -20,6 +20,8 @@ const CONNECT_US = 200_000
 const FAST_LINK_LATENCY_US = 1_000
 /** The closest that a planned message is to the start of a round. */
 const MIN_OFFSET_MS = 10
+/** The fraction of the planned messages that are sent before the round starts. */
+const EARLY_RATE = 0.25
 const MAX_BURST_SIZE = 8
 /** The number of old messages per topic with which a connecting peer is greeted. */
 const GREETING_SIZE = 6
@@ -177,8 +179,7 @@ export class Liar {
   // Messages
 
   /**
-   * Plans the messages around the start of the next round, and calls itself in the middle of that round. Most happens close
-   * to a round's start, so the distances from it are spread evenly on a logarithmic scale.
+   * Plans the messages around the start of the next round, and calls itself early in that round.
    *
    * @param number - counts the rounds from 1
    */
@@ -188,7 +189,7 @@ export class Liar {
     const { intervalMs, pairs } = constants
     const { idleRounds, messagesPerRound, activeWithinMs } = this.habits
     const untilStartMs = (currentRound + 1) * intervalMs - nowMs
-    this.#after((untilStartMs + intervalMs / 2) * 1_000, () => this.#planRound(number + 1))
+    this.#after((untilStartMs + intervalMs / 5) * 1_000, () => this.#planRound(number + 1))
 
     this.#favoritePeerId = getSimulatedPeerId(drawInteger(random, 0, nodes - dishonest - 1))
     this.#sync.inventStatement()
@@ -199,8 +200,9 @@ export class Liar {
     while (remainingCount > 0) {
       const burstSize = drawInteger(random, 1, MAX_BURST_SIZE)
       remainingCount -= burstSize
-      const distanceMs = MIN_OFFSET_MS * (maxOffsetMs / MIN_OFFSET_MS) ** random()
-      const offsetMs = random() < 0.75 ? distanceMs : -distanceMs / 2
+      // Most happens just after a round's start, so those times are spread evenly on a logarithmic scale.
+      const isEarly = random() < EARLY_RATE
+      const offsetMs = isEarly ? -maxOffsetMs * random() : MIN_OFFSET_MS * (maxOffsetMs / MIN_OFFSET_MS) ** random()
       this.#after((untilStartMs + offsetMs) * 1_000, () => this.#sendBurst(burstSize))
     }
   }
@@ -248,6 +250,11 @@ export class Liar {
     twin = drawOne(this.#knowledge.random, this.#twins),
   ): void {
     if (message === undefined) return
+    if (this.#knowledge.chance('wrongTopic')) {
+      const otherChannels = Object.values(this.#channels).filter((channel) => channel.topic !== topic)
+      const otherPeerIds = twin.connectedPeers().filter((peerId) => !recipients.includes(peerId))
+      twin.publishTo(otherPeerIds, drawOne(this.#knowledge.random, otherChannels).topic, message)
+    }
     this.sentCount += recipients.length
     twin.publishTo(recipients, topic, message)
   }

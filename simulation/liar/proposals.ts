@@ -14,7 +14,7 @@ import type { Knowledge } from './knowledge.ts'
  */
 const MAX_PRICE_OFFSETS = [0, 0.003, 0.003, 0.009, 0.009, 0.03, 0.2]
 /** How far the claimed time may be from the true time. */
-const MAX_TIME_OFFSETS_MS = [0, 0, MAX_CO_SIGN_AHEAD_MS, 3 * MAX_CO_SIGN_AHEAD_MS, -MAX_CO_SIGN_AGE_MS / 2]
+const MAX_TIME_OFFSETS_MS = [0, 0, MAX_CO_SIGN_AHEAD_MS, 3 * MAX_CO_SIGN_AHEAD_MS, -2 * MAX_CO_SIGN_AGE_MS]
 
 export function drawProposal(knowledge: Knowledge, proposer: Address): PriceStatement {
   const { random, world } = knowledge

@@ -61,7 +61,13 @@ export function createBackends(process: NodeProcess, components: BackendComponen
     signingHistory: createSigningHistory(diskHandle),
     pendingRows: createPendingRowStore(diskHandle, (row) => observer.onStored(process, row)),
     evidence: { save: () => undefined },
-    priceSource,
+    priceSource: {
+      async fetch(pairs, signal) {
+        const result = await priceSource.fetch(pairs, signal)
+        observer.onFetched?.(process, result.observations)
+        return result
+      },
+    },
     table: databaseBackend,
     instance: drawHex(random, 32),
     connect: async (options) => joinNetwork(process, options, components),
@@ -87,6 +93,7 @@ function joinNetwork(
     peerId: machine.peerId,
     openTopic: (name) => createSimulatedTopic(localPeer, name),
     connectedPeers: () => localPeer.connectedPeers(),
+    findBootstrapAddress: (peerId) => (world.bootstrapPeerIds.has(peerId) ? `/p2p/${peerId}` : undefined),
     hangUp(peerId) {
       observer.onDisconnect(process, peerId)
       localPeer.hangUp(peerId)

@@ -84,6 +84,7 @@ export class Machine implements MachineResources {
     this.index = index
     this.name = `n${index}`
     this.peerId = getSimulatedPeerId(index)
+    if (this.#isBootstrap) world.bootstrapPeerIds.add(this.peerId)
     this.key = key
     this.database = database
     // Catching up from peers would restore what an unreliable disk has lost, and so hide the effect that a test expects.
@@ -200,6 +201,7 @@ export class Machine implements MachineResources {
       const process = getProcess()
       if (!process.isAlive) return
       this.#world.trace.record(this.name, `${level} ${component}: ${message}`)
+      if (level !== 'info') this.#observer.onWarning?.(process, message)
 
       const error = fields?.['error']
       const isBug = level === 'error' && BUG_REPORT_PATTERN.test(message) && !isKilledError(error)
@@ -224,7 +226,9 @@ export class Machine implements MachineResources {
     const network = await joinPeers(context, backends.connect, { isBootstrap: this.#isBootstrap })
     this.#observer.onJoined?.(process, network)
     if (this.#isBootstrap) {
-      network.createInbox('status', new StatusReceiver({ ...context, directory: network.directory })).start()
+      const receiver = new StatusReceiver({ ...context, directory: network.directory })
+      receiver.events.subscribe(({ signed }) => this.#observer.onStatus(process, signed))
+      network.createInbox('status', receiver).start()
       network.peers.start()
       return
     }

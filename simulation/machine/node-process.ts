@@ -5,6 +5,7 @@ import type { Instant } from '../../src/lib/clock.ts'
 import type { NodeComponents } from '../../src/node/components.ts'
 import type { JoinedNetwork } from '../../src/node/peers.ts'
 import type { Shutdown } from '../../src/node/shutdown.ts'
+import type { Observation } from '../../src/protocol/price.ts'
 import type { SignedStatus } from '../../src/protocol/status.ts'
 import type { SimulatedDatabase } from '../database/database.ts'
 import type { GossipPeer } from '../network/gossip-peer.ts'
@@ -64,6 +65,10 @@ export interface ProcessObserver {
   onDisconnect(process: NodeProcess, peerId: string): void
   /** The process has joined the network, and has not received anything yet. */
   onJoined?(process: NodeProcess, network: JoinedNetwork): void
+  /** The process has fetched these prices from its source. */
+  onFetched?(process: NodeProcess, observations: readonly Observation[]): void
+  /** The process has logged a warning or an error. */
+  onWarning?(process: NodeProcess, message: string): void
   onExit(process: NodeProcess): void
   /** Something happened that can only be a bug in the node. */
   onInternalError(process: NodeProcess, message: string, error?: unknown): void

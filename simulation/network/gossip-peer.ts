@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import type { ValidateMessage } from '../../src/core/gossip/topics.ts'
-import { ignore, isFromAuthor, wasDroppedUnvalidated } from '../../src/core/gossip/validation-result.ts'
+import { ignore, isFromAuthor, wasDiscarded } from '../../src/core/gossip/validation-result.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import type { ConnectOptions } from '../../src/node/peers.ts'
 import type { PeerGoal } from '../../src/p2p/peer-selection.ts'
@@ -51,6 +51,8 @@ interface Message {
 interface InFlightCopy {
   readonly arrivalUs: number
   readonly senderId: string
+  /** A message's id doesn't depend on its topic, so copies can differ in it. */
+  readonly topic: string
 }
 
 interface TopicState {
@@ -69,7 +71,7 @@ const ignoreMessage: ValidateMessage = () => Promise.resolve(ignore('overload'))
  * One node's endpoint in the simulated network: a simplified gossipsub.
  *
  * It publishes to all connected subscribers of a topic, and forwards accepted messages to its mesh, which is a subset of
- * those subscribers. Duplicates are dropped for two minutes, unless the validator had no capacity for the first copy.
+ * those subscribers. Duplicates are dropped for two minutes, unless the first copy was rejected or not validated.
  */
 export class GossipPeer {
   readonly peerId: string
@@ -303,11 +305,12 @@ export class GossipPeer {
 
     const arrivalUs = this.#drawArrivalUs(link)
     if (arrivalUs === undefined) return
-    link.to.#addInFlightCopy(message, { arrivalUs, senderId: this.peerId }, link)
+    const copy = { arrivalUs, senderId: this.peerId, topic: message.topic }
+    link.to.#addInFlightCopy(message, copy, link)
 
     if (drawFault(random, faults.duplication)) {
       const duplicateArrivalUs = arrivalUs + Math.ceil(random() * MAX_DUPLICATE_DELAY_US)
-      link.to.#addInFlightCopy(message, { arrivalUs: duplicateArrivalUs, senderId: this.peerId }, link)
+      link.to.#addInFlightCopy(message, { ...copy, arrivalUs: duplicateArrivalUs }, link)
     }
   }
 
@@ -342,7 +345,7 @@ export class GossipPeer {
     scheduler.after(copy.arrivalUs - scheduler.nowUs, () => {
       const sender = this.#network.findPeer(copy.senderId)
       const isLinkIntact = link === undefined || (sender !== undefined && sender.#canReach(link))
-      if (isLinkIntact) void this.#receive(message, copy.senderId)
+      if (isLinkIntact) void this.#receive({ ...message, topic: copy.topic }, copy.senderId)
       else this.#fallBackToOtherSender(message, copy.senderId)
     })
   }
@@ -376,12 +379,7 @@ export class GossipPeer {
     const result = await state.validate(data, senderId)
     if (this.hasEnded) return
 
-    if (result.kind === 'reject') {
-      // Gossipsub also penalizes the senders of duplicates.
-      const senderIds = new Set([senderId, ...copies.map((copy) => copy.senderId)])
-      for (const peerId of senderIds)
-        this.#rejectionScores.recordRejection(peerId, topic, this.#network.scheduler.nowUs)
-    }
+    if (result.kind === 'reject') this.#rejectionScores.recordRejection(senderId, topic, this.#network.scheduler.nowUs)
     if (result.kind === 'accept') {
       // Peers that are connected to the message's author have already received it directly.
       const isSenderTheAuthor = isFromAuthor(result)
@@ -392,10 +390,10 @@ export class GossipPeer {
       const recipients = mesh.filter((peerId) => peerId !== senderId && !getsItFromAuthor(peerId))
       this.#forward(message, recipients)
     }
-    if (wasDroppedUnvalidated(result)) this.#retryWithLaterCopy(message, copies)
+    if (wasDiscarded(result)) this.#retryWithLaterCopy(message, copies)
   }
 
-  /** Forgets a message that the validator had no capacity for, so that the next copy to arrive is validated. */
+  /** Forgets a message that was rejected or not validated, so that the next copy to arrive is validated. */
   #retryWithLaterCopy(message: Message, copies: readonly InFlightCopy[]): void {
     this.#seen.delete(message.id)
     const { nowUs } = this.#network.scheduler

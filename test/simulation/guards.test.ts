@@ -10,7 +10,8 @@ const CASES: readonly { readonly guard: Guard; readonly what: string; readonly f
 ]
 
 describe('the honest range', () => {
-  const options = { seed: 2, nodes: 4, quorum: 3, rounds: 6, faults: ['dishonest'] } as const
+  // With this seed, the liar makes one proposal per round, and rarely spoils it with a second one.
+  const options = { seed: 14, nodes: 4, quorum: 3, rounds: 6, faults: ['dishonest'] } as const
 
   it('is violated by one dishonest signer of four if nodes skip the range check', async () => {
     const { violation } = await runScenario(options, { disabledGuards: ['honest-range'] })

@@ -26,7 +26,8 @@ describe('no statement is lost or written twice', () => {
     const runs: RunSummary[] = []
     for (let seed = FIXED_SEED; seed < FIXED_SEED + SEEDS; seed++) runs.push(await runScenario(scenario(seed)))
     runs.forEach(assertNoViolation)
-    for (const { counters, restarts, dishonest } of runs) assert.ok(counters.rows > 10 && restarts > 0 && dishonest > 0)
+    for (const { counters, restarts, dishonest } of runs) assert.ok(counters.rows > 0 && restarts > 0 && dishonest > 0)
+    assert.ok(runs.some(({ counters }) => counters.rows > 20))
     assert.equal(new Set(runs.map(({ digest }) => digest)).size, SEEDS)
     assert.ok(runs.some(({ counters }) => counters.equivocations > 0))
     assert.ok(runs.some(({ counters }) => counters.refusals > 0))

@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { runLiarCommand } from '../../simulation/cli/liar-command.ts'
+import { simulateLiar } from '../../simulation/liar/liar-simulation.ts'
+import { createProgressBar } from '../../src/cli/output/progress-bar.ts'
+
+async function runCommand(args: string) {
+  let output = ''
+  const write = (text: string): void => void (output += text)
+  const components = {
+    write,
+    writeError: write,
+    createProgressBar: () => createProgressBar({ write: () => true }),
+    generateSeed: () => 7,
+  }
+  const exitCode = await runLiarCommand(components, args.split(' '))
+  return { exitCode, output }
+}
+
+describe('one dishonest signer of four', () => {
+  it('neither turns honest nodes against each other nor costs a price', async () => {
+    const runs = []
+    for (let seed = 1; seed <= 8; seed++) {
+      const run = await simulateLiar(seed)
+      assert.equal(run.violation, undefined, `npm run simulate -- liar --seed ${seed} --trace`)
+      runs.push(run)
+    }
+    assert.ok(runs.some(({ acceptedMessages }) => acceptedMessages > 20))
+    assert.ok(runs.some(({ checkedRounds }) => checkedRounds > 1))
+    assert.ok(runs.some(({ restarts }) => restarts > 0))
+  })
+
+  it('behaves the same for the same seed', async () => {
+    assert.deepEqual(await simulateLiar(3), await simulateLiar(3))
+  })
+})
+
+describe('npm run simulate -- liar', () => {
+  it("prints the liar's habits, the events and the result of a seed", async () => {
+    const { exitCode, output } = await runCommand('--seed 3 --trace')
+    assert.equal(exitCode, 0)
+    assert.match(output, /n3 +lies with \{"/)
+    assert.match(output, /^1 of 1 seeds/m)
+  })
+
+  it('rejects --trace for several seeds', async () => {
+    const { exitCode, output } = await runCommand('--seeds 2 --trace')
+    assert.equal(exitCode, 1)
+    assert.match(output, /^--trace/)
+  })
+})
