@@ -1,0 +1,136 @@
+// The checks that `npm run simulate:sensitivity` removes, one at a time: those of the three validators, and the range rules.
+
+export interface RemovableCheck {
+  /** Relative to src/. */
+  readonly file: string
+  readonly name: string
+  /** Source text that occurs exactly once in the file. The check's expression is the part between « and », or all of it. */
+  readonly text: string
+  /** The value of the expression that lets everything pass. */
+  readonly passingValue: unknown
+}
+
+/** The passing value is false unless it is specified. */
+type Entry = readonly [name: string, text: string, passingValue?: unknown]
+
+const ENTRIES_BY_FILE: Readonly<Record<string, readonly Entry[]>> = {
+  'core/gossip/inbox.ts': [
+    ['message size', 'data.length > validator.maxBytes'],
+    ['message version', 'readMessageVersion(data) !== WIRE_VERSION'],
+  ],
+  'core/gossip/validation-result.ts': [
+    ['message with an ignored item', 'ignoreCode !== undefined'],
+    ['message without anything new', 'newSignatures === 0'],
+    ['message padding', 'countTokens(bytes) > newSignatures'],
+  ],
+  'core/gossip/price-message.ts': [
+    ['price network', 'network !== rules.network'],
+    ['price list is empty', 'attestations.length === 0'],
+    ['price pair format', '!isPair(pair)'],
+    ['price source format', '!isValidName(source)'],
+    ['price format', 'price === undefined'],
+    ['price proposer format', 'wire.proposer.length !== ADDRESS_BYTES'],
+    ['price time format', 'wire.observedAt > BigInt(Number.MAX_SAFE_INTEGER)'],
+    ['price round matches time', 'wire.round !== BigInt(round)'],
+    ['price without signatures', 'signatures.length === 0'],
+    ['price with too many signatures', 'signatures.length > rules.maximumSigners'],
+    ['price signature format', 'formatError !== undefined'],
+    ['price repeats a signature', 'if («isDuplicate»)'],
+  ],
+  'core/gossip/price-validator.ts': [
+    ['price pair', '!pairs.includes(statement.pair)'],
+    ['price source', 'statement.source !== source'],
+    ['price proposer is a signer', '!rules.signers.allows(statement.proposer, statement.round)'],
+    ['price repeats a statement', 'context.seenIds.has(id)'],
+    [
+      "price starts with the proposer's known signature",
+      'firstSigner !== undefined && firstSigner !== statement.proposer',
+    ],
+    ["price starts with the proposer's new signature", 'index === 0 && signer !== statement.proposer'],
+    ['price is still open', 'notAddedReason !== undefined && !mayProveEquivocation'],
+    ['price slot has room', '!hasRoom'],
+    ['price signature is recoverable', "recovered.error !== 'budget'"],
+    ['price repeats a signer', 'seenSigners.has(signer)'],
+    ['price co-signer is a signer', '!rules.signers.allows(signer, round)'],
+    ['price has a second signature', 'pool.get(id)?.findSignedBy(signer) !== undefined'],
+    ['price round has room', '!pool.acceptsSigner(round, signer)'],
+  ],
+  'p2p/notices/refusal-message.ts': [
+    ['refusal statement format', 'wire.statement.length !== ID_BYTES'],
+    ['refusal reason format', '!REASON_PATTERN.test(reason)'],
+    ['refusal time format', 'wire.refusedAt > BigInt(Number.MAX_SAFE_INTEGER)'],
+    ['refusal signature format', 'formatError !== undefined'],
+    ['refusal reason is known', '!isRefusalReason(reason)'],
+    ['refusal lacks its price', 'if («ownPrice === undefined»)'],
+    ['refusal has a needless price', 'wire.ownPrice.length > 0'],
+    ['refusal lacks its reference', '!isOtherStatement'],
+    ['refusal has a needless reference', 'wire.signedInstead.length > 0'],
+  ],
+  'p2p/notices/refusal-validator.ts': [
+    ['refusal network', 'message.network !== rules.network'],
+    ['refusal list is empty', 'message.refusals.length === 0'],
+    ['refusal is repeated', 'distinctSignatures.size < refusals.length'],
+    ['refusal statement is known', 'state === undefined'],
+    ['refusal is stale', 'getCollectWindowEndMs(round, rules.intervalMs) <= clock.now().wallMs'],
+    ['refusal equals the known one', 'isSameRefusal(other.refusal, refusal)', true],
+    ['refusal statement has room', 'acceptedForStatement.length >= state.roomForRefusals'],
+    ['refusal is from a signer', '!rules.signers.allows(signer, round)'],
+    ['refusal follows a response', 'if («hasResponded» ||'],
+    ['refusal repeats a signer', '|| «isRepeatedInMessage»'],
+    ['refusal round has room', '!pool.acceptsSigner(round, signer)'],
+  ],
+  'p2p/notices/status-message.ts': [
+    ['status peer id format', '!PEER_ID_PATTERN.test(peerId)'],
+    ['status instance format', '!INSTANCE_PATTERN.test(instance)'],
+    ['status sequence format', '!isNonNegativeInteger(sequence)'],
+    ['status time format', '!isNonNegativeInteger(sentAt)'],
+    ['status agent format', '!AGENT_PATTERN.test(agent)'],
+    ['status constants format', '!areValidConstants(wire.constants)'],
+    ['status signature format', 'formatError !== undefined'],
+    ['status uptime format', '!isNonNegativeInteger(uptimeMs)'],
+    ['status peers format', '!peers.every((peer) => REPORTED_PEER_ID_PATTERN.test(peer)) || !isAscending(peers)'],
+    ['status clock offset format', '!isOffsetValid'],
+    ['status counts format', '!isReceivedValid'],
+    ['status outbox format', '!isNonNegativeInteger(outbox)'],
+    ['status commit time format', '!isNonNegativeInteger(lastCommittedAtMs)'],
+    ['status history root format', "historyRoot !== '0x' && !hasRoot"],
+  ],
+  'p2p/notices/status-receiver.ts': [
+    ['status network', 'wire.network !== constants.network'],
+    ['status is from this process', 'status.instance === own?.instance'],
+    ['status is stale', 'sentAt < wallMs - MAX_STATUS_AGE_MS'],
+    ['status is early', 'sentAt > wallMs + MAX_STATUS_AHEAD_MS'],
+    ['status is from a signer', 'this.#isListed(signer, now.wallMs)', true],
+    ['status is a clock sample', 'isAboutSender || isForwardedBySigner', true],
+    ['status of an outsider is about its sender', '!listed && !isAboutSender'],
+    ['status of an outsider is not forwarded', 'if («!listed») return ignore'],
+  ],
+  'p2p/notices/node-directory.ts': [
+    ['status has the same sequence number', 'status.sequence === previous.status.sequence'],
+    ['status is older', 'status.sequence < previous.status.sequence'],
+    ['status comes too soon', 'monoMs - previous.receivedAtMs < this.getStatusIntervalMs() / 2'],
+  ],
+  'core/consensus/honest-range.ts': [
+    ['range has support below', 'countProposers(atOrBelow)', Infinity],
+    ['range has support above', 'countProposers(atOrAbove)', Infinity],
+    ['range leaves out late prices', 'countProposers(earlier) >= minimumSigners'],
+    ['range is not waived once there is a price', 'if («proposals.withQuorum.length > 0») {'],
+    ['range is not waived with a quorum of proposals', '!hasSimultaneousQuorum(proposals, rules)', true],
+    ['range is not waived early', 'untilWaivedMs <= 0', true],
+    ['range counts absent signers', 'else if («isSupportedDespiteAbsences(statement, proposals, rules)»)', true],
+    ['range waits for absent signers', 'untilAbsentMs <= 0', true],
+    ['range needs a confirming price', '!closerProposals.some((other) => isSupported(other, proposals, rules))', true],
+  ],
+  'core/consensus/price-check.ts': [
+    ['range waits for the round to start', 'untilStartMs <= 0', true],
+    ['range limits the deviation', '!isClose(localPrice)'],
+  ],
+  'core/consensus/co-signer.ts': [
+    ['range leaves out contested slots', 'if («!pool.isContested(statement)») return undefined', true],
+    ['range limits the age', "windowState === 'open'", true],
+  ],
+}
+
+export const REMOVABLE_CHECKS: readonly RemovableCheck[] = Object.entries(ENTRIES_BY_FILE).flatMap(([file, entries]) =>
+  entries.map(([name, text, passingValue = false]) => ({ file, name, text, passingValue })),
+)
