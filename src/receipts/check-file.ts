@@ -36,6 +36,7 @@ import { type NameStatus, getNameStatus, isConfirmedBy } from './member-list.ts'
 import { INCOMPLETE_FILE_MESSAGE, describeOtherFile, isHtmlDocument } from './other-files.ts'
 import { ProofFileError } from './proof-file-error.ts'
 import { type ProofFile, readHtmlFile } from './read-html-file.ts'
+import { WRAPPED_LINES_MESSAGE, hasSplitCharacter, listUnwrappedCopies } from './wrapped-lines.ts'
 
 export interface CheckOptions {
   /**
@@ -95,6 +96,37 @@ export type SignedFile = TrustedPrices & {
  * @throws {ProofFileError} if the text is not a proof at all
  */
 export async function checkFile(text: string, options: CheckOptions): Promise<FileResult> {
+  const result = await checkText(text, options)
+  if (isIntact(result) || !isHtmlDocument(text)) return result
+  return (await checkWrappedFile(text, options)) ?? result
+}
+
+/**
+ * Checks a file as it was before a mail server wrapped its lines. The result is at best "not proven", because a browser displays the
+ * wrapped file, and a line break in the right place can change what it shows.
+ *
+ * @returns undefined if the file doesn't look wrapped, or can't be restored
+ */
+async function checkWrappedFile(text: string, options: CheckOptions): Promise<FileResult | undefined> {
+  const copies = listUnwrappedCopies(text)
+  if (copies.length > 0 && hasSplitCharacter(text)) throw new ProofFileError('not-a-proof', WRAPPED_LINES_MESSAGE)
+
+  const results: FileResult[] = []
+  for (const copy of copies) {
+    const result = await checkText(copy, options)
+    if (isIntact(result)) return { ...result, status: 'not-proven', difference: { kind: 'wrapped-lines' } }
+    results.push(result)
+  }
+  // The file has another problem too. A copy whose signatures hold shows what it is.
+  return results.find((result) => result.status !== 'invalid' || result.prices !== undefined)
+}
+
+/** Whether a file has trusted signatures, and displays exactly what was signed. */
+function isIntact(result: FileResult): result is SignedFile & { readonly difference: undefined } {
+  return result.status !== 'invalid' && result.difference === undefined
+}
+
+async function checkText(text: string, options: CheckOptions): Promise<FileResult> {
   const isHtml = isHtmlDocument(text)
   try {
     const file = isHtml ? readHtmlFile(text) : await readJsonFile(text, options)

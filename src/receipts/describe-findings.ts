@@ -8,12 +8,14 @@ import type { PageDifference } from '../protocol/proofs/file-prices.ts'
 import type { ListedPrice, PriceList } from '../protocol/proofs/price-list.ts'
 import type { FileInfo } from './file-data.ts'
 import type { NameStatus } from './member-list.ts'
+import { WRAPPED_LINES_MESSAGE } from './wrapped-lines.ts'
 
 /** Explains how a file's page differs from what its signed data should display. */
 export function describeDifference(difference: PageDifference): string {
   if (difference.kind === 'newer-format') {
     return `it has format ${difference.format}, which is newer than this program, so its page was not checked`
   }
+  if (difference.kind === 'wrapped-lines') return WRAPPED_LINES_MESSAGE
   if (difference.kind === 'other-content') return describeOtherContent(difference.added, difference.removed)
 
   const { fact, displayed, signed } = difference

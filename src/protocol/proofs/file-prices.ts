@@ -23,6 +23,8 @@ export type PageDifference =
   | { readonly kind: 'other-content'; readonly added: readonly string[]; readonly removed: readonly string[] }
   /** The page can't be compared, because a later release wrote it. */
   | { readonly kind: 'newer-format'; readonly format: number }
+  /** The page would be correct if its long lines had not been wrapped, as mail servers do. */
+  | { readonly kind: 'wrapped-lines' }
 
 /** Returns the first price in a file. Callers use it to determine the file's network and round length. */
 export function findFirstPrice(file: FilePrices): SignedPrice | undefined {

@@ -124,6 +124,10 @@ function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Ve
       const explanation = `${finding} Rely on the signed values below, or use a newer check page.`
       return { state: 'warn', title: 'Not proven: newer file format', explanation }
     }
+    if (difference.kind === 'wrapped-lines') {
+      const explanation = `${finding} Until then, rely on the signed values below.`
+      return { state: 'warn', title: 'Not proven: damaged in transit', explanation }
+    }
     const explanation = `${finding} Mail gateways and other programs can cause this. Rely on the signed values below.`
     return { state: 'warn', title: "Not proven: the file's content differs from its signed data", explanation }
   }
