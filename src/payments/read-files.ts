@@ -13,7 +13,8 @@ import { type Answers, QuestionError, splitEntry } from './mapping/questions.ts'
 import { normalizeType } from './mapping/read-types.ts'
 import { addRowContents, isEditForSheet, parseRowEdit } from './mapping/row-overrides.ts'
 import { parseTreatments } from './mapping/treatments.ts'
-import { collectQuestions, distributeAnswers, proposeForFile } from './propose/propose-file.ts'
+import { collectQuestions } from './propose/collect-questions.ts'
+import { distributeAnswers, proposeForFile } from './propose/propose-file.ts'
 import { findHeaderRow } from './propose/propose-header.ts'
 import type { MappingProposal, SheetWithPreset } from './propose/propose-mapping.ts'
 
@@ -60,14 +61,14 @@ export async function readPaymentFiles(
   const answersBySheet = distributeAnswers(sheets, answers)
   const proposals = openedFiles.flatMap((file) => proposeForFile(file, answersBySheet))
   const tables = proposals.map(({ result }) => result)
-  const questions = collectQuestions(proposals)
+  const questions = collectQuestions(proposals, answers)
   if (questions.length > 0) {
     const partialMappingFile = createMappingFile(groupByFile(tables, openedFiles), options.mappingFile)
     throw new QuestionError(questions, formatMappingFile(partialMappingFile))
   }
 
   const files = groupByFile(skipDuplicates(tables), openedFiles)
-  requireExistingValues(proposals, answers)
+  for (const sheetAnswers of answersBySheet.values()) requireExistingValues(proposals, sheetAnswers)
   for (const file of files) requirePaymentLimit(file)
   return files
 }
@@ -210,6 +211,7 @@ function requireValidEntries(sheets: readonly Sheet[], answers: Answers): void {
 /** @throws {TableError} if an option lists a type or status that no row has. A typo could otherwise leave out payments. */
 function requireExistingValues(proposals: readonly MappingProposal[], answers: Answers): void {
   const existingValues = new Set(proposals.flatMap(({ typeValues }) => typeValues))
+  const plainValues = [...existingValues].filter((value) => !value.includes(':'))
   const valuesByOption = {
     types: answers.types?.split(',').filter((value) => value !== 'none') ?? [],
     sent: answers.sent?.split(',').filter((value) => value !== 'none' && value !== 'all') ?? [],
@@ -221,7 +223,7 @@ function requireExistingValues(proposals: readonly MappingProposal[], answers: A
     if (unknownValue === undefined) continue
     const problem = `--${option} lists "${unknownValue}", but no row has that value`
     if (existingValues.size === 0) throw new TableError(problem)
-    throw new TableError(`${problem}. The values are ${formatList([...existingValues], MAX_LISTED_VALUES)}`)
+    throw new TableError(`${problem}. The values are ${formatList(plainValues, MAX_LISTED_VALUES)}`)
   }
 }
 

@@ -2,7 +2,7 @@ import { formatCount, formatList } from '../lib/text.ts'
 import { DAY_MS } from '../lib/time.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { findUnit } from './cells/assets.ts'
-import { formatGrouped, sumDecimals } from './cells/money.ts'
+import { formatGrouped } from './cells/money.ts'
 import type { Column } from './files/columns.ts'
 import { formatRowNumbers, hasContent } from './files/table.ts'
 import type { OtherRow, PaymentTable } from './mapping/apply-mapping.ts'
@@ -71,7 +71,7 @@ function describeCounts({ count, others }: ValuedPayments): string {
     if (rows !== undefined) clauses.push(`${rows.length.toLocaleString('en')} ${label}`)
   }
 
-  addClause(rowsByKind['other-asset'], `in other assets (${formatSums(rowsByKind['other-asset'] ?? [])})`)
+  addClause(rowsByKind['other-asset'], 'in other assets')
   addClause(rowsByKind['no-payment'], 'skipped')
   addClause(rowsByKind['no-amount'], 'without an amount')
   addClause(rowsByKind.refused, 'without a price')
@@ -105,16 +105,6 @@ function describeReason(rows: RowsWithSameReason): string {
   // A replacer function keeps a `$` in the table's name from being treated as a replacement pattern.
   const options = remedy.replaceAll('--row ROW', () => `--row ${tablePrefix}${firstRow + 1}`)
   return `${location}: ${reason}. Use ${options}`
-}
-
-/** Returns a text such as `1,250 USDC and 3 BTC`. */
-function formatSums(rows: readonly OtherRow[]): string {
-  const sums: string[] = []
-  for (const [asset, assetRows] of Map.groupBy(rows, (row) => row.asset)) {
-    const sum = sumDecimals(assetRows.flatMap(({ amount }) => amount ?? []))
-    sums.push(`${formatGrouped(sum)} ${asset}`)
-  }
-  return formatList(sums, MAX_LISTED_ITEMS)
 }
 
 /** Describes which sheets and columns of a file were read, and what was assumed. */

@@ -71,7 +71,7 @@ export const HEADERS = {
   /** Headers of other numeric columns, which never contain the amounts of payments. */
   otherNumber:
     compileTerms(`*fiat*, net worth, countervalue, counter value, *cost*, *kosten*, tax*, *steuer*, nonce, block*, id, *hash*,
-    *status*, confirmations, *decimal*, no., =no, =no *, =* no, =* * no, nr, *number*, *nummer*, =#`),
+    *status*, confirmations, *decimal*, no., =no, =no *, =* no, =* * no, nr, *number*, *nummer*, =#, =row`),
   transactionId: compileTerms('*hash*, =txid, =tx id, transaction id'),
 } as const
 
@@ -105,6 +105,10 @@ export const WORDS = {
   /** The sides of a booking or a trade. Which side is outgoing depends on whose books they are, and on what was sold. */
   side: compileTerms(`=-, =+, =s, =h, =c, =d, =cr, =dr, =soll, =haben, =credit, =debit, =af, =bij, =bought, =sold, =sale, =purchase,
     =kauf, =verkauf, =achat, =vente, =compra, =venta`),
+  /** The direction of these words depends on who is speaking, and on what was traded. */
+  ambiguous:
+    compileTerms(`payout, payouts, refund, refunds, buy, buys, bought, sell, sells, sold, sale, sales, purchase, purchases, fee, fees,
+    interest, =credit, =debit, *erstattung*, gebuhr, gebuhren, kauf, verkauf, achat, vente, compra, venta`),
   total:
     compileTerms(`total, totals, subtotal*, sub-total*, sum, sums, *summe, gesamt*, balance, *saldo, *vortrag, *bestand, stand,
     kontostand, ubertrag, carried forward, carried over, brought forward, brought over, solde, somme, suma, soma, razem, totale,

@@ -106,14 +106,10 @@ export function requireColumn(columns: readonly Column[], name: string): Column 
   return column
 }
 
-/** Whether a column is the only one of these columns with its header. */
-export function hasUniqueName(column: Column, columns: readonly Column[]): boolean {
-  return columns.filter((other) => other.normalizedName === column.normalizedName).length === 1
-}
-
 /** Returns the name under which {@link requireColumn} finds a column: its header if that is unique, and otherwise its letter. */
 export function getColumnId(column: Column, columns: readonly Column[]): string {
-  return hasUniqueName(column, columns) ? column.name : `column ${formatColumnLetter(column.index)}`
+  const isUnique = columns.filter((other) => other.normalizedName === column.normalizedName).length === 1
+  return isUnique ? column.name : `column ${formatColumnLetter(column.index)}`
 }
 
 /** Lists columns for a message. A column without a header is shown with its first cell. */

@@ -3,7 +3,7 @@ import type { DecimalMark } from '../cells/decimals.ts'
 import type { Sheet } from '../files/columns.ts'
 import { formatCell } from '../files/table.ts'
 import { type Mapping, type Treatment, type ValuationRule, getDecimalMark, getOwnProperty } from './mapping.ts'
-import { quoteArgument } from './questions.ts'
+import { type AnnotatedSheet, quoteArgument } from './questions.ts'
 import { type AmountColumn, type Leg, type Row, readRows, resolveAmountColumns } from './read-rows.ts'
 import {
   type PaymentTime,
@@ -48,12 +48,10 @@ export interface OtherRow extends ClassifiedRow {
   readonly remedy?: string | undefined
   readonly amount?: string | undefined
   readonly asset?: string | undefined
-  /** Whether the row was refused only because its time zone is unknown. */
-  readonly needsTimeZone?: boolean | undefined
 }
 
 /** A table after its mapping has been applied. Every non-empty data row is in either `payments` or `others`. */
-export interface PaymentTable extends Sheet, TimeColumns {
+export interface PaymentTable extends AnnotatedSheet, TimeColumns {
   readonly mapping: Mapping
   readonly amounts: readonly AmountColumn[]
   readonly payments: readonly Payment[]
@@ -63,12 +61,10 @@ export interface PaymentTable extends Sheet, TimeColumns {
   readonly timeZone: string
   /** Undefined if neither the user nor the format of the amounts determines the decimal mark. */
   readonly decimalMark: DecimalMark | undefined
-  /** The assumptions that the user should know about. */
-  readonly notes: readonly string[]
 }
 
 /** Why a row is not a payment. */
-type Exclusion = Pick<OtherRow, 'kind' | 'reason' | 'remedy' | 'needsTimeZone'>
+type Exclusion = Pick<OtherRow, 'kind' | 'reason' | 'remedy'>
 
 const NO_AMOUNT: Exclusion = { kind: 'no-amount', reason: 'no amount' }
 
@@ -83,10 +79,10 @@ const REMEDIES = {
  * Applies a mapping, which specifies what a table's columns and types mean, and sorts the rows into payments and others. It never
  * guesses: if the mapping doesn't determine how to read a row, the row is refused.
  *
- * @param rows - the result of `readRows` for this mapping, if the caller already has it
  * @throws {TableError} if the table is missing a column of the mapping
  */
-export function applyMapping(sheet: Sheet, mapping: Mapping, rows = readRows(sheet, mapping)): PaymentTable {
+export function applyMapping(sheet: AnnotatedSheet, mapping: Mapping): PaymentTable {
+  const rows = readRows(sheet, mapping)
   const readRowTime = createTimeReader(sheet, mapping)
   const timeColumns = resolveTimeColumns(sheet, mapping)
   const valuesByType = mapping.types.map((type) => readTypeValues(rows, type, sheet))
@@ -98,7 +94,7 @@ export function applyMapping(sheet: Sheet, mapping: Mapping, rows = readRows(she
     if (isExclusion(treatment)) return treatment
 
     const time = readRowTime(row)
-    if (isErr(time)) return { ...refuse(time.error, REMEDIES.setTime), needsTimeZone: time.needsTimeZone }
+    if (isErr(time)) return refuse(time.error, REMEDIES.setTime)
     if (time.timeMs > sheet.nowMs) return refuse('in the future', REMEDIES.setTime)
     return { row: row.index, typeValues, ...applySign(row, treatment), ...time }
   }
@@ -126,7 +122,6 @@ export function applyMapping(sheet: Sheet, mapping: Mapping, rows = readRows(she
     rule: mapping.rule ?? 'moment',
     timeZone: getResultTimeZone(mapping),
     decimalMark: getDecimalMark(mapping),
-    notes: [],
   }
 }
 

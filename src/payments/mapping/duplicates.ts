@@ -50,23 +50,14 @@ export function skipDuplicates(tables: readonly PaymentTable[]): readonly Paymen
       seenTimesAndAmounts.add(timeAndAmount)
       tablesByRowKey.set(rowKey, table)
     }
-    results.push(applyDuplicateOverrides(table, overrides, similarRows))
+
+    if (similarRows.length > 0) {
+      table.notes.push(
+        `counted, although an earlier row has the same time and amount: ${formatRowNumbers(similarRows)}`,
+      )
+    }
+    const mapping = { ...table.mapping, rows: [...table.mapping.rows, ...overrides] }
+    results.push(overrides.length === 0 ? table : applyMapping(table, mapping))
   }
   return results
-}
-
-/** Applies the overrides for duplicate rows to a table, and adds a note about the rows that only look like duplicates. */
-function applyDuplicateOverrides(
-  table: PaymentTable,
-  overrides: readonly RowOverride[],
-  similarRows: readonly number[],
-): PaymentTable {
-  const notes = [...table.notes]
-  if (similarRows.length > 0) {
-    notes.push(`counted, although an earlier row has the same time and amount: ${formatRowNumbers(similarRows)}`)
-  }
-  if (overrides.length === 0) return { ...table, notes }
-
-  const { mapping } = table
-  return { ...applyMapping(table, { ...mapping, rows: [...mapping.rows, ...overrides] }), notes }
 }

@@ -1,11 +1,11 @@
+import * as v from 'valibot'
 import { tryParseJson } from '../../lib/text.ts'
 import { parsePaymentTimeZone } from '../cells/time-zones.ts'
 import { normalizeText } from '../cells/vocabulary.ts'
 import { findColumns, formatRowCells, readColumns } from '../files/columns.ts'
 import { MAX_TITLE_ROWS } from '../files/limits.ts'
 import { type Table, TableError } from '../files/table.ts'
-import { validateMappingJson } from './mapping-schema.ts'
-import type { Mapping, TypeMapping } from './mapping.ts'
+import { type Mapping, MappingSchema, type TypeMapping, jsonArray } from './mapping.ts'
 import { isMainAmount } from './read-rows.ts'
 import { normalizeType } from './read-types.ts'
 
@@ -13,15 +13,13 @@ import { normalizeType } from './read-types.ts'
  * The file that `--save-mapping` writes and `--mapping` reads. It contains one mapping per table, which specifies what the table's
  * columns and types mean, so that users can reuse their answers for next month's tables.
  */
-export interface MappingFile {
-  readonly version: 1
-  readonly tables: readonly Mapping[]
+export type MappingFile = Readonly<v.InferOutput<typeof FileSchema>>
+const FileSchema = v.strictObject({
+  version: v.literal(1),
+  tables: jsonArray(MappingSchema),
   /** The names of the sheets that are not read. */
-  readonly skipSheets?: readonly string[] | undefined
-}
-
-/** A mapping as a user may write it, without the fields that have defaults. */
-type WrittenMapping = Partial<Mapping> & Pick<Mapping, 'time' | 'amounts'>
+  skipSheets: v.optional(jsonArray(v.string())),
+})
 
 export function formatMappingFile(file: MappingFile): string {
   return `${JSON.stringify(file, undefined, 2)}\n`
@@ -31,33 +29,29 @@ export function formatMappingFile(file: MappingFile): string {
 export function parseMappingFile(fileName: string, text: string): MappingFile {
   const json = tryParseJson(text.trim())
   if (json === undefined) throw new TableError(`${fileName} is not a valid mapping file: it is not JSON`)
-  const invalid = validateMappingJson(json)
-  if (invalid !== undefined) throw new TableError(`${fileName} is not a valid mapping file: ${invalid.error}`)
+  const result = v.safeParse(FileSchema, json, { abortEarly: true, message: describeIssue })
+  if (!result.success) {
+    const [issue] = result.issues
+    const path = v.getDotPath(issue)?.replace(/\.(?<index>\d+)/g, '[$<index>]') ?? 'it'
+    throw new TableError(`${fileName} is not a valid mapping file: ${path} ${issue.message}`)
+  }
 
-  const file = json as Omit<MappingFile, 'tables'> & { readonly tables: readonly WrittenMapping[] }
-  const tables = file.tables.map((mapping, index) => {
-    if (!mapping.amounts.some(isMainAmount)) {
+  const tables = result.output.tables.map((mapping, index) => {
+    const { amounts, types, timeZone } = mapping
+    if (!amounts.some(isMainAmount)) {
       throw new TableError(`${fileName}: tables[${index}].amounts needs a column to value`)
     }
-    if (mapping.types?.some(({ column, read }) => column === undefined && read !== 'title') === true) {
+    if (types.some(({ column, read }) => column === undefined && read !== 'title')) {
       throw new TableError(`${fileName}: every entry of tables[${index}].types needs a "column"`)
     }
-    return normalizeMapping(mapping)
+    return { ...mapping, types: types.map(normalizeTypeValues), timeZone: timeZone && parsePaymentTimeZone(timeZone) }
   })
-  return { ...file, tables }
+  return { ...result.output, tables }
 }
 
-/** Fills in the defaults, and normalizes the values that users can write in several ways. */
-function normalizeMapping(mapping: WrittenMapping): Mapping {
-  const { headerRow = 1, aliases = {}, types = [], rows = [], timeZone } = mapping
-  return {
-    ...mapping,
-    headerRow,
-    aliases,
-    rows,
-    types: types.map(normalizeTypeValues),
-    timeZone: timeZone === undefined ? undefined : parsePaymentTimeZone(timeZone),
-  }
+function describeIssue({ expected, received }: v.BaseIssue<unknown>): string {
+  if (expected === 'never') return 'is an unknown field'
+  return received === 'undefined' ? 'is missing' : `is ${received}, but should be ${expected}`
 }
 
 /** Users write a type's values as their table spells them, but they are looked up in normalized form. */

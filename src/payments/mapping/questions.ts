@@ -1,10 +1,10 @@
 import type { DateOrder } from '../cells/dates.ts'
-import { type Column, type Sheet, formatColumnLetter, hasUniqueName } from '../files/columns.ts'
+import { type Column, type Sheet, getColumnId } from '../files/columns.ts'
 import { TableError } from '../files/table.ts'
 import type { ValuationRule } from './mapping.ts'
 
-// The program never guesses about something that could change a result. It stops with a question instead, which the user answers
-// with a command-line option, or with a form field on the web page.
+// If something that could change a result is unclear, the program stops with a question, which the user answers with a command-line
+// option, or with a form field on the web page. The only exception is a `Guess`.
 
 /** The user's choices about how to read a table. Each field is an option of `gossip-price value`, and an input on the web page. */
 export interface Answers {
@@ -20,7 +20,7 @@ export interface Answers {
   readonly amount?: string | undefined
   readonly out?: string | undefined
   readonly asset?: string | undefined
-  /** The column with the other side of each trade, or `none`. */
+  /** The comma-separated columns with the other side of each trade. `none` ignores the rows that they don't cover. */
   readonly otherSide?: string | undefined
   /** The unit of the amounts, such as `ETH` or `wei`. */
   readonly unit?: string | undefined
@@ -47,21 +47,33 @@ export interface Question {
   readonly text: string
   /** The possible values for the option. */
   readonly answers: readonly string[]
-  /** Set to `examples` if values outside of `answers` are valid too, or to `several` if more than one value can be chosen. */
-  readonly kind?: 'examples' | 'several'
+  /** `examples` if other values are valid too, `several` if more than one can be chosen, and `column` if they are columns. */
+  readonly kind?: 'examples' | 'several' | 'column'
+}
+
+/** A question that has a default. The command uses the default and warns about it, whereas the web page asks. */
+export interface Guess extends Question {
+  /** The direction that was assumed. The first answer stands for `in`, and the second for `out`. */
+  readonly direction: 'in' | 'out'
+  /** The indexes of the rows whose sign depends on the answer. */
+  readonly rows: readonly number[]
+}
+
+/** A table with the assumptions that the user should know about. */
+export interface AnnotatedSheet extends Sheet {
+  readonly notes: string[]
+  readonly guesses: Guess[]
 }
 
 /**
  * A table whose mapping is still being worked out. A mapping specifies how to read the table. The draft collects the open
  * questions, so that the user gets all of them together.
  */
-export interface MappingDraft extends Sheet {
+export interface MappingDraft extends AnnotatedSheet {
   /** Where the mapping's columns come from. `proposal` means that they are inferred from the table's content. */
   readonly origin: 'proposal' | 'known export' | 'mapping file'
   readonly answers: Answers
   readonly questions: Question[]
-  /** The assumptions that the user should know about. */
-  readonly notes: string[]
 }
 
 /** A mapping has open questions. The message has one line per question, with the options that answer it. */
@@ -78,12 +90,13 @@ export class QuestionError extends TableError {
   }
 }
 
-/** Creates a question whose answers are columns. Columns that share a header are identified by their letter. */
-export function createColumnQuestion(option: Question['option'], text: string, columns: readonly Column[]): Question {
-  const answers = columns.map((column) =>
-    hasUniqueName(column, columns) ? column.name : formatColumnLetter(column.index),
-  )
-  return { option, text, answers }
+/** Creates a question whose answers are some of a table's columns. */
+export function createColumnQuestion(
+  { option, text }: Pick<Question, 'option' | 'text'>,
+  candidates: readonly Column[],
+  { columns }: Sheet,
+): Question {
+  return { option, text, answers: candidates.map((column) => getColumnId(column, columns)), kind: 'column' }
 }
 
 function describeQuestion({ option, text, answers, kind }: Question): string {
@@ -92,6 +105,11 @@ function describeQuestion({ option, text, answers, kind }: Question): string {
 
   const choices = answers.map((answer) => `${flag} ${quoteArgument(answer)}`).join(' or ')
   return kind === 'examples' ? `${text}: for example ${choices}` : `${text}: ${choices}`
+}
+
+/** Returns the prefix that restricts an answer to one of several tables. It has no commas, because they separate answers. */
+export function getTablePrefix({ name }: Sheet): string {
+  return name === '' ? '' : `${name.replaceAll(',', '')}:`
 }
 
 /** Turns a field of {@link Answers} into its flag, for example `ownPrices` into `--own-prices`. */

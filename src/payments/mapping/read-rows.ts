@@ -172,12 +172,12 @@ function createBaseMatcher(base: string, { aliases }: Mapping): LegContext['matc
 }
 
 /**
- * Keeps the legs from the main amount columns. The other side of a trade, or a skipped column, is only kept if it contains the base
- * asset and no main column does. Legs in the base asset are moved to the front.
+ * Keeps the legs from the main amount columns. The other side of a trade, or a skipped column, is only kept if it is the first with
+ * the base asset and no main column has it. Legs in the base asset are moved to the front.
  */
 function selectRelevantLegs(legs: readonly Leg[]): readonly Leg[] {
-  const hasBaseInMainColumn = legs.some((leg) => leg.isBase && isMainAmount(leg.source))
-  const relevant = legs.filter((leg) => isMainAmount(leg.source) || (leg.isBase && !hasBaseInMainColumn))
+  const baseLeg = legs.find((leg) => leg.isBase && isMainAmount(leg.source)) ?? legs.find((leg) => leg.isBase)
+  const relevant = legs.filter((leg) => isMainAmount(leg.source) || leg === baseLeg)
   return relevant.toSorted((a, b) => Number(b.isBase) - Number(a.isBase))
 }
 

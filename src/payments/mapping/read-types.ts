@@ -117,7 +117,7 @@ function findTitleKeyword(title: string): string {
 const OUTGOING_REMARK_START = /^(?:sold|verkauf|(?:paid|payment|zahlung)(?= (?:to|an) ))/
 
 /** Returns the word in free text that suggests that its row is not a payment, or is outgoing. */
-function findRemarkKeyword(remark: string): string {
+export function findRemarkKeyword(remark: string): string {
   const text = normalizeType(remark)
   const word = WORDS.failed.find(text) ?? WORDS.total.find(text) ?? WORDS.doubtfulRemark.find(text)
   // In a longer text, the word may be about another payment, so that case gets a separate value such as `with failed`.

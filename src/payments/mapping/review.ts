@@ -1,7 +1,6 @@
 import { sumDecimals } from '../cells/money.ts'
-import type { OtherRow, Payment, PaymentTable } from './apply-mapping.ts'
+import { type OtherRow, type Payment, type PaymentTable, applyMapping } from './apply-mapping.ts'
 import type { Mapping, RowOverride, Treatment } from './mapping.ts'
-import { readRows } from './read-rows.ts'
 import { EMPTY_VALUE, OTHER_VALUE } from './read-types.ts'
 import { mergeOverrides } from './row-overrides.ts'
 
@@ -92,54 +91,26 @@ export function describeTreatment({ treatment, reason }: RowGroup): string {
 export function changeTreatment(group: RowGroup, treatment: Treatment): Mapping {
   const { table, typeValues, rows } = group
   const { mapping } = table
-  const typeIndex = findTypeToChange(group, treatment)
-  if (typeIndex === undefined) {
-    const edits = rows.map((row) => ({ row: row + 1, treat: treatment }))
-    return overrideRows(table, edits)
-  }
-
-  const type = mapping.types[typeIndex] as Mapping['types'][number]
-  const values = { ...type.values, [typeValues[typeIndex] ?? '']: treatment }
-  return { ...mapping, types: mapping.types.with(typeIndex, { ...type, values }) }
-}
-
-/**
- * Finds a type column in which the treatment of the group's value can be changed, such that this group and no other gets the new
- * treatment. It returns that column's index in the mapping's `types`.
- */
-function findTypeToChange(group: RowGroup, newTreatment: Treatment): number | undefined {
-  const { table, typeValues, rows, reason } = group
-  const { mapping } = table
-  const currentTreatments = mapping.types.map(({ values }, index) => values[typeValues[index] ?? ''])
-
-  const isExcludedForOtherReason = reason !== undefined && !currentTreatments.includes('skip')
-  const hasOverrides = mapping.rows.some(({ row }) => rows.includes(row - 1))
-  if (isExcludedForOtherReason || hasOverrides) return undefined
-  // A trade's type refers to its main column, so the other side would get the opposite of what the user chose.
-  if (newTreatment !== 'skip' && hasOtherSideRows(group)) return undefined
+  const edits = rows.map((row) => ({ row: row + 1, treat: treatment }))
+  const withOverrides = overrideRows(table, edits)
+  const wantedOutcomes = describeOutcomes(table, withOverrides)
 
   // A group is identified by its first row.
   const otherGroups = groupRows(table).filter((other) => other.asset === table.base && other.rows[0] !== rows[0])
-  for (const [index, value] of typeValues.entries()) {
-    const isShared = otherGroups.some((other) => other.typeValues[index] === value)
-    const areOtherColumnsNeutral = currentTreatments.every(
-      (treatment, otherIndex) => otherIndex === index || treatment === 'as signed',
-    )
-    // `skip` takes precedence over the treatments in the other columns, so it works even if they are not neutral.
-    if (!isShared && (areOtherColumnsNeutral || newTreatment === 'skip')) return index
+  for (const [index, type] of mapping.types.entries()) {
+    const value = typeValues[index] ?? ''
+    if (otherGroups.some((other) => other.typeValues[index] === value)) continue
+    const types = mapping.types.with(index, { ...type, values: { ...type.values, [value]: treatment } })
+    if (describeOutcomes(table, { ...mapping, types }) === wantedOutcomes) return { ...mapping, types }
   }
-  return undefined
+  return withOverrides
 }
 
-/** Whether any of a group's amounts is the other side of a trade. */
-function hasOtherSideRows({ table, rows }: RowGroup): boolean {
-  const { mapping } = table
-  if (!mapping.amounts.some(({ direction }) => direction === 'opposite')) return false
-
-  const rowIndexes = new Set(rows)
-  return readRows(table, mapping).some(
-    ({ index, legs }) => rowIndexes.has(index) && legs[0]?.source.direction === 'opposite',
-  )
+/** Returns a text that is the same for two mappings if they treat every row alike. */
+function describeOutcomes(table: PaymentTable, mapping: Mapping): string {
+  const { payments, others } = applyMapping(table, mapping)
+  const paymentOutcomes = payments.map(({ row, amount, treatment }) => [row, amount, treatment])
+  return JSON.stringify([paymentOutcomes, others.map(({ kind }) => kind)])
 }
 
 /** Returns a table's mapping with the user's edits to single rows. */

@@ -1,7 +1,6 @@
-import { isDate } from '../cells/dates.ts'
 import { type Sheet, formatRowCells } from '../files/columns.ts'
 import { type Table, TableError } from '../files/table.ts'
-import type { RowOverride } from './mapping.ts'
+import { OVERRIDE_AMOUNT_PATTERN, type RowOverride, isOverrideTime } from './mapping.ts'
 import { splitEntry } from './questions.ts'
 import { parseTreatment } from './treatments.ts'
 
@@ -33,31 +32,16 @@ export function relocateOverrides(overrides: readonly RowOverride[], table: Tabl
   if (overrides.length === 0) return []
   const indexesByContent = new Map(listRowContents(table).map((content, index) => [content, index]))
 
-  const relocated: RowOverride[] = []
-  for (const override of overrides) {
-    const { content, treat, amount, time } = override
-    const index = content === undefined ? override.row - 1 : indexesByContent.get(content)
-    if (index === undefined) continue
-
-    const row = index + 1
-    // `treat: null` marks a row that the program refused. The user resolves that by adding an amount or a time to the override in
-    // the mapping file, so those two fields are kept, and the refusal and its reason are dropped.
-    relocated.push(treat === null ? { row, amount, time } : { ...override, row })
-  }
-  return relocated
+  return overrides.flatMap((override) => {
+    const index = override.content === undefined ? override.row - 1 : indexesByContent.get(override.content)
+    return index === undefined ? [] : { ...override, row: index + 1 }
+  })
 }
 
 /** An entry of `--row`, such as `7=skip` or `May:7=0.5`. */
 export interface RowEdit extends RowOverride {
   /** The name of the file or sheet, if the entry specifies one. */
   readonly table: string | undefined
-}
-
-export const OVERRIDE_AMOUNT_PATTERN = /^[+-]?\d+(?:\.\d+)?$/
-
-/** Whether a text is a valid time for an override. The year must come first, so that the table's date order doesn't matter. */
-export function isOverrideTime(text: string): boolean {
-  return /^\d{4}-/.test(text) && isDate(text)
 }
 
 /** @throws {TableError} if the entry is malformed */

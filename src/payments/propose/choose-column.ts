@@ -15,15 +15,18 @@ import { type MappingDraft, createColumnQuestion } from '../mapping/questions.ts
 export function chooseColumn(
   candidates: readonly Column[],
   option: 'time' | 'amount' | 'asset',
-  { columns, questions }: MappingDraft,
+  draft: MappingDraft,
 ): Column {
+  const { columns, questions } = draft
   const [column] = candidates
   if (column === undefined) {
     const message = `cannot find the column with the ${option}s. Specify it with --${option}`
     throw new TableError(columns.length === 0 ? message : `${message}. The columns are ${formatColumnList(columns)}`)
   }
   if (candidates.length > 1) {
-    questions.push(createColumnQuestion(option, `several columns could contain the ${option}s`, candidates))
+    questions.push(
+      createColumnQuestion({ option, text: `several columns could contain the ${option}s` }, candidates, draft),
+    )
   }
   return column
 }
@@ -37,18 +40,11 @@ export function removeDuplicateColumns(
   columns: readonly Column[],
   normalize: (cell: Cell) => string = formatCell,
 ): readonly Column[] {
-  function haveSameCells(a: Column, b: Column): boolean {
-    if (a.cells.length !== b.cells.length) return false
-    return a.cells.every(({ row, cell }, index) => {
-      const other = b.cells[index]
-      return other?.row === row && normalize(cell) === normalize(other.cell)
-    })
-  }
-
-  return columns.filter((column, index) => {
-    const earlierColumns = columns.slice(0, index)
-    return !earlierColumns.some((earlier) => haveSameCells(column, earlier))
-  })
+  if (columns.length < 2) return columns
+  const columnsByContent = Map.groupBy(columns, ({ cells }) =>
+    cells.map(({ row, cell }) => `${row} ${normalize(cell)}`).join('\n'),
+  )
+  return Array.from(columnsByContent.values(), ([first]) => first as Column)
 }
 
 /** Whether a column contains fees or their currency, including the second `Currency` in `Amount, Currency, Fee, Currency`. */

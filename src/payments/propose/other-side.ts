@@ -3,7 +3,15 @@ import { isAsset, isQuotedIn } from '../cells/assets.ts'
 import { hasTimeOfDay } from '../cells/dates.ts'
 import { parseAnyDecimal } from '../cells/decimals.ts'
 import { HEADERS } from '../cells/vocabulary.ts'
-import { type Column, getColumnId, hasAmounts, mostCellsMatch, requireColumn } from '../files/columns.ts'
+import {
+  type Column,
+  findColumns,
+  getColumnId,
+  hasAmounts,
+  mostCellsMatch,
+  requireColumn,
+  splitList,
+} from '../files/columns.ts'
 import { type Table, describeCell, formatCell, formatRowNumbers } from '../files/table.ts'
 import type { OtherRow, PaymentTable } from '../mapping/apply-mapping.ts'
 import type { AmountMapping, Mapping } from '../mapping/mapping.ts'
@@ -24,32 +32,54 @@ interface Mention {
 
 /** Adds a question to the draft if some rows have no amount of the base asset, but mention it in a trading pair or a note. */
 export function askAboutOtherSide(draft: MappingDraft, paymentTable: PaymentTable): void {
-  const { base, table, questions } = draft
-  const hasAmountQuestion = questions.some(({ option }) => option === 'amount')
-  if (paymentTable.mapping.ignoreOtherSide === true || hasAmountQuestion) return
-
+  const { base, table, columns, origin, answers, questions, notes } = draft
+  const { mapping, time, payments, others } = paymentTable
   const unreadColumns = listUnreadColumns(paymentTable)
   const mentions = findMentions(draft, paymentTable, unreadColumns)
   const [first] = mentions
   if (first === undefined) return
 
-  // The amount is either in the text that mentions the asset, or in one of the row's other numeric cells.
   const firstText = readCell(table, first.row, first.column)
-  const isNumericInFirstRow = (column: Column): boolean =>
-    column !== paymentTable.time &&
-    hasAmounts(column) &&
-    parseAnyDecimal(table.rows[first.row]?.[column.index]) !== undefined
-  const candidates = hasAmountInText(firstText, base) ? [first.column] : unreadColumns.filter(isNumericInFirstRow)
-
   const columnNames = formatList([...new Set(mentions.map(({ column }) => `"${column.name}"`))])
   const rowNumbers = formatRowNumbers(mentions.map(({ row }) => row))
   const example = describeCell({ row: first.row, cell: firstText })
+  const finding = `${base} appears in ${columnNames} but not as the amount of ${rowNumbers}, for example ${example}`
+  if (mapping.ignoreOtherSide === true) {
+    notes.push(`not counted, although ${finding}`)
+    return
+  }
+
+  const listNumericColumns = (row: number): readonly Column[] =>
+    columns.filter((column) => column !== time && parseAnyDecimal(table.rows[row]?.[column.index]) !== undefined)
+
+  // If the inferred column has no amount of the base asset at all, it may simply be the wrong one.
+  const hasBaseAmounts = payments.length > 0 || others.some(({ asset }) => asset === base)
+  const isInferred = origin === 'proposal' && answers.amount === undefined && answers.otherSide === undefined
+  if (isInferred && !hasBaseAmounts && isAsset(firstText, base)) {
+    const numbers = listNumericColumns(first.row).filter(
+      ({ normalizedName }) => !HEADERS.otherNumber.test(normalizedName),
+    )
+    const text = `${finding}. Choose the column with the amounts`
+    questions.push(createColumnQuestion({ option: 'amount', text }, numbers, draft))
+  }
+
+  // The amount is either in the text that mentions the asset, or in one of the row's other numeric cells.
+  const mentionedAmounts = new Set(
+    mentions.flatMap(({ row, column }) =>
+      hasAmountInText(readCell(table, row, column), base) ? column : listNumericColumns(row),
+    ),
+  )
+  const candidates = unreadColumns.filter((column) => mentionedAmounts.has(column) && hasAmounts(column))
   const text =
-    `${base} appears in ${columnNames} but not as the amount of ${rowNumbers}, for example ${example}. ` +
-    'If it is the other side of a trade, choose the column with its amount. ' +
+    `${finding}. If it is the other side of a trade, choose the column with its amount. ` +
     `If the amount is already in ${base}, use --alias, and to decide single rows, use --row`
-  const question = createColumnQuestion('otherSide', text, candidates)
-  questions.push({ ...question, answers: [...question.answers, 'none'] })
+  const question = createColumnQuestion({ option: 'otherSide', text }, candidates, draft)
+  // On its own, `none` would also stop the preset's columns from being read.
+  const presetColumns = mapping.amounts.filter(
+    ({ direction }) => direction === 'opposite' && answers.otherSide === undefined,
+  )
+  const ignoreAnswer = [...presetColumns.map(({ column }) => column), 'none'].join()
+  questions.push({ ...question, answers: [...question.answers, ignoreAnswer] })
 }
 
 /**
@@ -77,7 +107,9 @@ function findMentions(
   const { mapping, amounts, payments, others } = paymentTable
   const readTime = (row: number): string => readCell(table, row, paymentTable.time)
   const assetColumns = amounts.filter(isMainAmount).flatMap(({ asset }) => asset ?? [])
-  const paymentsByTime = Map.groupBy(payments, ({ row }) => readTime(row))
+  // A payment is still refused while its type or time zone is undecided.
+  const undecidedPayments = others.filter(({ kind, asset }) => kind === 'refused' && asset === base)
+  const paymentsByTime = Map.groupBy([...payments, ...undecidedPayments], ({ row }) => readTime(row))
   const overriddenRows = new Set(mapping.rows.map(({ row }) => row - 1))
   const hasUserChosenColumns = answers.amount !== undefined || answers.asset !== undefined
 
@@ -133,24 +165,36 @@ function hasAmountInText(text: string, base: string): boolean {
 }
 
 /**
- * Applies `--other-side`, which is either the column with the other side's amounts, or `none`.
+ * Applies `--other-side`, which lists the columns with the other side's amounts, and `none` to ignore the remaining rows.
  *
- * @throws {TableError} if there is no such column
+ * @throws {TableError} if the table has none of the columns
  */
 export function applyOtherSideAnswer(mapping: Mapping, draft: MappingDraft): Mapping {
   const { columns, answers } = draft
   if (answers.otherSide === undefined) return mapping
-  if (answers.otherSide === 'none') return ignoreOtherSide(mapping, draft)
 
-  const column = requireColumn(columns, answers.otherSide)
-  const assetColumn = findOtherSideAssetColumn(column, mapping, draft)
-  const otherSide: AmountMapping = {
-    column: getColumnId(column, columns),
-    asset: assetColumn && getColumnId(assetColumn, columns),
-    direction: 'opposite',
-  }
-  const keptAmounts = mapping.amounts.filter((amount) => isMainAmount(amount) || amount.column !== otherSide.column)
-  return { ...mapping, amounts: [...keptAmounts, otherSide] }
+  const names = splitList(answers.otherSide)
+  const chosen = new Set(
+    names.flatMap((name) => (findColumns(columns, name).length > 0 ? requireColumn(columns, name) : [])),
+  )
+  const ignoresRest = names.includes('none')
+  // With several tables, the columns may be meant for another one.
+  const needsColumn = !ignoresRest || (names.length > 1 && draft.name === '')
+  if (needsColumn) chosen.add(requireColumn(columns, answers.otherSide))
+
+  const otherSides = Array.from(chosen, (column): AmountMapping => {
+    const columnId = getColumnId(column, columns)
+    const preset = mapping.amounts.find((amount) => amount.column === columnId && amount.direction === 'opposite')
+    if (ignoresRest && preset !== undefined) return preset
+    const assetColumn = findOtherSideAssetColumn(column, mapping, draft)
+    return { column: columnId, asset: assetColumn && getColumnId(assetColumn, columns), direction: 'opposite' }
+  })
+  const keptAmounts = mapping.amounts.filter((amount) => {
+    if (ignoresRest && amount.direction === 'opposite') return false
+    return isMainAmount(amount) || !otherSides.some(({ column }) => column === amount.column)
+  })
+  const result = { ...mapping, amounts: [...keptAmounts, ...otherSides] }
+  return ignoresRest ? ignoreOtherSide(result, draft) : result
 }
 
 function ignoreOtherSide(mapping: Mapping, { columns, base }: MappingDraft): Mapping {
@@ -164,8 +208,7 @@ function ignoreOtherSide(mapping: Mapping, { columns, base }: MappingDraft): Map
     }
   }
 
-  const amounts = mapping.amounts.filter(({ direction }) => direction !== 'opposite')
-  return { ...mapping, amounts, ignoreOtherSide: true, aliases: { ...pairAliases, ...mapping.aliases } }
+  return { ...mapping, ignoreOtherSide: true, aliases: { ...pairAliases, ...mapping.aliases } }
 }
 
 /**

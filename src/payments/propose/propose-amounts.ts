@@ -26,7 +26,8 @@ export function proposeAmounts(
 
   const chosen: AmountMapping[] = []
   if (answers.amount !== undefined) chosen.push({ column: toColumnId(answers.amount) })
-  if (answers.out !== undefined) chosen.push({ column: toColumnId(answers.out), direction: 'out' })
+  if (answers.out !== undefined && answers.out !== 'none')
+    chosen.push({ column: toColumnId(answers.out), direction: 'out' })
 
   const presetAmounts = preset.map((amount) => ({ ...amount, column: toColumnId(amount.column) }))
   const defaults = preset.length > 0 ? presetAmounts : inferAmounts(draft, timeColumn, chosen.length > 0)
@@ -54,7 +55,7 @@ export function proposeAmounts(
     const column = requireColumn(columns, amount.column)
     const asset = chooseAsset(amount, column)
     // If an outgoing column mostly has no minus signs, then a negative amount in it is a refund.
-    const isReversed = amount.direction === 'out' && hasSeveralMainColumns && isMostlyPositive(column)
+    const isReversed = amount.direction === 'out' && hasSeveralMainColumns && getNegativeShare(column) < 0.5
     return {
       ...amount,
       asset,
@@ -78,18 +79,22 @@ function inferAmounts(draft: MappingDraft, timeColumn: Column, hasUserChoice: bo
   const numeric = candidates.filter((column) => mostCellsMatch(column, (cell) => parseAnyDecimal(cell) !== undefined))
 
   let inferred = findInAndOutColumns(candidates, numeric, base)
-  if (inferred.length === 0 && !hasUserChoice) inferred = findAmountColumns(numeric, draft)
+  if (inferred.length === 0 && !hasUserChoice) inferred = [findAmountColumn(numeric, draft)]
   return inferred.map((column, index) => ({
     column: getColumnId(column, columns),
     direction: index === 1 ? 'out' : undefined,
   }))
 }
 
-function isMostlyPositive({ cells }: Column): boolean {
-  const nonZeroCells = cells.filter(({ cell }) => isNonZero(cell))
-  const amounts = nonZeroCells.flatMap(({ cell }) => parseAnyDecimal(cell)?.text ?? [])
-  const negativeCount = amounts.filter((amount) => amount.startsWith('-')).length
-  return negativeCount < amounts.length / 2
+/** Returns the fraction of a column's nonzero amounts that are negative. */
+function getNegativeShare({ cells }: Column): number {
+  const amounts = cells.filter(({ cell }) => isNonZero(cell)).flatMap(({ cell }) => parseAnyDecimal(cell)?.text ?? [])
+  return amounts.filter((amount) => amount.startsWith('-')).length / amounts.length
+}
+
+function hasBothSigns(column: Column): boolean {
+  const negativeShare = getNegativeShare(column)
+  return negativeShare > 0 && negativeShare < 1
 }
 
 /**
@@ -192,25 +197,27 @@ function listNonZeroRows({ cells }: Column): readonly number[] {
   return cells.filter(({ cell }) => isNonZero(cell)).map(({ row }) => row)
 }
 
-/** Returns the amount column, or two complementary columns such as debit and credit. It adds a question if it isn't sure. */
-function findAmountColumns(numeric: readonly Column[], draft: MappingDraft): readonly Column[] {
-  const { base, questions } = draft
+/** Returns the likeliest amount column. If there are several candidates, it adds questions about them. */
+function findAmountColumn(numeric: readonly Column[], draft: MappingDraft): Column {
+  const { base, answers, questions } = draft
   const possible = numeric.filter((column) => canBeAmount(column, base) && hasAmounts(column))
   const likeliest = findLikeliest(possible, base)
   // Without any candidate, `chooseColumn` throws an error that tells the user to pass `--amount`.
   const favorite = likeliest[0] ?? chooseColumn([], 'amount', draft)
 
-  const pair = [favorite, ...findComplementaryColumns(favorite, possible, base)]
-  if (pair.length === 2 && likeliest.every((column) => pair.includes(column))) {
-    // The program can't tell whether debit or credit is incoming, because that depends on whose books they are.
-    questions.push(createColumnQuestion('amount', 'two columns contain amounts. Choose the incoming one', pair))
-    questions.push(createColumnQuestion('out', 'two columns contain amounts. Choose the outgoing one', pair))
-    return pair
-  }
-
+  const complements = findComplementaryColumns(favorite, possible, base)
+  const sides = removeDuplicateColumns([...likeliest, ...(complements.length === 1 ? complements : [])])
   const alternatives = findAlternativeColumns(favorite, { possible, numeric }, base)
-  const candidates = removeDuplicateColumns([...new Set([...likeliest, ...alternatives])])
-  return [chooseColumn(candidates, 'amount', draft)]
+  const column = chooseColumn(removeDuplicateColumns([...sides, ...alternatives]), 'amount', draft)
+
+  // Both columns may be needed, unless one has the signs for both directions. Which one is outgoing depends on whose books they are.
+  const mayBePair = sides.length > 1 && (complements.length > 0 || !sides.some(hasBothSigns))
+  if (mayBePair && answers.out === undefined) {
+    const text = 'if the amount column only has what came in, choose the column with what went out'
+    const question = createColumnQuestion({ option: 'out', text }, sides, draft)
+    questions.push({ ...question, answers: [...question.answers, 'none'] })
+  }
+  return column
 }
 
 /**

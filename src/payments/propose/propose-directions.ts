@@ -7,6 +7,7 @@ import type { MappingDraft, Question } from '../mapping/questions.ts'
 import { type Row, isMainAmount, resolveAmountColumns } from '../mapping/read-rows.ts'
 import { OTHER_VALUE } from '../mapping/read-types.ts'
 import { isFeeColumn } from './choose-column.ts'
+import { listGuessedAmounts, listGuessedTypes } from './guessed-directions.ts'
 import { findMeaning } from './type-columns.ts'
 import {
   type OpenValues,
@@ -15,6 +16,7 @@ import {
   describeColumn,
   filterRows,
   findRowsTreatedAs,
+  isListed,
   isNegative,
   parseValueList,
   setDefaultTreatment,
@@ -40,10 +42,12 @@ interface DirectionEvidence {
  * @param columns - the table's type columns. One of them is not a real column, but stands for the title, sheet and file name.
  */
 export function decideDirections(columns: readonly TypeDraft[], draft: MappingDraft, mapping: Mapping): void {
-  const { answers, questions, notes } = draft
+  const { answers, questions, guesses, notes } = draft
   // Each column's `rowsByValue` contains all rows, so any column will do.
   const allRows = [...(columns[0]?.rowsByValue.values() ?? [])].flat()
   const mainAmounts = mapping.amounts.filter(isMainAmount)
+  // Questions name this column, because the other side of a trade goes in the opposite direction.
+  const amountColumn = mainAmounts[0]?.column ?? ''
   const evidence: DirectionEvidence = {
     isKnownExport: mapping.export !== undefined,
     hasColumnDirections: mainAmounts.length > 1 || mainAmounts[0]?.direction !== undefined,
@@ -75,14 +79,20 @@ export function decideDirections(columns: readonly TypeDraft[], draft: MappingDr
 
   if (answers.sent !== undefined) {
     setDefaultTreatment(openValues, 'as signed')
-    applySentAnswer(columns, answers.sent)
+    applySentAnswer(columns, answers.sent, openValues)
   } else if (openValues.length > 0) {
     setDefaultTreatment(openValues, null)
-    questions.push(createSentQuestion(openValues, title, layoutReason))
-  } else if (hasNoDirection && !hasOutgoingRows(columns, allRows)) {
+    const isAboutWholeTable = openValues.every(({ column }) => column === title) && title.rowsByValue.size === 1
+    const text = `"${amountColumn}" has no minus sign there. Choose the ones for which it was sent, or "none"`
+    if (isAboutWholeTable) questions.push(createWholeTableQuestion(title, layoutReason))
+    else questions.push(createTypeQuestion({ option: 'sent', text }, openValues, columns))
+  } else if (hasNoDirection && !allRows.some(({ legs }) => legs[0]?.isOutgoing === true)) {
     // The web page has no command-line options, so it removes the part of this note that is in parentheses.
     notes.push('all amounts were taken as received (--sent all changes that)')
   }
+
+  if (!evidence.isKnownExport && !evidence.hasMinus) guesses.push(...listGuessedTypes(columns, amountColumn, draft))
+  if (!evidence.isKnownExport) guesses.push(...listGuessedAmounts(columns, allRows, draft))
 }
 
 /** Gives a direction to the values whose meaning is clear, such as "withdrawal", and adds their rows to `directedRows`. */
@@ -150,7 +160,7 @@ function findPossiblyOutgoing(column: TypeDraft, evidence: DirectionEvidence): O
  *
  * @param allValues - the column's values in all rows that are not skipped
  */
-function mayBeOutgoing(value: string, { role }: TypeDraft, allValues: readonly string[]): boolean {
+function mayBeOutgoing(value: string, { role, read }: TypeDraft, allValues: readonly string[]): boolean {
   const meaning = findMeaning(value)
   switch (role) {
     case 'status':
@@ -158,7 +168,7 @@ function mayBeOutgoing(value: string, { role }: TypeDraft, allValues: readonly s
     case 'hint':
       return value !== OTHER_VALUE && meaning !== 'in'
     case 'remark':
-      return value !== OTHER_VALUE && meaning !== 'doubtful' && meaning !== 'failed'
+      return read === 'keyword' && value !== OTHER_VALUE && meaning !== 'doubtful' && meaning !== 'failed'
     case 'type': {
       if (allValues.length === 1) return value.includes('payout') || ['sold', 'debit', 'dr'].includes(value)
       // "Paid" is normally a status, but next to "received" it is the other direction.
@@ -175,25 +185,8 @@ function hasPresetDirections(columns: readonly TypeDraft[]): boolean {
   })
 }
 
-function hasOutgoingRows(columns: readonly TypeDraft[], rows: readonly Row[]): boolean {
-  return findRowsTreatedAs(columns, 'out').size > 0 || rows.some(({ legs }) => legs[0]?.isOutgoing === true)
-}
-
-/**
- * Creates the question for `--sent`. If only the table's title or layout suggests outgoing payments, the question is about the
- * whole table. Otherwise it is about each doubtful value.
- */
-function createSentQuestion(
-  openValues: readonly OpenValues[],
-  title: TypeDraft,
-  layoutReason: string | undefined,
-): Question {
-  const isAboutWholeTable = openValues.every(({ column }) => column === title) && title.rowsByValue.size === 1
-  if (!isAboutWholeTable) {
-    const prompt = 'These amounts have no minus sign. Choose the ones that were sent, or "none"'
-    return createTypeQuestion('sent', prompt, openValues)
-  }
-
+/** Creates the question for `--sent` if only the table's title or layout suggests outgoing payments. */
+function createWholeTableQuestion(title: TypeDraft, layoutReason: string | undefined): Question {
   const [titleKeyword] = title.rowsByValue.keys()
   const reason = layoutReason ?? `${describeColumn(title)} says "${titleKeyword}"`
   const text = `the amounts have no sign, but they may be withdrawals, because ${reason}. Choose whether they were sent`
@@ -201,13 +194,16 @@ function createSentQuestion(
 }
 
 /** Applies `--sent`, which is a list of outgoing values, or `all` or `none` for the whole table. */
-function applySentAnswer(columns: readonly TypeDraft[], answer: string): void {
+function applySentAnswer(columns: readonly TypeDraft[], answer: string, asked: readonly OpenValues[]): void {
   const sentValues = parseValueList(answer)
-  for (const { read, rowsByValue, treatments } of columns) {
+  for (const column of columns) {
+    const { read, rowsByValue, treatments, userValues } = column
     const coversWholeTable = read === 'title'
     for (const value of rowsByValue.keys()) {
       if (treatments.get(value) === 'skip') continue
-      if (sentValues.has(value) || (coversWholeTable && sentValues.has('all'))) treatments.set(value, 'out')
+      if (isListed(sentValues, value, column)) userValues.add(value)
+      const isSent = isListed(sentValues, value, column, asked) || (coversWholeTable && sentValues.has('all'))
+      if (isSent) treatments.set(value, 'out')
       else if (coversWholeTable && sentValues.has('none')) treatments.set(value, 'as signed')
     }
   }

@@ -1,34 +1,50 @@
-import { formatList } from '../../lib/text.ts'
 import { mentionsAsset } from '../cells/assets.ts'
 import { HEADERS, normalizeText } from '../cells/vocabulary.ts'
 import { type Sheet, findColumns } from '../files/columns.ts'
 import { type Table, TableError, formatCell } from '../files/table.ts'
-import type { Answers, Question } from '../mapping/questions.ts'
+import { type Answers, getTablePrefix } from '../mapping/questions.ts'
 import { type MappingProposal, type SheetWithPreset, proposeMapping } from './propose-mapping.ts'
+import { hasOnlyPlaceholders } from './type-columns.ts'
 
 // Coordinates the proposals of mappings, which specify how to read a table, when there are several tables. All of them share one
-// set of command-line options ("answers") and one list of questions for the user.
+// set of command-line options ("answers").
 
 /** A longer text that mentions the asset is a title or a remark, not a column header. */
 const MAX_SHORT_HEADER_LENGTH = 15
 
+type AnswerFilter = (sheet: SheetWithPreset, answer: string) => boolean
+
 /**
  * Decides which of the user's answers apply to which table. A column name applies to the tables that have that column, and a format
  * or type applies to the tables that raise a question about it. An answer that fits no table in particular applies to all of them.
+ * An answer that starts with a table's name applies only to that table.
  */
 export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: Answers): ReadonlyMap<Sheet, Answers> {
   const { time, amount, out, asset, otherSide, unit, dates, decimal, types, sent, ...commonAnswers } = answers
-  const answersBySheet = new Map<Sheet, Answers>(sheets.map((sheet) => [sheet, commonAnswers]))
 
-  function distribute(
-    option: string,
-    answer: string | undefined,
-    appliesTo: (sheet: SheetWithPreset) => boolean,
-  ): void {
+  /** Leaves out the items that start with another table's name, and removes this table's name from the rest. */
+  function selectItems(items: readonly string[] | undefined, sheet: Sheet): readonly string[] {
+    return (items ?? []).flatMap((item) => {
+      const target = sheets.find((other) => other.name !== '' && item.startsWith(getTablePrefix(other)))
+      if (target === undefined) return item
+      return target === sheet ? item.slice(getTablePrefix(sheet).length) : []
+    })
+  }
+
+  const answersBySheet = new Map<Sheet, Answers>(
+    sheets.map((sheet) => [sheet, { ...commonAnswers, treat: selectItems(answers.treat, sheet) }]),
+  )
+
+  function distribute(option: string, answer: string | undefined, appliesTo: AnswerFilter): void {
     if (answer === undefined) return
-    const matching = sheets.length === 1 ? sheets : sheets.filter(appliesTo)
-    for (const sheet of matching.length > 0 ? matching : sheets) {
-      answersBySheet.set(sheet, { ...answersBySheet.get(sheet), [option]: answer })
+    const offers = sheets.map((sheet) => ({ sheet, list: selectItems(answer.split(','), sheet).join() }))
+    const addressed = offers.filter(({ list }) => list !== '' || answer === '')
+    // Every answer includes the empty prefix of a single table.
+    const matching = addressed.filter(
+      ({ sheet, list }) => answer.includes(getTablePrefix(sheet)) || appliesTo(sheet, list),
+    )
+    for (const { sheet, list } of matching.length > 0 ? matching : addressed) {
+      answersBySheet.set(sheet, { ...answersBySheet.get(sheet), [option]: list })
     }
   }
 
@@ -38,21 +54,24 @@ export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: A
     return !(outcome instanceof TableError) && outcome.questions.some((question) => question.option === option)
   }
 
-  for (const [option, columnName] of Object.entries({ time, amount, out, asset })) {
-    distribute(
-      option,
-      columnName,
-      ({ origin, columns }) => origin !== 'known export' && findColumns(columns, columnName ?? '').length > 0,
-    )
-  }
-  for (const [option, answer] of Object.entries({ unit, dates, decimal, otherSide, types })) {
+  for (const [option, answer] of Object.entries({ time, amount, out, asset })) distribute(option, answer, hasColumn)
+  for (const [option, answer] of Object.entries({ unit, dates, decimal, otherSide })) {
     distribute(option, answer, (sheet) => asksFor(sheet, option))
   }
+  distribute('types', types, (sheet, list) => asksFor(sheet, 'types') || isForDashes(sheet, list))
   // A list of types can be passed to every table, but `--sent all` and `--sent none` must not change a table whose direction was
   // never in doubt.
-  const isForWholeTable = sent === 'all' || sent === 'none'
-  distribute('sent', sent, (sheet) => !isForWholeTable || asksFor(sheet, 'sent'))
+  distribute('sent', sent, (sheet, list) => !['all', 'none'].includes(list) || asksFor(sheet, 'sent'))
   return answersBySheet
+}
+
+function hasColumn({ origin, columns }: SheetWithPreset, names: string): boolean {
+  return origin !== 'known export' && findColumns(columns, names).length > 0
+}
+
+/** Release 1.0 asked about a column with dashes as placeholders, so a script's `--types` may be meant for it. */
+function isForDashes({ columns }: Sheet, types: string): boolean {
+  return types.split(',').includes('-') && columns.some(hasOnlyPlaceholders)
 }
 
 function tryProposeMapping(sheet: SheetWithPreset, answers: Answers = {}): MappingProposal | TableError {
@@ -113,29 +132,4 @@ function hasAmountColumn({ rows }: Table, base: string): boolean {
   const headerIndex = rows.findIndex((row) => row.map(formatCell).some(isAmountHeader))
   if (headerIndex === -1) return false
   return rows.slice(headerIndex + 1).some((row) => row.some((cell) => /\d/.test(formatCell(cell))))
-}
-
-/** Returns each distinct question once, prefixed with the names of the tables that raise it. */
-export function collectQuestions(proposals: readonly MappingProposal[]): readonly Question[] {
-  const distinct = new Map<string, { readonly question: Question; readonly tableNames: Set<string> }>()
-  for (const { result, questions } of proposals) {
-    for (const question of questions) {
-      const key = JSON.stringify(question)
-      const entry = distinct.get(key) ?? { question, tableNames: new Set<string>() }
-      entry.tableNames.add(result.name)
-      distinct.set(key, entry)
-    }
-  }
-
-  const questions = Array.from(distinct.values(), ({ question, tableNames }) => {
-    const names = formatList([...tableNames])
-    return names === '' ? question : { ...question, text: `${names}: ${question.text}` }
-  })
-
-  // All tables share one proof, which has a single time zone.
-  const timeZones = [...new Set(proposals.map(({ result }) => result.timeZone))]
-  if (timeZones.length > 1) {
-    questions.push({ option: 'timezone', text: 'choose the time zone of the result', answers: timeZones })
-  }
-  return questions
 }

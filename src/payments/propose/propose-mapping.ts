@@ -40,8 +40,8 @@ export interface MappingProposal {
  * @throws {TableError} if the table has no usable columns, or an answer doesn't fit it
  */
 export function proposeMapping(sheet: SheetWithPreset, answers: Answers): MappingProposal {
-  const draft: MappingDraft = { ...sheet, answers, questions: [], notes: [] }
-  const { questions, notes } = draft
+  const draft: MappingDraft = { ...sheet, answers, questions: [], guesses: [], notes: [] }
+  const { questions, guesses, notes } = draft
 
   // Choose the columns, and read the amounts.
   let mapping = proposeLayout(draft, sheet.preset)
@@ -65,15 +65,15 @@ export function proposeMapping(sheet: SheetWithPreset, answers: Answers): Mappin
   askAboutUnits(draft, mapping, candidateRows)
 
   // Apply the mapping, and check the result.
-  const result = applyMapping(sheet, mapping, attachOverrides(rows, mapping))
+  const result = applyMapping({ ...sheet, notes, guesses }, mapping)
   askAboutOtherSide(draft, result)
-  if (needsTimeZone(result, candidateRows, questions)) {
+  if (needsTimeZone(result, rows)) {
     const text = `"${result.time.name}" has no time zone. Exports often use UTC, and times entered by hand are usually local. Specify the zone`
     questions.push({ option: 'timezone', text, answers: ['UTC', 'Europe/Berlin'], kind: 'examples' })
   }
   const feeColumn = sheet.columns.find((column) => isFeeHeader(column.normalizedName) && hasAmounts(column))
   if (feeColumn !== undefined) notes.push(`"${feeColumn.name}" is neither valued nor deducted`)
-  return { result: { ...result, notes }, questions, typeValues }
+  return { result, questions, typeValues }
 }
 
 /** Returns a mapping that is complete enough to read each row's amounts. */
@@ -107,11 +107,13 @@ function proposeLayout(draft: MappingDraft, preset: Mapping | undefined): Mappin
 
 /** Moves a mapping file's overrides to the current positions of their rows, and adds a note if some of those rows are gone. */
 function restoreSavedOverrides({ table, notes }: MappingDraft, saved: readonly RowOverride[]): readonly RowOverride[] {
-  // `treat: null` marks a row that the program refused. Unless the user has added an amount or a time, that override is dropped,
-  // and the problem will be detected again if it still exists.
-  const decided = saved.filter(
-    ({ treat, amount, time }) => treat !== null || amount !== undefined || time !== undefined,
-  )
+  // `treat: null` marks a row that the program refused. Only an amount or a time that the user has added is kept, and the problem
+  // will be detected again if it still exists.
+  const decided = saved.flatMap((override) => {
+    const { row, content, treat, amount, time } = override
+    if (treat !== null) return override
+    return amount === undefined && time === undefined ? [] : { row, content, amount, time }
+  })
   const restored = relocateOverrides(decided, table)
   const lostCount = decided.length - restored.length
   if (lostCount > 0) {
@@ -129,19 +131,6 @@ function selectCandidateRows(rows: readonly Row[], mapping: Mapping, sheet: Shee
     const hasBaseAmount = leg?.isBase === true && leg.source.direction !== 'skip'
     return hasBaseAmount && !excludedIndexes.has(row.index) && findRemovalReason(row, sheet) === undefined
   })
-}
-
-/**
- * Adds a mapping's overrides to rows that were read without them. The rows don't have to be read again, because the overrides that
- * the program detects never change an amount.
- */
-function attachOverrides(rows: readonly Row[], mapping: Mapping): readonly Row[] {
-  const overridesByIndex = new Map(mapping.rows.map((override) => [override.row - 1, override]))
-  function attach(row: Row): Row {
-    const override = overridesByIndex.get(row.index)
-    return override === undefined ? row : { ...row, override }
-  }
-  return rows.map(attach)
 }
 
 /** Applies a known export's special rules for single rows, such as Coinbase's conversions. */
@@ -165,13 +154,11 @@ function proposeExportOverrides(
   return overrides
 }
 
-/** Whether the user has to specify a time zone. */
-function needsTimeZone(result: PaymentTable, candidateRows: readonly Row[], questions: readonly Question[]): boolean {
-  if (result.others.some((row) => row.needsTimeZone === true)) return true
-  if (questions.length === 0 || result.mapping.timeZone !== undefined) return false
-
-  // `applyMapping` doesn't read the time of a row whose type is undecided. Checking those times now saves the user a second round
-  // of questions.
-  const readRowTime = createTimeReader(result, result.mapping)
-  return candidateRows.map(readRowTime).some((time) => isErr(time) && time.needsTimeZone === true)
+/** Whether the user has to specify a time zone. This includes rows whose type is undecided, to save a second round of questions. */
+function needsTimeZone(result: PaymentTable, rows: readonly Row[]): boolean {
+  const refusedIndexes = new Set(result.others.filter(({ kind }) => kind === 'refused').map(({ row }) => row))
+  const refusedRows = rows.filter(({ index, legs }) => refusedIndexes.has(index) && legs[0]?.isBase === true)
+  return refusedRows
+    .map(createTimeReader(result, result.mapping))
+    .some((time) => isErr(time) && time.needsTimeZone === true)
 }

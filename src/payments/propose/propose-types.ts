@@ -13,8 +13,11 @@ import {
   describeColumn,
   filterRows,
   findRowsTreatedAs,
+  isListed,
   isNegative,
+  nameValue,
   parseValueList,
+  qualifyValue,
   setDefaultTreatment,
 } from './type-draft.ts'
 
@@ -32,24 +35,17 @@ export interface ProposedTypes {
  */
 export function proposeTypes(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): ProposedTypes {
   const columns = createTypeDrafts(draft, mapping, rows)
-
-  // The user's `--treat` goes first, so the following steps don't guess about its values.
-  const userTreatments = parseTreatments(draft.answers)
-  for (const { rowsByValue, treatments } of columns) {
-    for (const [value, treatment] of userTreatments) {
-      if (rowsByValue.has(value)) treatments.set(value, treatment)
-    }
-  }
-
   decideSkips(columns, draft, mapping)
   decideDirections(columns, draft, mapping)
   askAboutUnlistedValues(columns, draft, mapping)
 
   const skippedRows = findRowsTreatedAs(columns, 'skip')
-  const keptColumns = columns.filter((column) => belongsInMapping(column, draft))
+  const keptColumns = columns.filter((column) => belongsInMapping(column, skippedRows, draft))
   return {
     types: keptColumns.map((column) => toTypeMapping(column, skippedRows)),
-    values: columns.flatMap(({ rowsByValue }) => Array.from(rowsByValue.keys())),
+    values: columns.flatMap((column) =>
+      [...column.rowsByValue.keys()].flatMap((value) => [value, qualifyValue(value, column)]),
+    ),
   }
 }
 
@@ -64,23 +60,12 @@ function createTypeDrafts(draft: MappingDraft, mapping: Mapping, rows: readonly 
   const candidates = needsCandidates ? [...findTypeCandidates(draft, mapping, rows)] : []
   if (!mapping.types.some(({ read }) => read === 'title')) candidates.push({ role: 'hint', read: 'title', values: {} })
 
-  const columns: TypeDraft[] = []
-  for (const type of mapping.types) {
-    columns.push(createTypeDraft({ ...type, role: getTypeRole(type, draft) }, { draft, rows, isPreset: true }))
-  }
-  for (const candidate of candidates) columns.push(createTypeDraft(candidate, { draft, rows, isPreset: false }))
-  return columns
+  const presets = mapping.types.map((type) => ({ ...type, role: getTypeRole(type, draft), isPreset: true }))
+  return [...presets, ...candidates].map((candidate) => createTypeDraft(candidate, draft, rows))
 }
 
-function createTypeDraft(
-  candidate: TypeCandidate,
-  {
-    draft,
-    rows,
-    isPreset,
-  }: { readonly draft: MappingDraft; readonly rows: readonly Row[]; readonly isPreset: boolean },
-): TypeDraft {
-  const { column, read, role, values } = candidate
+function createTypeDraft(candidate: TypeCandidate, draft: MappingDraft, rows: readonly Row[]): TypeDraft {
+  const { column, read, role, values, isPreset = false } = candidate
   const rowValues = readTypeValues(rows, candidate, draft)
   const rowsByValue = Map.groupBy(rows, (_, index) => rowValues[index] ?? OTHER_VALUE)
   const treatments = new Map(Object.entries(values).filter(([, treatment]) => treatment !== null))
@@ -99,7 +84,17 @@ function createTypeDraft(
       draft.notes.push(`"${value}" counts as received, despite the minus sign in ${formatRowNumbers(negativeIndexes)}`)
     }
   }
-  return { column, read, role, isPreset, rowsByValue, treatments }
+
+  // The user's `--treat` goes first, so that nothing is guessed about its values.
+  const typeDraft = { column, read, role, isPreset, rowsByValue, treatments, userValues: new Set<string>() }
+  const userTreatments = parseTreatments(draft.answers)
+  for (const value of new Set([...rowsByValue.keys(), ...treatments.keys()])) {
+    const treatment = userTreatments.get(qualifyValue(value, typeDraft)) ?? userTreatments.get(value)
+    if (treatment === undefined) continue
+    if (rowsByValue.has(value)) treatments.set(value, treatment)
+    typeDraft.userValues.add(value)
+  }
+  return typeDraft
 }
 
 /** Skips failed rows and the values that `--types` doesn't list, and asks about the columns whose values may not all be payments. */
@@ -107,8 +102,8 @@ function decideSkips(allColumns: readonly TypeDraft[], draft: MappingDraft, mapp
   const columns = allColumns.filter(({ role }) => role !== 'hint')
   const paymentValues = parseValueList(draft.answers.types)
   // `--types` applies to the columns that contain at least one of its values.
-  const isAnswered = ({ rowsByValue }: TypeDraft): boolean =>
-    [...rowsByValue.keys()].some((value) => paymentValues.has(value))
+  const isAnswered = (column: TypeDraft, asked?: readonly OpenValues[]): boolean =>
+    [...column.rowsByValue.keys()].some((value) => isListed(paymentValues, value, column, asked))
   const guessedColumns = columns.filter(
     (column) => !column.isPreset && (mapping.export === undefined || isAnswered(column)),
   )
@@ -120,25 +115,26 @@ function decideSkips(allColumns: readonly TypeDraft[], draft: MappingDraft, mapp
   const doubtful = guessedColumns
     .map((column) => ({ column, rowsByValue: filterRows(column, (row) => !skippedRows.has(row)) }))
     .filter(mayHaveNonPayments)
-  const unanswered = doubtful.filter(({ column }) => !isAnswered(column))
+  const unanswered = doubtful.filter(({ column }) => !isAnswered(column, doubtful))
   if (unanswered.length > 0) {
-    draft.questions.push(createTypeQuestion('types', 'Choose the ones that are payments', doubtful))
+    const text = 'Choose the ones that are payments, at least one per column'
+    draft.questions.push(createTypeQuestion({ option: 'types', text }, unanswered, columns))
     setDefaultTreatment(unanswered, null)
   }
 
-  const userTreatments = parseTreatments(draft.answers)
-  for (const column of columns.filter(isAnswered)) {
-    // A keyword can occur in several free-text columns, and `--types` only applies to the columns that caused the question.
+  for (const column of columns) {
+    // Free text is only filtered if it caused the question.
     const isUnrelatedRemark =
-      column.role === 'remark' && !column.isPreset && !doubtful.some((open) => open.column === column)
-    if (!isUnrelatedRemark) keepOnlyValues(column, paymentValues, userTreatments)
+      column.read === 'keyword' && !column.isPreset && !doubtful.some((open) => open.column === column)
+    if (isAnswered(column, doubtful) && !isUnrelatedRemark) keepOnlyValues(column, paymentValues)
   }
 }
 
 /** Skips the values that mean failure, unless the user has listed them as payments. */
-function skipFailedValues({ rowsByValue, treatments }: TypeDraft, paymentValues: ReadonlySet<string>): void {
+function skipFailedValues(column: TypeDraft, paymentValues: ReadonlySet<string>): void {
+  const { rowsByValue, treatments } = column
   for (const [value, rows] of rowsByValue) {
-    if (findMeaning(value) !== 'failed' || paymentValues.has(value) || treatments.has(value)) continue
+    if (findMeaning(value) !== 'failed' || isListed(paymentValues, value, column) || treatments.has(value)) continue
     // "Refunded" usually marks a canceled payment. With a negative amount, it is the refund itself, which has to be counted.
     const isRepayment = /refund|erstatt|revers|storn/.test(value) && rows.some(isNegative)
     if (!isRepayment) treatments.set(value, 'skip')
@@ -146,15 +142,12 @@ function skipFailedValues({ rowsByValue, treatments }: TypeDraft, paymentValues:
 }
 
 /** Applies `--types` to a column by skipping all of its other values. Values from `--treat` are left as they are. */
-function keepOnlyValues(
-  { rowsByValue, treatments }: TypeDraft,
-  paymentValues: ReadonlySet<string>,
-  userTreatments: ReadonlyMap<string, unknown>,
-): void {
+function keepOnlyValues(column: TypeDraft, paymentValues: ReadonlySet<string>): void {
+  const { rowsByValue, treatments, userValues } = column
   const allValues = new Set([...rowsByValue.keys(), ...treatments.keys()])
   for (const value of allValues) {
-    if (userTreatments.has(value)) continue
-    if (!paymentValues.has(value)) treatments.set(value, 'skip')
+    if (userValues.has(value)) continue
+    if (!isListed(paymentValues, value, column)) treatments.set(value, 'skip')
     else if (treatments.get(value) === 'skip') treatments.set(value, 'as signed')
   }
 }
@@ -203,7 +196,7 @@ function askAboutUnlistedValues(
     for (const [value, rows] of filterRows(column, (row) => !skippedRows.has(row))) {
       if (column.treatments.has(value)) continue
       // `--types` only confirms that a row is a payment, so it is not a complete answer if the type also determines the direction.
-      if (paymentValues.has(value) && (isDirectionKnown || column.role !== 'type')) {
+      if (isListed(paymentValues, value, column) && (isDirectionKnown || column.role !== 'type')) {
         column.treatments.set(value, 'as signed')
         continue
       }
@@ -213,16 +206,20 @@ function askAboutUnlistedValues(
       questions.push({
         option: 'treat',
         text: `${describeColumn(column)} says "${value}" in ${rowNumbers}, which ${presetName} doesn't list. Choose how it counts`,
-        answers: choices.map((treatment) => `${value}=${treatment}`),
+        answers: choices.map((treatment) => `${nameValue(value, column, columns)}=${treatment}`),
       })
     }
   }
 }
 
 /** Columns with the role `remark` or `hint` are left out of the mapping unless something was decided or asked about them. */
-function belongsInMapping({ role, isPreset, treatments }: TypeDraft, { origin }: MappingDraft): boolean {
+function belongsInMapping(column: TypeDraft, skippedRows: ReadonlySet<Row>, { origin }: MappingDraft): boolean {
+  const { role, isPreset, treatments } = column
   const isMainTypeColumn = origin === 'proposal' && (role === 'type' || role === 'status')
-  return isPreset || isMainTypeColumn || treatments.size > 0
+  const countedRows = filterRows(column, (row) => !skippedRows.has(row))
+  const wasQuestioned =
+    role === 'remark' && origin !== 'known export' && mayHaveNonPayments({ column, rowsByValue: countedRows })
+  return isPreset || isMainTypeColumn || wasQuestioned || treatments.size > 0
 }
 
 /**

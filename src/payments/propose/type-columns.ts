@@ -6,7 +6,7 @@ import { type Cell, formatCell } from '../files/table.ts'
 import type { Mapping, TypeMapping } from '../mapping/mapping.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
 import type { Row } from '../mapping/read-rows.ts'
-import { findFlagLabels, normalizeType } from '../mapping/read-types.ts'
+import { OTHER_VALUE, findFlagLabels, findRemarkKeyword, normalizeType } from '../mapping/read-types.ts'
 
 // Finds the columns of an unknown table that classify its rows, for example as deposits, withdrawals or failed payments.
 
@@ -22,6 +22,7 @@ export type TypeRole = 'status' | 'type' | 'remark' | 'hint'
 
 export interface TypeCandidate extends TypeMapping {
   readonly role: TypeRole
+  readonly isPreset?: boolean
 }
 
 /**
@@ -117,8 +118,6 @@ const VALUE_HEADERS = compileTerms('*value*, *wert*, *total*, *amount*, *betrag*
 const PAID_STATUSES = compileTerms(
   '=paid, =unpaid, =bezahlt, =paye, =payee, =pagad*, =pagat*, =pago, =paga, =betaald, =opłacon*',
 )
-/** Longer cells are ruled out without normalizing them. */
-const MAX_PAID_STATUS_LENGTH = 11
 /** In an unknown language, a column with more distinct values than this is not considered a type column. */
 const MAX_DISTINCT_TYPES = 5
 
@@ -146,7 +145,9 @@ function classifyColumn(column: Column, context: TableContext): Classification |
   if (HEADERS.sender.test(header)) {
     return { role: 'hint', read: 'address', values: findPossibleUserAddresses(column, context.columns) }
   }
-  if (hasTypeHeader || hasTypeContent(column, context)) return { role }
+  if (hasTypeHeader) return { role }
+  // A column of placeholders causes no questions, but `--types` and `--sent` can refer to its values, as in release 1.0.
+  if (hasTypeContent(column, context)) return { role: hasOnlyPlaceholders(column) ? 'remark' : role }
   if (HEADERS.balance.test(header)) return { role: 'hint', read: 'balance' }
 
   // A column with the value in another currency can reveal the direction, since it may have a minus sign where the amount has none.
@@ -169,7 +170,7 @@ function hasTypeContent(column: Column, { isJournal, isUnknownLanguage }: TableC
   if (isInformative && mostCellsMatch(column, isTypeWord)) return true
 
   const hasSingleWords = mostCellsMatch(column, (cell) => !formatCell(cell).includes(' '))
-  if (hasSingleWords && values.some(isPaidStatus)) return true
+  if (hasSingleWords && values.some((value) => PAID_STATUSES.test(normalizeType(value)))) return true
 
   // Directions can also be arrows or other symbols, or letters under a header such as `D/C`.
   const hasDebitCreditHeader = /^.\/.$/.test(header)
@@ -183,8 +184,13 @@ function hasTypeContent(column: Column, { isJournal, isUnknownLanguage }: TableC
   return isUnknownLanguage && hasFewValues && values.every((value) => /^[\p{L} ]+$/u.test(value))
 }
 
-function isPaidStatus(value: string): boolean {
-  return value.length <= MAX_PAID_STATUS_LENGTH && PAID_STATUSES.test(normalizeType(value))
+/** Whether a column's dashes only stand for "nothing", as in a column of fees. Next to `+` or "refund", a dash may be a type. */
+export function hasOnlyPlaceholders(column: Column): boolean {
+  const otherValues = column.cells.map(({ cell }) => normalizeType(cell)).filter((value) => value !== '-')
+  const hasMeaning = otherValues.some(
+    (value) => findMeaning(value) !== undefined || findRemarkKeyword(value) !== OTHER_VALUE,
+  )
+  return !hasMeaning && otherValues.length > 0 && mostCellsMatch(column, (cell) => cell === '-')
 }
 
 function isSingleSymbol(cell: Cell): boolean {

@@ -19,6 +19,8 @@ export interface TypeDraft extends Pick<TypeCandidate, 'column' | 'read' | 'role
   readonly rowsByValue: RowsByValue
   /** The decisions so far, by value. Null means that the user is being asked about the value. */
   readonly treatments: Map<string, Treatment | null>
+  /** The values whose treatment the user has set with `--treat` or `--sent`. */
+  readonly userValues: Set<string>
 }
 
 /** The undecided values of one column, which a question for the user is about. */
@@ -34,6 +36,33 @@ const MAX_LISTED_VALUES = 40
 export function parseValueList(list: string | undefined): ReadonlySet<string> {
   const values = splitList(list ?? '').filter((value) => value !== '')
   return new Set(values.map(normalizeType))
+}
+
+/** Returns the name with which an option refers to a value in just one column, such as `status:empty`. */
+export function qualifyValue(value: string, { column = 'title' }: TypeDraft): string {
+  return `${normalizeType(column)}:${value}`
+}
+
+/** Returns the name that a question offers for a value. It includes the column if another column has the same value. */
+export function nameValue(value: string, column: TypeDraft, columns: readonly TypeDraft[]): string {
+  const isShared = columns.some((other) => other !== column && other.rowsByValue.has(value))
+  return isShared ? qualifyValue(value, column) : value
+}
+
+/**
+ * Whether the list in `--types` or `--sent` contains a column's value.
+ *
+ * @param asked - what the question for this option is about. A value that occurs there refers to no other column.
+ */
+export function isListed(
+  list: ReadonlySet<string>,
+  value: string,
+  column: TypeDraft,
+  asked: readonly OpenValues[] = [],
+): boolean {
+  const askedColumns = asked.filter(({ rowsByValue }) => rowsByValue.has(value)).map((open) => open.column)
+  const isMeant = askedColumns.length === 0 || askedColumns.includes(column)
+  return list.has(qualifyValue(value, column)) || (isMeant && list.has(value))
 }
 
 /** Whether a row's main amount has a minus sign. The other side of a trade is ignored. */
@@ -74,16 +103,18 @@ export function setDefaultTreatment(openValues: readonly OpenValues[], treatment
 
 /** Creates a question that lists some values with their numbers of rows, and lets the user choose several of them. */
 export function createTypeQuestion(
-  option: 'types' | 'sent',
-  prompt: string,
+  { option, text: prompt }: Pick<Question, 'option' | 'text'>,
   openValues: readonly OpenValues[],
+  columns: readonly TypeDraft[],
 ): Question {
   const descriptions = openValues.map(({ column, rowsByValue }) => {
     const counts = Array.from(rowsByValue, ([value, rows]) => `${value} (${rows.length})`)
     return `${describeColumn(column)} has ${formatList(counts, MAX_LISTED_VALUES)}`
   })
-  const values = new Set(openValues.flatMap(({ rowsByValue }) => [...rowsByValue.keys()]))
-  return { option, text: `${descriptions.join('; ')}. ${prompt}`, answers: [...values], kind: 'several' }
+  const answers = openValues.flatMap(({ column, rowsByValue }) =>
+    Array.from(rowsByValue.keys(), (value) => nameValue(value, column, columns)),
+  )
+  return { option, text: `${descriptions.join('; ')}. ${prompt}`, answers, kind: 'several' }
 }
 
 export function describeColumn({ column }: TypeDraft): string {

@@ -18,14 +18,12 @@ import { isFeeColumn } from './choose-column.ts'
  */
 export function askAboutUnits(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): void {
   if (mapping.export !== undefined) return
-  const hasAmountQuestion = draft.questions.some(({ option }) => option === 'amount')
 
   for (const amount of resolveAmountColumns(draft, mapping).filter(isMainAmount)) {
     if (amount.unit !== undefined) continue
     const isAssumed = rows.some(({ legs }) => legs.some((leg) => leg.source.column === amount.column && leg.isAssumed))
-    let question = isAssumed ? checkForOtherAssets(draft, mapping, amount.column) : undefined
-    // The size of the numbers means nothing while the user still has to choose the column.
-    if (question === undefined && !hasAmountQuestion) question = checkAmountSizes(draft, amount, rows)
+    const assetQuestion = isAssumed ? checkForOtherAssets(draft, mapping, amount.column) : undefined
+    const question = assetQuestion ?? checkAmountSizes(draft, amount, rows)
     if (question !== undefined) draft.questions.push(question)
   }
 }
@@ -61,7 +59,7 @@ function checkForOtherAssets(draft: MappingDraft, mapping: Mapping, amountColumn
       return undefined
     }
     const text = `${finding}. If all amounts are in ${base} anyway, pass --unit ${base}. Otherwise, choose the column with the assets`
-    return createColumnQuestion('asset', text, [column])
+    return createColumnQuestion({ option: 'asset', text }, [column], draft)
   }
   return undefined
 }

@@ -16,7 +16,8 @@ import { type UnvaluedRow, type ValuedPayment, getPriceRequestKey } from './valu
 export interface ValuedPayments {
   /** The cells to append to each table. */
   readonly added: ReadonlyMap<Table, AddedCells>
-  /** The number of payments that have a price. */
+  /** The payments that have a price, and their number. */
+  readonly payments: readonly ValuedPayment[]
   readonly count: number
   /** The sum of those payments' amounts. */
   readonly amount: string
@@ -99,6 +100,7 @@ export async function valuePayments(files: readonly PaymentFile[], options: Valu
   const convertedValues = valued.flatMap(({ converted }) => converted ?? [])
   return {
     added,
+    payments: valued,
     count: valued.length,
     amount: sumDecimals(valued.map(({ payment }) => payment.amount)),
     total: sumDecimals(values, places),

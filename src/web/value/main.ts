@@ -107,7 +107,7 @@ function readSettings(): Record<string, string> {
 
 /** Collects the user's answers, settings and mapping, along with the network's trusted signers. */
 async function createRequest(): Promise<ValueRequest> {
-  const answers = { ...readQuestionAnswers(form), ...readSettings() }
+  const answers = { ...readQuestionAnswers(), ...readSettings() }
   const timezone = answers.timezone && parsePaymentTimeZone(answers.timezone)
   if (answers.timezone !== undefined && timezone === undefined) {
     throw new Error(`Cannot use the time zone "${answers.timezone}". It should be ${PAYMENT_TIME_ZONE_DESCRIPTION}.`)
@@ -139,12 +139,22 @@ async function readPayments(): Promise<void> {
     try {
       const files = await Promise.all(chosenFiles.map(readFile))
       const payments = await openPayments(files, await createRequest())
+      requireNoGuesses(payments)
       return () => showReview(payments, focusedKey)
     } catch (error) {
       hideReview()
       throw error
     }
   })
+}
+
+/** @throws {QuestionError} about each direction that the command would assume. The page has no scripts that depend on those defaults. */
+function requireNoGuesses({ files }: OpenedPayments): void {
+  const tables = files.flatMap((file) => file.tables)
+  const questions = tables.flatMap(({ name, guesses }) =>
+    guesses.map((guess) => (name === '' ? guess : { ...guess, text: `${name}: ${guess.text}` })),
+  )
+  if (questions.length > 0) throw new QuestionError(questions)
 }
 
 /** `focusedKey` identifies the dropdown that had the focus in the previous review, and that should get it back. */

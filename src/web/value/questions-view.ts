@@ -3,6 +3,7 @@
  * of `gossip-price value`, so its field is named after that option.
  */
 
+import { getOrInsert } from '../../lib/memoize.ts'
 import { toSentence } from '../../lib/text.ts'
 import type { Answers, Question } from '../../payments/mapping/questions.ts'
 import { type Content, el, getElement } from '../dashboard/ui/dom.ts'
@@ -26,13 +27,16 @@ const ANSWER_LABELS: Readonly<Record<string, string>> = {
   'decimal comma': 'Decimal comma',
   'sent all': 'All were sent',
   'sent none': 'None were sent',
-  'otherSide none': 'Ignore it',
+  'out none': 'There is no such column',
+  'otherSide none': 'Ignore these rows',
   'ownPrices ignore': 'Continue anyway',
   'treat in': 'Received',
   'treat out': 'Sent',
   // Positive amounts were received, and negative amounts were sent.
   'treat signed': 'By sign (+ or −)',
   'treat skip': 'Skip',
+  'row in': 'Received',
+  'row out': 'Sent',
 }
 
 /** How the page refers to the options that have no field under "Other settings". */
@@ -42,10 +46,8 @@ const OPTION_LABELS: Readonly<Record<string, string>> = {
   mapping: 'a saved mapping',
 }
 
-/** The options that select a column. */
-const COLUMN_OPTIONS = new Set(['time', 'amount', 'out', 'asset'])
-/** The option `treat` sets how a type of row is treated. The form has one field per type, and their names start with this prefix. */
-const TREAT_FIELD_PREFIX = 'treat '
+/** The answers to these options look like `key=treatment`. The form has one field per key, which is a type or a row. */
+const REPEATABLE_OPTIONS: ReadonlySet<string> = new Set(['treat', 'row'])
 
 /** Adapts a message that was written for the command line, by replacing each flag with the label of the matching field. */
 export function replaceFlagsWithLabels(message: string): string {
@@ -64,20 +66,41 @@ export function showQuestions(questions: readonly Question[]): void {
   const questionsByField = Map.groupBy(questions, getFieldName)
   const fieldsets = Array.from(questionsByField, ([name, fieldQuestions]) => createFieldset(name, fieldQuestions))
   for (const fieldset of fieldsets) {
-    for (const previous of list.querySelectorAll('fieldset')) {
-      if (previous.dataset['name'] === fieldset.dataset['name']) previous.remove()
+    const name = fieldset.dataset['name'] ?? ''
+    const previous = Array.from(list.querySelectorAll('fieldset')).find((other) => other.dataset['name'] === name)
+    const earlierAnswers = [...takeSetting(name), ...readAnswers(previous)]
+    for (const checkbox of fieldset.querySelectorAll<HTMLInputElement>('[type=checkbox]')) {
+      checkbox.checked = earlierAnswers.includes(checkbox.value)
     }
+    if (previous !== undefined && earlierAnswers.length === 0) {
+      const reminder = el('p', { class: 'bad' }, 'This question still needs an answer.')
+      fieldset.append(reminder)
+      fieldset.addEventListener('input', () => reminder.remove())
+    }
+    previous?.remove()
     list.append(fieldset)
   }
   section.hidden = false
   fieldsets[0]?.querySelector('input')?.focus()
 }
 
-/** Each unknown type of row needs its own answer. Any other option has a single field that applies to all tables. */
+/** Empties an option's field under "Other settings", which would override the answer to a question, and returns its values. */
+function takeSetting(option: string): readonly string[] {
+  const setting = document.querySelector<HTMLInputElement | HTMLSelectElement>(`#more #${CSS.escape(option)}`)
+  if (setting === null || setting.value.trim() === '') return []
+  const values = setting.value.trim().split(',')
+  setting.value = ''
+  return values
+}
+
+function readAnswers(fieldset: HTMLFieldSetElement | undefined): readonly string[] {
+  const inputs = fieldset?.querySelectorAll<HTMLInputElement>('input:checked, input[list]') ?? []
+  return Array.from(inputs, ({ value }) => value.trim()).filter((value) => value !== '')
+}
+
+/** Most options have a single field that applies to all tables. For a repeatable option, the first answer identifies the field. */
 function getFieldName({ option, answers }: Question): string {
-  // An answer to `treat` looks like `type=treatment`, so the first answer is enough to identify the type of row.
-  if (option === 'treat') return `${TREAT_FIELD_PREFIX}${answers[0]}`
-  return option
+  return REPEATABLE_OPTIONS.has(option) ? `${option} ${answers[0]}` : option
 }
 
 function createFieldset(name: string, questions: readonly Question[]): HTMLFieldSetElement {
@@ -99,22 +122,29 @@ function createInputs(name: string, questions: readonly Question[]): Content {
   if (option === 'timezone') return createTimeZoneField(name)
 
   const answers = new Set(questions.flatMap((question) => question.answers))
-  if (option === 'sent') answers.add('none')
+  const isList = questions.some((question) => question.kind === 'several')
+  if (option === 'sent' && isList) answers.add('none')
 
-  // Checkboxes allow several answers. If several tables need a column, the user may have to pick a different column for each.
-  // A question with only one possible answer gets a checkbox too, because a radio button can't be deselected.
-  const isColumnPerTable = questions.length > 1 && COLUMN_OPTIONS.has(option)
-  const usesCheckboxes = kind === 'several' || isColumnPerTable || answers.size === 1
-  const type = usesCheckboxes ? 'checkbox' : 'radio'
+  // Checkboxes allow several answers, which may also be needed if several tables raise the question. A question with only one
+  // possible answer gets a checkbox too, because a radio button can't be deselected.
+  const isAnsweredPerTable = questions.length > 1 && (kind === 'column' || option === 'sent')
+  const type = isList || isAnsweredPerTable || answers.size === 1 ? 'checkbox' : 'radio'
   return Array.from(answers, (value) =>
-    el('label', {}, el('input', { type, name, value }), ` ${getAnswerLabel(option, value)}`),
+    el('label', {}, el('input', { type, name, value }), ` ${getAnswerLabel(value, questions)}`),
   )
 }
 
-function getAnswerLabel(option: string, answer: string): string {
-  // An answer to `treat` has the form `type=treatment`, and its label depends only on the treatment.
-  const value = option === 'treat' ? answer.split('=').at(-1) : answer
-  return ANSWER_LABELS[`${option} ${value}`] ?? answer
+function getAnswerLabel(answer: string, questions: readonly Question[]): string {
+  const { option, text } = questions[0] as Question
+  if (REPEATABLE_OPTIONS.has(option)) return ANSWER_LABELS[`${option} ${answer.split('=').at(-1)}`] ?? answer
+
+  // An answer may repeat earlier ones, and may start with a table or a column, as in `Total,shop.csv:none`.
+  const newItem = answer.split(/,(?! )/).at(-1) ?? answer
+  const parts = newItem.split(/:(?! )/)
+  const value = parts.pop()
+  // A single question already names its table.
+  const prefixes = parts.filter((part) => questions.length > 1 || !text.includes(`${part}: `))
+  return [...prefixes, ANSWER_LABELS[`${option} ${value}`] ?? value].join(': ')
 }
 
 export function clearQuestions(): void {
@@ -122,20 +152,14 @@ export function clearQuestions(): void {
   list.replaceChildren()
 }
 
-/** Returns the answers in the command line's format: `treat` is a list, and other options join their values with commas. */
-export function readQuestionAnswers(form: HTMLFormElement): Answers {
-  const treat: string[] = []
-  const answers = new Map<string, string>()
-  for (const [name, entry] of new FormData(form)) {
-    const value = typeof entry === 'string' ? entry.trim() : ''
-    if (value === '') continue
-
-    if (name.startsWith(TREAT_FIELD_PREFIX)) {
-      treat.push(value)
-    } else {
-      const earlierValues = answers.get(name)
-      answers.set(name, earlierValues === undefined ? value : `${earlierValues},${value}`)
-    }
+/** Returns the answers in the command line's format: repeatable options are lists, and others join their values with commas. */
+export function readQuestionAnswers(): Answers {
+  const valuesByOption = new Map<string, string[]>()
+  for (const fieldset of list.querySelectorAll('fieldset')) {
+    const [option = ''] = fieldset.dataset['name']?.split(' ') ?? []
+    for (const value of readAnswers(fieldset)) getOrInsert(valuesByOption, option, () => []).push(value)
   }
-  return { ...Object.fromEntries(answers), treat }
+  return Object.fromEntries(
+    Array.from(valuesByOption, ([option, values]) => [option, REPEATABLE_OPTIONS.has(option) ? values : values.join()]),
+  )
 }

@@ -4,9 +4,14 @@ import { formatGrouped } from '../../payments/cells/money.ts'
 import { formatRowCells } from '../../payments/files/columns.ts'
 import { formatRowNumbers } from '../../payments/files/table.ts'
 import type { PaymentTable } from '../../payments/mapping/apply-mapping.ts'
-import { type Mapping, TREATMENTS, type Treatment } from '../../payments/mapping/mapping.ts'
+import {
+  type Mapping,
+  OVERRIDE_AMOUNT_PATTERN,
+  TREATMENTS,
+  type Treatment,
+  isOverrideTime,
+} from '../../payments/mapping/mapping.ts'
 import { type RowGroup, changeTreatment, groupRows, overrideRows } from '../../payments/mapping/review.ts'
-import { OVERRIDE_AMOUNT_PATTERN, isOverrideTime } from '../../payments/mapping/row-overrides.ts'
 import type { PaymentFile } from '../../payments/read-files.ts'
 import { describeTable, describeUnreadSheets } from '../../payments/summary.ts'
 import { type Content, el } from '../dashboard/ui/dom.ts'

@@ -16,6 +16,7 @@ import { type TableColumn, layOutTable } from '../../output/table.ts'
 import { type JsonFlag, printResult } from '../../output/terminal.ts'
 import { writeSiblingFiles } from '../../output/write-files.ts'
 import { createGroupsJson, formatRowGroups } from './value-row-groups.ts'
+import { warnAboutGuesses } from './value-warnings.ts'
 
 /** The valuation rules, which determine the price that applies to a payment, with their names in the output. */
 const RULE_NAMES: Readonly<Record<ValuationRule, string>> = {
@@ -66,6 +67,10 @@ export async function checkLedger(
     lines: checkedRows.map(toRowJson),
     groups: createGroupsJson(files),
     file: outputFile,
+    warnings: warnAboutGuesses(
+      sheet.payments.map((payment) => ({ table: sheet, payment })),
+      pair,
+    ),
   }
   const columnContent = columnHoldsTotalValues ? 'values' : 'prices'
   const report = [

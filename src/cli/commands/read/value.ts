@@ -18,6 +18,7 @@ import { checkLedger } from './value-check.ts'
 import { type ValueFlags, withPaymentFiles } from './value-inputs.ts'
 import { createGroupsJson, formatRowGroups } from './value-row-groups.ts'
 import type { PaymentPriceSource } from './value-source.ts'
+import { warnAboutGuesses } from './value-warnings.ts'
 
 export const HELP = `
 Reads CSV or Excel files with one payment per row, and writes copies with extra columns: a code that links the row to the proof,
@@ -25,8 +26,9 @@ the price, the value, and the time and id of the price, or the reason why there 
 prices, which contains no names or amounts. The new files go next to the first input file, and nothing is overwritten.
 
 Each table is read with a mapping, which says what its columns and types mean. Common exports have a built-in mapping. For other
-tables the command proposes one, and stops with a question if something is ambiguous. The output shows how each group of rows was
-treated. Use --save-mapping and --mapping to answer each question only once.
+tables the command proposes one, and stops with a question if something is ambiguous. For a word such as "payout" or "buy", it
+assumes a direction and warns about it. The output shows how each group of rows was treated.
+Use --save-mapping and --mapping to answer each question only once.
 
 A payment gets the last price at or before its time. For dates without a time, choose a --rule: close is the last price of the day
 in --timezone, and mean is the average of that day's prices.
@@ -78,14 +80,17 @@ function addMappingOptions(command: Command): void {
     .addOption(new Option('--rule <rule>', ruleHelp).choices(VALUATION_RULES).conflicts('check'))
     .option('--time <column>', 'header or letter of the column with the times')
     .option('--amount <column>', 'header or letter of the column with the amounts')
-    .option('--out <column>', 'header or letter of a separate column for outgoing amounts')
+    .option('--out <column>', 'header or letter of a separate column for outgoing amounts, or "none"')
     .option('--asset <column>', 'header or letter of the column with the assets')
     .option('--unit <unit>', 'unit of the amounts, for example ETH or wei')
     .option('--types <types>', 'types or statuses of the rows that are payments, for example "deposit,sale"')
     .option('--sent <types>', 'types of the rows that are outgoing but have no minus sign, or "all" or "none"')
     .option('--treat <type=treatment>', 'count a type or status as in, out, signed or skip (repeatable)', collectValues)
     .option('--alias <name=asset>', 'another name for an asset, for example ETH2=ETH (repeatable)', collectValues)
-    .option('--other-side <column>', 'column or note with the other side of each trade, or "none"')
+    .option(
+      '--other-side <column>',
+      'columns or notes with the other side of each trade, and "none" to ignore the rest',
+    )
     .option('--row <row=value>', 'set one row to skip, count, in, out, an amount or a time (repeatable)', collectValues)
     .option('--mapping <file>', 'read the tables with a saved mapping')
     .addOption(new Option('--save-mapping <file>', saveMappingHelp).conflicts('check'))
@@ -124,8 +129,9 @@ async function runValue(paths: readonly string[], flags: ValueFlags): Promise<vo
 
     const result = await valueFiles(opened, request)
     const outputFiles = await writeOutputFiles(opened, result, request)
-    if (flags.json === true) process.stdout.write(formatJsonLine(toResultJson(result, outputFiles)))
-    else printSummary(result, outputFiles)
+    if (flags.json !== true) printSummary(result, outputFiles)
+    const warnings = warnAboutGuesses(result.valued.payments, result.pair)
+    if (flags.json === true) process.stdout.write(formatJsonLine({ ...toResultJson(result, outputFiles), warnings }))
     const hasUnpricedPayments = result.summary.refused.length > 0
     if (hasUnpricedPayments) process.exitCode = EXIT_CODES.failed
   })

@@ -100,6 +100,54 @@ describe('content that casts doubt on a default', () => {
   })
 })
 
+describe('an ambiguous word', () => {
+  const cases: Readonly<Record<string, readonly [table: string, answers: readonly string[]]>> = {
+    'next to an amount': ['Time,ETH\n@1,2\n@2,refund 0.1 ETH', ['3=in']],
+    'in the header of a yes-or-no column': ['Time,ETH,Refund?\n@1,2,no\n@2,0.1,yes', ['out=in']],
+    'as the only type': ['Time,Type,ETH\n@1,Verkauf,2', ['verkauf=in']],
+    'that a clear column confirms': ['Time,Type,Direction,ETH\n@1,buy,in,2\n@2,sell,out,0.1', []],
+    'in a table with signs': ['Time,Type,ETH\n@1,buy,2\n@2,sell,-0.1', []],
+  }
+  for (const [title, [table, answers]] of Object.entries(cases)) {
+    it(`causes ${answers.length > 0 ? 'a' : 'no'} guess ${title}`, async () => {
+      const guesses = (await readTable(table))[0]?.tables[0]?.guesses
+      assert.deepEqual(
+        guesses?.map((guess) => guess.answers[0]),
+        answers,
+      )
+    })
+  }
+})
+
+describe('an offered answer', () => {
+  it('identifies a column by its letter if another column has the same header', async () => {
+    const table = 'Time,Amount,Quantity,Amount\n@1,0.85,0.3,n/a'
+    assert.deepEqual((await readQuestions(table))[0]?.answers, ['column B', 'Quantity'])
+  })
+
+  it('keeps the other side that a mapping already reads', async () => {
+    const header = 'Time,Pair,Amount,Cost,Note\n@1,UNI/ETH,-100,0.25,'
+    const mapping = await saveMapping(header, { otherSide: 'Cost' })
+    const table = `${header}\n@2,UNI/USD,5,40,Instead of 0.3 ETH`
+    const otherSide = (await readQuestions(table, { mapping }))[0]?.answers.at(-1)
+    assert.equal(await readOutcomes(table, { mapping, otherSide }), '0.25, other-asset')
+  })
+
+  it('is saved even if it skips no remark', async () => {
+    const table = 'Time,ETH,Name\n@1,0.85,Total Energies'
+    assert.equal(await readOutcomes(table, { mapping: await saveMapping(table, { types: 'with total' }) }), '0.85')
+  })
+})
+
+describe('a column with dashes as placeholders', () => {
+  const table = 'Time,ETH,Fee\n@1,2,-\n@2,1,-\n@3,0.5,0.001'
+
+  it('causes no question, but accepts the answers that release 1.0 required', async () => {
+    assert.equal(await readOutcomes(table), '2, 1, 0.5')
+    assert.equal(await readOutcomes(table, { types: '-,0.001', sent: '0.001' }), '2, 1, -0.5')
+  })
+})
+
 describe('a saved mapping', () => {
   const header = 'Date;Kind;Name;Amount;Coin'
   const november = `${header}\n01/11/2026 10:00;Tip;Ada;1,250;ETH2\n02/11/2026 10:00;Rent;Ben;0,500;ETH\n03/11/2026 10:00;Rent;Cleo;9;ETH`
@@ -165,7 +213,9 @@ describe('a saved mapping', () => {
     const mapping = await saveMapping(PLAIN)
     const errors = [
       ['{', /not JSON/],
-      [mapping.replace('"aliases"', '"alias"'), /tables\[0\] has an unknown field "alias"/],
+      [mapping.replace('"aliases"', '"alias"'), /tables\[0\]\.alias is an unknown field/],
+      [mapping.replace('"time": "Time",', ''), /tables\[0\]\.time is missing/],
+      [mapping.replace('"aliases": {}', '"aliases": { "constructor": 1 }'), /aliases\.constructor is 1/],
       [mapping.replace('"rows": []', '"rows": [{ "row": 2, "amount": 1 }]'), /rows\[0\]\.amount must be a string/],
       [await saveMapping('Time,ETH\n@1,1'), /other columns/],
     ] as const
