@@ -23,17 +23,21 @@ BEGIN
     RETURN NEW;
   END IF;
 
-  -- The current members of the parent sign a version. A first version may need the signatures of all members that it lists.
-  SELECT document INTO parent_document FROM network_versions WHERE id = stored.parent;
-  electors := ARRAY(
-    SELECT DISTINCT member ->> 'signer'
-    FROM jsonb_array_elements(coalesce(parent_document, stored.document) -> 'members') AS member
-    WHERE parent_document IS NULL OR member ->> 'toRound' = '0'
-  );
-  required := CASE
-    WHEN parent_document IS NULL THEN cardinality(electors)
-    ELSE greatest((parent_document ->> 'minimum')::integer, cardinality(electors) / 2 + 1)
-  END;
+  IF stored.parent = '0x' || repeat('0', 64) THEN
+    -- Readers accept a first version if a majority of the signers from just before its first round have signed it.
+    SELECT
+      array_agg(DISTINCT signer),
+      count(*) FILTER (WHERE ("fromRound" = 0 OR "fromRound" < stored.first_round) AND "toRound" IN (0, stored.first_round - 1)) / 2 + 1
+    INTO electors, required
+    FROM jsonb_to_recordset(stored.document -> 'members') AS member (signer text, "fromRound" bigint, "toRound" bigint);
+  ELSE
+    -- The current members of the parent sign every later version.
+    SELECT document INTO parent_document FROM network_versions WHERE id = stored.parent;
+    electors := ARRAY(
+      SELECT member ->> 'signer' FROM jsonb_array_elements(parent_document -> 'members') AS member WHERE member ->> 'toRound' = '0'
+    );
+    required := greatest((parent_document ->> 'minimum')::integer, cardinality(electors) / 2 + 1);
+  END IF;
 
   signers := ARRAY(SELECT item ->> 'signer' FROM jsonb_array_elements(stored.signatures) AS item);
   IF (SELECT count(*) FROM unnest(signers) AS signer WHERE signer = ANY (electors)) >= required THEN
@@ -58,6 +62,10 @@ $$;
 COMMENT ON FUNCTION complete_version_signatures() IS
   'When a version is inserted again, adds its new signatures to the stored row if that row has too few.';
 
+-- These functions run with their owner's privileges. Any role that may execute one could attach it to a temporary table, and so
+-- change our tables. Our own triggers still fire for every role.
+REVOKE EXECUTE ON FUNCTION complete_version_signatures(), exclude_inserted_statements(), exclude_unsigned_statements() FROM PUBLIC;
+
 CREATE OR REPLACE TRIGGER network_versions_complete_signatures
   BEFORE INSERT ON network_versions
   FOR EACH ROW EXECUTE FUNCTION complete_version_signatures();
@@ -74,3 +82,4 @@ CREATE OR REPLACE TRIGGER network_versions_append_only
 
 DROP TRIGGER network_versions_complete_signatures ON network_versions;
 DROP FUNCTION complete_version_signatures();
+GRANT EXECUTE ON FUNCTION exclude_inserted_statements(), exclude_unsigned_statements() TO PUBLIC;

@@ -8,7 +8,7 @@ import { toSignedVersionJson } from '../../../../src/protocol/members/version-js
 import { createRowReader } from '../../../../src/verify/row-reader.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
 import { buildPinnedChain } from '../../../../src/protocol/members/pinned-chain.ts'
-import { createTestDatabase } from '../../../helpers/db/postgres.ts'
+import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { tableOf } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -94,4 +94,56 @@ it('never changes a version that has enough signatures', async (t) => {
     await database.query('SELECT document AS version, signatures FROM network_versions ORDER BY number'),
     [parent, child].map(toSignedVersionJson),
   )
+})
+
+/** Has the format of a signature by dave, which is all that Postgres can check. */
+const FORGED_SIGNATURES = JSON.stringify([{ signer: dave.address, signature: `0x${'11'.repeat(64)}1b` }])
+
+async function readSignatures(database: TestDatabase, id: string): Promise<unknown> {
+  const select = 'SELECT signatures FROM network_versions WHERE id = $1'
+  const [row] = await database.query<{ signatures: unknown }>(select, [id])
+  return row?.signatures
+}
+
+it('never changes a first version that a majority has signed, as in a network that was statically configured', async (t) => {
+  const database = await createTestDatabase(t)
+  const { version } = firstVersion([...founders, dave].map((member) => [member, '']))
+  const converted = signVersion(version, founders)
+  await tableOf(database).saveVersions([converted])
+
+  await database.query(`
+    INSERT INTO network_versions
+    SELECT id, network, number, parent, first_round, document, '${FORGED_SIGNATURES}' FROM network_versions`)
+
+  assert.deepEqual(await readSignatures(database, converted.id), toSignedVersionJson(converted).signatures)
+})
+
+it('never changes a first version because of an invented parent that demands more signatures', async (t) => {
+  const database = await createTestDatabase(t)
+  await tableOf(database).saveVersions([first])
+
+  const demands = JSON.stringify({ members: [{ signer: dave.address, toRound: 0 }] })
+  await database.query(`
+    INSERT INTO network_versions
+    SELECT parent, network, number, parent, first_round, document || '${demands}', signatures FROM network_versions;
+    INSERT INTO network_versions
+    SELECT id, network, number, parent, first_round, document, '${FORGED_SIGNATURES}' FROM network_versions WHERE id <> parent`)
+
+  assert.deepEqual(await readSignatures(database, first.id), toSignedVersionJson(first).signatures)
+})
+
+it('lets no other role borrow the privileges of a trigger function, by attaching it to a table of its own', async (t) => {
+  const database = await createTestDatabase(t)
+  const { url } = await database.createRole()
+  const privileged = await database.query<{ name: string }>(`
+    SELECT oid::regproc AS name FROM pg_proc
+    WHERE prosecdef AND prorettype = 'trigger'::regtype AND pronamespace = 'public'::regnamespace`)
+  assert.ok(privileged.length > 0)
+
+  for (const { name } of privileged) {
+    const borrowFunction = `
+      CREATE TEMPORARY TABLE decoy (id text, signatures jsonb);
+      CREATE TRIGGER borrowed BEFORE INSERT ON decoy FOR EACH ROW EXECUTE FUNCTION public.${name}()`
+    await assert.rejects(query(url, borrowFunction), /permission denied for function/)
+  }
 })
