@@ -27,10 +27,11 @@ function signedBy({ version }: SignedVersion, ...signers: TestSigner[]): SignedV
 /** Starts a ledger with the given contents of network.json. The test plays its peers. */
 function startNode(root: TrustRoot, chain: VersionChain, invitation?: Invitation) {
   const logger = new RecordingLogger()
-  const node = { saved: chain, otherNetworkReports: 0, logger, send, syncWith }
+  const node = { saved: chain, otherNetworkReports: 0, logger, send, syncWith, connectTo, handleRequest }
+  const clock = new ManualClock()
   const ledger = new NetworkLedger(
     {
-      clock: new ManualClock(),
+      clock,
       random: () => 0.5,
       logger,
       curve: testCurve,
@@ -42,17 +43,38 @@ function startNode(root: TrustRoot, chain: VersionChain, invitation?: Invitation
     { network, root, name: '', addresses: [], networkKey: undefined, chain, decisions: NO_DECISIONS },
   )
   let handler: RequestHandler
+  let onPeer: (peerId: string) => void
+  let sendToPeer: (request: Uint8Array) => Promise<Uint8Array> = () => assert.fail()
   ledger.connect({
-    streams: { peers: () => [], onPeer: () => () => {}, serve: (served) => (handler = served), request: assert.fail },
+    streams: {
+      peers: () => [],
+      onPeer(listener) {
+        onPeer = listener
+        return () => {}
+      },
+      serve: (served) => (handler = served),
+      request: (_peerId, request) => sendToPeer(request),
+    },
     addresses: [],
     getOnlineSigners: () => new Map(),
     dialer: { getUnreachableAddresses: () => [], getReachedAddresses: () => [], removeBootstrapAddress() {} },
   })
 
+  async function handleRequest(request: Uint8Array): Promise<Uint8Array> {
+    return (await handler(request, 'stranger')) ?? assert.fail('no response')
+  }
+
+  /** Makes this node start an exchange with a peer, and waits for it to end. */
+  async function connectTo(peer: { handleRequest: typeof handleRequest }): Promise<void> {
+    sendToPeer = peer.handleRequest
+    onPeer('peer')
+    await clock.settle()
+  }
+
   async function send(versions: VersionChain): Promise<Uint8Array> {
     const pending = { changes: [], approvals: [], proposed: [] }
     const message = { network, sender: null, newest: null, versions, pending, requests: [] }
-    return (await handler(encodeMembersMessage(message), 'stranger')) ?? assert.fail('no response')
+    return handleRequest(encodeMembersMessage(message))
   }
 
   /** Acts like a peer of any release, which sends the versions after the one that the node reports. */
@@ -118,6 +140,16 @@ describe('signatures of the versions up to the pinned one', () => {
     const node = startNode(PINNED, unsigned)
     await node.syncWith([...unsigned, third])
     assert.deepEqual(countSignatures(node.saved), [0, 0, 3])
+  })
+
+  test('a node sends a new version to a peer, even if both keep requesting the first version', async () => {
+    // In a network that was statically configured, the remaining members never sign the first version.
+    const chain = [signedBy(first, ...QUORUM), second]
+    const node = startNode(PINNED, [...chain, third])
+    const peer = startNode(PINNED, chain)
+
+    await node.connectTo(peer)
+    assert.equal(peer.saved.at(-1)?.id, third.id)
   })
 
   test('a longer chain does not remove signatures that the node has', async () => {
