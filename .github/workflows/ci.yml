@@ -31,5 +31,6 @@ jobs:
       # The job runs as root, and git refuses to use a repository that belongs to another user.
       - name: Take ownership of the checkout
         run: chown -R root:root .
+      - uses: azure/setup-helm@v4
       - name: Check and test
         run: .ci/run

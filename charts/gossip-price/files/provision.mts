@@ -1,0 +1,146 @@
+/**
+ * The init container of a signer. It generates the signing key, the list of signers and the Postgres password on the first start.
+ * Its arguments are the command that runs gossip-price.
+ *
+ * Each value is stored twice, on the pod's volume and in the release's Secret, and is restored if either copy is lost. The chart
+ * itself generates nothing, because a template can't tell whether a value already exists when Argo CD or `helm template` renders it.
+ * The key is generated on the volume, because only a key that is created together with its signing history can sign immediately.
+ */
+import { execFileSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+
+/** The decoded contents of the Secret. */
+type Entries = Map<string, string>
+
+interface Secret {
+  readonly metadata: { readonly resourceVersion: string }
+  /** The values are in base64. */
+  readonly data?: Readonly<Record<string, string>>
+}
+
+const POLL_INTERVAL_MS = 1_000
+const REQUEST_TIMEOUT_MS = 30_000
+const HTTP_CONFLICT = 409
+
+const { GP_DATADIR = '', SECRET_URL = '', TOKEN_FILE = '', POD_NAME = '', SIGNER_COUNT = '' } = process.env
+const [program = '', ...programArgs] = process.argv.slice(2)
+/** For example `signer-2`. */
+const signerName = POD_NAME.slice(POD_NAME.lastIndexOf('signer-'))
+/** The signers of a new network. There are none if this node joins with an invitation. */
+const firstSigners = Array.from({ length: Number(SIGNER_COUNT) }, (_, index) => `signer-${index}`)
+
+function readFromVolume(name: string): string | undefined {
+  const file = join(GP_DATADIR, name)
+  return existsSync(file) ? readFileSync(file, 'utf8') : undefined
+}
+
+function writeToVolume(name: string, content: string): void {
+  const file = join(GP_DATADIR, name)
+  writeFileSync(`${file}.tmp`, content, { mode: 0o600, flush: true })
+  renameSync(`${file}.tmp`, file)
+}
+
+function getAddress(keystore: string): string {
+  return `0x${JSON.parse(keystore).address}`
+}
+
+/** Restores or generates this signer's key, and adds it to the entries. An existing key is never replaced. */
+function provisionKey(entries: Entries): void {
+  const savedKeystore = entries.get(`${signerName}.json`)
+  if (readFromVolume('signing-key.json') === undefined) {
+    if (savedKeystore === undefined) {
+      execFileSync(program, [...programArgs, 'keys', 'provision', GP_DATADIR], { stdio: 'inherit' })
+    } else {
+      writeToVolume('signing-key.password', entries.get(`${signerName}.password`) ?? '')
+      writeToVolume('signing-key.json', savedKeystore)
+      process.stdout.write(`restored the signing key ${getAddress(savedKeystore)} from the Secret\n`)
+    }
+  }
+
+  const keystore = readFileSync(join(GP_DATADIR, 'signing-key.json'), 'utf8')
+  if (savedKeystore !== undefined && getAddress(savedKeystore) !== getAddress(keystore)) {
+    throw new Error(
+      `the volume has the key ${getAddress(keystore)}, but the Secret has ${getAddress(savedKeystore)}. To use the volume's key, ` +
+        `remove ${signerName}.json from the Secret. To use the Secret's key, delete this pod and its PersistentVolumeClaim`,
+    )
+  }
+  entries.set(`${signerName}.json`, keystore)
+  entries.set(`${signerName}.password`, readFileSync(join(GP_DATADIR, 'signing-key.password'), 'utf8'))
+}
+
+/** Provides a value that all signers share. The Secret takes precedence, so that an operator can edit the value there. */
+function provisionShared(entries: Entries, name: string, generate: () => string | undefined): void {
+  const savedValue = entries.get(name)
+  if (savedValue !== undefined) {
+    // Only the Secret's value is copied to the volume, because another signer may win the race to generate it.
+    writeToVolume(name, savedValue)
+    return
+  }
+  const value = readFromVolume(name) ?? generate()
+  if (value !== undefined) entries.set(name, value)
+}
+
+/** Returns undefined until all signers have stored their keys. */
+function createSignerList(entries: Entries): string | undefined {
+  const keystores = firstSigners.flatMap((name) => entries.get(`${name}.json`) ?? [])
+  return keystores.length === firstSigners.length ? keystores.map(getAddress).join(',') : undefined
+}
+
+async function requestSecret(method: 'GET' | 'PATCH', patch?: Secret): Promise<Response> {
+  const response = await fetch(SECRET_URL, {
+    method,
+    ...(patch && { body: JSON.stringify(patch) }),
+    headers: {
+      authorization: `Bearer ${readFileSync(TOKEN_FILE, 'utf8')}`,
+      'content-type': 'application/merge-patch+json',
+    },
+    signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
+  }).catch((cause: unknown) => {
+    throw new Error(`cannot reach ${SECRET_URL}: check that no NetworkPolicy blocks the Kubernetes API`, { cause })
+  })
+  if (response.ok || response.status === HTTP_CONFLICT) return response
+  throw new Error(
+    `${method} ${SECRET_URL} failed with status ${response.status}. If the Secret or its Role was deleted, upgrade the release to ` +
+      `create it again. The response was: ${await response.text()}`,
+  )
+}
+
+/** Brings the volume and the Secret in line with each other, and returns the Secret's entries. */
+async function synchronize(): Promise<Entries> {
+  for (;;) {
+    const { metadata, data = {} }: Secret = await (await requestSecret('GET')).json()
+    const saved: Entries = new Map(
+      Object.entries(data).map(([name, value]) => [name, Buffer.from(value, 'base64').toString()]),
+    )
+
+    const entries = new Map(saved)
+    provisionKey(entries)
+    provisionShared(entries, 'postgres-password', () => randomBytes(24).toString('hex'))
+    if (firstSigners.length > 0) provisionShared(entries, 'signers', () => createSignerList(entries))
+
+    const changes = [...entries].filter(([name, value]) => value !== saved.get(name))
+    if (changes.length === 0) return entries
+
+    // The version makes the request fail with a conflict if another signer has changed the Secret. Either way, read it again.
+    const encoded = changes.map(([name, value]) => [name, Buffer.from(value).toString('base64')])
+    await requestSecret('PATCH', {
+      metadata: { resourceVersion: metadata.resourceVersion },
+      data: Object.fromEntries(encoded),
+    })
+  }
+}
+
+let lastMessage = ''
+for (;;) {
+  const entries = await synchronize()
+  if (firstSigners.length === 0 || entries.has('signers')) break
+
+  const missing = firstSigners.filter((name) => !entries.has(`${name}.json`))
+  const message = `waiting for the keys of ${missing.join(', ')}: if this continues, check why those pods are not starting`
+  if (message !== lastMessage) process.stdout.write(`${message}\n`)
+  lastMessage = message
+  await sleep(POLL_INTERVAL_MS)
+}

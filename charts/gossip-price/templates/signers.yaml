@@ -1,0 +1,120 @@
+{{- $name := include "gossip-price.fullname" . }}
+{{- $component := list . "signer" }}
+{{- $isMember := not (empty .Values.join.existingSecret) }}
+{{- $quorum := (.Values.env).GP_MINIMUMSIGNERCOUNT | default 3 | int }}
+{{- if and (not $isMember) (le (int .Values.signers) $quorum) }}
+{{- fail (printf "signers is %d, but a quorum of %d needs at least %d, or every restart would stop prices: raise signers, or lower env.GP_MINIMUMSIGNERCOUNT" (int .Values.signers) $quorum (add1 $quorum)) }}
+{{- end -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "gossip-price.metadata" $component | nindent 2 }}
+spec:
+  serviceName: {{ $name }}-signer
+  replicas: {{ $isMember | ternary 1 .Values.signers }}
+  # Signers need each other to become ready. This also lets a corrected release replace a pod that isn't ready.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      {{- include "gossip-price.selectorLabels" $component | nindent 6 }}
+  template:
+    metadata:
+      {{- include "gossip-price.podMetadata" $component | nindent 6 }}
+    spec:
+      {{- include "gossip-price.podSpec" (list . 1000) | nindent 6 }}
+      serviceAccountName: {{ $name }}-keys
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: {{ . }}
+                labelSelector:
+                  matchLabels:
+                    {{- include "gossip-price.selectorLabels" $component | nindent 20 }}
+            {{- end }}
+      initContainers:
+        - name: keys
+          {{- include "gossip-price.container" . | nindent 10 }}
+          command: [node, /provision/provision.mts, /app/entrypoint.sh]
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: SIGNER_COUNT
+              valueFrom: { configMapKeyRef: { name: {{ $name }}-keys, key: signer-count } }
+            - name: SECRET_URL
+              value: https://kubernetes.default.svc/api/v1/namespaces/{{ .Release.Namespace }}/secrets/{{ $name }}-keys
+            - { name: TOKEN_FILE, value: /provision/token }
+            - { name: NODE_EXTRA_CA_CERTS, value: /provision/ca.crt }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: provision, mountPath: /provision, readOnly: true }
+      containers:
+        - name: node
+          {{- include "gossip-price.nodeContainer" . | nindent 10 }}
+          {{- if $isMember }}
+          args: [join, '@/invitation/invitation', --name, {{ .Values.join.name | default (trunc 40 .Release.Name) | quote }}]
+          {{- end }}
+          env:
+            {{- include "gossip-price.env" $component | nindent 12 }}
+          readinessProbe:
+            # A rollout or an eviction must wait until the previous signer signs again. A new member can't sign until it is added.
+            httpGet: { path: {{ $isMember | ternary "/readyz" "/readyz/signing" }}, port: http }
+            periodSeconds: 5
+            timeoutSeconds: 5
+      volumes:
+        # Only the init container gets a token for the Kubernetes API, so the running node can't read the other signers' keys.
+        - name: provision
+          projected:
+            sources:
+              - configMap: { name: {{ $name }}-keys }
+              - configMap: { name: kube-root-ca.crt }
+              - serviceAccountToken: { path: token }
+        {{- if $isMember }}
+        - name: invitation
+          secret:
+            secretName: {{ .Values.join.existingSecret | quote }}
+            items: [{ key: {{ .Values.join.secretKey | quote }}, path: invitation }]
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  volumeClaimTemplates:
+    {{- include "gossip-price.volumeClaim" .Values.persistence | nindent 4 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "gossip-price.metadata" $component | nindent 2 }}
+spec:
+  clusterIP: None
+  # Signers must find each other before they become ready.
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "gossip-price.selectorLabels" $component | nindent 4 }}
+  ports:
+    - { name: p2p, port: 8000 }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "gossip-price.metadata" (list . "api") | nindent 2 }}
+spec:
+  selector:
+    {{- include "gossip-price.selectorLabels" $component | nindent 4 }}
+  ports:
+    - { name: http, port: 8080 }
+{{- if not $isMember }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- include "gossip-price.metadata" $component | nindent 2 }}
+spec:
+  # Unlike minAvailable, this stays right when the members raise the quorum.
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      {{- include "gossip-price.selectorLabels" $component | nindent 6 }}
+{{- end }}

@@ -1,0 +1,134 @@
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { describe, it } from 'node:test'
+import { parseAllDocuments } from 'yaml'
+import { requireConfig } from '../../../src/config/config.ts'
+import { ROOT } from '../../helpers/documents.ts'
+
+const CHART = `${ROOT}charts/gossip-price`
+const IMAGE = { repository: 'registry.example.com/gossip-price', tag: '1' }
+const MEMBER = { join: { existingSecret: 'invitation' }, database: { existingSecret: 'database' } }
+
+const isHelmOptional = process.env['CI'] !== 'true'
+const skip = isHelmOptional && spawnSync('helm', ['version']).status !== 0 && 'helm is not installed'
+
+function runHelm(args: string[], values: object) {
+  const input = JSON.stringify({ image: IMAGE, ...values })
+  const { error, status, stdout, stderr } = spawnSync('helm', [...args, CHART, '--values', '-'], {
+    input,
+    encoding: 'utf8',
+  })
+  assert.ifError(error)
+  return { status, stdout, stderr }
+}
+
+function render(values: object = {}, release = 'gossip-price') {
+  const { status, stdout, stderr } = runHelm(['template', release], values)
+  assert.equal(status, 0, stderr)
+  return parseAllDocuments(stdout).map((document) => document.toJS())
+}
+
+type Manifests = ReturnType<typeof render>
+
+function getWorkloads(manifests: Manifests) {
+  const workloads = manifests.filter(({ spec }) => spec?.template !== undefined)
+  return Object.fromEntries(
+    workloads.map(({ metadata, spec }) => [metadata.labels['app.kubernetes.io/component'], spec]),
+  )
+}
+
+function getEnv(manifests: Manifests, component: string) {
+  const env: { name: string; value?: string; valueFrom?: object }[] =
+    getWorkloads(manifests)[component].template.spec.containers[0].env
+  return Object.fromEntries(env.map(({ name, value, valueFrom }) => [name, value ?? valueFrom]))
+}
+
+describe('the Helm chart', { skip }, () => {
+  it('passes helm lint', () => {
+    for (const values of [{ simulate: true }, MEMBER, { env: null }]) {
+      const { status, stdout } = runHelm(['lint', '--strict'], values)
+      assert.equal(status, 0, stdout)
+    }
+  })
+
+  it('renders a whole network by default, and a single node for a member with an external database', () => {
+    const network = getWorkloads(render())
+    assert.deepEqual(Object.keys(network).toSorted(), ['bootstrap', 'postgres', 'signer'])
+    assert.equal(network['signer'].replicas, 4)
+    assert.equal(network['signer'].template.spec.containers[0].readinessProbe.httpGet.path, '/readyz/signing')
+
+    const member = render(MEMBER)
+    assert.deepEqual(Object.keys(getWorkloads(member)), ['signer'])
+    assert.equal(getWorkloads(member)['signer'].replicas, 1)
+    assert.deepEqual(getEnv(member, 'signer')['GP_DATABASEURL'], { secretKeyRef: { name: 'database', key: 'url' } })
+  })
+
+  it('renders the same manifests every time, and leaves the Secret empty', () => {
+    const manifests = render()
+    assert.deepEqual(render(), manifests)
+    const secret = manifests.find(({ kind }) => kind === 'Secret')
+    assert.deepEqual([secret.data, secret.stringData], [undefined, undefined])
+  })
+
+  it('does not restart the signers when their number changes', () => {
+    const [four, five] = [4, 5].map((signers) => getWorkloads(render({ signers }))['signer'].template)
+    assert.deepEqual(five, four)
+  })
+
+  it('gives every container a read-only root file system and resource requests', () => {
+    for (const { template } of Object.values(getWorkloads(render({ simulate: true })))) {
+      const { initContainers = [], containers } = template.spec
+      for (const { name, securityContext, resources } of [...initContainers, ...containers]) {
+        assert.ok(securityContext.readOnlyRootFilesystem && resources.requests.memory, name)
+      }
+    }
+  })
+
+  it('turns numbers, booleans and lists into strings, and lets them override its own variables', () => {
+    const fromSecret = { secretKeyRef: { name: 'ethereum', key: 'url' } }
+    const overrides = {
+      GP_HISTORY: [10_000_000, '10000000'],
+      GP_MAXDEVIATION: [0.5, '0.5'],
+      GP_QUIETPERIOD: [0, '0'],
+      GP_BOOTSTRAP: [false, 'false'],
+      GP_PAIRS: [['ETH-USD', 'BTC-USD'], 'ETH-USD,BTC-USD'],
+      PGPASSWORD: ['a "b": #c', 'a "b": #c'],
+      GP_RPC: [{ valueFrom: fromSecret }, fromSecret],
+    }
+    const env = Object.fromEntries(Object.entries(overrides).map(([name, [value]]) => [name, value]))
+    const rendered = getEnv(render({ env }), 'signer')
+    for (const [name, [, expected]] of Object.entries(overrides)) assert.deepEqual(rendered[name], expected, name)
+  })
+
+  it('configures the nodes validly for simulated prices', () => {
+    const manifests = render({ simulate: true, env: { GP_NETWORK: 'trial' } })
+    for (const component of ['signer', 'bootstrap']) {
+      const variables = Object.entries(getEnv(manifests, component)).flatMap(([name, value]) =>
+        typeof value === 'string' ? [[name, value.replace('$(POD_NAME)', 'signer-0')]] : [],
+      )
+      const { constants } = requireConfig(Object.fromEntries(variables))
+      assert.deepEqual([constants.network, constants.source], ['trial-simulated', 'simulated'])
+    }
+  })
+
+  it('gives two releases different names, even if their own names are long', () => {
+    const manifests = ['1', '2'].flatMap((suffix) => render({ simulate: true }, `${'a'.repeat(52)}${suffix}`))
+    const names = manifests.map(({ kind, metadata }) => `${kind}/${metadata.name}`)
+    assert.equal(new Set(names).size, names.length)
+    assert.ok(manifests.every(({ metadata }) => metadata.name.length <= 52))
+  })
+
+  it('rejects a missing image, a misspelled value, and a quorum that needs every signer', () => {
+    const mistakes = [
+      { values: { image: { repository: '' } }, mention: /repository/ },
+      { values: { simulated: true }, mention: /simulated/ },
+      { values: { signers: 3 }, mention: /GP_MINIMUMSIGNERCOUNT/ },
+      { values: { env: { GP_MINIMUMSIGNERCOUNT: '4' } }, mention: /GP_MINIMUMSIGNERCOUNT/ },
+    ]
+    for (const { values, mention } of mistakes) {
+      const { status, stderr } = runHelm(['template'], values)
+      assert.equal(status, 1)
+      assert.match(stderr, mention)
+    }
+  })
+})
