@@ -3,7 +3,7 @@ import type { Address } from '../protocol/address.ts'
 import type { DayNumber, DayRecordId, DaySigners, UnsignedDay } from '../protocol/days/day-record.ts'
 import type { Candidate, CandidatePool } from './candidate-pool.ts'
 
-/** The length of one step of a choice. All signers choose alike if their messages take less than half of this. */
+/** The length of one step. All honest signers choose the same record if their messages arrive within half of this time. */
 export const STEP_MS = 10_000
 /** How long after its choice a signer waits for the contents of the chosen record, before it settles for another record. */
 export const CONTENTS_WAIT_MS = 120_000

@@ -45,7 +45,7 @@ export interface MembersMessage {
   readonly network: string
   /** The signer that the sender claims to be, or null if it has no key. Release 0.2 doesn't send this field. */
   readonly sender?: Address | null | undefined
-  /** The id of the version after which the sender wants the receiver's versions, normally its newest. Null means all of them. */
+  /** The sender requests all versions after this one, which is normally its newest. Null requests the whole chain. */
   readonly newest: VersionId | null
   /** The versions that the receiver may be missing, oldest first. */
   readonly versions: VersionChain

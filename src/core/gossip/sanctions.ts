@@ -14,7 +14,7 @@ const MAX_BAN_MS = 4 * 60 * 60_000
 const BAN_LOG_INTERVAL_MS = 10_000
 
 const PROBATION_MS = 10 * 60_000
-/** A peer on probation gets a tenth of a core. This is the part for validating its messages. The rest goes into dropping the excess. */
+/** The CPU time for validating the messages of a peer on probation. It is below a tenth of a core, because dropping the excess takes time too. */
 const PROBATION_VALIDATION_TIME: TimeBudgetOptions = { burstMs: 400, share: 0.07 }
 
 type SanctionComponents = Pick<Components, 'clock' | 'counters' | 'logger'>

@@ -148,8 +148,8 @@ export function wasDroppedUnvalidated(result: ValidationResult): boolean {
 }
 
 /**
- * Whether nothing in a message was used, for a reason that may not apply to the next copy. That includes a rejection: a message's id
- * doesn't depend on its topic, so anyone can get a valid message rejected by sending it on the wrong one.
+ * Whether the next copy of a message has to be validated again. That includes a rejected message: a message's id doesn't depend on its
+ * topic, so anyone can get a valid message rejected by sending it on the wrong one.
  */
 export function wasDiscarded(result: ValidationResult): boolean {
   return result.kind === 'reject' || wasDroppedUnvalidated(result)
