@@ -53,6 +53,7 @@ export function replaceDeadAddresses(
     if (!unreachable.includes(address)) sinceMs.delete(address)
     else if (!sinceMs.has(address)) sinceMs.set(address, monoMs)
   }
+  if (sinceMs.size === 0) return known
 
   const reached = dialer.getReachedAddresses()
   const dead = known.filter((address) => {

@@ -3,9 +3,9 @@ import { access, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { NodeDisk } from '../db/disk/node-disk.ts'
 import { describeFullDisk, toNodeDiskError } from '../db/disk/sqlite.ts'
+import { getBeatDelayMs } from '../lib/beat.ts'
 import type { Components } from '../lib/components.ts'
 
-const CHECK_INTERVAL_MS = 15_000
 /** Test writes are less frequent than the other checks, because each one wears an SD card by a few kilobytes. */
 const TEST_WRITE_INTERVAL_MS = 60_000
 /** A disk with less free space than this counts as full, because a node fills that space with signatures within a few hours. */
@@ -14,7 +14,7 @@ const MIN_FREE_BYTES = 1_048_576
 export interface DiskWatch {
   /** Returns the problem that the last check found, if any. */
   getProblem(): string | undefined
-  /** Checks the disk now, and then regularly. Idempotent. */
+  /** Checks the disk now, and then on every beat. Idempotent. */
   start(): void
   /** Resolves when any running check has ended. Idempotent. */
   stop(): Promise<void>
@@ -43,7 +43,7 @@ export function createDiskWatch(
       if (signal.aborted) return
       if (problem !== lastProblem) logChange(problem)
       lastProblem = problem
-      await clock.sleep(CHECK_INTERVAL_MS, signal).catch(() => undefined)
+      await clock.sleep(getBeatDelayMs(clock), signal).catch(() => undefined)
     }
   }
 

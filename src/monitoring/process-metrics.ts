@@ -3,6 +3,8 @@ import { type GaugeConfiguration, type Registry, Gauge, collectDefaultMetrics } 
 import { MAX_TIMER_MS } from '../lib/async.ts'
 
 const SAMPLE_INTERVAL_MS = 5_000
+/** Many nodes are never scraped, so samples are rare until the metrics are first read. */
+const UNREAD_SAMPLE_INTERVAL_MS = 60_000
 /** A longer lag is recorded as this value. */
 const MAX_LAG_NS = 60e9
 
@@ -16,10 +18,18 @@ const LAG_STATISTICS = ['min', 'max', 'mean', 'stddev', 'p50', 'p90', 'p99']
  */
 export function measureProcess(registry: Registry): void {
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: MAX_TIMER_MS })
-  const lag = startSamplingLag()
+  // With the default range and precision, the histogram would take 360 KB.
+  const lag = createHistogram({ highest: MAX_LAG_NS, figures: 2 })
+  let unreadSampler: NodeJS.Timeout | undefined = startSamplingLag(lag, UNREAD_SAMPLE_INTERVAL_MS)
 
   const gauges: Gauge[] = []
   const updateAllGauges = (): void => {
+    if (unreadSampler !== undefined) {
+      clearInterval(unreadSampler)
+      unreadSampler = undefined
+      startSamplingLag(lag, SAMPLE_INTERVAL_MS)
+    }
+
     if (lag.count === 0) return
     // These are in the order of LAG_STATISTICS.
     const values = [lag.min, lag.max, lag.mean, lag.stddev, lag.percentile(50), lag.percentile(90), lag.percentile(99)]
@@ -39,17 +49,14 @@ export function measureProcess(registry: Registry): void {
   }
 }
 
-/** Starts a timer, and returns a histogram of how many nanoseconds late it fires. */
-function startSamplingLag(): RecordableHistogram {
-  // With the default range and precision, the histogram would take 360 KB.
-  const lag = createHistogram({ highest: MAX_LAG_NS, figures: 2 })
-  let dueAtMs = performance.now() + SAMPLE_INTERVAL_MS
-  setInterval(() => {
+/** Starts a timer, and records how many nanoseconds late it fires. */
+function startSamplingLag(lag: RecordableHistogram, intervalMs: number): NodeJS.Timeout {
+  let dueAtMs = performance.now() + intervalMs
+  return setInterval(() => {
     const nowMs = performance.now()
     // The histogram accepts only positive integers.
     const lagNs = Math.max(1, Math.round((nowMs - dueAtMs) * 1e6))
     lag.record(Math.min(MAX_LAG_NS, lagNs))
-    dueAtMs = nowMs + SAMPLE_INTERVAL_MS
-  }, SAMPLE_INTERVAL_MS).unref()
-  return lag
+    dueAtMs = nowMs + intervalMs
+  }, intervalMs).unref()
 }

@@ -1,5 +1,6 @@
 import type { NoticeSigner } from '../../core/consensus/notice-signer.ts'
 import { SigningError } from '../../keys/typed-data-signer.ts'
+import { BEAT_INTERVAL_MS, getBeatDelayMs } from '../../lib/beat.ts'
 import type { Components } from '../../lib/components.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { type ConstantsByRound, toAgreedConstants, getConstantsAtTime } from '../../protocol/network.ts'
@@ -9,6 +10,11 @@ import { encodeStatusMessage } from './status-message.ts'
 
 /** Each interval varies by up to this fraction, so that nodes that started together don't keep publishing at the same time. */
 const JITTER = 0.1
+/**
+ * A node with at most this many peers publishes on the shared beat, so that each node wakes up once for all statuses. In a larger
+ * network, the statuses would delay each other, which distorts the comparison of clocks.
+ */
+const MAX_PEERS_ON_BEAT = 8
 /** The delay before another attempt if there was no peer to receive the status. */
 const RETRY_DELAY_MS = 1_000
 /**
@@ -94,7 +100,7 @@ export class StatusPublisher {
     if (!wasReceived) this.#lastSentMs = previousSentMs
     const isStopped = this.#unsubscribe === undefined
     if (isStopped) return
-    this.#scheduleAt(monoMs + (wasReceived ? this.#drawIntervalMs() : RETRY_DELAY_MS))
+    this.#scheduleAt(wasReceived ? this.#chooseNextTimeMs(monoMs) : monoMs + RETRY_DELAY_MS)
   }
 
   #createStatus(wallMs: number): NodeStatus {
@@ -105,9 +111,17 @@ export class StatusPublisher {
     return { ...this.#identity, constants, sequence: this.#sequence, sentAt, report: this.#components.report() }
   }
 
-  #drawIntervalMs(): number {
-    const { intervalMs, random } = this.#components
-    const deviation = JITTER * (2 * random() - 1)
-    return intervalMs() * (1 + deviation)
+  /** Both times are on the monotonic clock. */
+  #chooseNextTimeMs(sentAtMs: number): number {
+    const { topic, clock, random } = this.#components
+    const intervalMs = this.#components.intervalMs()
+    const earliestMs = sentAtMs + intervalMs * (1 - JITTER)
+    const latestMs = sentAtMs + intervalMs * (1 + JITTER)
+    const usesBeat = intervalMs === BEAT_INTERVAL_MS && topic.countPeers() <= MAX_PEERS_ON_BEAT
+    if (!usesBeat) return earliestMs + random() * (latestMs - earliestMs)
+
+    // Reaching the beat takes up to five intervals, because a larger step would make the status late or early for other nodes.
+    const nearestBeatMs = clock.now().monoMs + getBeatDelayMs(clock, intervalMs / 2)
+    return Math.min(latestMs, Math.max(earliestMs, nearestBeatMs))
   }
 }

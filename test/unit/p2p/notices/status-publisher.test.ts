@@ -22,7 +22,8 @@ interface TestPublisher {
   join(): void
 }
 
-function createPublisher({ random = 0.5, intervalMs = 15_000, wallMs = OBSERVED_AT } = {}): TestPublisher {
+/** By default, the node has too many peers to publish on the shared beat. */
+function createPublisher({ random = 0.5, intervalMs = 15_000, wallMs = OBSERVED_AT, peers = 9 } = {}): TestPublisher {
   const clock = new ManualClock({ wallMs })
   const counters = new RecordingCounters()
   const startMs = clock.now().monoMs
@@ -34,7 +35,7 @@ function createPublisher({ random = 0.5, intervalMs = 15_000, wallMs = OBSERVED_
     logger,
     counters,
     sent,
-    peers: 1,
+    peers,
     asked: 0,
     answer: Promise.resolve(),
     join: () => listeners.forEach((listener) => listener()),
@@ -95,6 +96,16 @@ describe('StatusPublisher', () => {
     late.publisher.start()
     await late.clock.advance(16_499)
     assert.deepEqual(times(late).length, 1)
+  })
+
+  it('moves to the shared beat in a small network, in steps of at most 10%', async () => {
+    const [early, late] = [createPublisher({ wallMs: 0, peers: 4 }), createPublisher({ wallMs: 11_000, peers: 4 })]
+    for (const node of [early, late]) {
+      node.publisher.start()
+      await node.clock.advance(100_000)
+    }
+    assert.deepEqual(times(early), [0, 16_500, 33_000, 49_500, 66_000, 82_000, 97_000])
+    assert.deepEqual(times(late), [0, 13_500, 27_000, 41_000, 56_000, 71_000, 86_000])
   })
 
   it('signs nothing while the topic has no peers, and looks for one every second', async () => {
