@@ -10,7 +10,7 @@ import { lockNodeDirectory } from './data-directory.ts'
 import { serveNode } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
 import { enterNetwork } from './enter-network.ts'
-import { createBusyCheck } from './load-monitor.ts'
+import { createLoadMonitor } from './load-monitor.ts'
 import { joinPeers } from './peers.ts'
 import { Shutdown } from './shutdown.ts'
 
@@ -34,8 +34,15 @@ export async function startNode(
   const unlockDirectory = lockNodeDirectory(components, config.dataDir)
   shutdown.add('data directory lock', unlockDirectory)
   try {
-    const isBusy = createBusyCheck(components.clock)
-    const context = { ...components, ...loadCurve(withChildLogger(components, 'node')), config, shutdown, isBusy }
+    const { isBusy, counters } = createLoadMonitor(components)
+    const context = {
+      ...components,
+      ...loadCurve(withChildLogger(components, 'node')),
+      config,
+      shutdown,
+      isBusy,
+      counters,
+    }
     if (config.bootstrap) return await startBootstrapNode(withChildLogger(context, 'node'))
 
     // The import is dynamic, so that a bootstrap node doesn't load the code for Postgres, price sources and signing.
