@@ -4,7 +4,7 @@ import type { Random } from '../lib/clock.ts'
 import { MAX_REPORTED_PEERS } from '../protocol/status.ts'
 import type { KnownPeer } from './known-peers.ts'
 
-/** A signing node aims for at least this many connections. Gossipsub's mesh uses 4 to 12 of them. */
+/** Until it knows all other signers, a signing node aims for at least this many connections. Gossipsub's mesh uses 4 to 12 of them. */
 export const MIN_TARGET_PEERS = 12
 
 /**
@@ -30,6 +30,9 @@ export interface PeerGoal {
  */
 export function getSignerPeerGoal(signerCount: number, signerPeers: readonly string[]): PeerGoal {
   if (signerCount > MAX_FULL_MESH_SIZE) return { targetPeers: MIN_TARGET_PEERS, requiredPeers: [] }
+  // Once all signers are known, a search can't find anybody whom this node needs. Other nodes open their connections themselves.
+  const knowsAllSigners = signerPeers.length > 0 && signerPeers.length >= signerCount - 1
+  if (knowsAllSigners) return { targetPeers: signerPeers.length, requiredPeers: signerPeers }
   return { targetPeers: Math.max(MIN_TARGET_PEERS, signerCount - 1), requiredPeers: signerPeers }
 }
 

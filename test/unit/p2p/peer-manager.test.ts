@@ -456,3 +456,22 @@ describe('PeerManager: pacing', () => {
     assert.deepEqual(host.connected, [A, B, C].toSorted())
   })
 })
+
+describe('PeerManager: with nobody left to dial', () => {
+  it('wakes up only on the shared beat, and still redials a lost peer promptly', async (t) => {
+    const host = new FakeHost()
+    host.online.set(BOOTSTRAP, BOOT).set(addressOf(A), A)
+    const getGoal = t.mock.fn(() => ({ targetPeers: 1, requiredPeers: [A] }))
+    const { clock } = startManager(t, { host, getGoal })
+    host.discover(A)
+    await clock.advance(60_000)
+
+    getGoal.mock.resetCalls()
+    await clock.advance(60_000)
+    assert.ok(getGoal.mock.callCount() <= 8, `${getGoal.mock.callCount()} calls`)
+
+    host.disconnect(A)
+    await clock.advance(1_250)
+    assert.ok(host.connected.includes(A))
+  })
+})

@@ -15,6 +15,11 @@ describe('getSignerPeerGoal', () => {
     assert.equal(getSignerPeerGoal(MAX_FULL_MESH_SIZE, []).targetPeers, 64)
   })
 
+  it('aims only for the other signers once it knows them all', () => {
+    assert.deepEqual(getSignerPeerGoal(3, ['a', 'b']), { targetPeers: 2, requiredPeers: ['a', 'b'] })
+    assert.equal(getSignerPeerGoal(1, []).targetPeers, 12)
+  })
+
   it('aims for 12 arbitrary peers in open and very large networks', () => {
     for (const signers of [MAX_FULL_MESH_SIZE + 1, Number.POSITIVE_INFINITY]) {
       assert.deepEqual(getSignerPeerGoal(signers, ['a']), { targetPeers: 12, requiredPeers: [] })
