@@ -2,6 +2,7 @@ import type { MessageStream, StreamMuxerFactory } from '@libp2p/interface'
 import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
 import { withTimeout } from '../lib/async.ts'
 import type { Clock } from '../lib/clock.ts'
+import { ScheduledTask } from '../lib/scheduled-task.ts'
 
 /** A peer that has sent nothing for this long is pinged. Nodes gossip their status more often, so most connections never need a ping. */
 const PING_AFTER_SILENCE_MS = 20_000
@@ -42,7 +43,7 @@ export function createMuxer({ clock }: { readonly clock: Clock }, options: Yamux
         connection.maxWriteBufferLength = MAX_WRITE_BUFFER_BYTES
         const muxer = createStreamMuxer(connection)
         throttleWindowUpdates(muxer)
-        void disconnectWhenUnresponsive(muxer, connection, clock)
+        disconnectWhenUnresponsive(muxer, connection, clock)
         return muxer
       },
     })
@@ -66,29 +67,32 @@ function throttleWindowUpdates(muxer: YamuxMuxer): void {
   }
 }
 
-/** Runs until the connection closes. */
-async function disconnectWhenUnresponsive(muxer: YamuxMuxer, connection: MessageStream, clock: Clock): Promise<void> {
+function disconnectWhenUnresponsive(muxer: YamuxMuxer, connection: MessageStream, clock: Clock): void {
   const closed = new AbortController()
-  let lastReceivedMs = clock.now().monoMs
-  // The response to a ping also triggers this event.
-  connection.addEventListener('message', () => {
-    lastReceivedMs = clock.now().monoMs
-  })
-  connection.addEventListener('close', () => closed.abort())
-
   const pingTimeout = {
     clock,
     ms: PING_TIMEOUT_MS,
     signal: closed.signal,
     reason: () => new Error('the peer did not respond to a ping'),
   }
-  try {
-    for (;;) {
-      const untilPingMs = lastReceivedMs + PING_AFTER_SILENCE_MS - clock.now().monoMs
-      if (untilPingMs > 0) await clock.sleep(untilPingMs, closed.signal)
-      else await withTimeout(pingTimeout, (signal) => muxer.ping({ signal }))
-    }
-  } catch (error) {
-    if (!closed.signal.aborted) connection.abort(error as Error)
+  const pingTask = new ScheduledTask({ clock }, () => {
+    withTimeout(pingTimeout, (signal) => muxer.ping({ signal })).catch((error: unknown) => {
+      if (!closed.signal.aborted) connection.abort(error as Error)
+    })
+  })
+
+  // Moving the timer while the process is awake anyway is cheaper than letting it fire for nothing.
+  function postponePing(): void {
+    pingTask.cancel()
+    pingTask.runWithin(PING_AFTER_SILENCE_MS)
   }
+
+  postponePing()
+  // The response to a ping also triggers this event.
+  connection.addEventListener('message', postponePing)
+  connection.addEventListener('close', () => {
+    connection.removeEventListener('message', postponePing)
+    pingTask.cancel()
+    closed.abort()
+  })
 }
