@@ -12,7 +12,7 @@ import { type RequestStreams, createRequestStreams } from '../p2p/sync/request-s
 import { getTopicNames } from '../core/gossip/topics.ts'
 import { DAYS_PROTOCOL } from '../days/days-message.ts'
 import { MEMBERS_PROTOCOL } from '../members/members-message.ts'
-import { createGossipsubMetrics, createLibp2pMetrics } from '../monitoring/libp2p-metrics.ts'
+import { createGossipsubMetrics, createLibp2pMetrics, recordHeartbeat } from '../monitoring/libp2p-metrics.ts'
 import { AGENT_VERSION, BOOTSTRAP_AGENT } from '../version.ts'
 import type { NodeContext } from './components.ts'
 import type { ConnectOptions, PeerNetwork } from './peers.ts'
@@ -59,6 +59,7 @@ export async function openLibp2pNetwork(context: NodeContext, options: Libp2pOpt
     allowPeers: allowedPeers,
     access,
     metrics: metrics && createLibp2pMetrics(metrics.registry),
+    onHeartbeat: metrics && ((seconds) => recordHeartbeat(metrics.registry, seconds)),
     gossipsub: {
       topics: bootstrap ? [topics.status] : Object.values(topics),
       metrics: metrics && createGossipsubMetrics(metrics.registry),

@@ -11,8 +11,8 @@ const MAX_RPC_BYTES = 4 * 1024 * 1024
 /** If this much data is waiting for a peer that doesn't read it, the stream is reset. `repairTopicStreams` then opens a new one. */
 const MAX_OUTBOUND_BUFFER_BYTES = MAX_RPC_BYTES
 const MAX_SUBSCRIPTIONS = 64
-/** The time between mesh updates. With the default of 1 second, the updates use a tenth of an idle node's CPU time. */
-const HEARTBEAT_INTERVAL_MS = 2_000
+/** The time between mesh updates, while there is anything to update. See `runHeartbeats`. */
+export const HEARTBEAT_INTERVAL_MS = 2_000
 /** How many of the discarded messages are tracked. See {@link Gossipsub.forget}. */
 const MAX_DROPPED_MESSAGES = 16_384
 
@@ -24,11 +24,12 @@ export interface GossipsubOptions {
   readonly metrics?: NonNullable<GossipsubOpts['metricsRegister']> | undefined
 }
 
-/** The library's gossipsub, plus two properties that its exported interface leaves out, and three that `createGossipsub` adds. */
+/** The library's gossipsub, plus the public properties that its exported interface leaves out, and three that `createGossipsub` adds. */
 export interface Gossipsub extends GossipSub {
   getMeshPeers(topic: string): readonly string[]
+  heartbeat(): Promise<void>
   /** The streams on which gossipsub sends, by peer id. Streams that are still being negotiated aren't included. */
-  readonly streamsOutbound: ReadonlyMap<string, unknown>
+  readonly streamsOutbound: Map<string, unknown>
   /**
    * Makes gossipsub treat a message as unseen, so that it is validated again when another peer sends it.
    *
