@@ -296,7 +296,8 @@ export const VARIABLES = {
     name: 'GP_SYNCINTERVAL',
     section: 'connections',
     default: '20',
-    description: 'How often, in seconds, the node asks a connected peer for anything that it has missed.',
+    description:
+      'How often, in seconds, the node asks a connected peer for anything that it has missed. It asks less often while the round is complete and the peer reports nothing new.',
     parse: parseSeconds,
   }),
   historyMs: define({

@@ -6,9 +6,11 @@ import { withChildLogger } from '../lib/components.ts'
 import { watchDatabaseCopies } from '../p2p/sync/database-copies.ts'
 import { HistorySync } from '../p2p/sync/history-sync.ts'
 import { PeerSync } from '../p2p/sync/peer-sync.ts'
+import { getQuietState } from '../p2p/sync/quiet-state.ts'
 import { createSyncServer } from '../p2p/sync/sync-server.ts'
 import type { RequestStreams } from '../p2p/sync/request-streams.ts'
 import type { Inbox } from '../core/gossip/inbox.ts'
+import type { Hex } from '../protocol/hex.ts'
 import type { NetworkContext, TableBackend } from './components.ts'
 import type { JoinedNetwork } from './peers.ts'
 
@@ -21,6 +23,8 @@ interface SyncComponents {
   readonly pool: PoolView
   readonly writer: Pick<TableWriter, 'write' | 'server'>
   readonly table: Pick<TableBackend, 'name' | 'history'>
+  /** Returns the root of this node's history, as its status reports it. */
+  readonly historyRoot: () => Hex | undefined
   /** The inbox of the prices topic, which also validates the statements in sync responses. */
   readonly inbox: Pick<Inbox, 'receive'>
 }
@@ -31,7 +35,7 @@ interface SyncComponents {
  */
 export function createSync(
   context: Omit<NetworkContext, 'curve' | 'shutdown'>,
-  { network, streams, pool, writer, table: backend, inbox }: SyncComponents,
+  { network, streams, pool, writer, table: backend, historyRoot, inbox }: SyncComponents,
   options: Pick<Config, 'syncIntervalMs' | 'historyMs'>,
 ): PeerSync {
   const { constants } = context
@@ -58,6 +62,7 @@ export function createSync(
     formatPeer: (peerId: string) => directory.formatPeer(peerId, constants),
   }
   const budget = new TimeBudget(common, HISTORY_VERIFICATION_TIME)
+  const quietStateComponents = { ...common, pool, directory, historyRoot, maxStatusAgeMs: options.syncIntervalMs }
   return new PeerSync(
     {
       ...common,
@@ -68,6 +73,7 @@ export function createSync(
       history: history && new HistorySync({ ...common, history, budget }, historyMs),
       // Called with the id of the database server that a peer reports, to detect a split brain.
       onServer: watchDatabaseCopies({ ...common, ...peerNames, database: backend.name }),
+      getQuietState: (peerId) => getQuietState(quietStateComponents, peerId),
       isBanned: (peerId) => scores.isBanned(peerId),
     },
     { intervalMs: options.syncIntervalMs },

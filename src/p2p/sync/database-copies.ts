@@ -25,29 +25,29 @@ interface DatabaseCopiesComponents extends Pick<Components, 'clock' | 'logger'> 
  *
  * Any peer learns this node's server id from its requests, and could make up a similar one. So only the peers of signers count.
  *
- * @returns a function to call whenever a peer reports the id of its database server
+ * @returns a function to call whenever a peer reports the id of its database server. It returns whether that is a different copy
  */
 export function watchDatabaseCopies(
   components: DatabaseCopiesComponents,
-): (peerId: string, peerServer: Hex | undefined) => void {
+): (peerId: string, peerServer: Hex | undefined) => boolean {
   const { clock, logger, table, database, isSignerPeer, formatPeer } = components
   /** When each combination of local and peer server was first seen, on the monotonic clock, or 'reported' once it has been logged. */
   const firstSeenMs = new RecentMap<string, number | 'reported'>({ limit: MAX_TRACKED_SERVER_PAIRS })
 
   return (peerId, peerServer) => {
     const localServer = table.server
-    if (localServer === undefined || peerServer === undefined || localServer === peerServer) return
+    if (localServer === undefined || peerServer === undefined || localServer === peerServer) return false
     const isSameDatabase = localServer.slice(0, DATABASE_ID_LENGTH) === peerServer.slice(0, DATABASE_ID_LENGTH)
-    if (!isSameDatabase || !isSignerPeer(peerId)) return
+    if (!isSameDatabase || !isSignerPeer(peerId)) return false
 
     const key = `${localServer} ${peerServer}`
     const { monoMs } = clock.now()
     const sinceMs = firstSeenMs.get(key)
     if (sinceMs === undefined) {
       firstSeenMs.set(key, monoMs)
-      return
+      return true
     }
-    if (sinceMs === 'reported' || monoMs - sinceMs < FAILOVER_GRACE_MS) return
+    if (sinceMs === 'reported' || monoMs - sinceMs < FAILOVER_GRACE_MS) return true
 
     firstSeenMs.set(key, 'reported')
     logger.error(
@@ -55,5 +55,6 @@ export function watchDatabaseCopies(
         'This happens when a former primary server returns after a failover. Check whether two of your servers accept writes. ' +
         'If so, stop the former primary, make it a standby, and correct the GP_DATABASEURL that points to it',
     )
+    return true
   }
 }

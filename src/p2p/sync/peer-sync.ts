@@ -20,14 +20,18 @@ const INTERVAL_JITTER = 0.2
 export const SESSION_TIMEOUT_MS = 60_000
 const SESSION_TIMEOUT_REASON = 'session-time'
 const MAX_TRACKED_PEERS = 1_024
+/** Statuses don't show everything, such as a row that was changed by hand, so even a quiet peer is skipped for at most this long. */
+export const MAX_SKIP_MS = 600_000
 
 export interface PeerSyncComponents
   extends PendingSyncComponents, SyncPeerComponents, Pick<Components, 'random' | 'logger'> {
   readonly streams: Omit<RequestStreams, 'serve'>
   /** Undefined if history sync is disabled on this node. */
   readonly history: HistorySync | undefined
-  /** Called with the id of the database server that a peer reports. */
-  readonly onServer?: (peerId: string, server: Hex | undefined) => void
+  /** Called with the id of the database server that a peer reports. Returns whether that is a different copy of this node's database. */
+  readonly onServer?: (peerId: string, server: Hex | undefined) => boolean
+  /** See `getQuietState`. Without it, no session is skipped. */
+  readonly getQuietState?: (peerId: string) => string | undefined
   readonly isBanned: (peerId: string) => boolean
   readonly isSignerPeer: (peerId: string) => boolean
   /** Describes a peer for the log. */
@@ -38,6 +42,8 @@ export interface PeerSyncComponents
  * Catches up on signed prices (*statements*) that gossip has failed to deliver. It runs a sync session with each peer that connects,
  * and with a random peer in every interval. A session first syncs the *pending* statements, whose rounds are still collecting
  * signatures, and then the *history*, which is the rows in the database.
+ *
+ * A periodic session is skipped if the previous one with that peer found no difference, and both nodes have been quiet since.
  */
 export class PeerSync {
   readonly #components: PeerSyncComponents
@@ -49,6 +55,10 @@ export class PeerSync {
   readonly #incompatiblePeers = new RecentMap<string, boolean>({ limit: MAX_TRACKED_PEERS })
   /** How many rows from a peer were skipped. It is remembered because the peer's status, which shows its signer, may arrive later. */
   readonly #skippedRows = new RecentMap<string, number>({ limit: MAX_TRACKED_PEERS })
+  /** The peers whose last session found no difference, each with the quiet state and the monotonic time at its start. */
+  readonly #quietPeers = new RecentMap<string, { readonly state: string; readonly atMs: number }>({
+    limit: MAX_TRACKED_PEERS,
+  })
   readonly #stopping = new AbortController()
   readonly #firstPendingSync = Promise.withResolvers<void>()
   /** Resolves once this node has synced the pending statements of any peer. */
@@ -97,8 +107,15 @@ export class PeerSync {
       this.#schedulePeriodicSync()
       const peers = streams.peers().filter((peerId) => this.#isEligible(peerId))
       const peerId = peers[Math.floor(random() * peers.length)]
-      if (peerId !== undefined) this.#enqueue(peerId)
+      if (peerId !== undefined && !this.#isStillQuiet(peerId)) this.#enqueue(peerId)
     })
+  }
+
+  #isStillQuiet(peerId: string): boolean {
+    const { clock, getQuietState } = this.#components
+    const last = this.#quietPeers.get(peerId)
+    if (last === undefined || clock.now().monoMs - last.atMs > MAX_SKIP_MS) return false
+    return getQuietState?.(peerId) === last.state
   }
 
   /** Runs a task after a delay, unless this object is stopped first. */
@@ -152,7 +169,11 @@ export class PeerSync {
 
   /** @returns the number of statements that were downloaded */
   async #syncWithPeer(peerId: string, signal: AbortSignal): Promise<number> {
-    const { pending, clock, onServer } = this.#components
+    const { pending, clock, onServer, getQuietState } = this.#components
+    const quietState = getQuietState?.(peerId)
+    const startedAtMs = clock.now().monoMs
+    this.#quietPeers.delete(peerId)
+
     const peer = new SyncPeer(this.#components, peerId, signal)
     const hasHistorySlot = this.#historySessionCount < MAX_CONCURRENT_HISTORY_SESSIONS
     const history = hasHistorySlot ? this.#components.history : undefined
@@ -162,7 +183,7 @@ export class PeerSync {
       const historyRequest = history?.createSummaryRequest()
       const summary = await peer.request(historyRequest ?? { kind: 'summary', range: undefined, mark: undefined })
       const { mark: databaseServerId } = summary
-      onServer?.(peerId, databaseServerId)
+      const isSplitBrain = onServer?.(peerId, databaseServerId) === true
 
       const hasSamePending = summary.pending === computePendingDigest(getPendingEntries(pending, clock.now()))
       const pendingCount = hasSamePending ? 0 : await syncPending(this.#components, peer)
@@ -171,6 +192,10 @@ export class PeerSync {
 
       const result = await history.sync(peer, { summaryExchange: { range: historyRequest.range, summary } })
       this.#reportHistoryResult(peerId, result)
+      const hasSameHistory = result.outcome === 'same' || result.outcome === 'shared'
+      if (quietState !== undefined && hasSamePending && hasSameHistory && !isSplitBrain) {
+        this.#quietPeers.set(peerId, { state: quietState, atMs: startedAtMs })
+      }
       const totalCount = pendingCount + result.written + result.disputed
       // If the session ran out of time while making progress, continue with the same peer.
       if (result.reason === SESSION_TIMEOUT_REASON && totalCount > 0) this.#queuedPeers.add(peerId)

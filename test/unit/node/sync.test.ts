@@ -38,6 +38,7 @@ async function nodeOf({ open, historyMs }: { readonly open: boolean; readonly hi
         directory: new NodeDirectory({ clock }, { open }),
       },
       inbox,
+      historyRoot: () => undefined,
     },
     { syncIntervalMs: 20_000, historyMs },
   )

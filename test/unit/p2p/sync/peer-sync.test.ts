@@ -5,6 +5,7 @@ import {
   PeerSync,
   type PeerSyncComponents,
   MAX_CONCURRENT_SESSIONS,
+  MAX_SKIP_MS,
 } from '../../../../src/p2p/sync/peer-sync.ts'
 import type { Hex } from '../../../../src/protocol/hex.ts'
 import { RULES, attestFake } from '../../../helpers/core/test-engine.ts'
@@ -73,6 +74,32 @@ describe('PeerSync', () => {
     await here.clock.advance(10 * INTERVAL_MS)
     assert.ok(here.streams.asked.length >= 9 && here.streams.asked.length <= 11, `${here.streams.asked.length}`)
     assert.deepEqual(new Set(here.streams.kinds), new Set(['summary']))
+    await syncer.stop()
+  })
+
+  it('skips a peer while the quiet state stays the same, but not forever and not during a split brain', async () => {
+    const here = createTestSync()
+    connectPeers(here, 'peer')
+    let quietState: string | undefined = 'first'
+    let isSplitBrain = false
+    const syncer = createPeerSync(here, { getQuietState: () => quietState, onServer: () => isSplitBrain })
+    const countSessions = async (durationMs: number): Promise<number> => {
+      here.streams.asked.splice(0)
+      await here.clock.advance(durationMs)
+      return here.streams.asked.length
+    }
+    syncer.start()
+    await here.clock.advance(5 * INTERVAL_MS)
+
+    assert.equal(await countSessions(5 * INTERVAL_MS), 0)
+    quietState = 'second'
+    assert.equal(await countSessions(INTERVAL_MS), 1)
+    assert.equal(await countSessions(MAX_SKIP_MS + INTERVAL_MS), 1)
+    quietState = undefined
+    assert.equal(await countSessions(5 * INTERVAL_MS), 5)
+    quietState = 'third'
+    isSplitBrain = true
+    assert.equal(await countSessions(5 * INTERVAL_MS), 5)
     await syncer.stop()
   })
 
