@@ -6,11 +6,15 @@ import { createTimeSlice } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
 import type { ReadablePriceTable } from '../core/consensus/price-rows.ts'
 import type { TableEvent } from '../core/events.ts'
+import { createCachingCurve } from '../protocol/caching-curve.ts'
 import type { PriceHistory } from '../protocol/history.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
 import type { Metrics } from '../monitoring/metrics.ts'
 import type { Shutdown } from './shutdown.ts'
+
+/** Enough for the signatures that eight signers make with 10-second rounds between two checks of the table audit. */
+const MAX_CACHED_RECOVERIES = 1_024
 
 /** The dependencies that the caller provides when it starts a node. */
 export interface NodeComponents extends Components {
@@ -40,7 +44,9 @@ export interface NetworkContext extends Omit<NodeContext, 'config'> {
 
 /** Loads the fastest secp256k1 implementation that works on this machine, and logs which one it is. */
 export function loadCurve({ clock, logger, counters }: Components): Pick<NodeContext, 'curve' | 'verifier'> {
-  const { curve, fallback } = loadSecp256k1()
+  const { curve: uncachedCurve, fallback } = loadSecp256k1()
+  // The audit reads back the rows whose signatures this node has just verified. Only the same digest and signature match the cache.
+  const curve = { ...uncachedCurve, ...createCachingCurve(uncachedCurve, MAX_CACHED_RECOVERIES) }
   const { implementation } = curve
   counters.add('gp_secp256k1_loaded_total', { implementation })
 

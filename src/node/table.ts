@@ -167,7 +167,12 @@ export function createAudit(
 ): (event: TableEvent) => void {
   const components = withChildLogger(context, 'audit')
   const { clock, counters, shutdown } = components
-  const reader = createRowReader(components, { url: url.reveal(), queryTimeoutMs: AUDIT_QUERY_TIMEOUT_MS })
+  // The table writer connects anew at least once a minute, so it notices if the address leads to another server.
+  const reader = createRowReader(components, {
+    url: url.reveal(),
+    queryTimeoutMs: AUDIT_QUERY_TIMEOUT_MS,
+    followsOtherPools: true,
+  })
   shutdown.add('audit connection', () => reader.close())
 
   const audit = new TableAudit(

@@ -86,6 +86,13 @@ interface PoolOptions {
    * @default false
    */
   readonly staysOnServer?: boolean
+  /**
+   * Keeps connections open until another pool of this process reaches a different server. It is meant for regular background queries,
+   * which would otherwise need a new connection every time.
+   *
+   * @default false
+   */
+  readonly followsOtherPools?: boolean
 }
 
 interface Connection {
@@ -314,14 +321,16 @@ export class ConnectionPool {
       close()
       return
     }
-    const shouldStayOpen = this.#options.onConnectionLost !== undefined
+    const shouldStayOpen = this.#options.onConnectionLost !== undefined || this.#options.followsOtherPools === true
     this.#idle.set(connection, shouldStayOpen ? undefined : setTimeout(close, IDLE_TIMEOUT_MS))
   }
 
   /** Whether a connection is too old for another query, or leads to a server that the address has moved away from. */
   #isOutdated({ server, openedAtMs }: Connection): boolean {
-    if (this.#options.staysOnServer === true) return false
-    return this.#nowMs - openedAtMs >= MAX_CONNECTION_AGE_MS || !this.#servers.isCurrent(server)
+    const { staysOnServer = false, followsOtherPools = false } = this.#options
+    if (staysOnServer) return false
+    const isTooOld = !followsOtherPools && this.#nowMs - openedAtMs >= MAX_CONNECTION_AGE_MS
+    return isTooOld || !this.#servers.isCurrent(server)
   }
 
   async #closeOutdatedConnections(): Promise<void> {

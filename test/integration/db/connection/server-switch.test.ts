@@ -65,6 +65,21 @@ describe('when the address moves to another server and the old one stays up', ()
     assert.equal(await readPort(young), new URL(green.url).port)
   })
 
+  it('a background pool keeps its connection until another pool reaches the new server', async (t) => {
+    const { green, proxy, clock } = await createBlueAndGreen(t)
+    const options = { url: proxy.url, size: 1, followsOtherPools: true }
+    const background = new ConnectionPool({ clock, logger: new RecordingLogger() }, options)
+    defer(t, () => background.close())
+    const readSession = () => background.queryOne('SELECT pg_backend_pid(), current_database()')
+    const firstSession = await readSession()
+
+    proxy.switchTo(green.url)
+    await clock.advance(10 * MAX_CONNECTION_AGE_MS)
+    assert.deepEqual(await readSession(), firstSession)
+    await readPort(createPool(t, proxy.url))
+    assert.notEqual((await readSession())['current_database'], firstSession['current_database'])
+  })
+
   it('a table warns, requests a poll, and prepares the new server', async (t) => {
     const { green, proxy, clock } = await createBlueAndGreen(t)
     const logger = new RecordingLogger()
