@@ -9,6 +9,10 @@ export class Emitter<Event extends { readonly kind: string }> {
     this.#logger = logger
   }
 
+  get hasListeners(): boolean {
+    return this.#listeners.size > 0
+  }
+
   /** @returns a function that ends the subscription */
   subscribe(listener: (event: Event) => void): () => void {
     this.#listeners.add(listener)

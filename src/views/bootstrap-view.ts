@@ -69,7 +69,8 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
   })
 
   receiver.events.subscribe(({ signed, listed }) => {
-    seenNodes.update(signed, { listed: listed || isOpenNetwork })
+    seenNodes.record(signed, { listed: listed || isOpenNetwork })
+    if (!view.hasSubscribers()) return
     const node = listNodes().find(({ signer }) => signer === signed.signer)
     if (node !== undefined) view.publish({ kind: 'node', data: node })
   })

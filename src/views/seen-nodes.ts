@@ -6,6 +6,7 @@ import { RecentMap } from '../lib/recent-map.ts'
 import { findReachablePeers } from '../monitoring/reachability.ts'
 import type { KnownNode, NodeDirectory } from '../p2p/notices/node-directory.ts'
 import type { PeerList } from '../p2p/connected-peers.ts'
+import type { Address } from '../protocol/address.ts'
 import { getRoundAt } from '../protocol/statement.ts'
 import type { AgreedConstants, NodeStatus, SignedStatus } from '../protocol/status.ts'
 
@@ -32,6 +33,8 @@ export interface SeenNodesOptions {
   readonly getKey?: ((signed: SignedStatus) => string) | undefined
   /** Returns the network's round length and quiet period. If this is omitted, we use the values that each node reports. */
   readonly getTiming?: () => Pick<AgreedConstants, 'intervalMs' | 'quietPeriodMs'>
+  /** Undefined on a bootstrap node. */
+  readonly localSigner?: Address
   /** Returns the local node. A bootstrap node leaves this out, because it sends no status messages. */
   readonly getLocalNode?: () => NodeWithStatus
 }
@@ -53,13 +56,21 @@ export class SeenNodes {
     this.#getKey = options.getKey ?? (({ signer }) => signer)
   }
 
-  /** Records a validated status message. Returns the updated node, or undefined if the status is from our own signer. */
-  update({ signer, status, signature }: SignedStatus, { listed }: { readonly listed: boolean }): SeenNode | undefined {
-    const localNode = this.#options.getLocalNode?.()
-    if (signer === localNode?.signer) return undefined
+  /** Records a validated status message. */
+  record(signed: SignedStatus, { listed }: { readonly listed: boolean }): void {
+    if (!listed || signed.signer === this.#options.localSigner) return
+    this.#rememberedNodes.set(this.#getKey(signed), {
+      ...signed,
+      listed,
+      receivedAtMs: this.#options.clock.now().monoMs,
+    })
+  }
 
-    const node = { signer, status, signature, listed, receivedAtMs: this.#options.clock.now().monoMs }
-    if (listed) this.#rememberedNodes.set(this.#getKey(node), node)
+  /** Describes the sender of a status message that has just arrived. Returns undefined if the status is from our own signer. */
+  describe(signed: SignedStatus, { listed }: { readonly listed: boolean }): SeenNode | undefined {
+    if (signed.signer === this.#options.localSigner) return undefined
+    const node = { ...signed, listed, receivedAtMs: this.#options.clock.now().monoMs }
+    const localNode = this.#options.getLocalNode?.()
     return this.#toSeenNodes([node], localNode)[0]
   }
 

@@ -1,4 +1,6 @@
 import type { PriceReader, RoundPosition } from '../../db/read/price-reader.ts'
+import type { Clock } from '../../lib/clock.ts'
+import { shareReads } from '../../lib/shared-read.ts'
 import { findDayStartingAt } from '../../lib/time.ts'
 import { getDayStartMs } from '../../protocol/days/day-record.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'
@@ -18,20 +20,26 @@ import {
 } from './list-responses.ts'
 import { TABLE_ROUTE_DEFAULTS, assertNotBootstrapNode, requireTable } from './table-queries.ts'
 
+/** While many clients request the latest prices, the database is queried about as often as the rate limit allows a single client. */
+const LATEST_QUERY_PAUSE_MS = 25
+
 /**
  * Creates the routes that list prices, rounds and days.
  *
  * @param prices - undefined on a bootstrap node, where all of these routes return status 404
  */
-export function createPriceRoutes(prices: PriceReader | undefined, view: NodeView): Routes {
+export function createPriceRoutes(clock: Clock, prices: PriceReader | undefined, view: NodeView): Routes {
   const lists = new ListResponder()
+  const readLatestRounds = shareReads({ clock, pauseMs: LATEST_QUERY_PAUSE_MS }, (pair: string | undefined) =>
+    requireTable(prices).getLatestRounds({ pair }),
+  )
   return withDefaults(TABLE_ROUTE_DEFAULTS, {
     '/v1/prices/latest': {
       summary: 'The current price of each pair, from its newest round with an undisputed price',
       query: ['pair', 'proof', 'format'],
       content: { schema: 'Latest' },
       handle: lists.createHandler('latest', ROUND_COLUMNS, async ({ pair, proof = false }) => {
-        const latestRounds = await requireTable(prices).getLatestRounds({ pair })
+        const latestRounds = await readLatestRounds(pair)
         return {
           rows: latestRounds.map((round) => toLatestJson(round, { proof })),
           extraFields: { network: view.network, simulated: isSimulatedNetwork(view.network) },

@@ -41,8 +41,13 @@ const STREAM_DESCRIPTION = [
  * Creates the route `/v1/stream`, which sends live updates as server-sent events.
  *
  * @param follower - polls the database for new prices. Undefined on a bootstrap node.
+ * @param onOpen - called whenever a client has opened the stream
  */
-export function createStreamRoute(events: EventPublisher, follower: PriceFollower | undefined): Route {
+export function createStreamRoute(
+  events: EventPublisher,
+  follower: PriceFollower | undefined,
+  onOpen: () => void,
+): Route {
   return {
     summary: 'Live events (server-sent events)',
     description: STREAM_DESCRIPTION,
@@ -68,6 +73,7 @@ export function createStreamRoute(events: EventPublisher, follower: PriceFollowe
           await follower?.start().catch(() => undefined)
           const resumeAfterId = headers['last-event-id']?.toString() ?? lastEventId
           events.open(reply, resumeAfterId, { clientKey: getClientKey(ip), accepts })
+          onOpen()
         },
       }
     },

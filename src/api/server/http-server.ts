@@ -117,7 +117,8 @@ export async function startServer(
     http: {
       maxHeaderSize: limits.headerBytes,
       headersTimeout: limits.requestTimeoutMs,
-      connectionsCheckingInterval: Math.min(1_000, limits.requestTimeoutMs),
+      // This timer runs even without connections, so it is slow. An incomplete request can't lock others out in the meantime.
+      connectionsCheckingInterval: limits.requestTimeoutMs,
       // The access control checks the Host header instead of Node.js, so that the response is a problem document.
       requireHostHeader: false,
       // Any other upgrade request, for example to HTTP/2, gets a normal HTTP/1.1 response.

@@ -265,6 +265,10 @@ export class FakeNode implements NodeView {
     return () => this.#listeners.delete(listener)
   }
 
+  get hasSubscribers(): boolean {
+    return this.#listeners.size > 0
+  }
+
   tell(...events: readonly NodeEvent[]): void {
     for (const event of events) for (const listener of this.#listeners) listener(event)
   }

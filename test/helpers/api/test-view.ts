@@ -47,6 +47,6 @@ export function createTestView(clock: ManualClock, options: Partial<NetworkViewO
       onCheck: () => void (state.checks += 1),
     },
   )
-  view.subscribe((event) => state.published.push(event))
-  return Object.assign(state, view)
+  const unsubscribe = view.subscribe((event) => state.published.push(event))
+  return Object.assign(state, view, { unsubscribe })
 }

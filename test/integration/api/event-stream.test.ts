@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { type TestContext, describe, it } from 'node:test'
 import type { NodeEvent } from '../../../src/api/node-view.ts'
 import { formatApiTime } from '../../../src/api/formats/price-json.ts'
 import type { CommittedRow } from '../../../src/db/read/price-reader.ts'
@@ -31,6 +31,12 @@ function write({ node, table }: Pick<TestApi, 'node' | 'table'>, ...rows: readon
   node.tell({ kind: 'written' })
 }
 
+/** The node records events only while a client is listening, or has been recently. */
+async function openEarlierStream(t: TestContext, server: TestApi['server']): Promise<void> {
+  const stream = await openStream(t, server)
+  stream.leave()
+}
+
 function statementId(number: number): StatementId {
   return `0x${number.toString(16).padStart(64, '0')}` as StatementId
 }
@@ -54,6 +60,24 @@ describe('GET /v1/stream', () => {
       [...ONE_OF_EACH.map(({ kind }) => kind), 'price'].map((kind, index) => [kind, `test-${index + 1}`]),
     )
     for (const { event, data } of events) contract.checkEvent(event, data)
+  })
+
+  it('tells a client that resumes that no events were recorded while nobody was listening', async (t) => {
+    const clock = new ManualClock()
+    const { server, node } = await startApi(t, { components: { clock, prices: undefined } })
+    const first = await openStream(t, server)
+    await first.until(() => first.lastEventId !== '')
+    first.leave()
+    await until(async () => {
+      await clock.advance(60_000)
+      node.tell(peer(1))
+      return !node.hasSubscribers
+    }, 'the API has unsubscribed')
+
+    const second = await openStream(t, { ...server, headers: { 'last-event-id': first.lastEventId } })
+    node.tell(peer(2))
+    await second.until(() => second.events.at(-1)?.data.includes('peer-2') === true)
+    assert.equal(second.events.at(-2)?.event, 'reset')
   })
 
   it('sends a committed price as it is in the table, regardless of the signatures held by the node', async (t) => {
@@ -265,6 +289,7 @@ describe('GET /v1/stream', () => {
 
   it('resumes after the lastEventId query parameter when there is no Last-Event-ID header', async (t) => {
     const { server, node, ask } = await startApi(t)
+    await openEarlierStream(t, server)
     node.tell(...peers(3))
     const stream = await openStream(t, { ...server, query: '?lastEventId=test-2' })
     assert.equal((await stream.read(1))[0]?.id, 'test-3')
@@ -281,6 +306,7 @@ describe('GET /v1/stream', () => {
 
   it('starts with the next event, and sends the current event id first', async (t) => {
     const { server, node } = await startApi(t)
+    await openEarlierStream(t, server)
     node.tell(...peers(3))
     const stream = await openStream(t, server)
     await stream.until(() => stream.lastEventId !== '')
@@ -292,6 +318,7 @@ describe('GET /v1/stream', () => {
 
   it('resumes after Last-Event-ID without gaps', async (t) => {
     const { server, node } = await startApi(t)
+    await openEarlierStream(t, server)
     node.tell(...peers(5))
     const stream = await openStream(t, { ...server, headers: { 'last-event-id': 'test-2' } })
     node.tell(peer(6))
@@ -305,6 +332,7 @@ describe('GET /v1/stream', () => {
   it('sends reset first when the missed events are no longer buffered or belong to another run', async (t) => {
     const { server, node, ask } = await startApi(t, { limits: { events: 3 } })
     const contract = new Contract((await ask('/openapi.json')).json())
+    await openEarlierStream(t, server)
     node.tell(...peers(5))
     for (const lost of ['test-1', 'other-4', 'test-6', 'test-', 'nonsense', '\u00ff', 'test-99999999999999999999']) {
       const stream = await openStream(t, { ...server, headers: { 'last-event-id': lost } })

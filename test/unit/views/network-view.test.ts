@@ -10,7 +10,7 @@ import type { ReadinessProblem } from '../../../src/monitoring/readiness.ts'
 import { PEER, seenNode } from '../../helpers/api/test-api.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { alice, bob } from '../../helpers/protocol/statements.ts'
-import { CONSTANTS } from '../../helpers/p2p/test-notices.ts'
+import { CONSTANTS, OWN_CONSTANTS } from '../../helpers/p2p/test-notices.ts'
 import { createTestView } from '../../helpers/api/test-view.ts'
 import { HOSTILE_NAMES, TEST_CHAIN, firstVersion, nextVersion } from '../../helpers/members/version-chains.ts'
 
@@ -171,6 +171,23 @@ describe('network view', () => {
     view.stop()
     await clock.advance(10 * CHECK_MS)
     assert.deepEqual([view.checks, clock.pending], [3, 0])
+  })
+
+  it('checks only on the beat without subscribers, and tells a new subscriber only about later changes', async () => {
+    const clock = new ManualClock()
+    const view = createTestView(clock, { constants: { ...OWN_CONSTANTS, intervalMs: 600_000 } })
+    view.unsubscribe()
+    view.start()
+    await clock.advance(60_000)
+    assert.equal(view.checks, 5)
+
+    const events: NodeEvent[] = []
+    view.subscribe((event) => events.push(event))
+    await clock.advance(CHECK_MS)
+    assert.deepEqual([view.checks, events.length], [6, 0])
+    view.faults = () => [PRICE]
+    await clock.advance(CHECK_MS)
+    assert.deepEqual(events, [eventOf(PRICE)])
   })
 
   it('publishes a burst of 100 events about unknown peers, then one per second, and never limits other events', async () => {

@@ -21,6 +21,7 @@ function createSeen(timing = CONSTANTS) {
     directory,
     peerList: { connections: () => connections },
     clock,
+    localSigner: alice.address,
     getTiming: () => timing,
     getLocalNode() {
       const { monoMs, wallMs } = clock.now()
@@ -34,7 +35,8 @@ function createSeen(timing = CONSTANTS) {
     const { wallMs } = clock.now()
     const signed = signStatus(signer, { report: nodeReport, sentAt: wallMs, sequence: wallMs, peerId: signer.address })
     directory.add(signed, { listed })
-    return nodes.update(signed, { listed })
+    nodes.record(signed, { listed })
+    return nodes.describe(signed, { listed })
   }
   const shown = ({ address } = bob): ApiJson<'Node'> | undefined =>
     nodes.listRecent().find(({ signer }) => signer === address)
