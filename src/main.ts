@@ -9,6 +9,8 @@ import type { run as Run } from './cli/program.ts'
 const MIN_NODE_VERSION = 24
 /** EX_CONFIG, as for other configuration errors. It tells a service manager that restarting won't help. */
 const EXIT_CONFIGURATION = 78
+/** The arguments that only print the list of commands or the version number. */
+const OVERVIEW_ARGUMENTS = new Set(['help', '--help', '-h', '--version', '-V'])
 
 const [majorVersion = '0'] = process.versions.node.split('.')
 if (Number(majorVersion) >= MIN_NODE_VERSION) await runProgram()
@@ -28,7 +30,9 @@ async function runProgram(): Promise<void> {
   const { enableCompileCache } = await import('node:module')
   enableCompileCache(fileURLToPath(new URL(cacheName, distUrl)))
 
-  const { run } = (await import(new URL('program.js', distUrl).href)) as { run: typeof Run }
+  const needsCommands = process.argv.slice(2).some((argument) => !OVERVIEW_ARGUMENTS.has(argument))
+  const bundle = needsCommands ? 'program.js' : 'overview.js'
+  const { run } = (await import(new URL(bundle, distUrl).href)) as { run: typeof Run }
   await run(process.argv)
 }
 

@@ -48,6 +48,13 @@ export const PROGRAM: BuildOptions = {
   },
 }
 
+/** The command line without its commands, which is all that `gossip-price --help` needs. It loads much faster than the program. */
+export const OVERVIEW: BuildOptions = {
+  ...PROGRAM,
+  entryPoints: { overview: 'src/cli/program.ts' },
+  external: [...(PROGRAM.external ?? []), './commands/*'],
+}
+
 export const DASHBOARD: BuildOptions = {
   ...BROWSER,
   entryPoints: {
