@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util'
 import { getErrorMessage } from '../src/lib/errors.ts'
 import { measureCatchUp } from './catch-up.ts'
 import { measureFlood } from './flood.ts'
+import { measureLatestReaders } from './latest-readers.ts'
 import { measureColdStart, measureNodeCost } from './many-signers.ts'
 import { withNetworks } from './network.ts'
 import { prepareVersion } from './node-process.ts'
@@ -10,8 +11,9 @@ import { measurePayments } from './payments.ts'
 import { measurePrices } from './prices.ts'
 import { measureLargeTable } from './large-tables.ts'
 import { type Measurement, type SectionResult, describeMachine, formatHeader, formatSection } from './report.ts'
+import { measureRunningCost } from './running-cost.ts'
 import { measureSimulatedTraffic } from './simulated-traffic.ts'
-import { measureIdle, measureStart } from './start-and-idle.ts'
+import { measureHelp, measureIdle, measureStart } from './start-and-idle.ts'
 import { measureVerify } from './verify.ts'
 import { measureCache, measureYear } from './signed-days.ts'
 import { Workbench } from './workbench.ts'
@@ -45,6 +47,26 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     measure: measureIdle,
   },
   start: { description: 'CPU time to start a signing node', measure: measureStart },
+  help: { description: 'CPU time of "gossip-price --help"', measure: measureHelp },
+  latest: { description: 'CPU time of /v1/prices/latest with many readers', measure: measureLatestReaders },
+  default: {
+    description: 'CPU time and memory of a settled signer with 10-minute rounds (takes up to 26 minutes)',
+    optional: true,
+    measure: (workbench) =>
+      measureRunningCost(workbench, { signers: 4, intervalSeconds: 600, rounds: 1, targetRatio: 0.45 }),
+  },
+  'rounds-4': {
+    description: 'the same with 10-second rounds (takes 9 minutes)',
+    optional: true,
+    measure: (workbench) =>
+      measureRunningCost(workbench, { signers: 4, intervalSeconds: 10, rounds: 18, targetRatio: 0.75 }),
+  },
+  'rounds-8': {
+    description: 'the same with 10-second rounds and 8 signers (takes 9 minutes)',
+    optional: true,
+    measure: (workbench) =>
+      measureRunningCost(workbench, { signers: 8, intervalSeconds: 10, rounds: 18, targetRatio: 0.9 }),
+  },
   'prices-4': {
     description: 'cost and latency of a price with 4 signers',
     measure: (workbench) => measurePrices(workbench, { signers: 4, targetCpuMs: 80, targetLatencyMs: 150 }),

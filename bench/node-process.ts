@@ -64,9 +64,12 @@ export async function runNodeJs(version: Version, args: readonly string[], setti
   return readCpuTimes('self').childrenMs - cpuMsBefore
 }
 
-/** Leaves out the developer's own GP_* variables, which would change the results. */
+/**
+ * Leaves out the developer's own GP_* variables, which would change the results. It also leaves out npm's variables, because a node
+ * that npm has started keeps checking whether npm is still running.
+ */
 function createEnvironment({ env }: Version, settings: Settings): NodeJS.ProcessEnv {
-  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('GP_'))
+  const inherited = Object.entries(process.env).filter(([name]) => !/^(?:GP|npm)_/.test(name))
   return { ...Object.fromEntries(inherited), ...env, ...settings }
 }
 
@@ -127,6 +130,22 @@ export class NodeProcess {
     this.#child.kill('SIGTERM')
     await exited
   }
+}
+
+/** Reads the CPU time of a process and of all its child processes, whether they are running or have exited. */
+export function readTreeCpuMs(pid: number): number {
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? []
+  let runningMs = 0
+  for (const child of children) {
+    try {
+      runningMs += readCpuTimes(Number(child)).processMs
+    } catch (error) {
+      // A child that has exited in the meantime is included below.
+      if (existsSync(`/proc/${child}`)) throw error
+    }
+  }
+  const { processMs, childrenMs } = readCpuTimes(pid)
+  return processMs + childrenMs + runningMs
 }
 
 /**

@@ -12,6 +12,8 @@ export interface Measurement {
   /** The maximum acceptable value, or the minimum if `atLeast` is set. */
   readonly target?: number | undefined
   readonly atLeast?: boolean
+  /** The maximum acceptable ratio to release 1.0.0. With `--compare`, the target is this fraction of the other version's value. */
+  readonly targetRatio?: number
   readonly note?: string
 }
 
@@ -54,12 +56,13 @@ export function formatSection({ section, measurements, error }: SectionResult): 
 }
 
 function formatLine(measurement: Measurement): string {
-  const { name, unit, values, note } = measurement
+  const { name, unit, values, targetRatio, note } = measurement
   const [value = Number.NaN, otherValue] = values
 
   let line = `  ${name}`.padEnd(WIDTHS.name)
   line += `${formatNumber(value)} ${unit}`.trim().padStart(WIDTHS.value)
-  line += formatTarget(value, measurement)
+  const hasTargetRatio = targetRatio !== undefined && otherValue !== undefined
+  line += formatTarget(value, hasTargetRatio ? { target: targetRatio * otherValue } : measurement)
   if (otherValue !== undefined) {
     line += formatNumber(otherValue).padStart(WIDTHS.value)
     line += (value / otherValue).toFixed(2).padStart(WIDTHS.ratio)
@@ -68,7 +71,7 @@ function formatLine(measurement: Measurement): string {
   return line.trimEnd()
 }
 
-function formatTarget(value: number, { target, atLeast = false }: Measurement): string {
+function formatTarget(value: number, { target, atLeast = false }: Pick<Measurement, 'target' | 'atLeast'>): string {
   if (target === undefined) return ' '.repeat(WIDTHS.target)
 
   const limit = `${atLeast ? '≥' : '≤'} ${formatNumber(target)}`

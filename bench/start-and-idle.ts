@@ -1,5 +1,5 @@
 import { withNetworks } from './network.ts'
-import type { NodeProcess } from './node-process.ts'
+import { type NodeProcess, runCommand } from './node-process.ts'
 import { type Measurement, computeMedian } from './report.ts'
 import type { Workbench } from './workbench.ts'
 
@@ -14,6 +14,21 @@ const WARM_UP_MS = 270_000
 /** The length of the idle measurement: a multiple of the status and sync intervals. */
 const IDLE_MS = 60_000
 const HOUR_MS = 3_600_000
+const HELP_RUNS = 30
+
+/** Measures the CPU time of `gossip-price --help`. The versions take turns, so that other load affects them equally. */
+export async function measureHelp({ versions }: Workbench): Promise<Measurement[]> {
+  // The first run fills the compile cache.
+  for (const version of versions) await runCommand(version, ['--help'])
+
+  const values = versions.map(() => 0)
+  for (let run = 0; run < HELP_RUNS; run++) {
+    for (const [index, version] of versions.entries()) {
+      values[index] = (values[index] ?? 0) + (await runCommand(version, ['--help'])) / HELP_RUNS
+    }
+  }
+  return [{ name: 'gossip-price --help', unit: 'CPU ms', values, targetRatio: 0.6, note: `mean of ${HELP_RUNS}` }]
+}
 
 /** Measures the CPU time that a signing node needs to start. */
 export async function measureStart(workbench: Workbench): Promise<Measurement[]> {
