@@ -30,14 +30,26 @@ interface Profile {
   readonly intervalMs: number
   readonly pairCount: number
   readonly restartRate: number
+  /** The fraction by which the first honest node's source is too high. */
+  readonly firstSourceBias?: number
   readonly habits?: Partial<Habits>
 }
 
 const NORMAL: Profile = { rounds: 2, intervalMs: 30_000, pairCount: 1, restartRate: 0.25 }
 /** In short rounds, the timeouts of the range check are shorter than the time by which a price may be dated ahead. */
 const SHORT: Profile = { rounds: 3, intervalMs: 10_000, pairCount: 1, restartRate: 0.25 }
-/** Long enough for rounds to become final, and for statuses to become stale. */
-const LONG: Profile = { rounds: 3, intervalMs: 240_000, pairCount: 1, restartRate: 0.8 }
+/**
+ * One honest node's source is too far off for it to agree with the others. A round then stays without a price until the
+ * timeouts of the range check expire, unless the liar co-signs, or spoils its own proposal with a second one.
+ */
+const DISAGREEING: Profile = {
+  ...NORMAL,
+  restartRate: 0,
+  firstSourceBias: 0.02,
+  habits: { coSign: 0, proposalsPerSlot: 1, signAgain: 0 },
+}
+/** Long enough for rounds to become final, and for statuses to be stale when they are replayed to a restarted node. */
+const LONG: Profile = { rounds: 4, intervalMs: 240_000, pairCount: 1, restartRate: 1, habits: { greet: 1 } }
 /** With few pairs, the rate limits are too generous to be reached with valid messages. */
 const WIDE: Profile = { rounds: 3, intervalMs: 60_000, pairCount: 8, restartRate: 0, habits: FLOODING_HABITS }
 
@@ -71,7 +83,7 @@ export async function simulateLiar(seed: number, { trace }: LiarRunOptions = {})
   const isOutsider = profile !== WIDE && random() < 0.125
   const checker = new LiarChecker(world, { isOutsider })
 
-  const signers = createSigners(world, checker, random)
+  const signers = createSigners(world, checker, random, profile)
   const machines = random() < 0.25 ? [...signers, createBootstrapNode(world, checker)] : signers
   const startUs = Math.max(0, profile.intervalMs - WARM_UP_MS) * 1_000
   for (const machine of machines) world.scheduler.after(startUs + random() * MAX_START_DELAY_US, () => machine.start())
@@ -106,6 +118,7 @@ export async function simulateLiar(seed: number, { trace }: LiarRunOptions = {})
 function selectProfile(seed: number): Profile {
   if (seed % 100 === 0) return WIDE
   if (seed % 40 === 10) return LONG
+  if (seed % 10 === 3) return DISAGREEING
   return seed % 3 === 0 ? SHORT : NORMAL
 }
 
@@ -118,13 +131,18 @@ function drawScenario(random: Random, seed: number, { rounds, intervalMs, pairCo
   return { ...scenario, constants: { ...scenario.constants, intervalMs, quietPeriodMs: QUIET_PERIOD_MS, pairs } }
 }
 
-function createSigners(world: World, checker: LiarChecker, random: Random): readonly Machine[] {
+function createSigners(
+  world: World,
+  checker: LiarChecker,
+  random: Random,
+  { firstSourceBias = 0 }: Profile,
+): readonly Machine[] {
   const sharedDatabase = world.scenario.tables === 'shared' ? createDatabase(checker, 0) : undefined
   const maxBias = drawOne(random, [0, MAX_SOURCE_BIAS])
   return Array.from({ length: LIAR_INDEX }, (_, index) => {
     const database = sharedDatabase ?? createDatabase(checker, index)
     const machine = createMachine(world, checker, { index, database, isBootstrap: false })
-    machine.sourceState.priceFactor = 1 + maxBias * drawPlusMinusOne(random)
+    machine.sourceState.priceFactor = 1 + maxBias * drawPlusMinusOne(random) + (index === 0 ? firstSourceBias : 0)
     return machine
   })
 }
