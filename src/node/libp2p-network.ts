@@ -13,6 +13,7 @@ import { getTopicNames } from '../core/gossip/topics.ts'
 import { DAYS_PROTOCOL } from '../days/days-message.ts'
 import { MEMBERS_PROTOCOL } from '../members/members-message.ts'
 import { createGossipsubMetrics, createLibp2pMetrics, recordHeartbeat } from '../monitoring/libp2p-metrics.ts'
+import { getRoundAt } from '../protocol/statement.ts'
 import { AGENT_VERSION, BOOTSTRAP_AGENT } from '../version.ts'
 import type { NodeContext } from './components.ts'
 import type { ConnectOptions, PeerNetwork } from './peers.ts'
@@ -62,6 +63,7 @@ export async function openLibp2pNetwork(context: NodeContext, options: Libp2pOpt
     onHeartbeat: metrics && ((seconds) => recordHeartbeat(metrics.registry, seconds)),
     gossipsub: {
       topics: bootstrap ? [topics.status] : Object.values(topics),
+      signerCount: constants.signers.getSizeAt(getRoundAt(context.clock.now().wallMs, constants.intervalMs)),
       metrics: metrics && createGossipsubMetrics(metrics.registry),
     },
   })

@@ -13,12 +13,19 @@ const MAX_OUTBOUND_BUFFER_BYTES = MAX_RPC_BYTES
 const MAX_SUBSCRIPTIONS = 64
 /** The time between mesh updates, while there is anything to update. See `runHeartbeats`. */
 export const HEARTBEAT_INTERVAL_MS = 2_000
+/**
+ * In a network of up to this many signers, the mesh takes in all of them, so that no IHAVE has to be sent. Larger networks keep the
+ * default of 4 to 6, because they forward more copies of each message until all nodes are connected.
+ */
+const MAX_SIGNERS_IN_MESH = 8
 /** How many of the discarded messages are tracked. See {@link Gossipsub.forget}. */
 const MAX_DROPPED_MESSAGES = 16_384
 
 export interface GossipsubOptions {
   /** The only topics for which subscriptions and messages are accepted. */
   readonly topics: readonly string[]
+  /** The number of signers in the network, if it is known. */
+  readonly signerCount?: number
   /** Returns what this node adds to a peer's score. */
   readonly getScore: (peerId: string) => number
   readonly metrics?: NonNullable<GossipsubOpts['metricsRegister']> | undefined
@@ -106,7 +113,12 @@ export function createGossipsub(
   }
 }
 
-function createLibraryOptions({ topics, getScore, metrics }: GossipsubOptions): Partial<GossipsubOpts> {
+function createLibraryOptions({
+  topics,
+  signerCount = Infinity,
+  getScore,
+  metrics,
+}: GossipsubOptions): Partial<GossipsubOpts> {
   const options: Partial<GossipsubOpts> = {
     globalSignaturePolicy: StrictNoSign,
     msgIdFn: ({ data }) => computeMessageId(data),
@@ -136,6 +148,10 @@ function createLibraryOptions({ topics, getScore, metrics }: GossipsubOptions): 
     },
     scoreParams: createPeerScoreParams(topics, getScore),
     scoreThresholds: SCORE_THRESHOLDS,
+  }
+  if (signerCount <= MAX_SIGNERS_IN_MESH) {
+    options.D = MAX_SIGNERS_IN_MESH
+    options.Dlo = MAX_SIGNERS_IN_MESH
   }
   if (metrics !== undefined) {
     options.metricsRegister = metrics
