@@ -36,7 +36,7 @@ import { type NameStatus, getNameStatus, isConfirmedBy } from './member-list.ts'
 import { INCOMPLETE_FILE_MESSAGE, describeOtherFile, isHtmlDocument } from './other-files.ts'
 import { ProofFileError } from './proof-file-error.ts'
 import { type ProofFile, readHtmlFile } from './read-html-file.ts'
-import { WRAPPED_LINES_MESSAGE, hasSplitCharacter, listUnwrappedCopies } from './wrapped-lines.ts'
+import { listUnwrappedCopies } from './wrapped-lines.ts'
 
 export interface CheckOptions {
   /**
@@ -108,11 +108,8 @@ export async function checkFile(text: string, options: CheckOptions): Promise<Fi
  * @returns undefined if the file doesn't look wrapped, or can't be restored
  */
 async function checkWrappedFile(text: string, options: CheckOptions): Promise<FileResult | undefined> {
-  const copies = listUnwrappedCopies(text)
-  if (copies.length > 0 && hasSplitCharacter(text)) throw new ProofFileError('not-a-proof', WRAPPED_LINES_MESSAGE)
-
   const results: FileResult[] = []
-  for (const copy of copies) {
+  for (const copy of listUnwrappedCopies(text)) {
     const result = await checkText(copy, options)
     if (isIntact(result)) return { ...result, status: 'not-proven', difference: { kind: 'wrapped-lines' } }
     results.push(result)

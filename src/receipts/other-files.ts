@@ -5,6 +5,7 @@
 import { TextFileError, decodeText, detectEncoding } from '../lib/decode-text.ts'
 import { tryParseJson } from '../lib/text.ts'
 import { ProofFileError } from './proof-file-error.ts'
+import { hasSplitCharacter, joinSplitCharacters } from './wrapped-lines.ts'
 
 /** The size limit for files. A year of daily mean prices with their timestamps takes about 26 MB. */
 export const MAX_PROOF_FILE_MB = 200
@@ -123,7 +124,9 @@ function readMagicBytes(bytes: Uint8Array): string {
 
 /** Unlike `decodeText`, this keeps byte-order marks in the middle of a page, because they can change how it is parsed. */
 function decodeLikeBrowser(bytes: Uint8Array): string {
-  const text = new TextDecoder(detectEncoding(bytes)).decode(bytes)
+  const decoder = new TextDecoder(detectEncoding(bytes))
+  let text = decoder.decode(bytes)
+  if (decoder.encoding === 'utf-8' && hasSplitCharacter(text)) text = decoder.decode(joinSplitCharacters(bytes))
   return text.replace(/^\uFEFF+/, '').replaceAll(/\r\n?/g, '\n')
 }
 

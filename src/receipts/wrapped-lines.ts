@@ -46,7 +46,17 @@ function isFullLine(line: string): boolean {
   return new TextEncoder().encode(line).length >= MIN_WRAPPED_LINE_BYTES
 }
 
-/** Whether a line break fell between the bytes of one character. Decoding has replaced both halves, so it can't be restored. */
+/** Whether a line break fell between the bytes of one character, so that decoding has replaced both halves. */
 export function hasSplitCharacter(text: string): boolean {
-  return /\uFFFD!?\n ?\uFFFD/.test(text)
+  return /\uFFFD!?\r?\n ?\uFFFD/.test(text)
+}
+
+/** Matches a line break between the bytes of one UTF-8 character, in a string with one character per byte. */
+const SPLIT_CHARACTER = /(?<=[\x80-\xff])(?<lineBreak>!?\r?\n ?)(?<remainingBytes>[\x80-\xbf]{1,3})/g
+
+/** Moves each line break that splits a UTF-8 character to the end of that character, so that the file can be decoded. */
+export function joinSplitCharacters(bytes: Uint8Array): Uint8Array {
+  const byteString = Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')
+  const joined = byteString.replace(SPLIT_CHARACTER, '$<remainingBytes>$<lineBreak>')
+  return Uint8Array.from(joined, (character) => character.charCodeAt(0))
 }

@@ -155,6 +155,14 @@ describe('the check page', { skip: WITHOUT_BROWSER }, () => {
     assert.match((await checkFiles(page, { 'march.html': receipt })).join(), /✓ Genuine/)
   })
 
+  it('reports a receipt whose lines were wrapped as damaged in transit', async (t) => {
+    const { page } = await openPage(t, PINNED)
+    const wrapped = getSampleFile('price-with-names').replace(/.{990}/g, '$&\r\n')
+    const [card = ''] = await checkFiles(page, { 'mailed.html': wrapped })
+    assert.match(card, /! Not proven: damaged in transit.*3,021\.455 USD/s)
+    await assertLooksRight(page, 'check-wrapped')
+  })
+
   it('rejects two receipts with conflicting records for the same day, even if they are checked one after the other', async (t) => {
     const [first = '', second = ''] = ['3021.455', '4000'].map((amount) => {
       const signed = attest(statement({ price: price(amount) }), alice, bob, carol)

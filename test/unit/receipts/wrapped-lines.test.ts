@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { WRAPPED_LINES_MESSAGE } from '../../../src/receipts/wrapped-lines.ts'
 import { check, edit, readVector } from '../../helpers/receipts/check-files.ts'
 
 const SERVERS = {
@@ -63,7 +62,12 @@ describe('a proof file whose lines were wrapped', () => {
   })
 
   it('is reported as damaged in transit if a character was split', async () => {
-    const damaged = breakInside(receipt, 'ü', 1)
-    await assert.rejects(check(damaged), { code: 'not-a-proof', message: WRAPPED_LINES_MESSAGE })
+    assert.partialDeepStrictEqual(await check(breakInside(receipt, 'ü', 1)), { difference: { kind: 'wrapped-lines' } })
+  })
+
+  it('is invalid if it was changed and a character was split', async () => {
+    const changedPage = edit(receipt, /(?<start>data-fact="price"[^>]*>)\d/, '$<start>9')
+    const result = await check(breakInside(changedPage, 'ü', 1))
+    assert.partialDeepStrictEqual(result, { status: 'invalid', code: 'changed-fact' })
   })
 })
