@@ -17,6 +17,7 @@ import { collectQuestions } from './propose/collect-questions.ts'
 import { distributeAnswers, proposeForFile } from './propose/propose-file.ts'
 import { findHeaderRow } from './propose/propose-header.ts'
 import type { MappingProposal, SheetWithPreset } from './propose/propose-mapping.ts'
+import { parseValueList } from './propose/type-draft.ts'
 
 /** The names of sheets that summarize other sheets. Reading them would count payments twice. */
 const SUMMARY_SHEETS = compileTerms(
@@ -147,10 +148,11 @@ async function openFile(input: NamedBytes, isOneOfSeveral: boolean, options: Rea
 
 function prepareSheet(
   { name, fileName, table }: Pick<Sheet, 'name' | 'fileName' | 'table'>,
-  { base, nowMs, mappingFile }: ReadOptions,
+  { base, nowMs, mappingFile, answers = {} }: ReadOptions,
 ): SheetWithPreset {
-  function createSheet(headerRow: number): Sheet {
-    return { name, fileName, table, headerRow, columns: readColumns(table, headerRow), base, nowMs }
+  const mentionedValues = new Set([...parseValueList(answers.types), ...parseTreatments(answers).keys()])
+  function createSheet(headerRow: number): Omit<SheetWithPreset, 'origin' | 'preset'> {
+    return { name, fileName, table, headerRow, columns: readColumns(table, headerRow), base, nowMs, mentionedValues }
   }
 
   const saved = mappingFile && findSavedMapping(mappingFile, table, fileName)

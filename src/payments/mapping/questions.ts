@@ -72,6 +72,8 @@ export interface AnnotatedSheet extends Sheet {
 export interface MappingDraft extends AnnotatedSheet {
   /** Where the mapping's columns come from. `proposal` means that they are inferred from the table's content. */
   readonly origin: 'proposal' | 'known export' | 'mapping file'
+  /** The values that `--types` and `--treat` mention, whichever table they are meant for. */
+  readonly mentionedValues: ReadonlySet<string>
   readonly answers: Answers
   readonly questions: Question[]
 }

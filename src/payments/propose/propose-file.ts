@@ -4,7 +4,6 @@ import { type Sheet, findColumns } from '../files/columns.ts'
 import { type Table, TableError, formatCell } from '../files/table.ts'
 import { type Answers, getTablePrefix } from '../mapping/questions.ts'
 import { type MappingProposal, type SheetWithPreset, proposeMapping } from './propose-mapping.ts'
-import { hasOnlyPlaceholders } from './type-columns.ts'
 
 // Coordinates the proposals of mappings, which specify how to read a table, when there are several tables. All of them share one
 // set of command-line options ("answers").
@@ -39,10 +38,8 @@ export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: A
     if (answer === undefined) return
     const offers = sheets.map((sheet) => ({ sheet, list: selectItems(answer.split(','), sheet).join() }))
     const addressed = offers.filter(({ list }) => list !== '' || answer === '')
-    // Every answer includes the empty prefix of a single table.
-    const matching = addressed.filter(
-      ({ sheet, list }) => answer.includes(getTablePrefix(sheet)) || appliesTo(sheet, list),
-    )
+    const isNamed = (sheet: Sheet): boolean => sheets.length === 1 || answer.includes(getTablePrefix(sheet))
+    const matching = addressed.filter(({ sheet, list }) => isNamed(sheet) || appliesTo(sheet, list))
     for (const { sheet, list } of matching.length > 0 ? matching : addressed) {
       answersBySheet.set(sheet, { ...answersBySheet.get(sheet), [option]: list })
     }
@@ -55,10 +52,9 @@ export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: A
   }
 
   for (const [option, answer] of Object.entries({ time, amount, out, asset })) distribute(option, answer, hasColumn)
-  for (const [option, answer] of Object.entries({ unit, dates, decimal, otherSide })) {
+  for (const [option, answer] of Object.entries({ unit, dates, decimal, otherSide, types })) {
     distribute(option, answer, (sheet) => asksFor(sheet, option))
   }
-  distribute('types', types, (sheet, list) => asksFor(sheet, 'types') || isForDashes(sheet, list))
   // A list of types can be passed to every table, but `--sent all` and `--sent none` must not change a table whose direction was
   // never in doubt.
   distribute('sent', sent, (sheet, list) => !['all', 'none'].includes(list) || asksFor(sheet, 'sent'))
@@ -67,11 +63,6 @@ export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: A
 
 function hasColumn({ origin, columns }: SheetWithPreset, names: string): boolean {
   return origin !== 'known export' && findColumns(columns, names).length > 0
-}
-
-/** Release 1.0 asked about a column with dashes as placeholders, so a script's `--types` may be meant for it. */
-function isForDashes({ columns }: Sheet, types: string): boolean {
-  return types.split(',').includes('-') && columns.some(hasOnlyPlaceholders)
 }
 
 function tryProposeMapping(sheet: SheetWithPreset, answers: Answers = {}): MappingProposal | TableError {

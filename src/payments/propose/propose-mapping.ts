@@ -18,7 +18,7 @@ import { proposeTimeColumns, proposeTimeFormat } from './propose-times.ts'
 import { proposeTypes } from './propose-types.ts'
 import { askAboutUnits } from './unit-questions.ts'
 
-export interface SheetWithPreset extends Sheet, Pick<MappingDraft, 'origin'> {
+export interface SheetWithPreset extends Sheet, Pick<MappingDraft, 'origin' | 'mentionedValues'> {
   /** The mapping that a known export or a mapping file provides for the table, if there is one. */
   readonly preset: Mapping | undefined
 }

@@ -62,6 +62,8 @@ interface TableContext {
   readonly isJournal: boolean
   /** Whether the headers are in a language that the vocabulary doesn't cover. */
   readonly isUnknownLanguage: boolean
+  /** Whether the user's options mention one of a column's values. */
+  readonly isMentioned: (column: Column) => boolean
 }
 
 type Classification = Pick<TypeCandidate, 'role' | 'read'> & Partial<Pick<TypeCandidate, 'values'>>
@@ -94,6 +96,7 @@ export function findTypeCandidates(
     columns,
     isJournal: rows.length > 1 && sumDecimals(rows.map(({ legs }) => legs[0]?.amount ?? '')) === '0',
     isUnknownLanguage: draft.headerRow >= 0 && !hasKnownHeaders,
+    isMentioned: ({ index }) => rows.some(({ cells }) => draft.mentionedValues.has(normalizeType(cells[index]))),
   }
 
   const candidates: TypeCandidate[] = []
@@ -146,8 +149,10 @@ function classifyColumn(column: Column, context: TableContext): Classification |
     return { role: 'hint', read: 'address', values: findPossibleUserAddresses(column, context.columns) }
   }
   if (hasTypeHeader) return { role }
-  // A column of placeholders causes no questions, but `--types` and `--sent` can refer to its values, as in release 1.0.
-  if (hasTypeContent(column, context)) return { role: hasOnlyPlaceholders(column) ? 'remark' : role }
+  if (hasTypeContent(column, context)) {
+    // Release 1.0 asked about placeholders as if they were types. If a script answers that question, they are still read as types.
+    return { role: hasOnlyPlaceholders(column) && !context.isMentioned(column) ? 'remark' : role }
+  }
   if (HEADERS.balance.test(header)) return { role: 'hint', read: 'balance' }
 
   // A column with the value in another currency can reveal the direction, since it may have a minus sign where the amount has none.
@@ -185,7 +190,7 @@ function hasTypeContent(column: Column, { isJournal, isUnknownLanguage }: TableC
 }
 
 /** Whether a column's dashes only stand for "nothing", as in a column of fees. Next to `+` or "refund", a dash may be a type. */
-export function hasOnlyPlaceholders(column: Column): boolean {
+function hasOnlyPlaceholders(column: Column): boolean {
   const otherValues = column.cells.map(({ cell }) => normalizeType(cell)).filter((value) => value !== '-')
   const hasMeaning = otherValues.some(
     (value) => findMeaning(value) !== undefined || findRemarkKeyword(value) !== OTHER_VALUE,
