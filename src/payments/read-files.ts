@@ -11,20 +11,18 @@ import { type MappingFile, findSavedMapping, formatMappingFile } from './mapping
 import type { Mapping } from './mapping/mapping.ts'
 import { type Answers, QuestionError, splitEntry } from './mapping/questions.ts'
 import { normalizeType } from './mapping/read-types.ts'
-import { addRowContents, isEditForSheet, parseRowEdit } from './mapping/row-overrides.ts'
+import { addRowContents, isEditForSheet, isUserOverride, parseRowEdit } from './mapping/row-overrides.ts'
 import { parseTreatments } from './mapping/treatments.ts'
 import { collectQuestions } from './propose/collect-questions.ts'
 import { distributeAnswers, proposeForFile } from './propose/propose-file.ts'
 import { findHeaderRow } from './propose/propose-header.ts'
 import type { MappingProposal, SheetWithPreset } from './propose/propose-mapping.ts'
-import { parseValueList } from './propose/type-draft.ts'
+import { MAX_LISTED_VALUES, parseValueList } from './propose/type-draft.ts'
 
 /** The names of sheets that summarize other sheets. Reading them would count payments twice. */
 const SUMMARY_SHEETS = compileTerms(
   'summary, overview, total*, pivot*, balance*, *ubersicht, *summe*, zusammenfassung, auswertung, *bestand, resume*',
 )
-/** An error message lists at most this many of a table's types and statuses. */
-const MAX_LISTED_VALUES = 40
 
 /** A file whose payments have been read. */
 export interface PaymentFile {
@@ -64,8 +62,8 @@ export async function readPaymentFiles(
   const tables = proposals.map(({ result }) => result)
   const questions = collectQuestions(proposals, answers)
   if (questions.length > 0) {
-    const partialMappingFile = createMappingFile(groupByFile(tables, openedFiles), options.mappingFile)
-    throw new QuestionError(questions, formatMappingFile(partialMappingFile))
+    const mappingFile = formatMappingFile(createMappingFile(groupByFile(tables, openedFiles), options.mappingFile))
+    throw new QuestionError(questions, { mappingFile, guesses: tables.flatMap(({ guesses }) => guesses) })
   }
 
   const files = groupByFile(skipDuplicates(tables), openedFiles)
@@ -107,13 +105,8 @@ export function createMappingFile(files: readonly PaymentFile[], previous?: Mapp
 
 /** Leaves out what the program detected about this particular file, because it has to be detected again for the next one. */
 function toSavedMapping({ mapping, table }: PaymentTable): Mapping {
-  const overrides = mapping.rows.filter(({ reason, treat }) => {
-    // Only the program sets `reason`.
-    const isSetByUser = reason === undefined
-    // A refused row has no price yet. Saving it lets the user decide about it by editing the mapping file.
-    const isRefused = treat === null
-    return isSetByUser || isRefused
-  })
+  // A refused row (`treat: null`) is saved too, so that the user can decide about it by editing the mapping file.
+  const overrides = mapping.rows.filter((override) => isUserOverride(override) || override.treat === null)
   // Detection never sets `swapDayAndMonth` to false. So false is the user's choice and is saved, whereas true is dropped.
   const isSwapDisabledByUser = mapping.swapDayAndMonth === false
   return {
@@ -191,12 +184,11 @@ function chooseTables(name: string, file: TableFile, { answers, mappingFile }: R
 }
 
 /**
- * Checks the entries of `--treat`, `--alias` and `--row` up front, so that a mistake in them isn't blamed on one of the sheets.
+ * Checks the entries of `--alias` and `--row` up front, so that a mistake in them isn't blamed on one of the sheets.
  *
  * @throws {TableError} if an entry is malformed, or if an entry of `--row` doesn't refer to exactly one table
  */
 function requireValidEntries(sheets: readonly Sheet[], answers: Answers): void {
-  parseTreatments(answers)
   for (const entry of answers.alias ?? []) splitEntry(entry, 'alias', 'ETH2=ETH')
   for (const entry of answers.row ?? []) {
     const edit = parseRowEdit(entry)

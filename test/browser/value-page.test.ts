@@ -247,6 +247,20 @@ describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('#review').waitFor()
   })
 
+  it('offers another column if the amounts look like money, and asks again if that one does too', async (t) => {
+    const { url } = await serve(t)
+    const page = await openPhone(t, url)
+    const table = 'Time (UTC),Amount,Balance change,Gross,Asset\n2026-01-05 10:05,6100.50,2,6200.50,ETH'
+    await page.setInputFiles('#file', createUpload('a.csv', table))
+    assert.deepEqual((await waitForQuestions(page))[0]?.choices, ['ETH', 'Balance change', 'Gross'])
+    await page.check('#questions [value=Gross]')
+    await page.click('#continue')
+    assert.match((await waitForQuestions(page))[0]?.legend ?? '', /"Gross"/)
+    await page.locator('#questions [value="Balance change"]').last().check()
+    await page.click('#continue')
+    assert.match(await page.locator('#review:visible').innerText(), /amount "Balance change"/i)
+  })
+
   it('points to the field to fill in when a file is ambiguous', async (t) => {
     const { url } = await serve(t)
     const page = await openPhone(t, url)

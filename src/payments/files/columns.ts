@@ -132,6 +132,10 @@ export function hasAmounts({ cells }: Column): boolean {
   return cells.some(({ cell }) => isNonZero(cell))
 }
 
+export function hasCell({ cells }: Column, test: (text: string) => boolean): boolean {
+  return cells.some(({ cell }) => test(formatCell(cell)))
+}
+
 /** Whether more than half of a column's cells pass a test, judging by an evenly spaced sample. */
 export function mostCellsMatch({ cells }: Pick<Column, 'cells'>, test: (cell: Cell) => boolean): boolean {
   const step = Math.ceil(cells.length / MAX_SAMPLE_CELLS)

@@ -13,6 +13,7 @@ import {
   resolveTimeColumns,
 } from './read-times.ts'
 import { readTypeValues } from './read-types.ts'
+import { isUserOverride } from './row-overrides.ts'
 
 /** The fields that payments and other rows have in common. */
 interface ClassifiedRow {
@@ -259,7 +260,9 @@ function applySign({ legs, override }: Row, treatment: PaymentTreatment): Pick<P
  * row has to be skipped.
  */
 function findMirroredRows(rows: readonly Row[], { time }: TimeColumns): ReadonlySet<Row> {
-  const otherSideRows = rows.filter((row) => row.legs[0]?.source.direction === 'opposite' && !isOverriddenByUser(row))
+  const otherSideRows = rows.filter(
+    (row) => row.legs[0]?.source.direction === 'opposite' && !isUserOverride(row.override),
+  )
   const noteColumn = otherSideRows[0]?.legs[0]?.source.column
   if (noteColumn === undefined) return new Set()
 
@@ -270,9 +273,4 @@ function findMirroredRows(rows: readonly Row[], { time }: TimeColumns): Readonly
   // A cell with one or two words is just an amount, and doesn't identify a trade.
   const hasNote = (row: Row): boolean => readNote(row).split(' ').length > 2
   return new Set(otherSideRows.filter((row) => hasNote(row) && mainKeys.has(getTradeKey(row))))
-}
-
-/** The user's overrides are recognized by their missing `reason`, which only the program sets. */
-function isOverriddenByUser({ override }: Row): boolean {
-  return override !== undefined && override.reason === undefined
 }

@@ -3,6 +3,7 @@ import { formatRowCells } from '../files/columns.ts'
 import { formatRowNumbers, isFilled } from '../files/table.ts'
 import { type PaymentTable, applyMapping } from './apply-mapping.ts'
 import type { RowOverride } from './mapping.ts'
+import { isUserOverride } from './row-overrides.ts'
 
 /**
  * Handles payments that appear more than once, which happens when the periods of two exports overlap.
@@ -20,9 +21,7 @@ export function skipDuplicates(tables: readonly PaymentTable[]): readonly Paymen
   const results: PaymentTable[] = []
   for (const table of tables) {
     const idColumn = table.columns.find(({ normalizedName }) => HEADERS.transactionId.test(normalizedName))
-    // The user's overrides are recognized by their missing `reason`, which only the program sets. Their row numbers start at 1.
-    const userOverrides = table.mapping.rows.filter(({ reason }) => reason === undefined)
-    const rowsDecidedByUser = new Set(userOverrides.map(({ row }) => row - 1))
+    const rowsDecidedByUser = new Set(table.mapping.rows.filter(isUserOverride).map(({ row }) => row - 1))
     const overrides: RowOverride[] = []
     const similarRows: number[] = []
 

@@ -49,6 +49,8 @@ export interface Question {
   readonly answers: readonly string[]
   /** `examples` if other values are valid too, `several` if more than one can be chosen, and `column` if they are columns. */
   readonly kind?: 'examples' | 'several' | 'column'
+  /** Answers that use another option. Each one starts with its table's name if there are several tables. */
+  readonly alternatives?: readonly { readonly option: keyof Answers; readonly answer: string }[] | undefined
 }
 
 /** A question that has a default. The command uses the default and warns about it, whereas the web page asks. */
@@ -82,13 +84,13 @@ export interface MappingDraft extends AnnotatedSheet {
 export class QuestionError extends TableError {
   override readonly name = 'QuestionError'
   readonly questions: readonly Question[]
-  /** The content of a mapping file with everything that is known so far. */
-  readonly mappingFile: string | undefined
+  /** The content of a mapping file with everything that is known so far, and the guesses that went into it. */
+  readonly partial: { readonly mappingFile: string; readonly guesses: readonly Guess[] } | undefined
 
-  constructor(questions: readonly Question[], mappingFile?: string) {
+  constructor(questions: readonly Question[], partial?: QuestionError['partial']) {
     super(questions.map(describeQuestion).join('\n'), { code: 'open-questions' })
     this.questions = questions
-    this.mappingFile = mappingFile
+    this.partial = partial
   }
 }
 
@@ -101,11 +103,11 @@ export function createColumnQuestion(
   return { option, text, answers: candidates.map((column) => getColumnId(column, columns)), kind: 'column' }
 }
 
-function describeQuestion({ option, text, answers, kind }: Question): string {
-  const flag = formatOption(option)
-  if (kind === 'several') return `${text}: all or some of ${flag} ${quoteArgument(answers.join())}`
+function describeQuestion({ option, text, answers, kind, alternatives = [] }: Question): string {
+  if (kind === 'several') return `${text}: all or some of ${formatOption(option)} ${quoteArgument(answers.join())}`
 
-  const choices = answers.map((answer) => `${flag} ${quoteArgument(answer)}`).join(' or ')
+  const offers = [...answers.map((answer) => ({ option, answer })), ...alternatives]
+  const choices = offers.map((offer) => `${formatOption(offer.option)} ${quoteArgument(offer.answer)}`).join(' or ')
   return kind === 'examples' ? `${text}: for example ${choices}` : `${text}: ${choices}`
 }
 

@@ -20,6 +20,11 @@ function listRowContents({ rows }: Table): readonly string[] {
   return contents
 }
 
+/** Whether an override comes from the user. Only the program sets `reason`. */
+export function isUserOverride(override: RowOverride | undefined): boolean {
+  return override !== undefined && override.reason === undefined
+}
+
 /** Records each row's content in its override, so that the override can be saved. */
 export function addRowContents(overrides: readonly RowOverride[], table: Table): readonly RowOverride[] {
   if (overrides.length === 0) return []
@@ -62,6 +67,11 @@ export function parseRowEdit(entry: string): RowEdit {
   )
 }
 
+/** Returns what an entry of `--row` has before its equals sign. */
+export function formatRowKey(rowIndex: number, { name }: Sheet): string {
+  return name === '' ? `${rowIndex + 1}` : `${name}:${rowIndex + 1}`
+}
+
 /** Whether an entry of `--row` can refer to a table. An entry without a table name can refer to any table. */
 export function isEditForSheet(edit: RowEdit, { name, fileName, table }: Sheet): boolean {
   return edit.table === undefined || [name, fileName, table.sheet].includes(edit.table)
@@ -81,8 +91,7 @@ export function mergeOverrides(
   const overridesByRow = new Map(overrides.map((override) => [override.row, override]))
   for (const edit of edits) {
     const previous = overridesByRow.get(edit.row)
-    // Only the program sets `reason`, so an override without that field is an earlier edit by the user.
-    const earlierEdit = previous?.reason === undefined ? previous : undefined
+    const earlierEdit = isUserOverride(previous) ? previous : undefined
     const { row, treat = earlierEdit?.treat, amount = earlierEdit?.amount, time = earlierEdit?.time } = edit
     overridesByRow.set(row, { row, treat, amount, time })
   }

@@ -15,14 +15,14 @@ export function collectQuestions(proposals: readonly MappingProposal[], answers:
   const openOptions = new Set(proposals.flatMap(({ questions }) => questions.map(({ option }) => option)))
   const waitingOptions = ROW_OPTIONS.some((option) => openOptions.has(option)) ? [...TYPE_OPTIONS] : []
   if (openOptions.has('amount') || openOptions.has('asset')) waitingOptions.push('otherSide', 'unit')
-  const layouts = new Set(proposals.map(({ result }) => result.mapping.header?.join()))
+  const hasSeveralLayouts = new Set(proposals.map(({ result }) => result.mapping.header?.join())).size > 1
 
   const distinct = new Map<string, { readonly question: Question; readonly tableNames: Set<string> }>()
   for (const { result, questions } of proposals) {
     for (const raised of questions.filter(({ option }) => !waitingOptions.includes(option))) {
       // Tables with the same header, such as monthly sheets, share their answers about columns and types.
-      const isAboutLayout = raised.kind === 'column' || TYPE_OPTIONS.includes(raised.option)
-      const isTableSpecific = (isAboutLayout && layouts.size > 1) || raised.answers.includes('all')
+      const isLayoutSpecific = hasSeveralLayouts && (raised.kind === 'column' || TYPE_OPTIONS.includes(raised.option))
+      const isTableSpecific = isLayoutSpecific || raised.option === 'unit' || raised.answers.includes('all')
       const question = isTableSpecific ? addPrefix(raised, getTablePrefix(result)) : raised
       const entry = getOrInsert(distinct, JSON.stringify(question), () => ({ question, tableNames: new Set<string>() }))
       entry.tableNames.add(result.name)
@@ -54,7 +54,8 @@ function addEarlierAnswer(question: Question, allAnswers: Answers): Question {
 
   const text = `the answer "${earlier}" does not cover the following: ${question.text}`
   if (kind === 'several') return { ...question, text, answers: [...new Set([...earlier.split(','), ...answers])] }
-  if (kind !== 'column' && option !== 'sent') return { ...question, text }
+  const acceptsList = kind === 'column' || option === 'sent' || option === 'unit'
+  if (!acceptsList) return { ...question, text }
   const newAnswers = answers.filter((answer) => !earlier.split(',').includes(answer))
   return { ...question, text, answers: newAnswers.map((answer) => `${earlier},${answer}`) }
 }

@@ -2,7 +2,8 @@ import { WORDS, findDirection, normalizeText } from '../cells/vocabulary.ts'
 import { formatRowNumbers } from '../files/table.ts'
 import { type Guess, type MappingDraft, getTablePrefix } from '../mapping/questions.ts'
 import type { Leg, Row } from '../mapping/read-rows.ts'
-import { type TypeDraft, filterRows, findRowsTreatedAs, isNegative, nameValue } from './type-draft.ts'
+import { formatRowKey } from '../mapping/row-overrides.ts'
+import { type TypeDraft, filterRows, findRows, findRowsTreatedAs, isNegative, nameValue } from './type-draft.ts'
 
 // A word such as "payout" or "buy" can stand for either direction. Scripts rely on the direction that release 1.0 assumed for it,
 // so that is still the default, but the user is told about it.
@@ -41,19 +42,15 @@ function isAmbiguous(value: string, { column, read }: TypeDraft): boolean {
 }
 
 function findRowsWithClearType(columns: readonly TypeDraft[], direction: Guess['direction']): ReadonlySet<Row> {
-  const clearValues = columns
-    .filter(({ role }) => role === 'type')
-    .map((column) =>
-      filterRows(column, (_, value) => findDirection(value) === direction && !isAmbiguous(value, column)),
-    )
-  return new Set(clearValues.flatMap((rowsByValue) => [...rowsByValue.values()].flat()))
+  const typeColumns = columns.filter(({ role }) => role === 'type')
+  return findRows(typeColumns, (value, column) => findDirection(value) === direction && !isAmbiguous(value, column))
 }
 
 /** Lists the rows whose direction comes from an ambiguous word next to the amount, as in `refund 0.1 ETH`. */
 export function listGuessedAmounts(
   columns: readonly TypeDraft[],
   rows: readonly Row[],
-  { name }: MappingDraft,
+  draft: MappingDraft,
 ): readonly Guess[] {
   const decidedRows = findRowsTreatedAs(columns, 'skip', 'in', 'out')
   const openRows = rows.filter((row) => !decidedRows.has(row) && !isNegative(row) && row.override?.amount === undefined)
@@ -63,7 +60,7 @@ export function listGuessedAmounts(
     if (word === undefined || leg.source.direction !== undefined) return []
 
     const text = `"${leg.source.column.name}" says "${word}" in row ${row.index + 1}, which can mean received or sent`
-    const answers = createAnswers(name === '' ? `${row.index + 1}` : `${name}:${row.index + 1}`)
+    const answers = createAnswers(formatRowKey(row.index, draft))
     return { option: 'row', text, answers, direction: leg.isOutgoing ? 'out' : 'in', rows: [row.index] }
   })
 }

@@ -8,6 +8,7 @@ import {
   findColumns,
   getColumnId,
   hasAmounts,
+  hasCell,
   mostCellsMatch,
   requireColumn,
   splitList,
@@ -233,8 +234,4 @@ function findOtherSideAssetColumn(
     return hasCell(column, (text) => isAsset(text, base))
   })
   return findNearestColumn(tickerColumns, otherSide)
-}
-
-function hasCell({ cells }: Column, test: (text: string) => boolean): boolean {
-  return cells.some(({ cell }) => test(formatCell(cell)))
 }

@@ -60,7 +60,8 @@ export function proposeAmounts(
       ...amount,
       asset,
       direction: isReversed ? 'reversed' : amount.direction,
-      unit: answers.unit ?? amount.unit,
+      // Answers for several tables are joined into a list, which may leave more than one for this table.
+      unit: answers.unit?.split(',').at(-1) ?? amount.unit,
     }
   }
 

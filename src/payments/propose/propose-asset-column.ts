@@ -1,6 +1,6 @@
 import { isAsset, isCurrency, isQuotedIn, mentionsAsset } from '../cells/assets.ts'
 import { HEADERS } from '../cells/vocabulary.ts'
-import { type Column, mostCellsMatch } from '../files/columns.ts'
+import { type Column, hasCell, mostCellsMatch } from '../files/columns.ts'
 import { formatCell } from '../files/table.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
 import { chooseColumn, isFeeColumn, removeDuplicateColumns } from './choose-column.ts'
@@ -35,7 +35,7 @@ export function findAssetColumn(search: AssetSearch, draft: MappingDraft): Colum
   const byHeader = possible.filter(
     (column) =>
       HEADERS.asset.test(column.normalizedName) &&
-      (hasAssetNames(column) || containsAsset(column, base) || hasTokenIds(column)),
+      (hasAssetNames(column) || containsAsset(column, base) || hasCell(column, (text) => TOKEN_ID.test(text))),
   )
   const byHeaderWithBase = byHeader.filter((column) => containsAsset(column, base))
   // With a header such as `Amount (ETH)`, an asset column that never contains ETH must belong to some other amount.
@@ -119,10 +119,6 @@ function containsAsset({ cells }: Column, asset: string): boolean {
 
 function hasAssetNames(column: Column): boolean {
   return mostCellsMatch(column, (cell) => ASSET_NAME.test(formatCell(cell)))
-}
-
-function hasTokenIds({ cells }: Column): boolean {
-  return cells.some(({ cell }) => TOKEN_ID.test(formatCell(cell)))
 }
 
 function listHeaderWords({ normalizedName }: Column): readonly string[] {

@@ -1,6 +1,6 @@
 import { isDate } from '../cells/dates.ts'
 import { WORDS, isStatusHeader, normalizeText } from '../cells/vocabulary.ts'
-import { isNonZero } from '../files/columns.ts'
+import { type Column, isNonZero } from '../files/columns.ts'
 import { formatCell, isFilled } from '../files/table.ts'
 import type { Mapping, RowOverride } from '../mapping/mapping.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
@@ -23,7 +23,7 @@ export function proposeRowOverrides(
   const amounts = resolveAmountColumns(draft, mapping)
   const totals = findTotals(rows, time, amounts)
   const isSplitAtComma = createSplitAmountCheck(draft, rows, amounts)
-  const explainMissingAmount = createMissingAmountCheck(draft, mapping, rows)
+  const explainMissingAmount = createMissingAmountCheck(draft, rows, { time, amounts })
   const isKnownExport = mapping.export !== undefined
 
   function findRefusalReason(row: Row): string | undefined {
@@ -87,11 +87,9 @@ function createSplitAmountCheck(
 /** Returns a check for rows without an amount. The check explains why a row probably should have one, or returns undefined. */
 function createMissingAmountCheck(
   draft: MappingDraft,
-  mapping: Mapping,
   rows: readonly Row[],
+  { time, amounts }: { readonly time: Column; readonly amounts: readonly AmountColumn[] },
 ): (row: Row) => string | undefined {
-  const { time } = resolveTimeColumns(draft, mapping)
-  const amounts = resolveAmountColumns(draft, mapping)
   const otherColumns = draft.columns.filter((column) => !amounts.some((amount) => amount.column === column))
   const candidates = otherColumns.filter((column) => column !== time)
   // Unused columns that are filled where an amount column is empty, as a credit column is next to a debit column.

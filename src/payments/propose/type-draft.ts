@@ -29,8 +29,8 @@ export interface OpenValues {
   readonly rowsByValue: RowsByValue
 }
 
-/** A question lists at most this many values per column. */
-const MAX_LISTED_VALUES = 40
+/** A message lists at most this many types or statuses. */
+export const MAX_LISTED_VALUES = 40
 
 /** Parses the comma-separated values of `--types` or `--sent`. */
 export function parseValueList(list: string | undefined): ReadonlySet<string> {
@@ -70,16 +70,14 @@ export function isNegative({ legs }: Row): boolean {
   return legs.find(({ source }) => isMainAmount(source))?.amount.startsWith('-') === true
 }
 
-/** Returns the rows whose value in any of the columns has one of the wanted treatments. */
+/** Returns the rows whose value in any of the columns passes a test. */
+export function findRows(columns: readonly TypeDraft[], test: (value: string, column: TypeDraft) => boolean): Set<Row> {
+  const groups = columns.flatMap((column) => [...column.rowsByValue].filter(([value]) => test(value, column)))
+  return new Set(groups.flatMap(([, rows]) => rows))
+}
+
 export function findRowsTreatedAs(columns: readonly TypeDraft[], ...wanted: readonly Treatment[]): Set<Row> {
-  const result = new Set<Row>()
-  for (const { rowsByValue, treatments } of columns) {
-    for (const [value, rows] of rowsByValue) {
-      if (!wanted.some((treatment) => treatment === treatments.get(value))) continue
-      for (const row of rows) result.add(row)
-    }
-  }
-  return result
+  return findRows(columns, (value, { treatments }) => wanted.some((treatment) => treatment === treatments.get(value)))
 }
 
 /** Returns a column's rows that pass a test, by value. Values that have no such row are left out. */

@@ -1,4 +1,5 @@
 import { isAsset, isCurrency, isFiatCurrency, isTradingPair, matchAsset, mentionsAsset } from '../cells/assets.ts'
+import { isDate } from '../cells/dates.ts'
 import { parseAnyDecimal } from '../cells/decimals.ts'
 import { computeMedian } from '../cells/money.ts'
 import { parseZone } from '../cells/time-zones.ts'
@@ -6,8 +7,9 @@ import { HEADERS, compileTerms } from '../cells/vocabulary.ts'
 import { type Column, getColumnId, mostCellsMatch } from '../files/columns.ts'
 import { type CellWithRow, describeCell, formatCell, formatRowNumbers } from '../files/table.ts'
 import type { Mapping } from '../mapping/mapping.ts'
-import { type MappingDraft, type Question, createColumnQuestion } from '../mapping/questions.ts'
+import { type MappingDraft, type Question, createColumnQuestion, getTablePrefix } from '../mapping/questions.ts'
 import { type AmountColumn, type Row, isMainAmount, resolveAmountColumns } from '../mapping/read-rows.ts'
+import { formatRowKey } from '../mapping/row-overrides.ts'
 import { isFeeColumn } from './choose-column.ts'
 
 /**
@@ -45,7 +47,7 @@ function checkForOtherAssets(draft: MappingDraft, mapping: Mapping, amountColumn
   const { headerTicker } = /\((?<headerTicker>[A-Z][A-Z\d]{2,5})\)/.exec(amountColumn.name)?.groups ?? {}
   if (headerTicker !== undefined && mayBeOtherTicker(headerTicker, base) && answers.amount === undefined) {
     const text = `"${amountColumn.name}" may not be in ${base}. Choose its unit`
-    return { option: 'unit', text, answers: [base, headerTicker] }
+    return { option: 'unit', text, answers: [base, headerTicker], alternatives: offerOtherColumns(draft, amountColumn) }
   }
 
   for (const column of columns) {
@@ -58,10 +60,19 @@ function checkForOtherAssets(draft: MappingDraft, mapping: Mapping, amountColumn
       notes.push(`${finding}, but all amounts were taken as ${base} (see --asset)`)
       return undefined
     }
-    const text = `${finding}. If all amounts are in ${base} anyway, pass --unit ${base}. Otherwise, choose the column with the assets`
-    return createColumnQuestion({ option: 'asset', text }, [column], draft)
+    const text = `${finding}. Choose the column with the assets, or the unit if all amounts are in ${base} anyway`
+    const question = createColumnQuestion({ option: 'asset', text }, [column], draft)
+    return { ...question, alternatives: [{ option: 'unit', answer: getTablePrefix(draft) + base }] }
   }
   return undefined
+}
+
+/** Offers the other columns with numbers, in case the amounts are being read from the wrong one. */
+function offerOtherColumns(draft: MappingDraft, amountColumn: Column): Question['alternatives'] {
+  const { columns } = draft
+  const numeric = columns.filter((column) => mostCellsMatch(column, (cell) => parseAnyDecimal(cell) !== undefined))
+  const others = numeric.filter((column) => column !== amountColumn && !mostCellsMatch(column, isDate))
+  return others.map((column) => ({ option: 'amount', answer: getTablePrefix(draft) + getColumnId(column, columns) }))
 }
 
 /**
@@ -142,16 +153,14 @@ interface AmountSize {
 function checkAmountSizes(draft: MappingDraft, source: AmountColumn, rows: readonly Row[]): Question | undefined {
   const { base, notes } = draft
   const { column } = source
-  function createQuestion(finding: string, otherUnits: readonly string[] = []): Question {
-    return { option: 'unit', text: `"${column.name}" has ${finding}`, answers: [...otherUnits, base] }
-  }
+  const question = { option: 'unit', answers: [base], alternatives: offerOtherColumns(draft, column) } as const
 
   const amounts = listAmountSizes(column, rows)
   const implausible = amounts.find(({ size }) => size >= IMPLAUSIBLE_AMOUNT)
   if (implausible !== undefined) {
     const smallerUnits = base === 'BTC' ? ['satoshi'] : ['wei', 'gwei']
-    const finding = `numbers that are too large for ${base}, such as ${implausible.written}. Choose their unit`
-    return createQuestion(finding, smallerUnits)
+    const text = `"${column.name}" has numbers that are too large for ${base}, such as ${implausible.written}. Choose their unit`
+    return { ...question, text, answers: [...smallerUnits, base] }
   }
 
   // An amount can only be fiat money if its cell has no unit, and if it has no fractions of a cent.
@@ -162,9 +171,8 @@ function checkAmountSizes(draft: MappingDraft, source: AmountColumn, rows: reado
   const minMedian = isStated ? MIN_MONEY_MEDIAN.statedAsset : getMinMedianWithoutAssetColumn(column, withoutUnit)
   const areAllMoneyLike = moneyLike.length === withoutUnit.length
   if (!isBaseInHeader && areAllMoneyLike && computeMedian(withoutUnit.map(({ size }) => size)) >= minMedian) {
-    return createQuestion(
-      `numbers that look like money, such as ${withoutUnit[0]?.written}. If so, choose another column with --amount. If they are ${base}`,
-    )
+    const finding = `"${column.name}" has numbers that look like money, such as ${withoutUnit[0]?.written}`
+    return { ...question, text: `${finding}. Confirm that they are ${base}, or choose another column` }
   }
 
   // `computeMedian` returns the higher of two middle numbers. Negating its input and its result gives the lower one, so that in a
@@ -181,9 +189,10 @@ function checkAmountSizes(draft: MappingDraft, source: AmountColumn, rows: reado
     notes.push(`much larger than the others, but taken as ${base}: ${outlierRows}`)
     return undefined
   }
-  return createQuestion(
-    `much larger amounts in ${outlierRows}, such as ${doubtful.written}. If that is money, skip or correct it with --row. If it is ${base}`,
-  )
+  const finding = `"${column.name}" has much larger amounts in ${outlierRows}, such as ${doubtful.written}`
+  const text = `${finding}. Confirm that they are ${base}, or skip or correct that row with --row`
+  const skipRow = `${formatRowKey(doubtful.rowIndex, draft)}=skip`
+  return { ...question, text, alternatives: [{ option: 'row', answer: skipRow }] }
 }
 
 /** Lists a column's amounts of the base asset, except for those that the user has overridden. */

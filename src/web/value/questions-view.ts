@@ -37,6 +37,7 @@ const ANSWER_LABELS: Readonly<Record<string, string>> = {
   'treat skip': 'Skip',
   'row in': 'Received',
   'row out': 'Sent',
+  'row skip': 'Skip that row',
 }
 
 /** How the page refers to the options that have no field under "Other settings". */
@@ -98,8 +99,12 @@ function readAnswers(fieldset: HTMLFieldSetElement | undefined): readonly string
   return Array.from(inputs, ({ value }) => value.trim()).filter((value) => value !== '')
 }
 
-/** Most options have a single field that applies to all tables. For a repeatable option, the first answer identifies the field. */
-function getFieldName({ option, answers }: Question): string {
+/**
+ * Most options have a single field that applies to all tables. For a repeatable option, the first answer identifies the field. A
+ * question with alternatives gets a separate field, so that a later question doesn't replace an answer for another option.
+ */
+function getFieldName({ option, answers, text, alternatives }: Question): string {
+  if (alternatives !== undefined) return `${option} ${text}`
   return REPEATABLE_OPTIONS.has(option) ? `${option} ${answers[0]}` : option
 }
 
@@ -128,14 +133,27 @@ function createInputs(name: string, questions: readonly Question[]): Content {
   // Checkboxes allow several answers, which may also be needed if several tables raise the question. A question with only one
   // possible answer gets a checkbox too, because a radio button can't be deselected.
   const isAnsweredPerTable = questions.length > 1 && (kind === 'column' || option === 'sent')
-  const type = isList || isAnsweredPerTable || answers.size === 1 ? 'checkbox' : 'radio'
-  return Array.from(answers, (value) =>
-    el('label', {}, el('input', { type, name, value }), ` ${getAnswerLabel(value, questions)}`),
+  const alternativeInputs = createAlternativeInputs(name, questions)
+  const hasOneChoice = answers.size + alternativeInputs.length === 1
+  const type = isList || isAnsweredPerTable || hasOneChoice ? 'checkbox' : 'radio'
+  const inputs = Array.from(answers, (value) =>
+    el('label', {}, el('input', { type, name, value }), ` ${getAnswerLabel(option, value, questions)}`),
   )
+  return [...inputs, ...alternativeInputs]
 }
 
-function getAnswerLabel(answer: string, questions: readonly Question[]): string {
-  const { option, text } = questions[0] as Question
+function createAlternativeInputs(name: string, questions: readonly Question[]): readonly HTMLElement[] {
+  const { alternatives = [] } = questions[0] as Question
+  return alternatives.map(({ option, answer: value }) => {
+    const input = el('input', { type: 'radio', name, value, 'data-option': option })
+    input.addEventListener('input', () => takeSetting(option))
+    const label = getAnswerLabel(option, value, questions)
+    return el('label', {}, input, option === 'amount' ? ` Use the column “${label}”` : ` ${label}`)
+  })
+}
+
+function getAnswerLabel(option: string, answer: string, questions: readonly Question[]): string {
+  const { text } = questions[0] as Question
   if (REPEATABLE_OPTIONS.has(option)) return ANSWER_LABELS[`${option} ${answer.split('=').at(-1)}`] ?? answer
 
   // An answer may repeat earlier ones, and may start with a table or a column, as in `Total,shop.csv:none`.
@@ -156,10 +174,15 @@ export function clearQuestions(): void {
 export function readQuestionAnswers(): Answers {
   const valuesByOption = new Map<string, string[]>()
   for (const fieldset of list.querySelectorAll('fieldset')) {
-    const [option = ''] = fieldset.dataset['name']?.split(' ') ?? []
-    for (const value of readAnswers(fieldset)) getOrInsert(valuesByOption, option, () => []).push(value)
+    const [ownOption = ''] = fieldset.dataset['name']?.split(' ') ?? []
+    const alternativeOption = fieldset.querySelector<HTMLInputElement>('input:checked')?.dataset['option']
+    const values = getOrInsert(valuesByOption, alternativeOption ?? ownOption, () => [])
+    // In a list of columns, the first one wins, and an alternative has to override the column that was chosen before.
+    if (alternativeOption === undefined) values.push(...readAnswers(fieldset))
+    else values.unshift(...readAnswers(fieldset))
   }
+  const answered = [...valuesByOption].filter(([, values]) => values.length > 0)
   return Object.fromEntries(
-    Array.from(valuesByOption, ([option, values]) => [option, REPEATABLE_OPTIONS.has(option) ? values : values.join()]),
+    answered.map(([option, values]) => [option, REPEATABLE_OPTIONS.has(option) ? values : values.join()]),
   )
 }

@@ -10,6 +10,7 @@ import { type OpenedPayments, type ValueRequest, openPayments } from '../../../p
 import { CommandError } from '../../errors.ts'
 import type { JsonFlag } from '../../output/terminal.ts'
 import { type PaymentPriceSource, type PriceSourceFlags, findPaymentPriceSource } from './value-source.ts'
+import { warnAboutSavedGuesses } from './value-warnings.ts'
 
 /** The options of `gossip-price value`. Most of them are {@link Answers} to questions about the layout of the input files. */
 export interface ValueFlags extends PriceSourceFlags, JsonFlag, Answers {
@@ -46,14 +47,17 @@ export async function withPaymentFiles(
 
     if (flags.saveMapping !== undefined) {
       await writeMappingFile(flags.saveMapping, formatMappingFile(createMappingFile(opened.files, mappingFile)))
+      const guesses = opened.files.flatMap(({ tables }) => tables).flatMap((table) => table.guesses)
+      warnAboutSavedGuesses(guesses, flags.saveMapping)
     }
     await processFiles(opened, request)
   } catch (cause) {
     if (!(cause instanceof QuestionError)) throw cause
 
     let message = describeQuestions(cause)
-    if (flags.saveMapping !== undefined && cause.mappingFile !== undefined) {
-      await writeMappingFile(flags.saveMapping, cause.mappingFile)
+    if (flags.saveMapping !== undefined && cause.partial !== undefined) {
+      await writeMappingFile(flags.saveMapping, cause.partial.mappingFile)
+      warnAboutSavedGuesses(cause.partial.guesses, flags.saveMapping)
       message += `\nOr complete the mapping in ${flags.saveMapping}, and pass it with --mapping.`
     }
     throw new CommandError(message, { cause })
@@ -86,7 +90,8 @@ function describeQuestions({ questions, message }: QuestionError): string {
  */
 function formatRetryCommand(questions: QuestionError['questions']): string {
   // A new answer replaces the option's old value. The exception is --treat, which is repeated once for each type of row.
-  const openOptions = new Set(questions.map(({ option }) => formatOption(option)))
+  const singleOptionQuestions = questions.filter(({ alternatives = [] }) => alternatives.length === 0)
+  const openOptions = new Set(singleOptionQuestions.map(({ option }) => formatOption(option)))
   const replacedOptions = [...openOptions].filter((option) => option !== '--treat')
   const treatQuestions = questions.filter(({ option }) => option === 'treat')
   // Questions about the same type of row need only one --treat. We recognize them by their first suggested answer, which is the same.
@@ -102,6 +107,7 @@ function formatRetryCommand(questions: QuestionError['questions']): string {
   const words = ['gossip-price', ...redactRpcUrl(keptArgs).map(quoteArgument)]
   for (const option of replacedOptions) words.push(option, 'ANSWER')
   for (let count = 0; count < treatCount; count++) words.push('--treat', 'ANSWER')
+  if (singleOptionQuestions.length < questions.length) words.push('OPTION', 'ANSWER')
   return words.join(' ')
 }
 

@@ -42,6 +42,18 @@ export function warnAboutGuesses(counted: readonly CountedPayment[], pair: strin
   return warnings
 }
 
+/** A mapping doesn't distinguish a guess from the user's choice, so the run that saves it is the last one that can warn. */
+export function warnAboutSavedGuesses(guesses: readonly Guess[], mappingPath: string): void {
+  // A guess about a single row is not saved.
+  for (const { answers, direction } of guesses.filter(({ option }) => option === 'treat')) {
+    const [assumed = '', opposite = ''] = direction === 'in' ? answers : answers.toReversed()
+    printNote(
+      `Warning: ${mappingPath} stores the assumption ${quoteArgument(assumed)}, and runs with this mapping won't warn about it. ` +
+        `If it is wrong, save the mapping again with --treat ${quoteArgument(opposite)}`,
+    )
+  }
+}
+
 interface WarningContext {
   readonly table: PaymentTable
   readonly affected: readonly CountedPayment[]

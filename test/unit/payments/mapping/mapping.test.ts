@@ -203,9 +203,8 @@ describe('a saved mapping', () => {
     const types = [{ column: 'Kind', values: { Gift: 'out', constructor: 'skip' } }]
     const mapping = JSON.stringify({ version: 1, tables: [{ time: 'When', amounts: [{ column: 'Right' }], types }] })
     assert.equal(await readOutcomes(table, { mapping }), '-5, no-payment')
-    const { mappingFile = '' } = (await readTable(table, { amount: 'Left' }).catch(
-      (error: unknown) => error,
-    )) as QuestionError
+    const { partial } = (await readTable(table, { amount: 'Left' }).catch((error: unknown) => error)) as QuestionError
+    const mappingFile = partial?.mappingFile ?? assert.fail()
     assert.equal(await readOutcomes(table, { mapping: mappingFile.replaceAll('null', '"in"') }), '1, 2')
   })
 

@@ -24,7 +24,7 @@ const TRUST = ['--network', 'test-network', '--signers', [alice, bob, carol].map
 async function setUp(t: TestContext) {
   const directory = await temporaryDirectory(t)
   const { url } = await serveFiles(t, archiveFiles(sampleDays({ first: FIRST_DAY, count: 3 })))
-  return async ({ name, text }: Ledger, flags: readonly string[]) => {
+  return async ({ name, text }: Pick<Ledger, 'name' | 'text'>, flags: readonly string[]) => {
     await writeFile(join(directory, name), text)
     return runCli(['value', name, '--json', '--url', url, ...TRUST, ...flags], { directory })
   }
@@ -90,4 +90,26 @@ it('value warns about each assumed direction, with the total that the other dire
     }
   })
   await fc.assert(property, { numRuns: 3, endOnFailure: true })
+})
+
+const PAYOUTS = {
+  name: 'shop.csv',
+  text: `Date (UTC),Type,Amount,Asset,Price\n${DAY} 10:05,Deposit,2,ETH,3000\n${DAY} 11:05,Payouts,0.4,ETH,3000`,
+}
+
+it('value warns that a saved mapping stores an assumed direction, even if it stops with a question', async (t) => {
+  const value = await setUp(t)
+  const withoutZone = { ...PAYOUTS, text: PAYOUTS.text.replace(' (UTC)', '') }
+  for (const ledger of [PAYOUTS, withoutZone]) {
+    const { stderr } = await value(ledger, ['--save-mapping', 'shop.json'])
+    assert.match(stderr, /^Warning: shop\.json .*payouts=out.*--treat payouts=in$/m)
+  }
+})
+
+it('value --check warns about an assumed direction', async (t) => {
+  const value = await setUp(t)
+  const { stdout, stderr } = await value(PAYOUTS, ['--check', 'Price'])
+  const [warning] = JSON.parse(stdout).warnings
+  assert.deepEqual([warning.code, warning.rows, warning.otherwise], ['assumed-direction', [3], { amount: '2.4' }])
+  assert.ok(stderr.includes(warning.message))
 })
