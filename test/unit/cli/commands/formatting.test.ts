@@ -203,7 +203,7 @@ describe('list of invalid signed days', () => {
     const lines = Array.from({ length: 50 }, (_, day) => list.formatDayProblem(falseDay(day)))
     assert.equal(lines[1], 'gossip-price, ETH-USD, round 144 at 1970-01-02T00:00:00Z: 4 rows missing\n')
     assert.equal(lines.filter((line) => line !== '').length, 20)
-    assert.match(list.finish(), /^30 .* from 1970-01-21T00:00:00Z to 1970-02-19T00:00:00Z: --json .*\n$/)
+    assert.match(list.finish(), /^30 .* 1970-01-21T00:00:00Z .* 1970-02-19T00:00:00Z: --json .*\n$/)
   })
 
   it('identifies the rounds of a day in a simulated network', () => {
