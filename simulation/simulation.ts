@@ -20,7 +20,7 @@ const FIRST_FAULT_MS = 20_000
 const MIN_FAULT_FREE_ROUNDS = 2
 const MIN_FAULT_FREE_MS = 120_000
 /** After the faults end, the nodes get ten sync intervals to catch up with each other. */
-const RECOVERY_MS = 10 * SYNC_INTERVAL_MS
+export const RECOVERY_MS = 10 * SYNC_INTERVAL_MS
 /** Pending statements are compared this far into a round, early enough that no node's clock shows the next round. */
 const PENDING_CHECK_ROUND_FRACTION = 0.7
 /** The fault `skew` makes each clock wrong by up to 4 seconds, and fast or slow by up to 0.01%. */

@@ -38,6 +38,7 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
   readonly #isOutsider: boolean
   readonly #content: ContentCheck
   readonly #treatmentChecks = new WeakMap<NodeProcess, PeerTreatmentCheck>()
+  readonly #expectedPrices: { readonly signer: MachineResources; readonly pair: string; readonly round: Round }[] = []
   readonly #uptimes: Uptime[] = []
   /** By pair and round. */
   readonly #honestProposals = new Map<string, PriceStatement[]>()
@@ -121,17 +122,26 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
     const lateFromMs = Math.max(...proposals.map(({ observedAt }) => observedAt)) + LATE_AFTER_MS
     const context = `${pair} in round ${round}, for which the honest signers proposed ${prices.map((price) => formatPrice(price)).join(', ')}`
 
-    for (const { name, database } of signers) {
-      const statements = Array.from(database.rows.values(), ({ attestation }) => attestation.statement).filter(
-        (statement) => statement.pair === pair && statement.round === round,
-      )
-      if (statements.length === 0 && doSignersAgree) this.fail('has-price', `${name} has no price for ${context}`)
-
-      for (const { price, observedAt } of statements) {
-        if (isOutsideRange(price, prices)) this.fail('honest-range', `${name} has ${formatPrice(price)} for ${context}`)
-        if (doSignersAgree && observedAt > lateFromMs) this.fail('signs-valid', `${name} has a late row for ${context}`)
-      }
+    const statements = signers.flatMap((signer) => readStatements(signer, pair, round))
+    for (const { price, observedAt } of statements) {
+      if (isOutsideRange(price, prices)) this.fail('honest-range', `a table has ${formatPrice(price)} for ${context}`)
+      if (doSignersAgree && observedAt > lateFromMs) this.fail('signs-valid', `a table has a late row for ${context}`)
     }
+
+    if (!doSignersAgree) return
+    if (statements.length === 0) this.fail('has-price', `there is no price for ${context}`)
+    for (const signer of signers) this.#expectedPrices.push({ signer, pair, round })
+  }
+
+  /**
+   * Describes a price that {@link checkRounds} found in one table, and that another table is still missing. The liar can fill a
+   * statement at a single node, and the other nodes then only get the row through sync.
+   */
+  findMissingPrice(): string | undefined {
+    const missing = this.#expectedPrices.find(
+      ({ signer, pair, round }) => readStatements(signer, pair, round).length === 0,
+    )
+    return missing && `${missing.signer.name} has not caught up on ${missing.pair} in round ${missing.round}`
   }
 
   #ranThroughout(signer: MachineResources, round: Round): boolean {
@@ -146,4 +156,9 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
   get #nowMs(): number {
     return SIMULATION_START_MS + this.#world.scheduler.nowUs / 1_000
   }
+}
+
+function readStatements({ database }: MachineResources, pair: string, round: Round): readonly PriceStatement[] {
+  const statements = Array.from(database.rows.values(), ({ attestation }) => attestation.statement)
+  return statements.filter((statement) => statement.pair === pair && statement.round === round)
 }

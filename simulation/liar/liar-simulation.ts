@@ -6,7 +6,7 @@ import { SimulatedDatabase } from '../database/database.ts'
 import { Machine } from '../machine/machine.ts'
 import { createRandomStreams, drawOne, drawPlusMinusOne } from '../runtime/random-streams.ts'
 import { type Fault, createScenario, getSimulatedKey } from '../scenario.ts'
-import { recordErrors } from '../simulation.ts'
+import { RECOVERY_MS, recordErrors } from '../simulation.ts'
 import { type World, createWorld } from '../world.ts'
 import { FLOODING_HABITS, type Habits } from './habits.ts'
 import { getOutsiderKeys } from './knowledge.ts'
@@ -102,7 +102,13 @@ export async function simulateLiar(seed: number, { trace }: LiarRunOptions = {})
   let checkedRounds = 0
   await recordErrors(checker, async () => {
     await world.scheduler.run(roundsEndUs + 3 * QUIET_PERIOD_MS * 1_000, () => !checker.hasFailed)
-    if (!checker.hasFailed) checkedRounds = checker.checkRounds(signers)
+    if (checker.hasFailed) return
+    checkedRounds = checker.checkRounds(signers)
+
+    const isCatchingUp = (): boolean => !checker.hasFailed && checker.findMissingPrice() !== undefined
+    await world.scheduler.run(world.scheduler.nowUs + RECOVERY_MS * 1_000, isCatchingUp)
+    const missingPrice = checker.findMissingPrice()
+    if (missingPrice !== undefined) checker.fail('has-price', missingPrice)
   })
   return {
     violation: checker.violation,
