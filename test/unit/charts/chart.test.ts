@@ -30,7 +30,7 @@ function render(values: object = {}, release = 'gossip-price') {
 
 type Manifests = ReturnType<typeof render>
 
-function getWorkloads(manifests: Manifests) {
+function getWorkloads(manifests: Manifests): Record<string, Manifests[number]> {
   const workloads = manifests.filter(({ spec }) => spec?.template !== undefined)
   return Object.fromEntries(
     workloads.map(({ metadata, spec }) => [metadata.labels['app.kubernetes.io/component'], spec]),

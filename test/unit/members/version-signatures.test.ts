@@ -44,7 +44,7 @@ function startNode(root: TrustRoot, chain: VersionChain, invitation?: Invitation
   )
   let handler: RequestHandler
   let onPeer: (peerId: string) => void
-  let sendToPeer: (request: Uint8Array) => Promise<Uint8Array> = () => assert.fail()
+  let sendToPeer: (request: Uint8Array) => Promise<Uint8Array>
   ledger.connect({
     streams: {
       peers: () => [],
