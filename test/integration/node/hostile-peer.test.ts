@@ -242,8 +242,9 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
 
     await t.test('a signer that sends invalid messages is put on probation, and is still heard', async () => {
       const countRejected = () => validatedMessages(node1, { codes: ['empty'] })
-      // Five are enough for a ban, and also for gossipsub to stop reading from a peer.
-      for (let attempt = 1; attempt <= 8; attempt++) {
+      // Five are enough for a ban, and also for gossipsub to stop reading from a peer. But node4's key may still claim this peer
+      // too, which doubles its allowance.
+      for (let attempt = 1; attempt <= 12; attempt++) {
         await listener.publish(message([], { attempt }))
         await network.until(() => countRejected() === attempt, 'the message is rejected')
       }
