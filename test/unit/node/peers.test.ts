@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { NetworkContext } from '../../../src/node/components.ts'
+import { joinPeers } from '../../../src/node/peers.ts'
+import { createFixedConstants } from '../../../src/protocol/network.ts'
+import { type SignerEntry, createSignerSet } from '../../../src/protocol/signer-set.ts'
+import { type Round, getRoundAt } from '../../../src/protocol/statement.ts'
+import { silentTopic } from '../../helpers/core/silent-topic.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
+import { OWN_CONSTANTS, signStatus } from '../../helpers/p2p/test-notices.ts'
+import { INTERVAL_MS, OBSERVED_AT, alice } from '../../helpers/protocol/statements.ts'
+import { RecordingCounters, RecordingLogger } from '../../helpers/recorders.ts'
+
+const ROUND = getRoundAt(OBSERVED_AT, INTERVAL_MS)
+const ALICE_UNTIL_NEXT_ROUND = { address: alice.address, fromRound: undefined, toRound: (ROUND + 1) as Round }
+
+/** Joins a network without connections, in which alice has claimed the peer `alice`. */
+async function join(signerEntries: readonly SignerEntry[]) {
+  const clock = new ManualClock({ wallMs: OBSERVED_AT })
+  const constants = createFixedConstants({ ...OWN_CONSTANTS.at(ROUND), signers: createSignerSet(signerEntries) })
+  const context = { clock, constants, logger: new RecordingLogger(), counters: new RecordingCounters() }
+  const network = {
+    peerId: 'local',
+    openTopic: () => silentTopic,
+    connectedPeers: () => [],
+    findBootstrapAddress: (peerId: string) => (peerId === 'bootstrap' ? '/dns/bootstrap/tcp/8000' : undefined),
+    hangUp() {},
+    start() {},
+  }
+  const { scores, directory } = await joinPeers(context as unknown as NetworkContext, async () => network, {
+    isBootstrap: false,
+  })
+  directory.add(signStatus(alice, { peerId: 'alice' }), { listed: true })
+
+  function isBannedForInvalidMessages(peerId: string): boolean {
+    for (let count = 0; count < 5; count++) scores.penalize(peerId, { code: 'malformed', severity: 'grave' })
+    return scores.isBanned(peerId)
+  }
+  return { clock, directory, isBannedForInvalidMessages }
+}
+
+describe('protection from bans', () => {
+  it('covers a listed signer and a bootstrap node, but no other peer', async () => {
+    const { isBannedForInvalidMessages } = await join([ALICE_UNTIL_NEXT_ROUND])
+    assert.deepEqual(['alice', 'bootstrap', 'stranger'].map(isBannedForInvalidMessages), [false, false, true])
+  })
+
+  it("outlasts the signer's status, and ends when the signer is removed", async () => {
+    const { clock, directory, isBannedForInvalidMessages } = await join([ALICE_UNTIL_NEXT_ROUND])
+    await clock.advance(INTERVAL_MS)
+    assert.deepEqual(directory.getSigners('alice'), [])
+    assert.equal(isBannedForInvalidMessages('alice'), false)
+
+    await clock.advance(INTERVAL_MS)
+    assert.equal(isBannedForInvalidMessages('alice'), true)
+  })
+
+  it('does not cover the signers of an open network, where anybody can be one', async () => {
+    const { isBannedForInvalidMessages } = await join([])
+    assert.equal(isBannedForInvalidMessages('alice'), true)
+  })
+})
