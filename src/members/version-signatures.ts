@@ -59,7 +59,7 @@ const findIncompleteVersion = memoize((chain: VersionChain): number => {
   return chain.findIndex((signed, index) => {
     const parent = chain[index - 1]
     if (parent !== undefined) return validateSignedVersion(signed, parent.version) !== undefined
-    // A first version doesn't show how many signatures it needs. In a newly created network, it needs those of all members.
+    // A first version doesn't show how many signatures it needs. In a newly created network, all members must sign it.
     const isSignedByAll = getElectors(signed.version).every((member) => signed.signatures.has(member))
     return !isSignedByAll || validateSignedVersion(signed, undefined) !== undefined
   })

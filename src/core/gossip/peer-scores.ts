@@ -54,7 +54,7 @@ export interface PeerScoresComponents extends Pick<Components, 'clock' | 'counte
   readonly wasSignerPeer: (peerId: string) => boolean
   /**
    * Returns the roles for which a peer is protected from bans: the listed signers whose last status claimed it, or else the bootstrap
-   * addresses that lead to it. The result is empty for all other peers.
+   * address that leads to it. The result is empty for all other peers.
    */
   readonly getProtectedRoles: (peerId: string) => readonly string[]
   readonly connectedPeers: () => readonly string[]

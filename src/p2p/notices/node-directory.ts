@@ -112,7 +112,7 @@ export class NodeDirectory {
     return [...(this.#signersByPeer.get(peerId) ?? [])]
   }
 
-  /** Describes a peer for the log, as `the node of SIGNER` or `peer ID`. */
+  /** Describes a peer for the log. The result has the form `the node of SIGNER` or `peer ID`. */
   formatPeer(peerId: string, names: Pick<ConstantsByRound, 'getSignerName'>): string {
     const signer = this.findSigner(peerId)
     return signer === undefined ? `peer ${peerId}` : `the node of ${formatSignerLabel(names, signer)}`
